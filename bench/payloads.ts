@@ -2,6 +2,7 @@
  * Lays out a dataset's payloads for in-process benchmarks, and runs the program (on either engine) or the baseline on
  * them. All sides read the same bytes at the same positions and compute the same checksum.
  */
+import { WINDOW_BYTES } from '../src/core/limits.js';
 import type { Engine, Side } from './harness.js';
 import { Checksum } from './harness.js';
 import { compileNaive, type NaiveNode, parseOnly, scanNaive } from './naive.js';
@@ -61,7 +62,7 @@ export function copySide({ bytes }: Payloads, window: Uint8Array): Side {
     name: 'copy',
     isAside: true,
     run() {
-      for (let at = 0; at < bytes.length; at += window.length) window.set(bytes.subarray(at, at + window.length));
+      for (let at = 0; at < bytes.length; at += WINDOW_BYTES) window.set(bytes.subarray(at, at + WINDOW_BYTES));
       return window[0]!;
     },
   };

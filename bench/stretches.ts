@@ -3,6 +3,7 @@
  * walker reads them in place. The kernel gets them through its window in batches, as it gets a segment, and the time
  * includes that copy.
  */
+import { WINDOW_BYTES } from '../src/core/limits.js';
 import type { Engine } from './harness.js';
 import type { Utf8Bytes } from './naive.js';
 import { theKernel } from './programs.js';
@@ -63,7 +64,7 @@ export class WindowPieces {
   constructor(kernel: Kernel, stretches: Stretches) {
     this.kernel = kernel;
     this.bytes = stretches.bytes;
-    this.pieces = piecesOf(stretches, kernel.window.length);
+    this.pieces = piecesOf(stretches, WINDOW_BYTES);
   }
 
   /** Fills the window with one piece after another; `take` learns how many bytes of it are in use. */

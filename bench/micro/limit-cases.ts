@@ -3,6 +3,7 @@
  * only sum the bytes, only copy them. All of them bring the same payloads through the kernel's window.
  */
 import { readFileSync } from 'node:fs';
+import { WINDOW_BYTES } from '../../src/core/limits.js';
 import { type Case, once, type Side } from '../harness.js';
 import { copySide, engineSide, type Payloads, payloadsOf } from '../payloads.js';
 import { validateSide } from './walker-cases.js';
@@ -79,7 +80,7 @@ function needleSide(payloads: Payloads, { text, first, second }: Needle): Side {
   const passes = bytePasses();
   const pieces = new WindowPieces(kernel, payloads);
   const from = kernel.exports.WINDOW_AT.value;
-  const needleAt = from + kernel.window.length + NEEDLE_DISTANCE;
+  const needleAt = from + WINDOW_BYTES + NEEDLE_DISTANCE;
   new Uint8Array(kernel.buffer, needleAt).set(Buffer.from(text));
   return {
     name: `find ${text}`,

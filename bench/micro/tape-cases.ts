@@ -2,6 +2,7 @@
  * Laying JSON values on a tape, by itself: the kernel against the portable pass, over the same bytes in the window. What
  * the tables call a record is a cell here.
  */
+import { WINDOW_BYTES } from '../../src/core/limits.js';
 import { type Case, Checksum, once, type Side } from '../harness.js';
 import { ENGINES, LIMITS, theKernel } from '../programs.js';
 import { orbitDataset } from '../datasets/orbit.js';
@@ -59,7 +60,7 @@ function wideArray(elementOf: (random: Random, index: number) => string): Uint8A
 
 /** The payloads as far as the window takes them, and what stands at `path` in them. */
 function valuesOf(payloads: readonly Uint8Array[], path: Path): Values {
-  const bytes = new Uint8Array(theKernel().window.length);
+  const bytes = new Uint8Array(WINDOW_BYTES);
   const walker = new JsonWalker([path], LIMITS);
   const tape = new ValueTape();
   const ranges: number[] = [];

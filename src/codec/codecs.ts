@@ -7,23 +7,20 @@
 import type { PlainCodec, SchemaCodec } from '../core/codecs.js';
 import type { Kernel } from '../core/kernel.js';
 import type { Path } from '../core/path.js';
+import { Adapter } from './adapter.js';
 import { avroDecoder } from './avro/decode.js';
 import { describePath as describeAvroPath } from './avro/describe-path.js';
 import { AvroKernelWalker } from './avro/kernel-walker.js';
 import { type AvroSchema, compileAvro } from './avro/schema.js';
-import { AvroWalker } from './avro/walker.js';
 import { decodeCbor } from './cbor/decode.js';
 import { CborKernelWalker } from './cbor/kernel-walker.js';
-import { CborWalker } from './cbor/walker.js';
 import { decodeJson } from './json/decode.js';
 import { KernelWalker as JsonKernelWalker } from './json/kernel-walker.js';
-import { JsonWalker } from './json/walker.js';
 import { protobufDecoder } from './protobuf/decode.js';
 import { describePath as describeProtobufPath } from './protobuf/describe-path.js';
 import { ProtobufKernelWalker } from './protobuf/kernel-walker.js';
 import { compileProtoText } from './protobuf/proto-text.js';
 import { compileProtobuf, type ProtobufSchema } from './protobuf/schema.js';
-import { ProtobufWalker } from './protobuf/walker.js';
 import type { PathShape } from './schema-shape.js';
 import type { SchemaSource } from './schema-source.js';
 import type { PayloadDecoder } from './value.js';
@@ -39,8 +36,6 @@ type WalkerArguments = [paths: readonly Path[], limits: DecoderLimits];
 interface PlainRow {
   /** The obvious decoder, which builds the whole value. */
   readonly decode: PayloadDecoder;
-  /** The portable walker, written in TypeScript. */
-  readonly Walker: new (...wanted: WalkerArguments) => PayloadWalker;
   /** The walker that uses the WebAssembly kernel. It may ignore the gate. */
   readonly KernelWalker: new (
     kernel: Kernel,
@@ -54,7 +49,6 @@ interface SchemaRow<Schema> {
   readonly compilers: Partial<Compilers<Schema>>;
   readonly describePath: (schema: Schema, path: Path) => PathShape;
   readonly decoder: (schema: Schema) => PayloadDecoder;
-  readonly Walker: new (...wanted: [...WalkerArguments, schemas: Schema[]]) => SchemaWalker;
   readonly KernelWalker: new (kernel: Kernel, ...wanted: [...WalkerArguments, schemas: Schema[]]) => SchemaWalker;
 }
 
@@ -64,13 +58,12 @@ type PlainRows = { readonly [Codec in PlainCodec]: PlainRow };
 type SchemaRows = { readonly [Codec in SchemaCodec]: SchemaRow<SchemaOf<Codec>> };
 
 const TABLE = {
-  json: { decode: decodeJson, Walker: JsonWalker, KernelWalker: JsonKernelWalker },
-  cbor: { decode: decodeCbor, Walker: CborWalker, KernelWalker: CborKernelWalker },
+  json: { decode: decodeJson, KernelWalker: JsonKernelWalker },
+  cbor: { decode: decodeCbor, KernelWalker: CborKernelWalker },
   avro: {
     compilers: { avro: ({ schema }) => compileAvro(schema) },
     describePath: describeAvroPath,
     decoder: avroDecoder,
-    Walker: AvroWalker,
     KernelWalker: AvroKernelWalker,
   },
   protobuf: {
@@ -80,7 +73,6 @@ const TABLE = {
     },
     describePath: describeProtobufPath,
     decoder: protobufDecoder,
-    Walker: ProtobufWalker,
     KernelWalker: ProtobufKernelWalker,
   },
 } satisfies PlainRows & SchemaRows;
@@ -114,12 +106,14 @@ export function schemaDecoder(schema: WriterSchema): PayloadDecoder {
   return schemaRow(schema.family).decoder(schema);
 }
 
-/** Returns the two functions with which a program creates its walkers. Without a kernel they create portable walkers. */
+/** Returns the two functions with which a program creates its walkers. Without a kernel they create adapters. */
 export function walkerMakers(kernel?: Kernel) {
   return {
     makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits, gate: NeedleGate | null = null) {
-      const { Walker, KernelWalker }: PlainRow = TABLE[codec];
-      return kernel === undefined ? new Walker(paths, limits) : new KernelWalker(kernel, paths, limits, gate);
+      const { decode, KernelWalker }: PlainRow = TABLE[codec];
+      return kernel === undefined
+        ? new Adapter(paths, limits, [decode])
+        : new KernelWalker(kernel, paths, limits, gate);
     },
     makeSchemaWalker(
       codec: SchemaCodec,
@@ -127,9 +121,11 @@ export function walkerMakers(kernel?: Kernel) {
       limits: DecoderLimits,
       schemas: readonly WriterSchema[],
     ) {
-      const { Walker, KernelWalker } = schemaRow(codec);
+      const { decoder, KernelWalker } = schemaRow(codec);
       const own = schemas.filter(({ family }) => family === codec);
-      return kernel === undefined ? new Walker(paths, limits, own) : new KernelWalker(kernel, paths, limits, own);
+      return kernel === undefined
+        ? new Adapter(paths, limits, own.map(decoder))
+        : new KernelWalker(kernel, paths, limits, own);
     },
   };
 }

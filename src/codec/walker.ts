@@ -68,7 +68,8 @@ export interface NeedleGate {
  */
 export interface PayloadWalker {
   readonly slots: Slots;
-  readonly elements: ElementCursor;
+  /** An `ElementCursor`, in walkers that have one. The adapter has only the tape. */
+  readonly elements?: any;
   /** The output of `unescape`. Read this property after each call, because a longer string replaces the buffer. */
   readonly unescaped: Uint8Array;
   /**

@@ -1,9 +1,9 @@
 /**
  * The buffer through which a worker reads stored segments. Each worker reuses one for all scans.
  *
- * Touching a new page of memory can cost over 10 µs on a virtual machine, so the ordinary buffer is touched once and
- * kept. A frame that doesn't fit gets a larger buffer, which is dropped at the first refill that doesn't need it. So
- * one huge frame doesn't pin memory.
+ * Touching a new page of memory can cost over 10 µs on a virtual machine, so ordinary frames all go through the same
+ * first bytes. In the kernel's memory, a larger frame spreads into the space reserved behind them. Elsewhere it gets a
+ * buffer of its own, which is dropped at the first refill that doesn't need it.
  *
  * Invariant: `bytes` is never smaller than its initial size, and grows only to the requested size.
  */
@@ -17,6 +17,8 @@ export class Window {
   readonly #ordinary: Uint8Array;
   readonly #ordinaryBytes: number;
   bytes: Uint8Array;
+  /** How much of `bytes` to use. */
+  capacity: number;
 
   /**
    * `ordinaryBytes` is the normal size, from 64 to FRAME_BYTES_MAX, capped at what the kernel has. `memory` selects the
@@ -28,18 +30,14 @@ export class Window {
     this.#ordinary = kernel?.[memory] ?? new Uint8Array(ordinaryBytes);
     this.#ordinaryBytes = Math.min(ordinaryBytes, this.#ordinary.length);
     // Zeroed memory is mapped lazily: writing once here keeps page faults out of the first scan.
-    this.#ordinary.fill(1);
+    this.#ordinary.fill(1, 0, this.#ordinaryBytes);
     this.bytes = this.#ordinary;
+    this.capacity = this.#ordinaryBytes;
   }
 
-  /** True while a frame larger than the ordinary size holds a buffer of its own. */
+  /** True while a large frame holds a buffer of its own. */
   get isGrown(): boolean {
     return this.bytes !== this.#ordinary;
-  }
-
-  /** The usable length of `bytes`. */
-  get capacity(): number {
-    return this.isGrown ? this.bytes.length : this.#ordinaryBytes;
   }
 
   /**
@@ -48,7 +46,7 @@ export class Window {
    */
   reserve(neededBytes: number, from: number, to: number): void {
     const current = this.bytes;
-    if (neededBytes <= this.#ordinaryBytes) {
+    if (neededBytes <= this.#ordinary.length) {
       if (current === this.#ordinary) current.copyWithin(0, from, to);
       else this.#ordinary.set(current.subarray(from, to));
       this.bytes = this.#ordinary;
@@ -58,5 +56,6 @@ export class Window {
       this.bytes = new Uint8Array(neededBytes);
       this.bytes.set(current.subarray(from, to));
     }
+    this.capacity = this.isGrown ? this.bytes.length : Math.max(neededBytes, this.#ordinaryBytes);
   }
 }

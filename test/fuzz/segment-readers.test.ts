@@ -6,6 +6,7 @@
  * through the kernel's window, which is full of what it held before.
  */
 import { describe, expect, it } from 'vitest';
+import { WINDOW_BYTES } from '../../src/core/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { Frame, type FrameReader, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../src/segment/frame.js';
@@ -106,7 +107,7 @@ function disagreement(subject: Subject, bytes: Uint8Array, windows: readonly num
   const ways: DrainOptions[] = [
     {},
     ...windows.map((windowBytes) => ({ windowBytes })),
-    ...[...windows, kernel.window.length].map((windowBytes) => ({ windowBytes, kernel })),
+    ...[...windows, WINDOW_BYTES].map((windowBytes) => ({ windowBytes, kernel })),
     { kernel, source: inlineSource(bytes) },
   ];
   for (const way of ways) {

@@ -3,6 +3,7 @@
  * across the edges of blocks, numbers, nesting and random documents against the decoder, header blocks in batches against
  * theirs, whole programs against the oracle, and frames against the portable reader. Prints `agree` or fails.
  */
+import { WINDOW_BYTES } from '../../src/core/limits.js';
 import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
 import { alikeBlocks } from '../support/alike-blocks.js';
 import {
@@ -128,7 +129,7 @@ function segments(random: Seeded, rounds: number): void {
     const cut = new Uint8Array(bytes.subarray(0, random.chance(0.4) ? random.below(bytes.length) : bytes.length));
     const sealed = random.chance(0.5);
     const wanted = drain('iggy', cut, { sealed });
-    const given = drain('iggy', cut, { sealed, kernel, windowBytes: kernel.window.length });
+    const given = drain('iggy', cut, { sealed, kernel, windowBytes: WINDOW_BYTES });
     if (JSON.stringify(given) !== JSON.stringify(wanted))
       throw new Error(`frames of ${Buffer.from(cut).toString('hex')}`);
   }

@@ -2,6 +2,7 @@
  * The kernel's XxHash3 gives what the library gives, for every way that it has of hashing.
  */
 import { expect, it } from 'vitest';
+import { WINDOW_BYTES } from '../../src/core/limits.js';
 import { Checksums, xxh3Of } from '../../src/segment/checksum.js';
 import { newKernel } from '../support/kernel.js';
 import { Seeded } from '../support/seeded.js';
@@ -9,7 +10,7 @@ import { Seeded } from '../support/seeded.js';
 const kernel = newKernel();
 const { window } = kernel;
 const random = new Seeded(11);
-for (let at = 0; at < window.length; at += 1) window[at] = random.below(256);
+for (let at = 0; at < WINDOW_BYTES; at += 1) window[at] = random.below(256);
 
 function inKernel(start: number, end: number, hash: bigint): boolean {
   return new Checksums(kernel).match(window, start, end, Number(hash >> 32n), Number(hash & 0xffff_ffffn));
@@ -26,9 +27,9 @@ it('is the same at every length up to three blocks of 1,024 bytes, wherever the 
 });
 
 it('is the same for long input, up to the last byte of the window', () => {
-  for (const length of [65_535, 65_536, 65_537, 500_000, window.length]) {
-    const start = window.length - length;
-    expect(inKernel(start, window.length, xxh3Of(window, start, window.length))).toBe(true);
+  for (const length of [65_535, 65_536, 65_537, 500_000, WINDOW_BYTES]) {
+    const start = WINDOW_BYTES - length;
+    expect(inKernel(start, WINDOW_BYTES, xxh3Of(window, start, WINDOW_BYTES))).toBe(true);
   }
 });
 

@@ -1,5 +1,6 @@
 /** The kernel's header walker against the decoder of whole blocks and the corpus, for frames of whole batches. */
 import { describe, expect, it } from 'vitest';
+import { WINDOW_BYTES } from '../../src/core/limits.js';
 import type { Kernel } from '../../src/core/kernel.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
@@ -25,7 +26,7 @@ const kernel = newKernel();
 function load(blocks: readonly Uint8Array[], around = 0x02): void {
   const payload = new Uint8Array(7).fill(around);
   const bytes = encodeIggySegment(blocks.map((headers, offset) => ({ offset, payload, headers })));
-  kernel.window.fill(around);
+  kernel.window.fill(around, 0, WINDOW_BYTES);
   kernel.window.set(bytes, 5);
   const count = kernel.exports.readFrames(5, 5 + bytes.length, kernel.frames.rows, 0);
   expect(count).toBe(blocks.length);

@@ -1,6 +1,7 @@
 /**
  * Puts header blocks into the kernel's window as one batch, and compares what the kernel and the plain decoder read.
  */
+import { WINDOW_BYTES } from '../../src/core/limits.js';
 import type { Kernel } from '../../src/core/kernel.js';
 import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
 import { KernelHeaders, headerReader } from '../../src/segment/kernel-headers.js';
@@ -24,7 +25,7 @@ export function compareBatch(
   const { frames } = kernel;
   const payload = new Uint8Array(7).fill(2);
   const bytes = encodeIggySegment(blocks.map((headers, offset) => ({ offset, payload, headers })));
-  kernel.window.fill(random.pick([0, 1, 2, 0xff]));
+  kernel.window.fill(random.pick([0, 1, 2, 0xff]), 0, WINDOW_BYTES);
   kernel.window.set(bytes, 5);
   const count = kernel.exports.readFrames(5, 5 + bytes.length, frames.rows, 0);
   if (count !== blocks.length) throw new Error(`${count} frames were read of ${blocks.length}`);

@@ -2,13 +2,16 @@
  * The kernel's memory map. All regions are fixed, so nothing is allocated, the memory never grows, and the host's views
  * stay valid. The host reads the addresses from the module's exported globals.
  *
- * Work that doesn't fit these regions is done by the portable TypeScript code.
+ * A program whose tables don't fit these regions runs on the adapter (`src/codec/adapter.ts`).
  *
  * Invariants: regions don't overlap. At least 64 bytes of memory follow the window and every table that is read in
  * whole blocks.
  */
 
 const KIB: usize = 1024;
+
+/** The largest payload that the kernel is given. Regions are sized for it, but a page costs nothing until it is used. */
+export const PAYLOAD_BYTES: usize = 32 * 1024 * KIB;
 
 /** The number of rows in the frame table, and so the most records in a batch. */
 export const FRAME_ROWS: i32 = 256;
@@ -78,9 +81,12 @@ export const TAPE_BYTES: usize = 38 * 64 * KIB;
 export const PACKED_AT: usize = TAPE_AT + TAPE_BYTES;
 export const PACKED_BYTES: usize = 1088 * KIB;
 
-/** The window: the buffer that segment bytes are read into, and that the walkers work on. */
+/**
+ * The window: the buffer that segment bytes are read into, and that the walkers work on. It has room for the largest
+ * frame. Ordinary frames use only its first MiB (`src/source/window.ts`).
+ */
 export const WINDOW_AT: usize = PACKED_AT + PACKED_BYTES;
-export const WINDOW_BYTES: usize = 1024 * KIB;
+export const WINDOW_BYTES: usize = 65 * 1024 * KIB;
 
 /** The output of decompressing one batch. Most need less, and the memory stays untouched until it is needed. */
 export const UNPACKED_AT: usize = WINDOW_AT + WINDOW_BYTES + 64;

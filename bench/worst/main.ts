@@ -1,0 +1,70 @@
+/**
+ * `npm run bench:worst -- [CODEC] [--mib N] [--rounds N]` prints how long the worst payloads that we know keep a worker.
+ *
+ * The times are CPU time for one record and all filters of its case. The first round is shown apart, because it may
+ * also pay for fresh memory and for code that isn't optimised yet. Every round must give the same outcomes.
+ */
+import { parseArgs } from 'node:util';
+import { compileSchema } from '../../src/codec/codecs.js';
+import { DEPTH_MAX } from '../../src/core/limits.js';
+import { FAULT, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../src/core/verdict.js';
+import { compileFilter } from '../../src/filter/dialects.js';
+import { compileProgram } from '../../src/filter/program.js';
+import { programInputs } from '../../src/scan/program-inputs.js';
+import { encodeHeaders } from '../../src/segment/header-encode.js';
+import { regex, theKernel } from '../programs.js';
+import type { WorstCase } from './worst-case.js';
+
+const CASES: Record<string, readonly WorstCase[]> = {
+  json: [],
+
+  cbor: [],
+  avro: [],
+
+  protobuf: [],
+};
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { mib: { type: 'string', default: '1' }, rounds: { type: 'string', default: '5' } },
+});
+const maxPayloadBytes = Math.floor(Number(options.mib) * 2 ** 20);
+
+console.log('| codec | payload | bytes | outcomes | first, ms | median (min–max), ms |\n|---|---|---|---|---|---|');
+for (const [codec, cases] of Object.entries(CASES)) {
+  if (positionals.length > 0 && !positionals.includes(codec)) continue;
+  for (const worst of cases) console.log(`| ${codec} | ${worst.name} | ${measure(worst).join(' | ')} |`);
+}
+
+function measure(worst: WorstCase): (string | number)[] {
+  const kernel = theKernel();
+  const filters = worst.filters.map(
+    ({ dialect, document }) => compileFilter(dialect, JSON.stringify(document), { strict: true, regex }).lowered,
+  );
+  const schemas = new Map(worst.schema === undefined ? [] : [[1, compileSchema(worst.schema)]]);
+  const inputs = programInputs(regex, { maxPayloadBytes, maxDepth: DEPTH_MAX }, kernel);
+  const program = compileProgram(filters, inputs, { schemas });
+  const payload = worst.payload(maxPayloadBytes);
+  const headers = encodeHeaders(
+    worst.schema === undefined ? [] : [{ key: 'agdx.sid', value: { kind: 'u32', value: 1 } }],
+  );
+  kernel.window.set(payload);
+  kernel.window.set(headers, payload.length);
+  const outcomes = new Set<string>();
+  const [first, ...times] = Array.from({ length: Number(options.rounds) + 1 }, () => {
+    const before = process.cpuUsage();
+    program.begin(kernel.window, 0, payload.length, payload.length, payload.length + headers.length, 0);
+    const found = filters.map((_, filter) => program.evaluate(filter));
+    const { user, system } = process.cpuUsage(before);
+    outcomes.add([...new Set(found.map(nameOf))].join(', '));
+    return Math.round((user + system) / 1000);
+  });
+  if (outcomes.size > 1) throw new Error(`${worst.name}: the outcomes differ between rounds`);
+  times.sort((a, b) => a - b);
+  return [payload.length, ...outcomes, first!, `${times[times.length >> 1]} (${times[0]}–${times.at(-1)})`];
+}
+
+function nameOf(outcome: Outcome): string {
+  if (verdictOf(outcome) === FAULT) return REASON_NAMES[reasonOf(outcome)];
+  return verdictOf(outcome) === SELECTED ? 'selected' : 'rejected';
+}

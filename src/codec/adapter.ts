@@ -1,0 +1,124 @@
+/**
+ * The adapter walks payloads without the kernel. It runs a codec's plain decoder and copies the wanted values into
+ * slots, so it knows no rule of any codec. It is many times slower than the kernel, and allocates for every record.
+ *
+ * Decoded text has no place in the record's bytes. Every text therefore poses as escaped text, whose range is an index
+ * into a list of strings.
+ */
+import type { Path } from '../core/path.js';
+import {
+  SLOT_ARRAY,
+  SLOT_DOUBLE,
+  SLOT_FALSE,
+  SLOT_INTEGER,
+  SLOT_INTEGER_WIDE,
+  SLOT_MISSING,
+  SLOT_NEGATIVE_WIDE,
+  SLOT_NULL,
+  SLOT_OBJECT,
+  SLOT_STRING_ESCAPED,
+  SLOT_TRUE,
+  Slots,
+} from '../core/slots.js';
+import type { ValueTape } from '../core/value-tape.js';
+import { NO_REASON, type Reason } from '../core/verdict.js';
+import { closeContainer, setKey } from './tape-cells.js';
+import type { PayloadDecoder, Value } from './value.js';
+import type { DecoderLimits, SchemaWalker } from './walker.js';
+
+export class Adapter implements SchemaWalker {
+  readonly slots: Slots;
+  readonly isBarren = false;
+  unescaped: Uint8Array = new Uint8Array(0);
+  private readonly paths: readonly Path[];
+  private readonly limits: DecoderLimits;
+  private readonly decoders: readonly PayloadDecoder[];
+  private schema = 0;
+  /** The value of each slot, and the texts that slots and cells refer to. Both belong to the last valid payload. */
+  private values: (Value | undefined)[] = [];
+  private texts: string[] = [];
+
+  /** `decoders` has one decoder for each schema, or just one. The adapter fills the current row of `slots`. */
+  constructor(
+    paths: readonly Path[],
+    limits: DecoderLimits,
+    decoders: readonly PayloadDecoder[],
+    slots: Slots = new Slots(paths.length),
+  ) {
+    this.paths = paths;
+    this.limits = limits;
+    this.decoders = decoders;
+    this.slots = slots;
+  }
+
+  chooseSchema(index: number): void {
+    this.schema = index;
+  }
+
+  walk(bytes: Uint8Array, start: number, end: number): Reason {
+    const decoded = this.decoders[this.schema]!(bytes.subarray(start, end), this.limits);
+    if (!decoded.ok) return decoded.reason;
+    this.texts = [];
+    this.values = this.paths.map((path) => path.reduce(stepInto, decoded.value));
+    this.values.forEach((value, slot) => this.put(this.slots, this.slots.base + slot, value));
+    return NO_REASON;
+  }
+
+  unescape(_bytes: Uint8Array, start: number): number {
+    this.unescaped = Buffer.from(this.texts[start]!);
+    return this.unescaped.length;
+  }
+
+  lay(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
+    this.layValue(tape, this.values[slot]!);
+  }
+
+  /** Returns the value's cell. The decoder has limited the depth. */
+  private layValue(tape: ValueTape, value: Value): number {
+    const cell = tape.add();
+    this.put(tape.slots, cell, value);
+    if (Array.isArray(value)) for (const element of value) this.layValue(tape, element);
+    if (value instanceof Map) {
+      for (const [key, member] of value) {
+        const text = this.texts.push(key) - 1;
+        setKey(tape, this.layValue(tape, member), SLOT_STRING_ESCAPED, text, text);
+      }
+    }
+    closeContainer(tape, cell);
+    return cell;
+  }
+
+  private put(slots: Slots, index: number, value: Value | undefined): void {
+    slots.kinds[index] = kindOf(value);
+    if (typeof value === 'string') slots.starts[index] = slots.ends[index] = this.texts.push(value) - 1;
+    if (typeof value === 'number' || typeof value === 'bigint') slots.numbers[index] = Number(value);
+    if (typeof value === 'bigint' && slots.kinds[index] !== SLOT_INTEGER) {
+      slots.high[index] = Number(BigInt.asUintN(32, value >> 32n));
+      slots.low[index] = Number(BigInt.asUintN(32, value));
+    }
+  }
+}
+
+function stepInto(value: Value | undefined, step: string | number): Value | undefined {
+  if (typeof step === 'number') return Array.isArray(value) ? value[step] : undefined;
+  return value instanceof Map ? value.get(step) : undefined;
+}
+
+function kindOf(value: Value | undefined): number {
+  switch (typeof value) {
+    case 'undefined':
+      return SLOT_MISSING;
+    case 'boolean':
+      return value ? SLOT_TRUE : SLOT_FALSE;
+    case 'number':
+      return SLOT_DOUBLE;
+    case 'string':
+      return SLOT_STRING_ESCAPED;
+    case 'bigint':
+      if (Number.isSafeInteger(Number(value))) return SLOT_INTEGER;
+      return value > 0n ? SLOT_INTEGER_WIDE : SLOT_NEGATIVE_WIDE;
+    default:
+      if (value === null) return SLOT_NULL;
+      return Array.isArray(value) ? SLOT_ARRAY : SLOT_OBJECT;
+  }
+}

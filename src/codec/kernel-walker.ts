@@ -1,0 +1,70 @@
+/**
+ * What the kernel's walkers of all codecs share: they hand a payload to the adapter if the kernel can't read it. That
+ * happens if the program's paths or schemas don't fit the kernel's tables, or if the bytes are outside its window.
+ *
+ * Invariant: `unescape` and `lay` go to whichever of the two read the last payload. Both fill the same slots.
+ */
+import type { Kernel } from '../core/kernel.js';
+import type { Slots } from '../core/slots.js';
+import type { ValueTape } from '../core/value-tape.js';
+import type { Reason } from '../core/verdict.js';
+import type { Adapter } from './adapter.js';
+import type { SchemaWalker } from './walker.js';
+
+export abstract class KernelWalker implements SchemaWalker {
+  readonly slots: Slots;
+  isBarren = false;
+  unescaped: Uint8Array = new Uint8Array(0);
+  protected readonly kernel: Kernel;
+  /** The index of the chosen schema. */
+  protected schema = 0;
+  private readonly adapter: Adapter;
+  /** The only bytes that the kernel can read for this walker. Null if the program doesn't fit. */
+  private readonly window: Uint8Array | null;
+  private isAdapted = false;
+
+  /** The walker uses the adapter's slots. They are in the kernel's memory if, and only if, the program fits. */
+  constructor(kernel: Kernel, adapter: Adapter) {
+    this.kernel = kernel;
+    this.adapter = adapter;
+    this.slots = adapter.slots;
+    this.window = this.slots.kinds.buffer === kernel.buffer ? kernel.window : null;
+  }
+
+  chooseSchema(index: number): void {
+    this.schema = index;
+  }
+
+  walk(bytes: Uint8Array, start: number, end: number): Reason {
+    this.isAdapted = bytes !== this.window;
+    if (!this.isAdapted) return this.walkWindow(start, end);
+    this.isBarren = false;
+    this.disown();
+    this.adapter.chooseSchema(this.schema);
+    return this.adapter.walk(bytes, start, end);
+  }
+
+  unescape(bytes: Uint8Array, start: number, end: number): number {
+    if (!this.isAdapted) return this.unescapeWindow(start, end);
+    const length = this.adapter.unescape(bytes, start);
+    this.unescaped = this.adapter.unescaped;
+    return length;
+  }
+
+  lay(tape: ValueTape, bytes: Uint8Array, slot: number): void {
+    if (this.isAdapted) this.adapter.lay(tape, bytes, slot);
+    else this.layWindow(tape, slot);
+  }
+
+  /** Like `walk`, for a payload in the kernel's window. */
+  protected abstract walkWindow(start: number, end: number): Reason;
+
+  /** Like `unescape`, after `walkWindow`. Every call must set `unescaped`, because the adapter sets it too. */
+  protected abstract unescapeWindow(start: number, end: number): number;
+
+  /** Like `lay`, after `walkWindow`. */
+  protected abstract layWindow(tape: ValueTape, slot: number): void;
+
+  /** Leaves the codec's regions of the kernel without an owner, because the adapter is about to overwrite the slots. */
+  protected abstract disown(): void;
+}
