@@ -6,7 +6,7 @@
  * Text is compared as bytes of the record. Only text with escapes is first decoded, into a reused buffer. 64-bit
  * integers are compared as two words. Nothing is allocated.
  */
-import type { ElementCursor, PayloadWalker } from '../codec/walker.js';
+import type { PayloadWalker } from '../codec/walker.js';
 import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
@@ -42,8 +42,8 @@ import {
 export interface Texts {
   /** The current record. The ranges in slots and cells point into its bytes. */
   readonly record: { readonly bytes: Uint8Array; mismatch: boolean };
-  /** Null if text never has escapes. It has `elements` if arrays can be searched. */
-  readonly walker: (Pick<PayloadWalker, 'unescape' | 'unescaped'> & { readonly elements?: ElementCursor }) | null;
+  /** Null if text never has escapes. */
+  readonly walker: Pick<PayloadWalker, 'unescape' | 'unescaped'> | null;
 }
 
 /** A comparison that accepts any value except a missing one. */

@@ -6,17 +6,15 @@
  * The rules come from the table in `compare.ts`. Values are compared in place: text as bytes of the record, 64-bit
  * integers as two words, and arrays and objects on the tape.
  */
-import type { ElementCursor, SoughtNumber } from '../codec/walker.js';
-import { SLOT_MISSING, SLOT_NULL, SLOT_STRING, type Slots } from '../core/slots.js';
+import { SLOT_ARRAY, SLOT_MISSING, SLOT_NULL, SLOT_STRING, type Slots } from '../core/slots.js';
 import { MATCH, NO_MATCH, type Truth, UNKNOWN } from '../core/truth.js';
 import type { ValueTape } from '../core/value-tape.js';
 import {
+  CLASS_ARRAY,
   CLASS_NULL,
-  CLASS_NUMBER,
   CompareLiteral,
   EQUAL,
   OP_CONTAINS,
-  OP_EQ,
   OP_IN,
   OP_NE,
   opCode,
@@ -81,6 +79,42 @@ export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf)
   };
 }
 
+/** Compiles `contains` on a payload value. `cellOf` lays the value on the tape, and is called only for an array. */
+export function containsTest(
+  source: SlotSource,
+  slot: number,
+  leaf: CompareLeaf,
+  tape: ValueTape,
+  cellOf: () => number,
+): Test {
+  const otherwise = compareTest(source, slot, leaf);
+  const literal = new CompareLiteral(leaf.literals[0]!, leaf.numbers);
+  if (pairing(CLASS_ARRAY, literal.valueClass, OP_CONTAINS) !== PAIR_ELEMENTS) return otherwise;
+  const { slots } = source;
+  const { kinds } = slots;
+  return () => {
+    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (kinds[slots.base + slot] !== SLOT_ARRAY) return otherwise();
+    return hasElement(tape, source, cellOf(), literal) ? MATCH : NO_MATCH;
+  };
+}
+
+/** True if some element of the array at cell `array` equals the literal; elements of other types never do. */
+function hasElement(tape: ValueTape, texts: Texts, array: number, literal: CompareLiteral): boolean {
+  const { slots, past } = tape;
+  const { kinds, starts, ends } = slots;
+  const { valueClass } = literal;
+  const { length } = literal.bytes;
+  const end = past[array]!;
+  for (let element = array + 1; element < end; element = past[element]!) {
+    const kind = kinds[element]!;
+    // PERF: most elements are texts that can be ruled out by their length.
+    if (kind === SLOT_STRING && ends[element]! - starts[element]! !== length) continue;
+    if (classOf(kind) === valueClass && orderAt(texts, slots, element, literal) === EQUAL) return true;
+  }
+  return false;
+}
+
 /** Fast path for the most common leaf: `eq` between a text literal and text without escapes. */
 function textEqualityTest(
   source: SlotSource,
@@ -114,9 +148,6 @@ class Comparison implements ValueComparison {
   private readonly undecided: Undecided;
   /** For `contains` and `prefix` on text. */
   private readonly matcher: TextMatcher | null;
-  /** For `contains` on arrays. `sought` is the prepared search if the literal is a number. */
-  private readonly elements: ElementCursor | null;
-  private readonly sought: SoughtNumber | null;
 
   constructor(texts: Texts, op: OpCode, literal: CompareLiteral, whole: WholeValue | null, leaf: CompareLeaf) {
     this.texts = texts;
@@ -129,9 +160,6 @@ class Comparison implements ValueComparison {
       scalar.kind === 'string' && (leaf.op === 'contains' || leaf.op === 'prefix')
         ? literalMatcher(leaf.op, scalar.value)
         : null;
-    this.elements = op === OP_CONTAINS ? (texts.walker?.elements ?? null) : null;
-    const seeks = literal.valueClass === CLASS_NUMBER && !Number.isNaN(literal.number);
-    this.sought = seeks && this.elements !== null ? this.elements.seek(literal.number) : null;
   }
 
   at(slots: Slots, index: number): Truth {
@@ -149,7 +177,7 @@ class Comparison implements ValueComparison {
       case PAIR_UNDECIDABLE:
         return undecided.incomparable;
       case PAIR_ELEMENTS:
-        return this.hasElement(this.elements!, slots, index) ? MATCH : NO_MATCH;
+        throw new Error('arrays are searched on the tape only');
       case PAIR_WHOLE:
         return this.whole!.equals(index) === (op !== OP_NE) ? MATCH : NO_MATCH;
       case PAIR_MISMATCH:
@@ -166,21 +194,6 @@ class Comparison implements ValueComparison {
     }
     const length = walker!.unescape(record.bytes, start, end);
     return matcher.match(walker!.unescaped, 0, length) === TEXT_YES ? MATCH : NO_MATCH;
-  }
-
-  /** True if some element of the array at `index` equals the literal; elements of other types never do. */
-  private hasElement(elements: ElementCursor, array: Slots, index: number): boolean {
-    const { texts, literal } = this;
-    const { kinds, starts, ends } = elements.slots;
-    const wantedLength = literal.bytes.length;
-    elements.open(texts.record.bytes, array.starts[index]!, array.ends[index]!, this.sought, index - array.base);
-    while (elements.next()) {
-      // PERF: most elements are texts that can be ruled out by their length.
-      if (kinds[0] === SLOT_STRING && ends[0]! - starts[0]! !== wantedLength) continue;
-      const pair = pairing(classOf(kinds[0]!), literal.valueClass, OP_EQ);
-      if (pair === PAIR_COMPARED && orderAt(texts, elements.slots, 0, literal) === EQUAL) return true;
-    }
-    return false;
   }
 }
 

@@ -9,10 +9,11 @@ import { forEachLeaf, type Leaf, type LoweredFilter, type Step, type ValueSource
 
 type PayloadSource = ValueSource & { readonly from: 'payload' | 'within' };
 
-/** Returns true if the leaf needs the tape, and false if its slot is enough. */
+/** Returns true if the leaf may need the tape, and false if its slot is enough. */
 export function needsTape(leaf: Leaf): boolean {
   const { node, source } = leaf;
   if (source.from !== 'payload' && source.from !== 'header') return true;
+  if (node === 'compare' && leaf.op === 'contains') return source.from === 'payload';
   return (
     node === 'some' || (node === 'compare' && leaf.literals.some(({ kind }) => kind === 'array' || kind === 'object'))
   );
@@ -38,10 +39,8 @@ export class LaidPaths {
     const { path } = source;
     let length = 0;
     while (length < path.length && !this.keys.has(pathKey(path.slice(0, length)))) length += 1;
-    const keys = path.slice(length).map((key) => {
-      if (typeof key === 'number') throw new Error('a path to a value on the tape must contain only keys');
-      return { key, index: -1 };
-    });
+    // A step with an index would also take a key. Only `contains` has indexes in its path, and it checks its slot first.
+    const keys = path.slice(length).map((key) => ({ key: String(key), index: typeof key === 'number' ? key : -1 }));
     return [path.slice(0, length), source.from === 'within' ? [...keys, ...source.steps] : keys];
   }
 }

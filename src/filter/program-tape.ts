@@ -7,7 +7,7 @@
  * it. An array is therefore parsed once per record. Each condition on it only pays for its own tests, up to the first
  * element that matches.
  *
- * These tests are two-valued. A leaf below a `some` never lays anything, so cells don't move during a loop over
+ * All but `contains` are two-valued. A leaf below a `some` never lays anything, so cells don't move during a loop over
  * elements. Nothing is allocated per record unless the tape has to grow.
  */
 import { pathKey } from '../core/path.js';
@@ -16,7 +16,7 @@ import { MATCH, NO_MATCH } from '../core/truth.js';
 import type { ValueTape } from '../core/value-tape.js';
 import type { Leaf, Predicate, Step } from './ir.js';
 import type { Texts } from './program-cell.js';
-import { comparisonOf } from './program-compare.js';
+import { comparisonOf, containsTest } from './program-compare.js';
 import type { Test } from './program-leaf.js';
 import type { LayHeaders, ProgramDeps } from './program-deps.js';
 import { elementAt, lastUnder, memberKey, type MemberKey, NOWHERE } from './program-members.js';
@@ -120,11 +120,15 @@ export class TapeTests {
     const slot = isOfHeaders ? 0 : payload.slots.get(pathKey(path))!;
     const values = isOfHeaders ? this.headersOf(source.record) : this.slotsOf(source);
     const texts: Texts = isOfHeaders ? source.record.headerTexts : source;
-    const test = this.cellTest(leaf, texts);
     const { tape } = this;
+    const cellOf = (): number => stepInto(tape, texts, values.cellOf(slot), steps);
+    if (from === 'payload' && leaf.node === 'compare' && leaf.op === 'contains') {
+      return containsTest(source, payload.slots.get(pathKey(leaf.source.path))!, leaf, tape, cellOf);
+    }
+    const test = this.cellTest(leaf, texts);
     return () => {
       if (!source.isReady && !source.load()) return source.whyNotLoaded();
-      return test(stepInto(tape, texts, values.cellOf(slot), steps)) ? MATCH : NO_MATCH;
+      return test(cellOf()) ? MATCH : NO_MATCH;
     };
   }
 

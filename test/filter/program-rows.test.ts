@@ -35,7 +35,6 @@ function inRows(inputs: ProgramDeps): ProgramDeps {
       const { slots, turn } = rowsOver(walker.slots);
       return {
         slots,
-        elements: walker.elements,
         isBarren: false,
         get unescaped() {
           return walker.unescaped;
