@@ -136,6 +136,22 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   },
 ];
 
+/**
+ * What each part of `src/filter` may import of the others; all may import the shared files beside them. The oracle
+ * judges the engine in tests, so neither may reach the other.
+ */
+const FILTER_PARTS: Record<string, readonly string[]> = {
+  shared: [],
+  oracle: [],
+  engine: [],
+  // A filter's cost depends on whether the engine can index it.
+  advice: ['oracle/', 'engine/equality.ts'],
+  dialect: ['advice/'],
+};
+
+/** The shared files: the tree and its paths, comparisons, and the rules for text and patterns. */
+const FILTER_SHARED = /\/(ir|paths|compare|(rust-)?regex|utf8-ranges|(coerce|text|pattern)(-[a-z]+)?)\.ts$/;
+
 /** Pure folders: time, processes and timers come in as values (docs/architecture.md). */
 const PURE = ['core', 'wire', 'segment', 'codec', 'filter', 'admission'];
 
@@ -249,43 +265,34 @@ describe('the import table', () => {
     expect(notBundled.sort()).toEqual(installed.sort());
   });
 
-  it('lets the oracle and the program share only the tables of compare, paths, coerce and text', () => {
-    const byPath = new Map(product.map((file) => [file.path, file]));
-    const reach = (start: string): Set<string> => {
-      const seen = new Set<string>();
-      const queue = [start];
-      while (queue.length > 0) {
-        const path = queue.pop()!;
-        if (seen.has(path)) continue;
-        seen.add(path);
-        const file = byPath.get(path);
-        for (const specifier of file?.imports ?? []) {
-          const target = localTarget(file!, specifier);
-          if (target !== null) queue.push(target);
-        }
-      }
-      return seen;
-    };
-    const oracle = reach('src/filter/evaluate.ts');
-    const program = reach('src/filter/program.ts');
-    const shared = [...oracle].filter((path) => program.has(path) && !path.startsWith('src/core/'));
-    const allowed =
-      /^src\/filter\/(ir|regex|(compare|paths|coerce|text)(-[a-z0-9-]+)?)\.ts$|^src\/codec\/(value|walker|slots)\.ts$/;
-    expect(shared.filter((path) => !allowed.test(path))).toEqual([]);
-    expect(oracle.has('src/filter/program.ts')).toBe(false);
-    expect(program.has('src/filter/evaluate.ts')).toBe(false);
+  it('keeps the parts of src/filter apart', () => {
+    const prefix = 'src/filter/';
+    const partOf = (path: string): string => /^src\/filter\/([^/]+)\//.exec(path)?.[1] ?? 'shared';
+    const files = source.filter(({ path }) => path.startsWith(prefix));
+    expect(new Set(files.map(({ path }) => partOf(path)))).toEqual(new Set(Object.keys(FILTER_PARTS)));
+    const faults = files.flatMap((file) => {
+      const part = partOf(file.path);
+      return file.imports
+        .map((specifier) => localTarget(file, specifier) ?? specifier)
+        .filter((target) => ![part, 'shared'].includes(partOf(target)))
+        .filter((target) => !FILTER_PARTS[part]!.some((allowed) => target.startsWith(prefix + allowed)))
+        .map((target) => `${file.path} → ${target}`);
+    });
+    expect(faults).toEqual([]);
+    const shared = files.map(({ path }) => path).filter((path) => partOf(path) === 'shared');
+    expect(shared.filter((path) => !FILTER_SHARED.test(path))).toEqual([]);
   });
 });
 
 describe('a filter language', () => {
-  const names = readdirSync(join(ROOT, 'src/filter/dialect'));
+  const names = readdirSync(join(ROOT, 'src/filter/dialect')).filter((name) => !name.endsWith('.ts'));
   /** The list of languages, examples for people, and the client, whose builders are the languages' own. */
-  const mayName = /^src\/(filter\/(dialect\/|dialect-list\.ts)|http\/openapi-examples\.ts|client\/)/;
+  const mayName = /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/openapi-examples\.ts|client\/)/;
 
   it('is named nowhere outside its folder but in the list', () => {
     const name = `(?:${names.join('|')})`;
     // As a value, as a key, in an import; what descriptions say to people is their business.
-    const asCode = new RegExp(`(['"\`])${name}\\1|(?:^|\\{)\\s*${name}\\??:|dialect/${name}/`, 'm');
+    const asCode = new RegExp(`(['"\`])${name}\\1|(?:^|\\{)\\s*${name}\\??:|(?:dialect|'\\.)/${name}/`, 'm');
     const faults = product.flatMap(({ path, text }) => {
       const code = text.replaceAll(/\/\*[\s\S]*?\*\/|(?<!:)\/\/[^\n]*/g, '');
       const found = mayName.test(path) ? null : asCode.exec(code);
@@ -295,11 +302,9 @@ describe('a filter language', () => {
   });
 
   it('is a line of the list that nothing else stands in', () => {
-    const list = product.find(({ path }) => path === 'src/filter/dialect-list.ts')!;
+    const list = product.find(({ path }) => path === 'src/filter/dialect/dialect-list.ts')!;
     const [, ...lines] = list.text.trimEnd().split('\n');
-    expect(lines.toSorted()).toEqual(
-      names.map((name) => `export { ${name} } from './dialect/${name}/dialect.js';`).toSorted(),
-    );
+    expect(lines.toSorted()).toEqual(names.map((name) => `export { ${name} } from './${name}/dialect.js';`).toSorted());
   });
 });
 

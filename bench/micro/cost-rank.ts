@@ -15,7 +15,7 @@ import { costOf, ENGINES, kernelOf, programOf } from '../programs.js';
 import { rankCorrelation } from '../rank-correlation.js';
 import type { FrameTable, Kernel } from '../../src/core/kernel.js';
 import { SELECTED, verdictOf } from '../../src/core/verdict.js';
-import type { Program } from '../../src/filter/program.js';
+import type { Program } from '../../src/filter/engine/program.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';

@@ -35,7 +35,7 @@ export function register(program: Command): void {
 }
 
 async function runConvert(file: string, options: ConvertArguments, output: CommandOutput): Promise<number> {
-  const { conversionBetween } = await import('../filter/convert.js');
+  const { conversionBetween } = await import('../filter/dialect/convert.js');
   const convert = conversionBetween(options.from, options.to);
   const bytes = readWhole(file);
   try {

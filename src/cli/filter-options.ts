@@ -97,7 +97,7 @@ export async function filterPairOf(
   const dialect = options.withDialect ?? options.dialect;
   const b = filterOf(files.b, dialect === undefined ? options : { ...options, dialect });
   const { besideMembers } = await import('../scan/plan-beside.js');
-  const { DEFAULT_DIALECT, dialectNamed } = await import('../filter/dialects.js');
+  const { DEFAULT_DIALECT, dialectNamed } = await import('../filter/dialect/dialects.js');
   const known = (given: GivenFilter): readonly string[] =>
     besideMembers(dialectNamed(given.dialect ?? DEFAULT_DIALECT));
   return { a: without(a, known(b), known(a)), b: without(b, known(a), known(b)) };

@@ -4,9 +4,9 @@
  */
 import { compileSchema, type WriterSchema } from '../codec/codecs.js';
 import { refuse } from '../core/error-codes.js';
-import { besideDefaults } from '../filter/beside.js';
-import type { BesideFilter, Dialect } from '../filter/compiled-filter.js';
-import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialects.js';
+import { besideDefaults } from '../filter/dialect/beside.js';
+import type { BesideFilter, Dialect } from '../filter/dialect/compiled-filter.js';
+import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
 import { EVERYTHING, type LoweredFilter } from '../filter/ir.js';
 import type { RegexEngine } from '../filter/regex.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';

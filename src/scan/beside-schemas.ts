@@ -4,9 +4,9 @@
  * (docs/contract/laser-filter.md §5).
  */
 import { refuse } from '../core/error-codes.js';
-import type { BesideFilter, FilterWarning } from '../filter/compiled-filter.js';
-import type { KnownSchemas } from '../filter/known-schemas.js';
-import { schemasOfIds } from '../filter/schema-ids.js';
+import type { BesideFilter, FilterWarning } from '../filter/dialect/compiled-filter.js';
+import type { KnownSchemas } from '../filter/dialect/known-schemas.js';
+import { schemasOfIds } from '../filter/dialect/schema-ids.js';
 
 /** Checks the ids. `field` points at `schema_refs` in the request. Warnings point at the filter as a whole. */
 export function checkBesideSchemas(

@@ -15,10 +15,10 @@ import { type ErrorCode, type Problem, Refusal, refuse } from '../core/error-cod
 import type { Kernel } from '../core/kernel.js';
 import { FILTER_TEXTS_CACHED_MAX, PATTERNS_PER_SCAN_MAX, PAYLOAD_BYTES_MAX, SCANS_CACHED_MAX } from '../core/limits.js';
 import { ValueTape } from '../core/value-tape.js';
-import { BESIDE_FIELD, type CompiledFilter, type FilterWarning } from '../filter/compiled-filter.js';
-import { compileFilter, dialectNamed } from '../filter/dialects.js';
+import { BESIDE_FIELD, type CompiledFilter, type FilterWarning } from '../filter/dialect/compiled-filter.js';
+import { compileFilter, dialectNamed } from '../filter/dialect/dialects.js';
 import { type EvaluationLimits, EVERYTHING, forEachLeaf, type LoweredFilter } from '../filter/ir.js';
-import { compileProgram, type Program } from '../filter/program.js';
+import { compileProgram, type Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../wire/continuation.js';
 import { decodeMsgpack } from '../wire/msgpack.js';

@@ -9,9 +9,9 @@
  * Invariant: `only_a`, `only_b`, `both` and `neither` add up to the examined records and bytes.
  */
 import { FAULT, NO_REASON, type Outcome, outcome, reasonOf, REJECTED, SELECTED } from '../core/verdict.js';
-import { Evaluator } from '../filter/evaluate.js';
-import { addExample } from '../filter/funnel.js';
-import type { Program } from '../filter/program.js';
+import { Evaluator } from '../filter/oracle/evaluate.js';
+import { addExample } from '../filter/advice/funnel.js';
+import type { Program } from '../filter/engine/program.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import type { DiffReply } from '../wire/preview.js';
 import { type CompiledFilterEntry, type CompiledScan, SCAN_LIMITS } from './compile.js';

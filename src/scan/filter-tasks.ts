@@ -6,8 +6,8 @@
  */
 import { TRUTH_NAMES } from '../core/truth.js';
 import { NO_REASON, type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../core/verdict.js';
-import { type EvaluatedRecord, Evaluator } from '../filter/evaluate.js';
-import { explain, type ExplainedNode } from '../filter/explain.js';
+import { type EvaluatedRecord, Evaluator } from '../filter/oracle/evaluate.js';
+import { explain, type ExplainedNode } from '../filter/advice/explain.js';
 import type { EvaluationLimits } from '../filter/ir.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../wire/filter-request.js';
 import { optionsOf, SCAN_LIMITS, type ScanCompiler } from './compile.js';

@@ -8,8 +8,8 @@
 import { type CodecName, CODECS } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
 import { SCHEMA_BYTES_MAX } from '../core/limits.js';
-import { besideDefaults } from '../filter/beside.js';
-import type { BesideFilter, BesideRules, Dialect } from '../filter/compiled-filter.js';
+import { besideDefaults } from '../filter/dialect/beside.js';
+import type { BesideFilter, BesideRules, Dialect } from '../filter/dialect/compiled-filter.js';
 import type { ValidateRequest } from '../wire/filter-request.js';
 
 /** Options that every dialect has, either inside its filters or next to them. */

@@ -7,7 +7,7 @@
  */
 import { refuse } from '../core/error-codes.js';
 import { FILTER_TEXT_BYTES_MAX } from '../core/limits.js';
-import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialects.js';
+import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
 import type { TestRequest, ValidateRequest } from '../wire/filter-request.js';
 import type { FilterEntryInput } from '../wire/scan-request.js';
 import { type BesideMembers, besideMembers, planBeside } from './plan-beside.js';

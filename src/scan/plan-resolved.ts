@@ -8,7 +8,7 @@
  */
 import { refuse } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits.js';
-import { DIALECTS } from '../filter/dialects.js';
+import { DIALECTS } from '../filter/dialect/dialects.js';
 import { checked } from '../wire/check.js';
 import type { ResolvedPolicy } from '../wire/policy.js';
 import { type FilterEntryInput, SavedMembersSchema, type ScanRequest, type StartInput } from '../wire/scan-request.js';

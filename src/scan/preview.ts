@@ -9,10 +9,10 @@
  */
 import { PREVIEW_TEXT_BYTES } from '../core/limits.js';
 import { FAULT, isDataFault, type Outcome, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
-import { Evaluator } from '../filter/evaluate.js';
-import { Funnel, type FunnelNode } from '../filter/funnel.js';
+import { Evaluator } from '../filter/oracle/evaluate.js';
+import { Funnel, type FunnelNode } from '../filter/advice/funnel.js';
 import type { FaultPolicy } from '../filter/ir.js';
-import type { Program } from '../filter/program.js';
+import type { Program } from '../filter/engine/program.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import type { FunnelNodeReply, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import { type CompiledFilterEntry, type CompiledScan, SCAN_LIMITS } from './compile.js';

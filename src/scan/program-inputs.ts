@@ -5,7 +5,7 @@ import { walkerMakers, type WriterSchema } from '../codec/codecs.js';
 import type { Kernel } from '../core/kernel.js';
 import { ValueTape } from '../core/value-tape.js';
 import type { EvaluationLimits } from '../filter/ir.js';
-import type { ProgramDeps } from '../filter/program-deps.js';
+import type { ProgramDeps } from '../filter/engine/deps.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { HeaderTape } from '../segment/header-tape.js';
 import { headerReader } from '../segment/kernel-headers.js';

@@ -16,7 +16,7 @@
  */
 import type { FrameTable } from '../core/kernel.js';
 import type { Outcome } from '../core/verdict.js';
-import type { Program } from '../filter/program.js';
+import type { Program } from '../filter/engine/program.js';
 import type { Frame } from '../segment/frame.js';
 import type { PieceWanted } from '../source/log-piece.js';
 import type { CompiledFilterEntry } from './compile.js';

@@ -12,7 +12,7 @@
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits.js';
 import { REJECTED, verdictOf } from '../core/verdict.js';
-import type { Program } from '../filter/program.js';
+import type { Program } from '../filter/engine/program.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import {
   CURSOR_DAMAGED,

@@ -14,7 +14,7 @@ import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { SCHEMAS_CACHED_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../core/limits.js';
 import type { Path } from '../core/path.js';
 import type { PathShape } from '../codec/schema-shape.js';
-import type { KnownSchema } from '../filter/known-schemas.js';
+import type { KnownSchema } from '../filter/dialect/known-schemas.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import type { SchemaSpec } from './task.js';
 

@@ -17,7 +17,7 @@ import { INTERNAL_FAULT, type Problem, Refusal } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
 import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, WINDOW_BYTES } from '../core/limits.js';
 import { isMemoryExhausted } from '../core/memory-exhausted.js';
-import type { Program } from '../filter/program.js';
+import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { FrameCursor } from '../source/frame-cursor.js';
 import type { LogPiece } from '../source/log-piece.js';

@@ -11,7 +11,7 @@ import { refuse } from '../core/error-codes.js';
 import type { HeaderValue } from '../core/header-value.js';
 import { pointerToken } from '../core/json-pointer.js';
 import { plainJson, type PlainJson } from '../core/plain-json.js';
-import type { EvaluatedRecord } from '../filter/evaluate.js';
+import type { EvaluatedRecord } from '../filter/oracle/evaluate.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../segment/header-block.js';
 
 const ROOT = '/record';

@@ -3,8 +3,8 @@
  * index or any skipping.
  */
 import type { Outcome } from '../core/verdict.js';
-import type { EvaluatedRecord } from '../filter/evaluate.js';
-import type { Program } from '../filter/program.js';
+import type { EvaluatedRecord } from '../filter/oracle/evaluate.js';
+import type { Program } from '../filter/engine/program.js';
 import { watchedRecord } from './watched-record.js';
 
 export abstract class WatchedProgram implements Program {

@@ -5,7 +5,7 @@
  * memory, which text decoders don't accept.
  */
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
-import type { EvaluatedRecord } from '../filter/evaluate.js';
+import type { EvaluatedRecord } from '../filter/oracle/evaluate.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../segment/header-block.js';
 import { SCAN_LIMITS } from './compile.js';
 

@@ -1,6 +1,6 @@
 /** Which languages can be written as which. */
 import { expect, it } from 'vitest';
-import { conversionBetween } from '../../src/filter/convert.js';
+import { conversionBetween } from '../../src/filter/dialect/convert.js';
 import { problemFrom } from '../support/refused.js';
 
 it('finds the conversion that a language has', () => {

@@ -1,6 +1,6 @@
 /** Cost classes and scores: what each class means, and in which order the score puts filters. */
 import { describe, expect, it } from 'vitest';
-import { filterCost, type FilterCost } from '../../src/filter/cost.js';
+import { filterCost, type FilterCost } from '../../src/filter/advice/cost.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { readsPayload, type Predicate } from '../../src/filter/ir.js';
 import { randomFilter } from '../support/random-filter.js';

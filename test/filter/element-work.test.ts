@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
 import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
-import { Evaluator } from '../../src/filter/evaluate.js';
+import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
-import { compileProgram } from '../../src/filter/program.js';
+import { compileProgram } from '../../src/filter/engine/program.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 import { loweredIn } from '../support/languages.js';
 import { storedRecord } from '../support/oracle.js';

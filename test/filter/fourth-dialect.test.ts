@@ -2,7 +2,7 @@
  * A fourth filter language, as docs/new-language.md shows it: with one line in the list it runs everywhere.
  */
 import { expect, test, vi } from 'vitest';
-import { DIALECTS, dialectTable } from '../../src/filter/dialects.js';
+import { DIALECTS, dialectTable } from '../../src/filter/dialect/dialects.js';
 import { testFilter, validateFilter } from '../../src/scan/filter-tasks.js';
 import { planTest, planValidate } from '../../src/scan/plan-filter.js';
 import { problemFrom } from '../support/refused.js';
@@ -11,7 +11,7 @@ import { filterText, requestOf, segmentOf } from '../support/scan-requests.js';
 import { has } from './dialect/has/dialect.js';
 
 // The one line outside its folder.
-vi.mock('../../src/filter/dialect-list.js', async (actual) => ({
+vi.mock('../../src/filter/dialect/dialect-list.js', async (actual) => ({
   ...(await actual<object>()),
   has: (await import('./dialect/has/dialect.js')).has,
 }));

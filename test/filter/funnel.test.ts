@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { REJECTED, verdictOf } from '../../src/core/verdict.js';
 import { EXAMPLE_OFFSETS_MAX } from '../../src/core/limits.js';
-import { Funnel, type FunnelNode } from '../../src/filter/funnel.js';
+import { Funnel, type FunnelNode } from '../../src/filter/advice/funnel.js';
 import { nodes, recountFunnel } from '../support/funnel-model.js';
 import { givenRecord, oracleOf, storedRecord } from '../support/oracle.js';
 import { randomFilter } from '../support/random-filter.js';

@@ -12,7 +12,7 @@ import { orbitSchemasOf } from '../../bench/programs.js';
 import type { PayloadWalker } from '../../src/codec/walker.js';
 import { SELECTED, verdictOf } from '../../src/core/verdict.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
-import { compileProgram } from '../../src/filter/program.js';
+import { compileProgram } from '../../src/filter/engine/program.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
 import { beginRecord, DEFAULT_LIMITS } from '../support/program.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
-import { needleGateOf } from '../../src/filter/needles.js';
+import { needleGateOf } from '../../src/filter/engine/needles.js';
 import { cachedRegexEngine } from '../support/regex-engine.js';
 
 const text = (value: string) => ({ kind: 'string', value });

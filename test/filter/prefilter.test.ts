@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { REJECTED, verdictOf } from '../../src/core/verdict.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
-import { compileProgram, type Program } from '../../src/filter/program.js';
+import { compileProgram, type Program } from '../../src/filter/engine/program.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { beginRecord, DEFAULT_LIMITS } from '../support/program.js';

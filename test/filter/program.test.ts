@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_MAX } from '../../src/core/limits.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import type { LoweredFilter, CompareLeaf, Predicate } from '../../src/filter/ir.js';
-import { compileProgram, type Program } from '../../src/filter/program.js';
+import { compileProgram, type Program } from '../../src/filter/engine/program.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { beginRecord, DEFAULT_LIMITS, programOf, shown } from '../support/program.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { NO_REASON, outcome, REJECTED } from '../../src/core/verdict.js';
-import { compileProgram } from '../../src/filter/program.js';
+import { compileProgram } from '../../src/filter/engine/program.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { encodeIggySegment, type IggyRecord } from '../../src/segment/iggy/writer.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { stepsOf } from '../../src/filter/dialect/net/lower.js';
 import type { Step } from '../../src/filter/ir.js';
-import { payloadSource } from '../../src/filter/steps.js';
+import { payloadSource } from '../../src/filter/dialect/steps.js';
 
 const key = (name: string): Step => ({ key: name, index: -1 });
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import { SELECTED, verdictOf } from '../../src/core/verdict.js';
-import { compileProgram, type Program } from '../../src/filter/program.js';
+import { compileProgram, type Program } from '../../src/filter/engine/program.js';
 import { loweredIn } from '../support/languages.js';
 import { beginRecord } from '../support/program.js';
 import { WALKER_ENGINES } from '../support/walker-engines.js';

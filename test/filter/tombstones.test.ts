@@ -5,9 +5,9 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../src/core/record-marks.js';
-import { Evaluator } from '../../src/filter/evaluate.js';
+import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
-import { compileProgram } from '../../src/filter/program.js';
+import { compileProgram } from '../../src/filter/engine/program.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { loweredIn } from '../support/languages.js';
 import { storedRecord } from '../support/oracle.js';

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import type { Outcome } from '../../src/core/verdict.js';
-import { Evaluator } from '../../src/filter/evaluate.js';
-import { compileProgram } from '../../src/filter/program.js';
+import { Evaluator } from '../../src/filter/oracle/evaluate.js';
+import { compileProgram } from '../../src/filter/engine/program.js';
 import { compareFilters } from '../support/language-differential.js';
 import { storedRecord } from '../support/oracle.js';
 import { shown } from '../support/program.js';

@@ -2,7 +2,7 @@
  * Filters of every language over HTTP: what the capabilities say of them, both encodings, and refusals that say where.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DIALECTS } from '../../src/filter/dialects.js';
+import { DIALECTS } from '../../src/filter/dialect/dialects.js';
 import { decodeMsgpack, encodeMsgpack } from '../../src/wire/msgpack.js';
 import { problemDocument } from '../../src/wire/problem.js';
 import {

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ERROR_CATALOGUE } from '../../src/core/error-codes.js';
-import { DIALECTS } from '../../src/filter/dialects.js';
+import { DIALECTS } from '../../src/filter/dialect/dialects.js';
 import { decodeMsgpack, decodeMsgpackFrames } from '../../src/wire/msgpack.js';
 import { newCatalog } from '../support/catalog.js';
 import { saveWhatExamplesSpeakOf } from '../support/catalog-examples.js';

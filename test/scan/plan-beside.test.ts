@@ -1,7 +1,7 @@
 /** What may stand beside a filter, by the rules of its language (docs/contract/scan-protocol.md §1 "A filter entry"). */
 import { describe, expect, test } from 'vitest';
 import { SCHEMA_BYTES_MAX } from '../../src/core/limits.js';
-import type { BesideRules, Dialect } from '../../src/filter/compiled-filter.js';
+import type { BesideRules, Dialect } from '../../src/filter/dialect/compiled-filter.js';
 import { type BesideMembers, besideMembers, planBeside } from '../../src/scan/plan-beside.js';
 import { problemFrom } from '../support/refused.js';
 

@@ -2,14 +2,14 @@
  * The funnel worked out another way: every leaf is asked on its own, the tree is put together by the truth tables, and
  * the rejecting node is found by trying, for every node, whether the root could still have matched.
  *
- * It shares no code with `filter/funnel.ts`: no visitor, no short-circuit and no descent; only the judgement of a single
+ * It shares no code with `filter/advice/funnel.ts`: no visitor, no short-circuit and no descent; only the judgement of a single
  * leaf is the oracle's.
  */
 import type { DecoderLimits } from '../../src/codec/walker.js';
 import { REASON_NAMES, reasonOf, REJECTED, verdictOf } from '../../src/core/verdict.js';
-import { type EvaluatedRecord, type Evaluator, isUnjudged } from '../../src/filter/evaluate.js';
+import { type EvaluatedRecord, type Evaluator, isUnjudged } from '../../src/filter/oracle/evaluate.js';
 import type { Predicate } from '../../src/filter/ir.js';
-import { labelOf } from '../../src/filter/labels.js';
+import { labelOf } from '../../src/filter/advice/labels.js';
 
 type Truth = 'match' | 'no_match' | 'unknown';
 

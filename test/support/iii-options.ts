@@ -1,6 +1,6 @@
 /** The options that tests pass along with `iii` filters. */
-import { besideDefaults } from '../../src/filter/beside.js';
-import type { BesideFilter } from '../../src/filter/compiled-filter.js';
+import { besideDefaults } from '../../src/filter/dialect/beside.js';
+import type { BesideFilter } from '../../src/filter/dialect/compiled-filter.js';
 import { III_BESIDE } from '../../src/filter/dialect/iii/compile.js';
 
 /** The defaults of the language, and what a test says otherwise. */

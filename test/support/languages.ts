@@ -1,7 +1,7 @@
 /** Compiles a filter of any language from its text and options, for the engine tests. */
-import { besideDefaults } from '../../src/filter/beside.js';
-import type { BesideFilter } from '../../src/filter/compiled-filter.js';
-import { compileFilter, DIALECTS } from '../../src/filter/dialects.js';
+import { besideDefaults } from '../../src/filter/dialect/beside.js';
+import type { BesideFilter } from '../../src/filter/dialect/compiled-filter.js';
+import { compileFilter, DIALECTS } from '../../src/filter/dialect/dialects.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
 import { cachedRegexEngine } from './regex-engine.js';
 

@@ -1,6 +1,6 @@
 /** Options under which tests compile filters of the `net` language: strict mode unless they say otherwise. */
-import { besideDefaults } from '../../src/filter/beside.js';
-import type { BesideFilter, CompileOptions } from '../../src/filter/compiled-filter.js';
+import { besideDefaults } from '../../src/filter/dialect/beside.js';
+import type { BesideFilter, CompileOptions } from '../../src/filter/dialect/compiled-filter.js';
 import { NET_BESIDE } from '../../src/filter/dialect/net/compile.js';
 import type { RegexEngine } from '../../src/filter/regex.js';
 

@@ -4,8 +4,8 @@
 import type { HeaderValue } from '../../src/core/header-value.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../src/core/record-marks.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
-import { Evaluator } from '../../src/filter/evaluate.js';
-import type { EvaluatedRecord } from '../../src/filter/evaluate.js';
+import { Evaluator } from '../../src/filter/oracle/evaluate.js';
+import type { EvaluatedRecord } from '../../src/filter/oracle/evaluate.js';
 import { rustRegexEngine } from '../../src/filter/rust-regex.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
 import { loadRegexModule } from '../../workers/regex-module.js';

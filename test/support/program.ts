@@ -2,7 +2,7 @@
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import { type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../src/core/verdict.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
-import { compileProgram, type Program } from '../../src/filter/program.js';
+import { compileProgram, type Program } from '../../src/filter/engine/program.js';
 import { cachedRegexEngine } from './regex-engine.js';
 import { compiledSchemas, NO_SOURCES } from './schemas.js';
 import { TYPESCRIPT_ENGINE, type WalkerEngine } from './walker-engine.js';

@@ -2,7 +2,7 @@
  * Puts a batch of records into an engine's memory one after another, as in a segment. The gaps between them are empty
  * or filled with varying bytes that a walker could mistake for content.
  */
-import type { Program } from '../../src/filter/program.js';
+import type { Program } from '../../src/filter/engine/program.js';
 import type { Seeded } from './seeded.js';
 import { SURROUNDINGS } from './surroundings.js';
 import { BATCH_RECORDS_MAX, type StagedRecord, type WalkerEngine } from './walker-engine.js';

@@ -9,7 +9,7 @@ import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import type { Path } from '../../src/core/path.js';
 import type { EvaluationLimits } from '../../src/filter/ir.js';
 import { ValueTape } from '../../src/core/value-tape.js';
-import type { ProgramDeps } from '../../src/filter/program-deps.js';
+import type { ProgramDeps } from '../../src/filter/engine/deps.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { cachedRegexEngine } from './regex-engine.js';
 

@@ -1,6 +1,6 @@
 /** Describes the `iii` language for the table of dialects (docs/contract/iii-filter.md). */
 import { III_LIMITS } from '../../../core/limits.js';
-import type { Dialect } from '../../compiled-filter.js';
+import type { Dialect } from '../compiled-filter.js';
 import { compileIii, III_BESIDE } from './compile.js';
 
 export const iii: Dialect = {

@@ -11,7 +11,7 @@
  */
 import type { JsonDocument } from '../../../core/exact-json.js';
 import type { JsonNode, JsonObject } from '../../../core/json-node.js';
-import { shown } from '../../filter-reader.js';
+import { shown } from '../filter-reader.js';
 import type { Step } from '../../ir.js';
 
 /** The most references and wrappers to follow in one step. Real schemas have one or two in a row. */

@@ -14,10 +14,10 @@
  */
 import { DEPTH_MAX } from '../../../core/limits.js';
 import { MATCH, NO_MATCH, type Truth } from '../../../core/truth.js';
-import type { BesideFilter } from '../../compiled-filter.js';
-import { payloadBytesMaxOf } from '../../cost.js';
+import type { BesideFilter } from '../compiled-filter.js';
+import { payloadBytesMaxOf } from '../../advice/cost.js';
 import type { CompareOp, Leaf, LoweredFilter, Predicate, Undecided, ValueSource } from '../../ir.js';
-import { payloadSource } from '../../steps.js';
+import { payloadSource } from '../steps.js';
 import { type CompareName, ELEMENT, type IiiClause, type IiiFilter, type IiiOperator, type IiiPath } from './tree.js';
 
 const OPS = {

@@ -7,7 +7,7 @@
  */
 import { III_LIMITS } from '../../../core/limits.js';
 import type { JsonNumber } from '../../../core/json-node.js';
-import { type FilterReader, shown, type Spot, textAt } from '../../filter-reader.js';
+import { type FilterReader, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 
 /** Reads the literal at `spot`. Refuses repeated members, and values that no payload could equal. */

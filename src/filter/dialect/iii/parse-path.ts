@@ -6,9 +6,9 @@
  * anywhere else. Every other segment after the root is a plain key, even `@` or `$eq`.
  */
 import { III_LIMITS, PATH_INDEX_MAX } from '../../../core/limits.js';
-import { type FilterReader, shown, type Spot, textAt } from '../../filter-reader.js';
+import { type FilterReader, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Step } from '../../ir.js';
-import { nearestWord } from '../../nearest-word.js';
+import { nearestWord } from '../nearest-word.js';
 import { ELEMENT, type IiiPath, type Root, ROOTS } from './tree.js';
 
 /** Parses a key of a filter as a path. `inElement` is true inside `$any`. */

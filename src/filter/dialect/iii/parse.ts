@@ -11,9 +11,9 @@
  * The JSON reader's depth limit bounds the recursion.
  */
 import { III_LIMITS } from '../../../core/limits.js';
-import { type Entry, type FilterReader, nameOfKind, shown, type Spot, textAt } from '../../filter-reader.js';
+import { type Entry, type FilterReader, nameOfKind, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
-import { nearestWord } from '../../nearest-word.js';
+import { nearestWord } from '../nearest-word.js';
 import { readLiteral } from './parse-literal.js';
 import { readPath } from './parse-path.js';
 import { type ElementCondition, type IiiClause, type IiiFilter, type IiiOperator, LOGIC, OPERATORS } from './tree.js';

@@ -5,7 +5,7 @@
  * There is no node for `$and`. Its clauses are merged into the enclosing filter, which is how the limits and the normal
  * form treat them. Literals use the IR's types; `spot` has their written form, which the normal form keeps.
  */
-import type { Spot } from '../../filter-reader.js';
+import type { Spot } from '../filter-reader.js';
 import type { Literal, Step } from '../../ir.js';
 
 /** Where a path may start in a document. */

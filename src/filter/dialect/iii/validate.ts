@@ -5,7 +5,7 @@
  * `parse.ts` checks the limits on single parts, and `compile.ts` the limit on the text.
  */
 import { III_LIMITS } from '../../../core/limits.js';
-import type { FilterReader, Spot } from '../../filter-reader.js';
+import type { FilterReader, Spot } from '../filter-reader.js';
 import type { IiiFilter, IiiOperator } from './tree.js';
 
 /** Refuses the filter if it nests too deeply or has too many nodes. */

@@ -7,9 +7,9 @@
  */
 import type { JsonDocument } from '../../../core/exact-json.js';
 import { PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
-import type { BesideFilter, FilterWarning } from '../../compiled-filter.js';
+import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
 import type { Leaf, LoweredFilter } from '../../ir.js';
-import { exclusionOf } from '../../leaf-overlap.js';
+import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { RegexEngine } from '../../regex.js';
 import { clauseText, normalForm } from './canonical.js';
 import { operatorLeaf } from './lower.js';

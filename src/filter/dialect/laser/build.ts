@@ -9,7 +9,7 @@
 import type { CodecName } from '../../../core/codecs.js';
 import { refuse } from '../../../core/error-codes.js';
 import type { Coercion, FaultPolicy, RecordPolicy, TextKind } from '../../ir.js';
-import { writableDouble, writableInteger, writableText } from '../../writable.js';
+import { writableDouble, writableInteger, writableText } from '../writable.js';
 import {
   canonicalText,
   type WrittenComparison,

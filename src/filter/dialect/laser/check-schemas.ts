@@ -8,14 +8,14 @@
  * filter selects.
  */
 import type { PathShape, ShapeType } from '../../../codec/schema-shape.js';
-import type { FilterWarning } from '../../compiled-filter.js';
-import type { KnownSchemas } from '../../known-schemas.js';
-import { kindsCompared, kindsMatched, matchesMissing, VALUE_KINDS } from '../../leaf-overlap.js';
-import { nearKey } from '../../nearest-word.js';
+import type { FilterWarning } from '../compiled-filter.js';
+import type { KnownSchemas } from '../known-schemas.js';
+import { kindsCompared, kindsMatched, matchesMissing, VALUE_KINDS } from '../../advice/leaf-overlap.js';
+import { nearKey } from '../nearest-word.js';
 import { pathText } from '../../paths.js';
-import { type NamedSchema, schemasOfIds } from '../../schema-ids.js';
+import { type NamedSchema, schemasOfIds } from '../schema-ids.js';
 import { lowerLeaf, scalarOf } from './lower.js';
-import { type FilterReader, shown, type Spot } from '../../filter-reader.js';
+import { type FilterReader, shown, type Spot } from '../filter-reader.js';
 import type { LaserFilter, LaserNode, PathRef, ScalarLiteral } from './tree.js';
 
 /** The most ids that a warning lists. */

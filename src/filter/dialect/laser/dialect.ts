@@ -12,7 +12,7 @@ import {
   PATTERN_BYTES_MAX,
   REGEX_PROGRAM_BYTES_MAX,
 } from '../../../core/limits.js';
-import type { Dialect } from '../../compiled-filter.js';
+import type { Dialect } from '../compiled-filter.js';
 import { compileLaser } from './compile.js';
 import { LASER_VERSION } from './tree.js';
 

@@ -12,7 +12,7 @@ import { CODEC_NAMES } from '../../../core/codecs.js';
 import { FILTER_HEADER_KEY_BYTES_MAX, LITERAL_BYTES_MAX } from '../../../core/limits.js';
 import { parsePath } from '../../paths.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind, TimestampFormat } from '../../ir.js';
-import { nameOfKind, shown, textAt, type FilterReader, type Members, type Spot } from '../../filter-reader.js';
+import { nameOfKind, shown, textAt, type FilterReader, type Members, type Spot } from '../filter-reader.js';
 import { LASER_EVALUATOR_VERSION, LASER_VERSION } from './tree.js';
 import type { Comparison, LaserFilter, LaserNode, Literal, PathRef, ScalarLiteral, TextMatch } from './tree.js';
 

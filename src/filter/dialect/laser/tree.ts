@@ -6,7 +6,7 @@
  */
 import type { CodecName } from '../../../core/codecs.js';
 import type { Path } from '../../../core/path.js';
-import type { Spot } from '../../filter-reader.js';
+import type { Spot } from '../filter-reader.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind } from '../../ir.js';
 
 /** The versions of the document and of the evaluator that this dialect reads. */

@@ -17,7 +17,7 @@ import {
 import { literalCoerces } from '../../coerce.js';
 import { regexProgramBytes } from '../../pattern-size.js';
 import { scalarOf } from './lower.js';
-import type { FilterReader } from '../../filter-reader.js';
+import type { FilterReader } from '../filter-reader.js';
 import type { Comparison, LaserFilter, LaserNode, ListLiteral, Literal, ScalarLiteral, TextMatch } from './tree.js';
 
 /** Refuses the filter at the first broken rule, in written order. */

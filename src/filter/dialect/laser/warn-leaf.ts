@@ -6,11 +6,11 @@
  * filter that is merely unusual gets no warning.
  */
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/header-value.js';
-import type { FilterWarning } from '../../compiled-filter.js';
+import type { FilterWarning } from '../compiled-filter.js';
 import type { RegexEngine } from '../../regex.js';
 import { compileText, TEXT_YES } from '../../text.js';
 import { scalarOf } from './lower.js';
-import { shown } from '../../filter-reader.js';
+import { shown } from '../filter-reader.js';
 import type { Comparison, LeafNode, ScalarLiteral, TextMatch } from './tree.js';
 
 /** The reserved header keys. Both have integer values (docs/contract/laser-filter.md §4). */

@@ -6,8 +6,8 @@
  * missing fields a sibling in an `any` already handles. Pointers are relative to the filter document. The filter's node
  * count bounds the number of warnings, and they never change what it selects.
  */
-import type { FilterWarning } from '../../compiled-filter.js';
-import { filterClass, isHeavyLeaf } from '../../cost.js';
+import type { FilterWarning } from '../compiled-filter.js';
+import { filterClass, isHeavyLeaf } from '../../advice/cost.js';
 import { type Leaf, readsPayload } from '../../ir.js';
 import {
   ALL_KINDS,
@@ -17,12 +17,12 @@ import {
   KIND_TEXT,
   kindsMatched,
   matchesMissing,
-} from '../../leaf-overlap.js';
-import { sourceText } from '../../labels.js';
+} from '../../advice/leaf-overlap.js';
+import { sourceText } from '../../advice/labels.js';
 import type { RegexEngine } from '../../regex.js';
 import { nodeText } from './canonical.js';
 import { lowerLeaf, lowerNode } from './lower.js';
-import { shown } from '../../filter-reader.js';
+import { shown } from '../filter-reader.js';
 import type { LaserFilter, LaserNode, LeafNode } from './tree.js';
 import { RESERVED_KEYS, warnOfLeaf } from './warn-leaf.js';
 

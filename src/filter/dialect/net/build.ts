@@ -9,7 +9,7 @@ import { refuse } from '../../../core/error-codes.js';
 import { NET_TEXT_DEPTH_MAX } from '../../../core/limits.js';
 import { compareByCodePoint } from '../../../core/text-order.js';
 import type { Literal } from '../../ir.js';
-import { writableDouble, writableInteger, writableText } from '../../writable.js';
+import { writableDouble, writableInteger, writableText } from '../writable.js';
 import type { WrittenNet } from './canonical.js';
 
 export { netText } from './canonical.js';

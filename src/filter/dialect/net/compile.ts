@@ -11,10 +11,10 @@
 import { domainDigest } from '../../../core/digest.js';
 import { readJson } from '../../../core/exact-json.js';
 import { NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits.js';
-import { besideDefaults } from '../../beside.js';
-import type { BesideRules, CompiledFilter, CompileOptions } from '../../compiled-filter.js';
-import { FilterReader } from '../../filter-reader.js';
-import { summarize } from '../../summary.js';
+import { besideDefaults } from '../beside.js';
+import type { BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
+import { FilterReader } from '../filter-reader.js';
+import { summarize } from '../../advice/summary.js';
 import { netText } from './canonical.js';
 import { lowerNet } from './lower.js';
 import { parseNet, refuseIgnored } from './parse.js';

@@ -9,7 +9,7 @@ import type { JsonDocument } from '../../../core/exact-json.js';
 import type { JsonNode, JsonNumber, JsonObject } from '../../../core/json-node.js';
 import { pointerToken } from '../../../core/json-pointer.js';
 import { compareByCodePoint } from '../../../core/text-order.js';
-import type { Spot } from '../../filter-reader.js';
+import type { Spot } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import type { IgnoredForm } from './tree.js';
 

@@ -10,9 +10,9 @@
  */
 import { DEPTH_CEILING, PATH_INDEX_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
 import { MATCH, NO_MATCH } from '../../../core/truth.js';
-import type { BesideFilter } from '../../compiled-filter.js';
+import type { BesideFilter } from '../compiled-filter.js';
 import type { Literal, LoweredFilter, Predicate, Step, Undecided } from '../../ir.js';
-import { payloadSource } from '../../steps.js';
+import { payloadSource } from '../steps.js';
 import type { NetNode } from './tree.js';
 
 const DIFFERS: Undecided = { missing: NO_MATCH, nullValue: NO_MATCH, incomparable: NO_MATCH, flagsMismatch: false };

@@ -11,8 +11,8 @@
 import type { JsonDocument } from '../../../core/exact-json.js';
 import type { JsonObject } from '../../../core/json-node.js';
 import { pointerToken } from '../../../core/json-pointer.js';
-import { nameOfKind, shown, type FilterReader, type Spot } from '../../filter-reader.js';
-import { nearestWord } from '../../nearest-word.js';
+import { nameOfKind, shown, type FilterReader, type Spot } from '../filter-reader.js';
+import { nearestWord } from '../nearest-word.js';
 import { isReadable, readLiteral } from './literal.js';
 import type { Misfit, NetForm, NetNode, IgnoredForm } from './tree.js';
 

@@ -21,7 +21,7 @@
 import { Refusal } from '../../../core/error-codes.js';
 import { DEPTH_CEILING, DEPTH_MAX, FILTER_NODES_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits.js';
 import type { Path } from '../../../core/path.js';
-import type { BesideFilter, ConvertedFilter } from '../../compiled-filter.js';
+import type { BesideFilter, ConvertedFilter } from '../compiled-filter.js';
 import * as laser from '../laser/build.js';
 import type { LaserNode, ValueLiteral } from '../laser/build.js';
 import { compileLaser } from '../laser/compile.js';
@@ -29,7 +29,7 @@ import { readNet } from './compile.js';
 import { stepsOf } from './lower.js';
 import type { NetNode } from './tree.js';
 import { warnOfIgnored } from './warn.js';
-import type { FilterReader, Spot } from '../../filter-reader.js';
+import type { FilterReader, Spot } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import { pathText } from '../../paths.js';
 import type { RegexEngine } from '../../regex.js';

@@ -5,9 +5,9 @@
  * it, `validate.ts` checks it, and `canonical.ts`, `lower.ts` and `warn.ts` read it.
  */
 import type { ProblemExtras } from '../../../core/text-place.js';
-import type { Spot } from '../../filter-reader.js';
+import type { Spot } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
-import type { WarningReason } from '../../warning-reasons.js';
+import type { WarningReason } from '../../advice/warning-reasons.js';
 
 /** Why a part of the text doesn't fit a form: the message and location for a refusal. */
 export interface Misfit {

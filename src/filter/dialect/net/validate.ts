@@ -4,7 +4,7 @@
  * The JSON reader checks the nesting, and `compile.ts` checks the size of the canonical text.
  */
 import { NET_FILTERS_MAX } from '../../../core/limits.js';
-import type { FilterReader } from '../../filter-reader.js';
+import type { FilterReader } from '../filter-reader.js';
 import type { NetNode } from './tree.js';
 
 /** Refuses the first filter object over the limit. Ignored objects don't count. */

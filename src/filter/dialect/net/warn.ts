@@ -6,7 +6,7 @@
  * warnings is bounded, and they never change what the filter selects.
  */
 import { FILTER_WARNINGS_MAX } from '../../../core/limits.js';
-import type { BesideFilter, FilterWarning } from '../../compiled-filter.js';
+import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
 import type { NetNode } from './tree.js';
 
 /** Lists what `net_compat` ignored, in tree order. If there is too much, the last warning counts the rest. */

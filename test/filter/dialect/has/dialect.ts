@@ -2,11 +2,16 @@
 import { domainDigest } from '../../../../src/core/digest.js';
 import { readJson } from '../../../../src/core/exact-json.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../../src/core/limits.js';
-import { besideDefaults } from '../../../../src/filter/beside.js';
-import type { BesideRules, CompiledFilter, CompileOptions, Dialect } from '../../../../src/filter/compiled-filter.js';
-import { FilterReader } from '../../../../src/filter/filter-reader.js';
+import { besideDefaults } from '../../../../src/filter/dialect/beside.js';
+import type {
+  BesideRules,
+  CompiledFilter,
+  CompileOptions,
+  Dialect,
+} from '../../../../src/filter/dialect/compiled-filter.js';
+import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { parsePath } from '../../../../src/filter/paths.js';
-import { summarize } from '../../../../src/filter/summary.js';
+import { summarize } from '../../../../src/filter/advice/summary.js';
 
 const BESIDE: BesideRules = { codecs: ['json', 'cbor'], faultPolicy: 'drop', members: [] };
 

@@ -1,7 +1,7 @@
 /** Paths against the JSON Schemas of input and output: what is refused, what is only warned of, and where it points. */
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
-import type { FilterWarning } from '../../../../src/filter/compiled-filter.js';
+import type { FilterWarning } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { iiiBeside } from '../../../support/iii-options.js';
 import { problemFrom } from '../../../support/refused.js';

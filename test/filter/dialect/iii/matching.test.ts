@@ -7,7 +7,7 @@ import type { HeaderValue } from '../../../../src/core/header-value.js';
 import { PAYLOAD_BYTES_MAX } from '../../../../src/core/limits.js';
 import { NO_REASON, outcome, REJECTED, SELECTED } from '../../../../src/core/verdict.js';
 import { iii } from '../../../../src/filter/dialect/iii/dialect.js';
-import { Evaluator } from '../../../../src/filter/evaluate.js';
+import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import type { HeaderEntry } from '../../../support/cases.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { referenceMatches } from '../../../support/iii-reference.js';

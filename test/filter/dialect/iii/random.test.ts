@@ -6,7 +6,7 @@ import { III_LIMITS } from '../../../../src/core/limits.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { parseIii } from '../../../../src/filter/dialect/iii/parse.js';
 import type { IiiFilter, IiiOperator } from '../../../../src/filter/dialect/iii/tree.js';
-import { FilterReader } from '../../../../src/filter/filter-reader.js';
+import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomIiiFilter } from '../../../support/random-iii-filter.js';
 import { cachedRegexEngine } from '../../../support/regex-engine.js';

@@ -1,6 +1,6 @@
 /** What is legal but probably not meant: each reason once where it applies, and silence where it does not. */
 import { describe, expect, it } from 'vitest';
-import type { BesideFilter } from '../../../../src/filter/compiled-filter.js';
+import type { BesideFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { referenceMatches } from '../../../support/iii-reference.js';
 import { iiiBeside } from '../../../support/iii-options.js';

@@ -5,7 +5,7 @@ import * as laser from '../../../../src/filter/dialect/laser/build.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { parseLaser } from '../../../../src/filter/dialect/laser/parse.js';
 import type * as tree from '../../../../src/filter/dialect/laser/tree.js';
-import { FilterReader } from '../../../../src/filter/filter-reader.js';
+import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { randomFilter } from '../../../support/random-filter.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/regex-engine.js';

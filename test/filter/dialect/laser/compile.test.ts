@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../../src/core/truth.js';
-import type { CompiledFilter } from '../../../../src/filter/compiled-filter.js';
+import type { CompiledFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { doubleText } from '../../../../src/filter/dialect/laser/canonical.js';
 import { problemFrom } from '../../../support/refused.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { SELECTED, verdictOf } from '../../../../src/core/verdict.js';
 import { decodeJson } from '../../../../src/codec/json/decode.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
-import { Evaluator } from '../../../../src/filter/evaluate.js';
+import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { compileText, TEXT_YES } from '../../../../src/filter/text.js';
 import type { TextKind } from '../../../../src/filter/ir.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';

@@ -12,7 +12,7 @@ import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
 import { parseNet } from '../../../../src/filter/dialect/net/parse.js';
 import type { NetNode } from '../../../../src/filter/dialect/net/tree.js';
 import { readJson } from '../../../../src/core/exact-json.js';
-import { FilterReader } from '../../../../src/filter/filter-reader.js';
+import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { netOptions } from '../../../support/net-options.js';
 import { randomNetFilter } from '../../../support/random-net.js';
 import { problemFrom } from '../../../support/refused.js';

@@ -5,7 +5,7 @@ import { FAULT, reasonOf, SELECTED, verdictOf } from '../../../../src/core/verdi
 import { netToLaser } from '../../../../src/filter/dialect/net/to-laser.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
-import { Evaluator } from '../../../../src/filter/evaluate.js';
+import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { netOptions } from '../../../support/net-options.js';
 import { givenRecord } from '../../../support/oracle.js';
 import { randomNetFilter } from '../../../support/random-net.js';

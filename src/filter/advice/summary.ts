@@ -1,0 +1,31 @@
+/** Summarises what a filter reads and costs, for the reply of `validate` (docs/contract/scan-protocol.md §2). */
+import { type FilterCost, filterCost } from './cost.js';
+import { forEachLeaf, type Predicate, readsHeaders, readsPayload } from '../ir.js';
+import { sourceText } from './labels.js';
+
+/** What a filter reads and what it costs, without running it. Lists are distinct, in order of first appearance. */
+export interface FilterSummary {
+  readonly readsPayload: boolean;
+  readonly readsHeaders: boolean;
+  /** Paths as the filter's language spells them. */
+  readonly paths: readonly string[];
+  readonly headerKeys: readonly string[];
+  readonly cost: FilterCost;
+}
+
+/** Returns the cost of a predicate tree, and its distinct paths and header keys in written order. */
+export function summarize(root: Predicate): FilterSummary {
+  const paths = new Set<string>();
+  const headerKeys = new Set<string>();
+  forEachLeaf(root, ({ node, source }) => {
+    if (source.from === 'header') headerKeys.add(source.key);
+    else if (node !== 'constant') paths.add(sourceText(source));
+  });
+  return {
+    readsPayload: readsPayload(root),
+    readsHeaders: readsHeaders(root),
+    paths: [...paths],
+    headerKeys: [...headerKeys],
+    cost: filterCost(root),
+  };
+}

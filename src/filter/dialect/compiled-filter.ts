@@ -1,0 +1,124 @@
+/**
+ * The interface between the filter languages and the code that runs or shows filters: what a dialect provides, and what
+ * compiling a filter returns (docs/contract/scan-protocol.md §2).
+ */
+import type { CodecName } from '../../core/codecs.js';
+import type { FilterSummary } from '../advice/summary.js';
+import type { FaultPolicy, LoweredFilter, RecordPolicy } from '../ir.js';
+import type { KnownSchemas } from './known-schemas.js';
+import type { RegexEngine } from '../regex.js';
+import type { WarningReason } from '../advice/warning-reasons.js';
+
+/**
+ * Settings that a request gives beside a filter because its language can't express them
+ * (docs/contract/scan-protocol.md §1). They have been checked against the dialect's {@link BesideRules}. `schemaRefs`
+ * is in ascending order.
+ */
+export interface BesideFilter {
+  readonly codec: CodecName;
+  readonly schemaRefs: readonly number[];
+  readonly faultPolicy: FaultPolicy;
+  readonly foreignPolicy: RecordPolicy;
+  readonly mismatchPolicy: RecordPolicy;
+  /** For `net`: also accept the forms that strict mode refuses (docs/contract/net-filter.md §1). */
+  readonly netCompat: boolean;
+  /** For `iii`: whether the payload is the whole document or only its `input` (docs/contract/iii-filter.md §1). */
+  readonly document: 'payload' | 'input';
+  /**
+   * For validating `iii` filters: the text of the JSON Schemas to check paths against (docs/contract/iii-filter.md §7).
+   */
+  readonly inputSchema?: string;
+  readonly outputSchema?: string;
+}
+
+/**
+ * Prefix of a refusal's `field` if it names a setting beside the filter, as in `../input_schema`. Such a refusal has no
+ * position, because it is not about the filter's text.
+ */
+export const BESIDE_FIELD = '../';
+
+/** The settings that a language accepts beside its filters, and their defaults. */
+export interface BesideRules {
+  /** The codecs that the language can read. The first is the default. */
+  readonly codecs: readonly CodecName[];
+  /** The default fault policy. */
+  readonly faultPolicy: FaultPolicy;
+  /** The language-specific members that a filter entry may have. */
+  readonly members: readonly ('net_compat' | 'document' | 'input_schema' | 'output_schema')[];
+}
+
+/** A filter language. Code outside its folder only sees this interface, through `dialect-list.ts`. */
+export interface Dialect {
+  /** The name used in requests. */
+  readonly name: string;
+  /** The number used in continuation tokens, 1…255. Never reuse it for another language. */
+  readonly code: number;
+  /** The supported versions of the language. */
+  readonly versions: readonly number[];
+  /** Bounds on its filters, for `GET /v1/capabilities`: snake_case names with the unit last. */
+  readonly limits: Readonly<Record<string, number>>;
+  /** Null if the codec and policies are part of the filter itself. Such a filter may name any codec. */
+  readonly beside: BesideRules | null;
+  readonly compile: CompileFilter;
+  /** Converters to other languages, by the name of the target language. */
+  readonly conversions?: Readonly<Record<string, ConvertFilter>>;
+}
+
+export interface CompileOptions {
+  /**
+   * Also warn about things that are legal but probably mistakes. Off by default: it takes about as long as compiling,
+   * and a scan, which may have thousands of filters, never shows the warnings.
+   */
+  readonly seeksMistakes?: boolean;
+  /** Refuse unknown members instead of reporting them. */
+  readonly strict: boolean;
+  /** Only for languages with {@link BesideRules}. If omitted, the defaults of those rules apply. */
+  readonly beside?: BesideFilter;
+  /** Used to check that each `regex` pattern compiles. Wrap it in a cache to keep the compiled patterns. */
+  readonly regex: RegexEngine;
+  /** The writer schemas to check ids, paths and literals against. If omitted, these checks are skipped. */
+  readonly schemas?: KnownSchemas;
+}
+
+/** A probable mistake in a filter. `pointer` is relative to the filter document. */
+export interface FilterWarning {
+  readonly pointer: string;
+  readonly reason: WarningReason;
+  /** What happens and what to write instead, in whole sentences. Quoted user text is truncated. */
+  readonly hint: string;
+}
+
+export interface CompiledFilter {
+  readonly lowered: LoweredFilter;
+  /** The canonical text of the filter, from which the digest is computed (docs/contract/laser-filter.md §1). */
+  readonly canonical: string;
+  /** Lower-case hex. */
+  readonly digest: string;
+  /** Warnings about ignored members and, with `seeksMistakes`, about probable mistakes. */
+  readonly warnings: readonly FilterWarning[];
+  readonly summary: FilterSummary;
+}
+
+/**
+ * Compiles the text of a filter, or throws a `Refusal` (`invalid_request` or `version_skew`). Its `field` is relative
+ * to the filter document and its `position` counts bytes of the text. It has `limit` and `given` if a limit was
+ * exceeded.
+ */
+export type CompileFilter = (text: string, options: CompileOptions) => CompiledFilter;
+
+/** A filter written in another language. */
+export interface ConvertedFilter {
+  /** The canonical text in the other language. */
+  readonly text: string;
+  /** Sentences for the user about how the two languages differ and about the converted filter. */
+  readonly notes: readonly string[];
+}
+
+/**
+ * Converts a filter to another language. The result gives the same verdict on every record: selected, rejected or
+ * fault. Anything that the other language can't express is refused, never approximated.
+ *
+ * Throws an `invalid_request` refusal if the filter is invalid or can't be expressed. The refusal has `field` and
+ * `position`, plus `limit` and `given` if a limit of the other language was exceeded.
+ */
+export type ConvertFilter = (text: string, options: Pick<BesideFilter, 'netCompat'>) => ConvertedFilter;

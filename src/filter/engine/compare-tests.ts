@@ -1,0 +1,244 @@
+/**
+ * Compiles comparison leaves into tests on slots and tape cells
+ * (docs/contract/laser-filter.md §3 "Comparison of a payload field", docs/contract/net-filter.md §4,
+ * docs/contract/iii-filter.md §3).
+ *
+ * The rules come from the table in `compare.ts`. Values are compared in place: text as bytes of the record, 64-bit
+ * integers as two words, and arrays and objects on the tape.
+ */
+import { SLOT_ARRAY, SLOT_MISSING, SLOT_NULL, SLOT_STRING, type Slots } from '../../core/slots.js';
+import { MATCH, NO_MATCH, type Truth, UNKNOWN } from '../../core/truth.js';
+import type { ValueTape } from '../../core/value-tape.js';
+import {
+  CLASS_ARRAY,
+  CLASS_NULL,
+  CompareLiteral,
+  EQUAL,
+  OP_CONTAINS,
+  OP_IN,
+  OP_NE,
+  opCode,
+  type OpCode,
+  PAIR_COMPARED,
+  PAIR_ELEMENTS,
+  PAIR_EQUAL,
+  PAIR_MISMATCH,
+  PAIR_NULL_VALUE,
+  PAIR_UNDECIDABLE,
+  PAIR_UNEQUAL,
+  PAIR_WHOLE,
+  pairing,
+  truthOfOrder,
+  UNORDERED,
+} from '../compare.js';
+import type { CompareLeaf, Undecided } from '../ir.js';
+import { classOf, orderAt, type Texts, type ValueComparison } from './cell.js';
+import { HashedList } from './list.js';
+import { incomparable, type Test } from './leaf-tests.js';
+import type { SlotSource } from './source.js';
+import { type WholeValue, wholeValue } from './whole.js';
+import { literalMatcher, TEXT_YES, type TextMatcher } from '../text.js';
+
+/**
+ * Compiles a leaf's comparison for values whose text is in `texts`. `tape` is only needed if the leaf has array or
+ * object literals. Such a comparison must be called with cells of that tape.
+ */
+export function comparisonOf(leaf: CompareLeaf, texts: Texts, tape: ValueTape | null): ValueComparison {
+  const { numbers, literals, op } = leaf;
+  const prepared = literals.map((literal) => new CompareLiteral(literal, numbers));
+  const wholes = literals.map((literal) => {
+    if (literal.kind !== 'array' && literal.kind !== 'object') return null;
+    if (tape === null) throw new Error('whole values are compared on the tape only');
+    return wholeValue(literal, numbers, tape, texts);
+  });
+  if (op === 'in' && numbers === 'doubles') {
+    return new HashedList(
+      texts,
+      literals,
+      wholes.filter((whole) => whole !== null),
+    );
+  }
+  if (op === 'in') return new Membership(texts, prepared, wholes, leaf.undecided);
+  return new Comparison(texts, opCode(op), prepared[0]!, wholes[0]!, leaf);
+}
+
+/** Compiles a comparison leaf whose value is in a slot. */
+export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf): Test {
+  const comparison = comparisonOf(leaf, source, null);
+  const { undecided, literals } = leaf;
+  const [literal] = literals;
+  if (leaf.op === 'eq' && literal?.kind === 'string') {
+    return textEqualityTest(source, slot, new TextEncoder().encode(literal.value), comparison, undecided);
+  }
+  const { slots } = source;
+  const { kinds } = slots;
+  return () => {
+    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    const index = slots.base + slot;
+    return kinds[index] === SLOT_MISSING ? undecided.missing : comparison.at(slots, index);
+  };
+}
+
+/** Compiles `contains` on a payload value. `cellOf` lays the value on the tape, and is called only for an array. */
+export function containsTest(
+  source: SlotSource,
+  slot: number,
+  leaf: CompareLeaf,
+  tape: ValueTape,
+  cellOf: () => number,
+): Test {
+  const otherwise = compareTest(source, slot, leaf);
+  const literal = new CompareLiteral(leaf.literals[0]!, leaf.numbers);
+  if (pairing(CLASS_ARRAY, literal.valueClass, OP_CONTAINS) !== PAIR_ELEMENTS) return otherwise;
+  const { slots } = source;
+  const { kinds } = slots;
+  return () => {
+    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (kinds[slots.base + slot] !== SLOT_ARRAY) return otherwise();
+    return hasElement(tape, source, cellOf(), literal) ? MATCH : NO_MATCH;
+  };
+}
+
+/** True if some element of the array at cell `array` equals the literal; elements of other types never do. */
+function hasElement(tape: ValueTape, texts: Texts, array: number, literal: CompareLiteral): boolean {
+  const { slots, past } = tape;
+  const { kinds, starts, ends } = slots;
+  const { valueClass } = literal;
+  const { length } = literal.bytes;
+  const end = past[array]!;
+  for (let element = array + 1; element < end; element = past[element]!) {
+    const kind = kinds[element]!;
+    // PERF: most elements are texts that can be ruled out by their length.
+    if (kind === SLOT_STRING && ends[element]! - starts[element]! !== length) continue;
+    if (classOf(kind) === valueClass && orderAt(texts, slots, element, literal) === EQUAL) return true;
+  }
+  return false;
+}
+
+/** Fast path for the most common leaf: `eq` between a text literal and text without escapes. */
+function textEqualityTest(
+  source: SlotSource,
+  slot: number,
+  wanted: Uint8Array,
+  otherwise: ValueComparison,
+  undecided: Undecided,
+): Test {
+  const { record, slots } = source;
+  const { kinds, starts, ends } = slots;
+  const length = wanted.length;
+  return () => {
+    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    const index = slots.base + slot;
+    const kind = kinds[index];
+    if (kind !== SLOT_STRING) return kind === SLOT_MISSING ? undecided.missing : otherwise.at(slots, index);
+    const start = starts[index]!;
+    if (ends[index]! - start !== length) return NO_MATCH;
+    const bytes = record.bytes;
+    for (let at = 0; at < length; at++) if (bytes[start + at] !== wanted[at]) return NO_MATCH;
+    return MATCH;
+  };
+}
+
+/** One operator and one literal. */
+class Comparison implements ValueComparison {
+  private readonly texts: Texts;
+  private readonly op: OpCode;
+  private readonly literal: CompareLiteral;
+  private readonly whole: WholeValue | null;
+  private readonly undecided: Undecided;
+  /** For `contains` and `prefix` on text. */
+  private readonly matcher: TextMatcher | null;
+
+  constructor(texts: Texts, op: OpCode, literal: CompareLiteral, whole: WholeValue | null, leaf: CompareLeaf) {
+    this.texts = texts;
+    this.op = op;
+    this.literal = literal;
+    this.whole = whole;
+    this.undecided = leaf.undecided;
+    const scalar = leaf.literals[0]!;
+    this.matcher =
+      scalar.kind === 'string' && (leaf.op === 'contains' || leaf.op === 'prefix')
+        ? literalMatcher(leaf.op, scalar.value)
+        : null;
+  }
+
+  at(slots: Slots, index: number): Truth {
+    const { texts, op, literal, undecided } = this;
+    switch (pairing(classOf(slots.kinds[index]!), literal.valueClass, op)) {
+      case PAIR_COMPARED:
+        if (this.matcher !== null) return this.textTruth(this.matcher, slots, index);
+        return truthOfOrder(op, orderAt(texts, slots, index, literal));
+      case PAIR_EQUAL:
+        return op === OP_NE ? NO_MATCH : MATCH;
+      case PAIR_UNEQUAL:
+        return op === OP_NE ? MATCH : NO_MATCH;
+      case PAIR_NULL_VALUE:
+        return undecided.nullValue;
+      case PAIR_UNDECIDABLE:
+        return undecided.incomparable;
+      case PAIR_ELEMENTS:
+        throw new Error('arrays are searched on the tape only');
+      case PAIR_WHOLE:
+        return this.whole!.equals(index) === (op !== OP_NE) ? MATCH : NO_MATCH;
+      case PAIR_MISMATCH:
+        return incomparable(texts, undecided);
+    }
+  }
+
+  private textTruth(matcher: TextMatcher, slots: Slots, index: number): Truth {
+    const { record, walker } = this.texts;
+    const start = slots.starts[index]!;
+    const end = slots.ends[index]!;
+    if (slots.kinds[index] === SLOT_STRING) {
+      return matcher.match(record.bytes, start, end) === TEXT_YES ? MATCH : NO_MATCH;
+    }
+    const length = walker!.unescape(record.bytes, start, end);
+    return matcher.match(walker!.unescaped, 0, length) === TEXT_YES ? MATCH : NO_MATCH;
+  }
+}
+
+/** `in`: match if any item equals; a mismatch only if no item's type can be compared with the value's. */
+class Membership implements ValueComparison {
+  private readonly texts: Texts;
+  private readonly items: readonly CompareLiteral[];
+  private readonly wholes: readonly (WholeValue | null)[];
+  private readonly undecided: Undecided;
+  private readonly whenNull: Truth;
+
+  constructor(
+    texts: Texts,
+    items: readonly CompareLiteral[],
+    wholes: readonly (WholeValue | null)[],
+    undecided: Undecided,
+  ) {
+    this.texts = texts;
+    this.items = items;
+    this.wholes = wholes;
+    this.undecided = undecided;
+    this.whenNull = items.some(({ valueClass }) => valueClass === CLASS_NULL) ? MATCH : undecided.nullValue;
+  }
+
+  at(slots: Slots, index: number): Truth {
+    const { texts, items, wholes, undecided } = this;
+    const kind = slots.kinds[index]!;
+    if (kind === SLOT_NULL) return this.whenNull;
+    const valueClass = classOf(kind);
+    let isUndecided = false;
+    let isComparable = false;
+    for (let place = 0; place < items.length; place++) {
+      const item = items[place]!;
+      const pair = pairing(valueClass, item.valueClass, OP_IN);
+      if (pair === PAIR_COMPARED) {
+        isComparable = true;
+        const order = orderAt(texts, slots, index, item);
+        if (order === EQUAL) return MATCH;
+        isUndecided ||= order === UNORDERED;
+      } else if (pair === PAIR_WHOLE) {
+        isComparable = true;
+        if (wholes[place]!.equals(index)) return MATCH;
+      } else isUndecided ||= undecided.incomparable === UNKNOWN;
+    }
+    if (!isComparable) return incomparable(texts, undecided);
+    return isUndecided ? UNKNOWN : NO_MATCH;
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * The dependencies of a program. The caller supplies them, because this folder knows codecs, schemas and header blocks
+ * only through interfaces.
+ */
+import type { SchemaFamily } from '../../codec/value.js';
+import type { DecoderLimits, NeedleGate, PayloadWalker, SchemaWalker } from '../../codec/walker.js';
+import type { PlainCodec } from '../../core/codecs.js';
+import type { Path } from '../../core/path.js';
+import type { ValueTape } from '../../core/value-tape.js';
+import type { EvaluationLimits } from '../ir.js';
+import type { HeaderReader } from './record.js';
+import type { RegexEngine } from '../regex.js';
+
+/** A compiled writer schema. A program only needs to know its codec. */
+export interface FamilySchema {
+  readonly family: SchemaFamily;
+}
+
+/**
+ * Appends a validated header block to the tape as the object `{"headers": {…}}` (docs/contract/iii-filter.md §1). The
+ * key `headers` has the kind SLOT_STRING_ESCAPED.
+ */
+export type LayHeaders = (tape: ValueTape, bytes: Uint8Array, start: number, end: number) => void;
+
+export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
+  readonly regex: RegexEngine;
+  readonly limits: EvaluationLimits;
+  /** Scratch space for arrays and objects. Programs that never run at the same time share one tape. */
+  readonly tape: ValueTape;
+  /**
+   * Creates a walker for a codec without schemas. Called once per codec and depth limit. The paths are distinct and
+   * sorted by `comparePaths`. The walker may ignore the gate.
+   */
+  makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits, gate?: NeedleGate | null): PayloadWalker;
+  /** Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. */
+  makeSchemaWalker(
+    codec: SchemaFamily,
+    paths: readonly Path[],
+    limits: DecoderLimits,
+    schemas: readonly Schema[],
+  ): SchemaWalker;
+  readonly layHeaders: LayHeaders;
+  /** Called once; the keys are distinct. */
+  makeHeaders(keys: readonly string[]): HeaderReader;
+}

@@ -1,0 +1,96 @@
+/**
+ * Derives needles from filters: byte strings that a payload must contain in order to match. For example,
+ * `mode eq "safe"` needs the bytes `"safe"`. A valid payload with none of the needles is called barren, and the walker
+ * can skip extracting its values.
+ *
+ * Needles come from legs. A leg is a leaf that must match for the filter to match (the root, or a child of a required
+ * `all`), and that only matches text containing one of its literals. If the payload has none of a leg's needles, the
+ * record is rejected, unless a fault comes first or a mismatch is delivered:
+ *
+ * - A filter with `mismatch_policy: pass` has no legs, because an undecided leaf may deliver the record.
+ * - In a valid payload only a `regex` can fault, on text longer than REGEX_SUBJECT_BYTES_MAX. The gate only applies to
+ *   payloads that are too small to contain such text.
+ * - The caller must check the header block, the content type and the validity of the payload.
+ *
+ * Needles contain no character that has a short JSON escape, apart from the quotes around the text. A needle therefore
+ * appears in the payload byte for byte unless `\u` escapes are used. The search has to allow for those.
+ */
+import type { NeedleGate, Needles } from '../../codec/walker.js';
+import { REGEX_SUBJECT_BYTES_MAX } from '../../core/limits.js';
+import { mayMatchUndecided } from './equality.js';
+import { type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
+
+/** Returns the gate for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
+export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | null {
+  const choices = filters.filter(({ root }) => readsPayload(root)).map(legsOf);
+  if (choices.length === 0 || choices.some((legs) => legs.length === 0)) return null;
+  return { payloadBytesMax: REGEX_SUBJECT_BYTES_MAX, choices };
+}
+
+function legsOf({ mismatchPolicy, root }: LoweredFilter): Needles[] {
+  return mismatchPolicy === 'reject' ? conjunctsOf(root).flatMap(needlesOf) : [];
+}
+
+/** Returns the nodes that must all match for this node to match. */
+function conjunctsOf(node: Predicate): readonly Predicate[] {
+  return node.node === 'all' ? node.children.flatMap(conjunctsOf) : [node];
+}
+
+/** Returns the node's needles as a single leg, or an empty list if the node is not a leg. */
+function needlesOf(node: Predicate): Needles[] {
+  if (node.node === 'all' || node.node === 'any' || node.node === 'not') return [];
+  if (node.source.from !== 'payload') return [];
+  const needles = textsOf(node).map(({ text, isStart, isEnd }) => needleOf(text, isStart, isEnd));
+  return needles.length > 0 && needles.every((needle) => needle !== null) ? [needles] : [];
+}
+
+/** Text that a matching value must contain. At the start or end of the value, the needle includes the quote. */
+interface RequiredText {
+  readonly text: string;
+  readonly isStart: boolean;
+  readonly isEnd: boolean;
+}
+
+/** Returns texts of which every matching value contains at least one, or an empty list if there are none. */
+function textsOf(leaf: Leaf): readonly RequiredText[] {
+  if (leaf.node === 'compare') {
+    if (mayMatchUndecided(leaf.undecided)) return [];
+    const { op } = leaf;
+    if (op !== 'eq' && op !== 'in' && op !== 'prefix' && op !== 'contains') return [];
+    // `contains` may match in the middle of a text, so its needle gets no quotes.
+    const isStart = op !== 'contains';
+    const isEnd = op === 'eq' || op === 'in';
+    const texts = leaf.literals.flatMap((literal) => (literal.kind === 'string' ? [literal.value] : []));
+    return texts.length === leaf.literals.length ? texts.map((text) => ({ text, isStart, isEnd })) : [];
+  }
+  if (leaf.node !== 'text' || leaf.caseInsensitive || mayMatchUndecided(leaf.undecided)) return [];
+  const { kind, pattern: text } = leaf;
+  if (kind === 'glob' || kind === 'regex') return [];
+  const isEqual = kind === 'equals';
+  return [{ text, isStart: isEqual || kind === 'prefix', isEnd: isEqual || kind === 'suffix' }];
+}
+
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const SLASH = 0x2f;
+const FIRST_PRINTABLE = 0x20;
+
+/** Returns the longest part of the text that has no short escapes, or null if only quotes are left. */
+function needleOf(text: string, isStart: boolean, isEnd: boolean): Uint8Array | null {
+  const utf8 = new TextEncoder().encode(text);
+  let piece: number[] = isStart ? [QUOTE] : [];
+  let longest = piece;
+  for (const byte of utf8) {
+    if (hasShortEscape(byte)) piece = [];
+    else piece.push(byte);
+    if (piece.length >= longest.length) longest = piece;
+  }
+  if (isEnd) piece.push(QUOTE);
+  if (piece.length >= longest.length) longest = piece;
+  return longest.some((byte) => byte !== QUOTE) ? Uint8Array.from(longest) : null;
+}
+
+/** Returns true if JSON may write this byte with a short escape, such as `\n` or `\/`. */
+function hasShortEscape(byte: number): boolean {
+  return byte === QUOTE || byte === BACKSLASH || byte === SLASH || byte < FIRST_PRINTABLE;
+}

@@ -1,0 +1,349 @@
+/**
+ * Compiles the filters of a scan into one program: closures over slots, which the scan loop runs (see
+ * docs/architecture.md).
+ *
+ * The program extracts the union of all payload paths and header keys. For each record, the header block is read once
+ * and the payload is walked once per codec. Each filter still behaves as if it ran alone
+ * (docs/contract/laser-filter.md §4): it validates only as much of the header block as it reads, and if a header test
+ * decides, it never notices a broken payload.
+ *
+ * No code is generated from text, a record that doesn't match allocates nothing, and nothing throws after
+ * `compileProgram`. Tests check the program against `evaluate.ts`, so the two share only the comparison, coercion and
+ * text code.
+ */
+import type { FrameTable } from '../../core/kernel.js';
+import { pathKey } from '../../core/path.js';
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/header-value.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
+import {
+  FAULT,
+  isDataFault,
+  MALFORMED,
+  NO_REASON,
+  type Outcome,
+  outcome,
+  type Reason,
+  REJECTED,
+  SELECTED,
+  TYPE_MISMATCH,
+} from '../../core/verdict.js';
+import {
+  forEachLeaf,
+  headerFirst,
+  type Leaf,
+  type LoweredFilter,
+  type Predicate,
+  readsHeaders,
+  readsPayload,
+  type RecordPolicy,
+} from '../ir.js';
+import { compareTest } from './compare-tests.js';
+import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
+import { EqualityIndex, type PlaceOf } from './prefilter.js';
+import type { FamilySchema, ProgramDeps } from './deps.js';
+import { needsTape } from './laid.js';
+import { type Payload, payloadKey, payloadSources } from './payloads.js';
+import { ProgramRecord } from './record.js';
+import { BARREN, FAULTED, SlotSource } from './source.js';
+import { TapeTests } from './tape-tests.js';
+import type { RegexEngine } from '../regex.js';
+
+/** Compiled filters that are evaluated on one record at a time. */
+export interface Program {
+  /** The number of filters. They are numbered in the order given to `compileProgram`. */
+  readonly count: number;
+  /**
+   * Moves to a record. Its payload and its header block (empty if it has none) are half-open ranges of `bytes`. `marks`
+   * flags what the bytes can't show, such as a null payload (`core/record-marks.ts`), and defaults to none.
+   */
+  begin(
+    bytes: Uint8Array,
+    payloadStart: number,
+    payloadEnd: number,
+    headersStart: number,
+    headersEnd: number,
+    marks?: number,
+  ): void;
+  /**
+   * Evaluates filter `i` on the current record and returns the packed verdict and reason. A barren payload (see
+   * `needles.ts`) is rejected without a reason, even if a full evaluation would have found a type mismatch.
+   */
+  evaluate(i: number): Outcome;
+  /** Sets whether `select` considers filter `i`. All filters start inactive. */
+  setActive(i: number, isActive: boolean): void;
+  /**
+   * Finds the active filters that have to be evaluated on the current record, writes them into `candidates` in no
+   * particular order and returns their number. All other active filters reject the record.
+   */
+  select(): number;
+  readonly candidates: Int32Array;
+  /**
+   * Counts the consecutive rows of `frames`, starting at `from` and before `end`, that every active filter rejects
+   * without a reason. `bytes` is the kernel's window. It may stop early, even at 0. Afterwards there is no current
+   * record until `begin` is called.
+   */
+  skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number;
+  /** How many evaluations the last `skipRejected` made on the records that it skipped. */
+  readonly evaluatedInSkipping: number;
+}
+
+export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
+  /** Every writer schema that the filters refer to, by id. */
+  readonly schemas?: ReadonlyMap<number, Schema>;
+  /** If false, `select` returns every active filter. Defaults to true; tests compare both settings. */
+  readonly isIndexed?: boolean;
+  /** If false, walkers get no needle gate. Defaults to true; tests and benchmarks compare both settings. */
+  readonly isGated?: boolean;
+}
+
+/** Compiles validated filters into one program. Throws an `invalid_request` refusal if a regex doesn't compile. */
+export function compileProgram<Schema extends FamilySchema>(
+  filters: readonly LoweredFilter[],
+  deps: ProgramDeps<Schema>,
+  { schemas = new Map(), isIndexed = true, isGated = true }: ProgramOptions<Schema> = {},
+): Program {
+  const keys = wantedKeys(filters);
+  const keySlots = new Map(keys.map((key, slot) => [key, slot]));
+  const headers = deps.makeHeaders(keys);
+  const record = new ProgramRecord(
+    headers,
+    keys.indexOf(CONTENT_TYPE_KEY),
+    keys.indexOf(SCHEMA_ID_KEY),
+    filters.some(judgesHeaders),
+  );
+  const headerSource = new SlotSource(record, headers.slots, null);
+  const payloads = payloadSources(filters, record, deps, schemas, isGated);
+  const payloadOf = (filter: LoweredFilter): Payload => {
+    const payload = payloads.get(payloadKey(filter));
+    if (payload === undefined) throw new Error('a filter without a payload codec reads the payload');
+    return payload;
+  };
+  const placeOf: PlaceOf = (filter, source) => {
+    if (source.from === 'header') return [headerSource, keySlots.get(source.key)!];
+    const payload = payloadOf(filter);
+    // A constant leaf reads no value, so it has no slot.
+    const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : NO_SLOT;
+    return [payload.source, slot ?? NO_SLOT];
+  };
+  const tapeTests = new TapeTests(deps);
+  const compiled = filters.map((filter) => {
+    const place = (leaf: Leaf) => placeOf(filter, leaf.source);
+    const onTape = (leaf: Leaf) => tapeTests.test(payloadOf(filter), leaf);
+    return new RunnableFilter(filter, compileNode(filter.root, place, deps.regex, onTape));
+  });
+  const rejectsByHeaders = (filter: number, bytes: Uint8Array) => compiled[filter]!.rejectsByHeaders(record, bytes);
+  return new FilterProgram(
+    record,
+    [...payloads.values()].map(({ source }) => source),
+    compiled,
+    new EqualityIndex(record, headers, filters, placeOf, rejectsByHeaders, isIndexed),
+  );
+}
+
+function wantedKeys(filters: readonly LoweredFilter[]): string[] {
+  const keys = new Set<string>([CONTENT_TYPE_KEY]);
+  for (const { root, schemaRefs } of filters) {
+    if (schemaRefs.length > 0) keys.add(SCHEMA_ID_KEY);
+    forEachLeaf(root, ({ source }) => {
+      if (source.from === 'header') keys.add(source.key);
+    });
+  }
+  return [...keys];
+}
+
+const NO_SLOT = -1;
+
+type Place = (leaf: Leaf) => readonly [source: SlotSource, slot: number];
+
+function compileNode(node: Predicate, place: Place, regex: RegexEngine, onTape: (leaf: Leaf) => Test): Test {
+  const compile = (child: Predicate) => compileNode(child, place, regex, onTape);
+  switch (node.node) {
+    case 'all':
+      return allTest(headerFirst(node.children).map(compile));
+    case 'any':
+      return anyTest(headerFirst(node.children).map(compile));
+    case 'not':
+      return notTest(compile(node.child));
+    case 'compare':
+      return needsTape(node) ? onTape(node) : compareTest(...place(node), node);
+    case 'coerce':
+      return coerceTest(...place(node), node);
+    case 'presence':
+      return needsTape(node) ? onTape(node) : presenceTest(...place(node), node);
+    case 'text':
+      return textTest(...place(node), node, regex);
+    case 'some':
+      return onTape(node);
+    case 'constant':
+      return constantTest(place(node)[0], node);
+  }
+}
+
+function allTest(tests: readonly Test[]): Test {
+  if (tests.length === 2) return allOfTwo(tests[0]!, tests[1]!);
+  return () => {
+    let truth: TestResult = MATCH;
+    for (let index = 0; index < tests.length; index++) {
+      const child = tests[index]!();
+      if (child === MATCH) continue;
+      if (child !== UNKNOWN) return child;
+      truth = UNKNOWN;
+    }
+    return truth;
+  };
+}
+
+function allOfTwo(first: Test, second: Test): Test {
+  return () => {
+    const truth = first();
+    if (truth !== MATCH && truth !== UNKNOWN) return truth;
+    const other = second();
+    return other === MATCH ? truth : other;
+  };
+}
+
+function anyTest(tests: readonly Test[]): Test {
+  return () => {
+    let truth: TestResult = NO_MATCH;
+    for (let index = 0; index < tests.length; index++) {
+      const child = tests[index]!();
+      if (child === NO_MATCH) continue;
+      if (child !== UNKNOWN) return child;
+      truth = UNKNOWN;
+    }
+    return truth;
+  };
+}
+
+function notTest(test: Test): Test {
+  return () => {
+    const child = test();
+    return child === MATCH ? NO_MATCH : child === NO_MATCH ? MATCH : child;
+  };
+}
+
+class RunnableFilter {
+  readonly test: Test;
+  /** Whether the filter validates the whole header block, or only needs the content type. */
+  readonly needsAllHeaders: boolean;
+  readonly needsContentType: boolean;
+  private readonly foreignPolicy: RecordPolicy;
+  private readonly mismatchOutcome: Outcome;
+  private readonly readsPayload: boolean;
+
+  constructor(filter: LoweredFilter, test: Test) {
+    this.test = test;
+    this.needsAllHeaders = judgesHeaders(filter);
+    this.readsPayload = readsPayload(filter.root);
+    this.needsContentType = filter.heedsHeaders && this.readsPayload;
+    this.foreignPolicy = filter.foreignPolicy;
+    this.mismatchOutcome = outcome(filter.mismatchPolicy === 'pass' ? FAULT : REJECTED, TYPE_MISMATCH);
+  }
+
+  /** Returns true if the current header slots give no match. Always false for a filter that reads the payload. */
+  rejectsByHeaders(record: ProgramRecord, bytes: Uint8Array): boolean {
+    if (this.readsPayload) return false;
+    record.bytes = bytes;
+    return this.test() === NO_MATCH;
+  }
+
+  outcomeOf(truth: TestResult, record: ProgramRecord): Outcome {
+    switch (truth) {
+      case MATCH:
+        return outcome(SELECTED, NO_REASON);
+      case BARREN:
+        return outcome(REJECTED, NO_REASON);
+      case FAULTED:
+        return this.faultOutcome(record.fault);
+      default:
+        return truth === UNKNOWN && record.mismatch ? this.mismatchOutcome : outcome(REJECTED, NO_REASON);
+    }
+  }
+
+  /** Bad data is always a fault; the caller applies `fault_policy`. A foreign record follows `foreign_policy`. */
+  private faultOutcome(reason: Reason): Outcome {
+    return outcome(isDataFault(reason) || this.foreignPolicy === 'pass' ? FAULT : REJECTED, reason);
+  }
+}
+
+/** Returns true if the filter validates the whole header block, and false if it needs at most the content type. */
+function judgesHeaders({ root, schemaRefs }: LoweredFilter): boolean {
+  return schemaRefs.length > 0 || readsHeaders(root);
+}
+
+const MALFORMED_BLOCK = outcome(FAULT, MALFORMED);
+
+class FilterProgram implements Program {
+  readonly count: number;
+  private readonly record: ProgramRecord;
+  private readonly sources: readonly SlotSource[];
+  private readonly filters: readonly RunnableFilter[];
+  private readonly index: EqualityIndex;
+
+  constructor(
+    record: ProgramRecord,
+    sources: readonly SlotSource[],
+    filters: readonly RunnableFilter[],
+    index: EqualityIndex,
+  ) {
+    this.record = record;
+    this.sources = sources;
+    this.filters = filters;
+    this.index = index;
+    this.count = filters.length;
+  }
+
+  get candidates(): Int32Array {
+    return this.index.candidates;
+  }
+
+  setActive(i: number, isActive: boolean): void {
+    this.index.setActive(i, isActive);
+  }
+
+  select(): number {
+    return this.index.select();
+  }
+
+  get evaluatedInSkipping(): number {
+    return this.index.evaluations;
+  }
+
+  skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
+    const { index } = this;
+    if (!index.maySkipRejected) return 0;
+    if (index.asksHeadersOnly) return index.skipRejected(frames, bytes, from, end) - from;
+    const { payloadStarts, payloadEnds, frameEnds, marks } = frames;
+    let row = from;
+    for (; row < end; row++) {
+      frames.row = row;
+      this.begin(bytes, payloadStarts[row]!, payloadEnds[row]!, payloadEnds[row]!, frameEnds[row]!, marks[row]!);
+      if (index.select() > 0) break;
+    }
+    return row - from;
+  }
+
+  begin(
+    bytes: Uint8Array,
+    payloadStart: number,
+    payloadEnd: number,
+    headersStart: number,
+    headersEnd: number,
+    marks = 0,
+  ): void {
+    this.record.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks);
+    for (let index = 0; index < this.sources.length; index++) this.sources[index]!.begin();
+  }
+
+  evaluate(i: number): Outcome {
+    const filter = this.filters[i]!;
+    const { record } = this;
+    if (filter.needsAllHeaders) {
+      if (!record.hasHeaders()) return MALFORMED_BLOCK;
+    } else if (filter.needsContentType) {
+      if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
+    }
+    record.mismatch = false;
+    return filter.outcomeOf(filter.test(), record);
+  }
+}

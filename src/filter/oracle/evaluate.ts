@@ -1,0 +1,278 @@
+/**
+ * The reference evaluator: slow, but easy to check against docs/contract/laser-filter.md §3 and
+ * docs/contract/laser-filter.md §4. Explanations use it, and tests use it as the oracle for the fast program.
+ *
+ * It follows the contract step by step: decode the headers that the filter needs, evaluate the tree with header tests
+ * first, decode the payload only when a leaf needs it, then apply the policies. The caller supplies decoders and
+ * headers, so this folder knows no codec or segment format.
+ *
+ * Apart from putting header tests first, children are never reordered, and evaluation stops at the first decisive
+ * child. This matters because a mismatch, once flagged, stays flagged. A record that can't be evaluated gives a result,
+ * never an exception.
+ */
+import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY, SCHEMA_ID_MAX } from '../../core/header-value.js';
+import type { HeaderValue } from '../../core/header-value.js';
+import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/truth.js';
+import type { Truth } from '../../core/truth.js';
+import {
+  FAULT,
+  FOREIGN_CODEC,
+  isDataFault,
+  MALFORMED,
+  MISSING_SCHEMA,
+  NO_REASON,
+  outcome,
+  REJECTED,
+  SCHEMA_MISMATCH,
+  SCHEMA_NOT_ALLOWED,
+  SELECTED,
+  TOO_LARGE,
+  TYPE_MISMATCH,
+} from '../../core/verdict.js';
+import type { Outcome, Reason } from '../../core/verdict.js';
+import type { Path } from '../../core/path.js';
+import type { Decoded, PayloadDecoders, SchemaDecoder, Value } from '../../codec/value.js';
+import type { DecoderLimits } from '../../codec/walker.js';
+import { leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
+import type { LeafJudge, Subject } from './evaluate-leaf.js';
+import { stepInto } from './evaluate-element.js';
+import { forEachLeaf, headerFirst, limitsFor, readsHeaders, readsPayload } from '../ir.js';
+import type { EvaluationLimits, Leaf, LoweredFilter, Predicate, ValueSource } from '../ir.js';
+import type { RegexEngine } from '../regex.js';
+
+/** How much of a header block a filter needs (docs/contract/laser-filter.md §4). */
+export type HeaderNeed = 'all' | 'content_type' | 'nothing';
+
+/** A record as input to the evaluator. */
+export interface EvaluatedRecord {
+  /**
+   * Returns the headers that have text keys; the last value of a repeated key wins. For `content_type`, only `agdx.ct`
+   * has to be included. Returns undefined if the part of the block that was read is malformed.
+   */
+  headers(need: Exclude<HeaderNeed, 'nothing'>): ReadonlyMap<string, HeaderValue> | undefined;
+  /** Null for a tombstone. Every path is then missing, which is not a fault in any codec. */
+  readonly payload: Uint8Array | null;
+}
+
+/** The result of a node if the record can't be evaluated, with the reason. */
+export interface Unjudged {
+  readonly unjudged: Reason;
+}
+
+export function isUnjudged(result: Truth | Unjudged): result is Unjudged {
+  return typeof result === 'object';
+}
+
+/**
+ * Receives the result of each node in evaluation order, children before parents. It is not called for nodes that
+ * short-circuiting skipped. `isMismatched` is true if a leaf at or below the node saw a type it can't compare.
+ */
+export type EvaluationVisitor = (predicate: Predicate, result: Truth | Unjudged, isMismatched: boolean) => void;
+
+/** A filter needs all headers if it tests headers or uses schema ids, and the content type if it reads the payload. */
+export function headerNeed(filter: LoweredFilter): HeaderNeed {
+  if (!filter.heedsHeaders) return 'nothing';
+  if (readsHeaders(filter.root) || filter.schemaRefs.length > 0) return 'all';
+  return readsPayload(filter.root) ? 'content_type' : 'nothing';
+}
+
+/** One filter, ready to judge records. */
+export class Evaluator {
+  readonly filter: LoweredFilter;
+  readonly #decoders: PayloadDecoders;
+  readonly #judges = new Map<Leaf, LeafJudge>();
+
+  /**
+   * `decoders` must be for the filter's codec, keyed by schema id if the codec has schemas. A `headers_only` filter
+   * never uses them. Throws an `invalid_request` refusal if a pattern doesn't compile.
+   */
+  constructor(filter: LoweredFilter, decoders: PayloadDecoders, regex: RegexEngine) {
+    this.filter = filter;
+    this.#decoders = decoders;
+    forEachLeaf(filter.root, (leaf) => this.#judges.set(leaf, leafJudge(leaf, regex)));
+  }
+
+  /**
+   * Returns the verdict after the filter's policies are applied, with a reason if the contract reports one. `visit` is
+   * called for every evaluated node, so not at all if the header block is malformed.
+   */
+  evaluate(record: EvaluatedRecord, limits: EvaluationLimits, visit?: EvaluationVisitor): Outcome {
+    const reading = this.read(record, limits);
+    if (reading === undefined) return this.#outcomeOf(MALFORMED);
+    const truth = this.#truthOf(this.filter.root, reading, visit);
+    if (isUnjudged(truth)) return this.#outcomeOf(truth.unjudged);
+    if (truth === UNKNOWN && reading.mismatched) return this.#outcomeOf(TYPE_MISMATCH);
+    return outcome(truth === MATCH ? SELECTED : REJECTED, NO_REASON);
+  }
+
+  /** Decodes the headers that the filter needs. Returns undefined if the header block is malformed. */
+  read(record: EvaluatedRecord, limits: EvaluationLimits): Reading | undefined {
+    const need = headerNeed(this.filter);
+    const headers = need === 'nothing' ? new Map<string, HeaderValue>() : record.headers(need);
+    return headers && new Reading(this.filter, this.#decoders, limitsFor(this.filter, limits), headers, record.payload);
+  }
+
+  /** Evaluates one leaf, and flags any mismatch in `reading`. */
+  truthOfLeaf(leaf: Leaf, reading: Reading): Truth | Unjudged {
+    const found = reading.find(leaf.source);
+    if ('unjudged' in found) return found;
+    const judgement = this.#judges.get(leaf)!(found.subject);
+    if (judgement === SUBJECT_TOO_LARGE) return { unjudged: TOO_LARGE };
+    if (judgement.mismatch) reading.mismatched = true;
+    return judgement.truth;
+  }
+
+  #truthOf(predicate: Predicate, reading: Reading, visit: EvaluationVisitor | undefined): Truth | Unjudged {
+    if (visit === undefined) return this.#truthHere(predicate, reading, visit);
+    const wasMismatched = reading.mismatched;
+    reading.mismatched = false;
+    const result = this.#truthHere(predicate, reading, visit);
+    visit(predicate, result, reading.mismatched);
+    reading.mismatched ||= wasMismatched;
+    return result;
+  }
+
+  #truthHere(predicate: Predicate, reading: Reading, visit: EvaluationVisitor | undefined): Truth | Unjudged {
+    switch (predicate.node) {
+      case 'all':
+        return this.#group(predicate.children, reading, NO_MATCH, MATCH, visit);
+      case 'any':
+        return this.#group(predicate.children, reading, MATCH, NO_MATCH, visit);
+      case 'not': {
+        const truth = this.#truthOf(predicate.child, reading, visit);
+        return isUnjudged(truth) ? truth : negate(truth);
+      }
+      default:
+        return this.truthOfLeaf(predicate, reading);
+    }
+  }
+
+  /**
+   * Evaluates children, header tests first, until one is `decisive`. If none is, returns unknown if any child was
+   * unknown, and `otherwise` if not.
+   */
+  #group(
+    children: readonly Predicate[],
+    reading: Reading,
+    decisive: Truth,
+    otherwise: Truth,
+    visit: EvaluationVisitor | undefined,
+  ): Truth | Unjudged {
+    let result = otherwise;
+    for (const child of headerFirst(children)) {
+      const truth = this.#truthOf(child, reading, visit);
+      if (isUnjudged(truth) || truth === decisive) return truth;
+      if (truth === UNKNOWN) result = UNKNOWN;
+    }
+    return result;
+  }
+
+  /** Applies the policies to a record that can't be evaluated (see the table in docs/contract/laser-filter.md §4). */
+  #outcomeOf(reason: Reason): Outcome {
+    if (isDataFault(reason)) return outcome(FAULT, reason);
+    const policy = reason === TYPE_MISMATCH ? this.filter.mismatchPolicy : this.filter.foreignPolicy;
+    return outcome(policy === 'pass' ? FAULT : REJECTED, reason);
+  }
+}
+
+/** The state of one record during evaluation. The payload is decoded on first use, and a mismatch stays flagged. */
+export class Reading {
+  mismatched = false;
+  readonly #filter: LoweredFilter;
+  readonly #decoders: PayloadDecoders;
+  readonly #limits: DecoderLimits;
+  readonly #headers: ReadonlyMap<string, HeaderValue>;
+  readonly #payload: Uint8Array | null;
+  #decoded: Decoded | undefined;
+
+  constructor(
+    filter: LoweredFilter,
+    decoders: PayloadDecoders,
+    limits: DecoderLimits,
+    headers: ReadonlyMap<string, HeaderValue>,
+    payload: Uint8Array | null,
+  ) {
+    this.#filter = filter;
+    this.#decoders = decoders;
+    this.#limits = limits;
+    this.#headers = headers;
+    this.#payload = payload;
+  }
+
+  /** Returns the value at a source, or the reason why the payload can't be read. */
+  find(source: ValueSource): { readonly subject: Subject } | Unjudged {
+    if (source.from === 'header') return { subject: headerSubject(this.#headers.get(source.key)) };
+    const payload = this.#payload === null ? null : (this.#decoded ??= this.#lookIntoPayload(this.#payload));
+    if (payload?.ok === false) return { unjudged: payload.reason };
+    const root = payload?.value;
+    switch (source.from) {
+      case 'payload':
+        return { subject: follow(root, source.path) };
+      case 'within':
+        return { subject: stepInto(follow(root, source.path), source.steps) };
+      case 'metadata':
+        return { subject: stepInto(metadataOf(this.#headers), source.steps) };
+      case 'element':
+        throw new Error('a leaf reads an element outside of `some`');
+    }
+  }
+
+  /** Checks the content type, then the size, then the schema. The decoder makes the remaining checks. */
+  #lookIntoPayload(payload: Uint8Array): Decoded {
+    if (this.#isForeign()) return { ok: false, reason: FOREIGN_CODEC };
+    const decoders = this.#decoders;
+    if (typeof decoders === 'function') return decoders(payload, this.#limits);
+    if (payload.length > this.#limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
+    const decoder = this.#schemaDecoder(decoders);
+    return typeof decoder === 'number' ? { ok: false, reason: decoder } : decoder.decode(payload, this.#limits);
+  }
+
+  /** Returns the decoder for the schema in `agdx.sid`, or why there is none. Every allowed id has a decoder. */
+  #schemaDecoder(decoders: ReadonlyMap<number, SchemaDecoder>): SchemaDecoder | Reason {
+    const header = this.#headers.get(SCHEMA_ID_KEY);
+    if (header?.kind !== 'uint' || header.value > SCHEMA_ID_MAX) return MISSING_SCHEMA;
+    const id = Number(header.value);
+    if (!this.#filter.schemaRefs.includes(id)) return SCHEMA_NOT_ALLOWED;
+    const decoder = decoders.get(id)!;
+    return decoder.family === this.#filter.codec ? decoder : SCHEMA_MISMATCH;
+  }
+
+  /** True if `agdx.ct` is an integer that names another codec than the filter's. */
+  #isForeign(): boolean {
+    const contentType = this.#headers.get(CONTENT_TYPE_KEY);
+    if (contentType === undefined || (contentType.kind !== 'int' && contentType.kind !== 'uint')) return false;
+    const name = CONTENT_TYPE_NAMES.get(Number(contentType.value));
+    return name !== undefined && name !== this.#filter.codec;
+  }
+}
+
+/** Raw bytes that are valid UTF-8 compare as text; other raw bytes are composite and stay bytes. */
+function headerSubject(header: HeaderValue | undefined): Subject {
+  if (header?.kind !== 'raw') return header?.value;
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(header.value);
+  } catch (thrown) {
+    if (thrown instanceof TypeError) return header.value;
+    throw thrown;
+  }
+}
+
+/** Builds the `metadata` object of a record from its headers (docs/contract/iii-filter.md §1). */
+function metadataOf(headers: ReadonlyMap<string, HeaderValue>): Value {
+  const values = [...headers].map(([key, header]): [string, Value] => {
+    const value = headerSubject(header);
+    if (value instanceof Uint8Array) return [key, Array.from(value, BigInt)];
+    return [key, Number.isNaN(value) ? null : value!];
+  });
+  return new Map([['headers', new Map(values)]]);
+}
+
+/** Walks a path; a step that does not fit the value makes the field missing. */
+function follow(payload: Value | undefined, path: Path): Value | undefined {
+  let value = payload;
+  for (const step of path) {
+    if (typeof step === 'number') value = Array.isArray(value) ? value[step] : undefined;
+    else value = value instanceof Map ? value.get(step) : undefined;
+  }
+  return value;
+}
