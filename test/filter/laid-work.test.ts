@@ -3,14 +3,14 @@
  * read, since times differ.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { JsonLayer } from '../../src/codec/json/tape.js';
-import { JsonWalker } from '../../src/codec/json/walker.js';
+import { Adapter } from '../../src/codec/adapter.js';
+import { decodeJson } from '../../src/codec/json/decode.js';
 import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import { ValueTape } from '../../src/core/value-tape.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
 import { elementAt } from '../../src/filter/engine/values.js';
 import { loweredIn } from '../support/languages.js';
-import { beginRecord, shown } from '../support/program.js';
+import { beginRecord, DEFAULT_LIMITS, shown } from '../support/program.js';
 import { TYPESCRIPT_ENGINE } from '../support/walker-engine.js';
 
 const NO_HEADERS = new Uint8Array(0);
@@ -36,7 +36,7 @@ function escapedObject(keyOf: (i: number) => string): string {
 
 describe('the work for one record', () => {
   it('reads the keys of a wide object a few times, however many paths lead into it', () => {
-    const unescape = vi.spyOn(JsonWalker.prototype, 'unescape');
+    const unescape = vi.spyOn(Adapter.prototype, 'unescape');
     const object = escapedObject(String);
     const leaves = Array.from({ length: 200 }, (_, i) => ({ path: `0.k${i}`, value: -1 }));
     const verdicts = verdictsOn(`[${object}]`, [
@@ -49,7 +49,7 @@ describe('the work for one record', () => {
   });
 
   it('reads the members under a repeated key once, however many objects they are compared with', () => {
-    const unescape = vi.spyOn(JsonWalker.prototype, 'unescape');
+    const unescape = vi.spyOn(Adapter.prototype, 'unescape');
     const objects = (from: number) => Array.from({ length: 250 }, (_, i) => ({ k: from + i }));
     const verdicts = verdictsOn(
       escapedObject(() => ''),
@@ -68,7 +68,9 @@ describe('the work for one record', () => {
   it('goes through a wide array once, however many elements of it are asked for', () => {
     const tape = new ValueTape();
     const cells = new TextEncoder().encode(`[${'[0],'.repeat(MEMBERS)}1]`);
-    new JsonLayer().lay(tape, cells, 0, cells.length);
+    const walker = new Adapter([[]], DEFAULT_LIMITS, [decodeJson]);
+    walker.walk(cells, 0, cells.length);
+    walker.lay(tape, cells, 0);
     let hops = 0;
     const past = new Proxy(tape.past, { get: (cellsPast, cell) => ((hops += 1), Reflect.get(cellsPast, cell)) });
     const counted = Object.assign(tape, { past });
@@ -78,8 +80,29 @@ describe('the work for one record', () => {
     expect(hops).toBeLessThan(MEMBERS + (MEMBERS / 7 + 5) * 258);
   });
 
+  it('lays an array once for all that search it or the arrays in it, and lays nothing else for `contains`', () => {
+    const lay = vi.spyOn(Adapter.prototype, 'lay');
+    const contains = (field: string, value: unknown) =>
+      [
+        'laser',
+        { v: 1, evaluator_version: 1, codec: 'json', expr: { pred: { field, op: 'contains', value } } },
+      ] as const;
+    const verdicts = verdictsOn('{"a":[[1],{"0":[2],"b":["x"]},3],"text":"xyz","object":{"y":1}}', [
+      contains('a[0]', { kind: 'int', value: 1 }),
+      contains('a[1].b', { kind: 'string', value: 'x' }),
+      contains('a', { kind: 'int', value: 3 }),
+      contains('text', { kind: 'string', value: 'y' }),
+      ['iii', { 'input.a': { $any: { $eq: 3 } } }],
+      contains('a', { kind: 'int', value: 1 }),
+      contains('a[1][0]', { kind: 'int', value: 2 }),
+      contains('object', { kind: 'string', value: 'y' }),
+    ]);
+    expect(verdicts).toEqual([...Array(5).fill('selected'), ...Array(3).fill('rejected')]);
+    expect(lay).toHaveBeenCalledTimes(1);
+  });
+
   it('lays no value twice where the paths of filters lie within each other', () => {
-    const lay = vi.spyOn(JsonWalker.prototype, 'lay');
+    const lay = vi.spyOn(Adapter.prototype, 'lay');
     const paths = Array.from({ length: 12 }, (_, i) => '.a'.repeat(i + 1));
     const payload = `${'{"a":'.repeat(12)}[1,{"b":2}]${'}'.repeat(12)}`;
     const verdicts = verdictsOn(payload, [
