@@ -56,7 +56,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     },
     {
       rule: 'a record is foreign only if it names another codec',
-      file: 'src/filter/engine/source.ts',
+      file: 'src/filter/engine/record.ts',
       from: 'record.contentType >= 0 && record.contentType !== contentType',
       to: 'record.contentType >= 0',
     },
@@ -119,8 +119,8 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a value does not carry over to the next record',
       file: 'src/filter/engine/tape-tests.ts',
-      from: 'epochs[slot] === tape.epoch',
-      to: 'epochs[slot]! >= 0',
+      from: 'this.epoch === tape.epoch',
+      to: 'this.epoch >= 0',
     },
     {
       rule: 'an index past the end of an array finds nothing',
@@ -130,7 +130,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     },
     {
       rule: 'an array does not equal its prefix',
-      file: 'src/filter/engine/whole.ts',
+      file: 'src/filter/engine/values.ts',
       from: 'return element === end;',
       to: 'return true;',
     },

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { HeaderValue } from '../../src/core/header-value.js';
 import * as slotKinds from '../../src/core/slots.js';
-import type { HeaderReader } from '../../src/filter/engine/record.js';
+import type { HeaderReader } from '../../src/filter/engine/deps.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
 import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../../src/segment/header-encode.js';
 

@@ -6,6 +6,9 @@
  * rate, because the length and content of the values are unknown. Scores don't add up either: a scan with several
  * filters validates each payload only once.
  */
+import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits.js';
+import { MATCH } from '../../core/truth.js';
+import { equalityOf, hasBoundedText } from '../engine/equality.js';
 import {
   forEachLeaf,
   headerFirst,
@@ -16,9 +19,6 @@ import {
   type Literal,
   type TextLeaf,
 } from '../ir.js';
-import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits.js';
-import { MATCH } from '../../core/truth.js';
-import { equalityOf, hasBoundedText } from '../engine/equality.js';
 import { pathText } from '../paths.js';
 
 /**

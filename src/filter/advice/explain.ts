@@ -9,10 +9,10 @@
 import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/truth.js';
 import type { Truth } from '../../core/truth.js';
 import type { Outcome } from '../../core/verdict.js';
+import type { EvaluationLimits, Predicate } from '../ir.js';
 import { isUnjudged } from '../oracle/evaluate.js';
 import type { EvaluatedRecord, Evaluator, Reading } from '../oracle/evaluate.js';
 import { labelOf } from './labels.js';
-import type { EvaluationLimits, Predicate } from '../ir.js';
 
 export interface ExplainedNode {
   readonly label: string;

@@ -24,10 +24,10 @@ import {
   verdictOf,
 } from '../../core/verdict.js';
 import { NO_REASON } from '../../core/verdict.js';
-import { isUnjudged } from '../oracle/evaluate.js';
-import type { EvaluatedRecord, Evaluator } from '../oracle/evaluate.js';
 import { headerFirst } from '../ir.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
+import { isUnjudged } from '../oracle/evaluate.js';
+import type { EvaluatedRecord, Evaluator } from '../oracle/evaluate.js';
 import { labelOf } from './labels.js';
 
 /** Counts of one node. */

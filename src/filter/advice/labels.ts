@@ -6,8 +6,8 @@
  * Labels are meant for people. No program parses them.
  */
 import { MATCH } from '../../core/truth.js';
-import { pathText } from '../paths.js';
 import type { CoerceLeaf, CompareLeaf, Literal, Predicate, ValueSource } from '../ir.js';
+import { pathText } from '../paths.js';
 
 export function labelOf(predicate: Predicate): string {
   switch (predicate.node) {

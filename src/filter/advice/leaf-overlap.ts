@@ -12,8 +12,8 @@
 import type { Value } from '../../codec/value.js';
 import type { Path } from '../../core/path.js';
 import { MATCH } from '../../core/truth.js';
-import { leafJudge } from '../oracle/evaluate-leaf.js';
 import type { CoerceLeaf, CompareLeaf, Leaf, Literal, Step, TextLeaf, ValueSource } from '../ir.js';
+import { leafJudge } from '../oracle/evaluate-leaf.js';
 import type { RegexEngine } from '../regex.js';
 
 /** Kinds of value as bits; a header's raw bytes count as an object. */

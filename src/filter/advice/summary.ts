@@ -1,6 +1,6 @@
 /** Summarises what a filter reads and costs, for the reply of `validate` (docs/contract/scan-protocol.md §2). */
-import { type FilterCost, filterCost } from './cost.js';
 import { forEachLeaf, type Predicate, readsHeaders, readsPayload } from '../ir.js';
+import { type FilterCost, filterCost } from './cost.js';
 import { sourceText } from './labels.js';
 
 /** What a filter reads and what it costs, without running it. Lists are distinct, in order of first appearance. */

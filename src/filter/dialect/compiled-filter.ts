@@ -4,10 +4,10 @@
  */
 import type { CodecName } from '../../core/codecs.js';
 import type { FilterSummary } from '../advice/summary.js';
-import type { FaultPolicy, LoweredFilter, RecordPolicy } from '../ir.js';
-import type { KnownSchemas } from './known-schemas.js';
-import type { RegexEngine } from '../regex.js';
 import type { WarningReason } from '../advice/warning-reasons.js';
+import type { FaultPolicy, LoweredFilter, RecordPolicy } from '../ir.js';
+import type { RegexEngine } from '../regex.js';
+import type { KnownSchemas } from './known-schemas.js';
 
 /**
  * Settings that a request gives beside a filter because its language can't express them

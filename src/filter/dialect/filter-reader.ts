@@ -4,12 +4,12 @@
  * Unknown members are handled here: they are ignored with a warning, or refused under `strict`. A repeated member, or a
  * name that can't be encoded as UTF-8, is always refused (docs/contract/laser-filter.md §1).
  */
+import type { ErrorCode } from '../../core/error-codes.js';
 import type { JsonDocument } from '../../core/exact-json.js';
 import type { JsonNode, JsonString } from '../../core/json-node.js';
 import { pointerToken } from '../../core/json-pointer.js';
 import { FILTER_WARNINGS_MAX } from '../../core/limits.js';
 import type { ProblemExtras } from '../../core/text-place.js';
-import type { ErrorCode } from '../../core/error-codes.js';
 import type { FilterWarning } from './compiled-filter.js';
 
 /** A part of a filter: its JSON value, and its pointer relative to the filter document. */

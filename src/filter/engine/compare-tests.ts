@@ -6,7 +6,17 @@
  * The rules come from the table in `compare.ts`. Values are compared in place: text as bytes of the record, 64-bit
  * integers as two words, and arrays and objects on the tape.
  */
-import { SLOT_ARRAY, SLOT_MISSING, SLOT_NULL, SLOT_STRING, type Slots } from '../../core/slots.js';
+import {
+  SLOT_ARRAY,
+  SLOT_FALSE,
+  SLOT_MISSING,
+  SLOT_NULL,
+  SLOT_OBJECT,
+  SLOT_STRING,
+  SLOT_STRING_ESCAPED,
+  SLOT_TRUE,
+  type Slots,
+} from '../../core/slots.js';
 import { MATCH, NO_MATCH, type Truth, UNKNOWN } from '../../core/truth.js';
 import type { ValueTape } from '../../core/value-tape.js';
 import {
@@ -31,13 +41,18 @@ import {
   truthOfOrder,
   UNORDERED,
 } from '../compare.js';
-import type { CompareLeaf, Undecided } from '../ir.js';
-import { classOf, orderAt, type Texts, type ValueComparison } from './cell.js';
-import { HashedList } from './list.js';
-import { incomparable, type Test } from './leaf-tests.js';
-import type { SlotSource } from './source.js';
-import { type WholeValue, wholeValue } from './whole.js';
+import type { CompareLeaf, Literal, Undecided } from '../ir.js';
 import { literalMatcher, TEXT_YES, type TextMatcher } from '../text.js';
+import { incomparable, type Test } from './leaf-tests.js';
+import { NumberPlaces, TextTable } from './literal-table.js';
+import type { SlotSource, Texts } from './record.js';
+import { type CellTest, classOf, equalsTest, hasElement, orderAt } from './values.js';
+
+/** A comparison that accepts any value except a missing one. */
+export interface ValueComparison {
+  /** Returns the leaf's truth for `slots[index]`, which must not be missing. */
+  at(slots: Slots, index: number): Truth;
+}
 
 /**
  * Compiles a leaf's comparison for values whose text is in `texts`. `tape` is only needed if the leaf has array or
@@ -49,7 +64,7 @@ export function comparisonOf(leaf: CompareLeaf, texts: Texts, tape: ValueTape | 
   const wholes = literals.map((literal) => {
     if (literal.kind !== 'array' && literal.kind !== 'object') return null;
     if (tape === null) throw new Error('whole values are compared on the tape only');
-    return wholeValue(literal, numbers, tape, texts);
+    return equalsTest(literal, numbers, tape, texts);
   });
   if (op === 'in' && numbers === 'doubles') {
     return new HashedList(
@@ -64,7 +79,7 @@ export function comparisonOf(leaf: CompareLeaf, texts: Texts, tape: ValueTape | 
 
 /** Compiles a comparison leaf whose value is in a slot. */
 export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf): Test {
-  const comparison = comparisonOf(leaf, source, null);
+  const comparison = comparisonOf(leaf, source.texts, null);
   const { undecided, literals } = leaf;
   const [literal] = literals;
   if (leaf.op === 'eq' && literal?.kind === 'string') {
@@ -95,24 +110,8 @@ export function containsTest(
   return () => {
     if (!source.isReady && !source.load()) return source.whyNotLoaded();
     if (kinds[slots.base + slot] !== SLOT_ARRAY) return otherwise();
-    return hasElement(tape, source, cellOf(), literal) ? MATCH : NO_MATCH;
+    return hasElement(tape, source.texts, cellOf(), literal) ? MATCH : NO_MATCH;
   };
-}
-
-/** True if some element of the array at cell `array` equals the literal; elements of other types never do. */
-function hasElement(tape: ValueTape, texts: Texts, array: number, literal: CompareLiteral): boolean {
-  const { slots, past } = tape;
-  const { kinds, starts, ends } = slots;
-  const { valueClass } = literal;
-  const { length } = literal.bytes;
-  const end = past[array]!;
-  for (let element = array + 1; element < end; element = past[element]!) {
-    const kind = kinds[element]!;
-    // PERF: most elements are texts that can be ruled out by their length.
-    if (kind === SLOT_STRING && ends[element]! - starts[element]! !== length) continue;
-    if (classOf(kind) === valueClass && orderAt(texts, slots, element, literal) === EQUAL) return true;
-  }
-  return false;
 }
 
 /** Fast path for the most common leaf: `eq` between a text literal and text without escapes. */
@@ -144,12 +143,12 @@ class Comparison implements ValueComparison {
   private readonly texts: Texts;
   private readonly op: OpCode;
   private readonly literal: CompareLiteral;
-  private readonly whole: WholeValue | null;
+  private readonly whole: CellTest | null;
   private readonly undecided: Undecided;
   /** For `contains` and `prefix` on text. */
   private readonly matcher: TextMatcher | null;
 
-  constructor(texts: Texts, op: OpCode, literal: CompareLiteral, whole: WholeValue | null, leaf: CompareLeaf) {
+  constructor(texts: Texts, op: OpCode, literal: CompareLiteral, whole: CellTest | null, leaf: CompareLeaf) {
     this.texts = texts;
     this.op = op;
     this.literal = literal;
@@ -179,21 +178,15 @@ class Comparison implements ValueComparison {
       case PAIR_ELEMENTS:
         throw new Error('arrays are searched on the tape only');
       case PAIR_WHOLE:
-        return this.whole!.equals(index) === (op !== OP_NE) ? MATCH : NO_MATCH;
+        return this.whole!(index) === (op !== OP_NE) ? MATCH : NO_MATCH;
       case PAIR_MISMATCH:
         return incomparable(texts, undecided);
     }
   }
 
   private textTruth(matcher: TextMatcher, slots: Slots, index: number): Truth {
-    const { record, walker } = this.texts;
-    const start = slots.starts[index]!;
-    const end = slots.ends[index]!;
-    if (slots.kinds[index] === SLOT_STRING) {
-      return matcher.match(record.bytes, start, end) === TEXT_YES ? MATCH : NO_MATCH;
-    }
-    const length = walker!.unescape(record.bytes, start, end);
-    return matcher.match(walker!.unescaped, 0, length) === TEXT_YES ? MATCH : NO_MATCH;
+    const { texts } = this;
+    return matcher.match(texts.ofValue(slots, index), texts.start, texts.end) === TEXT_YES ? MATCH : NO_MATCH;
   }
 }
 
@@ -201,14 +194,14 @@ class Comparison implements ValueComparison {
 class Membership implements ValueComparison {
   private readonly texts: Texts;
   private readonly items: readonly CompareLiteral[];
-  private readonly wholes: readonly (WholeValue | null)[];
+  private readonly wholes: readonly (CellTest | null)[];
   private readonly undecided: Undecided;
   private readonly whenNull: Truth;
 
   constructor(
     texts: Texts,
     items: readonly CompareLiteral[],
-    wholes: readonly (WholeValue | null)[],
+    wholes: readonly (CellTest | null)[],
     undecided: Undecided,
   ) {
     this.texts = texts;
@@ -235,10 +228,63 @@ class Membership implements ValueComparison {
         isUndecided ||= order === UNORDERED;
       } else if (pair === PAIR_WHOLE) {
         isComparable = true;
-        if (wholes[place]!.equals(index)) return MATCH;
+        if (wholes[place]!(index)) return MATCH;
       } else isUndecided ||= undecided.incomparable === UNKNOWN;
     }
     if (!isComparable) return incomparable(texts, undecided);
     return isUndecided ? UNKNOWN : NO_MATCH;
+  }
+}
+
+/**
+ * `in` for a two-valued language whose numbers are doubles. The items are kept in hash tables, so a long list costs no
+ * more than a short one on each element of a large array. Only arrays and objects are compared one by one.
+ */
+class HashedList implements ValueComparison {
+  private readonly texts: Texts;
+  private readonly strings: TextTable;
+  private readonly numbers: NumberPlaces;
+  private readonly wholes: readonly CellTest[];
+  /** Whether the list contains null, true and false, indexed by slot kind. */
+  private readonly holds: Uint8Array;
+
+  /** `wholes` are the containers among `items`. */
+  constructor(texts: Texts, items: readonly Literal[], wholes: readonly CellTest[]) {
+    const encoder = new TextEncoder();
+    this.texts = texts;
+    this.strings = new TextTable(items.flatMap((item) => (item.kind === 'string' ? [encoder.encode(item.value)] : [])));
+    this.numbers = new NumberPlaces(
+      items.flatMap((item) => (item.kind === 'integer' || item.kind === 'double' ? [Number(item.value)] : [])),
+    );
+    this.wholes = wholes;
+    this.holds = new Uint8Array(SLOT_OBJECT + 1);
+    for (const item of items) {
+      if (item.kind === 'null') this.holds[SLOT_NULL] = 1;
+      if (item.kind === 'boolean') this.holds[item.value ? SLOT_TRUE : SLOT_FALSE] = 1;
+    }
+  }
+
+  at(slots: Slots, index: number): Truth {
+    return this.has(slots, index) ? MATCH : NO_MATCH;
+  }
+
+  private has(slots: Slots, index: number): boolean {
+    const { texts, wholes } = this;
+    const kind = slots.kinds[index]!;
+    switch (kind) {
+      case SLOT_NULL:
+      case SLOT_TRUE:
+      case SLOT_FALSE:
+        return this.holds[kind] === 1;
+      case SLOT_STRING:
+      case SLOT_STRING_ESCAPED:
+        return this.strings.find(texts.record.bytes, slots, index, texts.walker) >= 0;
+      case SLOT_ARRAY:
+      case SLOT_OBJECT:
+        for (let place = 0; place < wholes.length; place++) if (wholes[place]!(index)) return true;
+        return false;
+      default:
+        return this.numbers.placeOf(slots, index) >= 0;
+    }
   }
 }

@@ -6,10 +6,28 @@ import type { SchemaFamily } from '../../codec/value.js';
 import type { DecoderLimits, NeedleGate, PayloadWalker, SchemaWalker } from '../../codec/walker.js';
 import type { PlainCodec } from '../../core/codecs.js';
 import type { Path } from '../../core/path.js';
+import type { Slots } from '../../core/slots.js';
 import type { ValueTape } from '../../core/value-tape.js';
 import type { EvaluationLimits } from '../ir.js';
-import type { HeaderReader } from './record.js';
 import type { RegexEngine } from '../regex.js';
+
+/** Reads header blocks; the segment formats implement it. Slot `i` gets the value of the reader's key `i`. */
+export interface HeaderReader {
+  readonly slots: Slots;
+  /**
+   * Reads and validates the whole block. Returns false if it is malformed; the slots must then not be used. If `isOdd`
+   * is true, keys and values may be null or of any length.
+   */
+  readAll(bytes: Uint8Array, start: number, end: number, isOdd?: boolean): boolean;
+  /** Reads one key and skips the other entries without validating them. Returns false if the block is malformed. */
+  readOnly(slot: number, bytes: Uint8Array, start: number, end: number, isOdd?: boolean): boolean;
+  /**
+   * Reads the header blocks of one or more of the rows `[from, end)` of the kernel's frame table, and returns the first
+   * row not read. Each result goes into the table's `headerReasons`. Afterwards the current row of slots belongs to
+   * `from`, and the other rows follow it. Only available with a kernel.
+   */
+  readRows?(from: number, end: number): number;
+}
 
 /** A compiled writer schema. A program only needs to know its codec. */
 export interface FamilySchema {

@@ -1,6 +1,6 @@
 /**
  * Compiles presence tests, coerced comparisons and text matches into closures over slots
- * (docs/contract/laser-filter.md §3). Plain comparisons are in `program-compare.ts`.
+ * (docs/contract/laser-filter.md §3). Plain comparisons are in `compare-tests.ts`.
  *
  * A test returns a truth, or else FAULTED or BARREN, which every parent node returns at once. As much as possible is
  * prepared at compile time, and a test allocates nothing.
@@ -22,10 +22,9 @@ import { Instant, instantOfInteger, instantOfWideInteger, orderInstants, parseIn
 import { decimalLiteral, instantLiteral } from '../coerce.js';
 import { ABOVE, BELOW, opCode, type Order, truthOfOrder } from '../compare.js';
 import type { CoerceLeaf, ConstantLeaf, PresenceLeaf, TextLeaf, TimestampFormat, Undecided } from '../ir.js';
-import type { Texts } from './cell.js';
-import { type BARREN, FAULTED, type SlotSource } from './source.js';
 import type { RegexEngine } from '../regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text.js';
+import { type BARREN, FAULTED, type SlotSource, type Texts } from './record.js';
 
 /** FAULTED and BARREN are not truths: they end the evaluation of the filter. */
 export type TestResult = Truth | typeof FAULTED | typeof BARREN;
@@ -57,29 +56,17 @@ export function constantTest(source: SlotSource, { truth }: ConstantLeaf): Test 
 
 export function textTest(source: SlotSource, slot: number, leaf: TextLeaf, regex: RegexEngine): Test {
   const matcher = compileText(leaf.kind, leaf.pattern, leaf.caseInsensitive, regex);
-  const { record, slots, walker } = source;
-  const { kinds, starts, ends } = slots;
+  const { record, slots, texts } = source;
+  const { kinds } = slots;
   const { undecided } = leaf;
   return () => {
     if (!source.isReady && !source.load()) return source.whyNotLoaded();
     const index = slots.base + slot;
-    let answer;
-    switch (kinds[index]) {
-      case SLOT_STRING:
-        answer = matcher.match(record.bytes, starts[index]!, ends[index]!);
-        break;
-      case SLOT_STRING_ESCAPED: {
-        const length = walker!.unescape(record.bytes, starts[index]!, ends[index]!);
-        answer = matcher.match(walker!.unescaped, 0, length);
-        break;
-      }
-      case SLOT_MISSING:
-        return undecided.missing;
-      case SLOT_NULL:
-        return undecided.nullValue;
-      default:
-        return incomparable(source, undecided);
-    }
+    const kind = kinds[index];
+    if (kind === SLOT_MISSING) return undecided.missing;
+    if (kind === SLOT_NULL) return undecided.nullValue;
+    if (kind !== SLOT_STRING && kind !== SLOT_STRING_ESCAPED) return incomparable(texts, undecided);
+    const answer = matcher.match(texts.ofValue(slots, index), texts.start, texts.end);
     if (answer === TEXT_TOO_LARGE) {
       record.fault = TOO_LARGE;
       return FAULTED;
@@ -110,7 +97,7 @@ export function coerceTest(source: SlotSource, slot: number, leaf: CoerceLeaf): 
     const kind = kinds[index];
     if (kind === SLOT_MISSING) return undecided.missing;
     if (kind === SLOT_NULL) return undecided.nullValue;
-    if (!value.read(index)) return incomparable(source, undecided);
+    if (!value.read(index)) return incomparable(source.texts, undecided);
     // Coerced values are always ordered, so an `in` without an equal item gives no match, never unknown.
     for (let place = 0; place < count; place++) {
       const truth = truthOfOrder(op, value.order(place));
@@ -152,15 +139,12 @@ class CoercedDecimal implements CoercedValue {
   }
 
   read(index: number): boolean {
-    const { slots, record, walker } = this.source;
+    const { slots, texts } = this.source;
     this.isDouble = false;
     switch (slots.kinds[index]) {
       case SLOT_STRING:
-        return parseDecimal(record.bytes, slots.starts[index]!, slots.ends[index]!, this.value);
-      case SLOT_STRING_ESCAPED: {
-        const length = walker!.unescape(record.bytes, slots.starts[index]!, slots.ends[index]!);
-        return parseDecimal(walker!.unescaped, 0, length, this.value);
-      }
+      case SLOT_STRING_ESCAPED:
+        return parseDecimal(texts.ofValue(slots, index), texts.start, texts.end, this.value);
       case SLOT_INTEGER_WIDE:
         decimalOfWideInteger(false, slots.high[index]! | 0, slots.low[index]! | 0, this.value);
         return true;
@@ -204,15 +188,12 @@ class CoercedInstant implements CoercedValue {
   }
 
   read(index: number): boolean {
-    const { slots, record, walker } = this.source;
+    const { slots, texts } = this.source;
     const { format, value } = this;
     switch (slots.kinds[index]) {
       case SLOT_STRING:
-        return parseInstant(record.bytes, slots.starts[index]!, slots.ends[index]!, format, value);
-      case SLOT_STRING_ESCAPED: {
-        const length = walker!.unescape(record.bytes, slots.starts[index]!, slots.ends[index]!);
-        return parseInstant(walker!.unescaped, 0, length, format, value);
-      }
+      case SLOT_STRING_ESCAPED:
+        return parseInstant(texts.ofValue(slots, index), texts.start, texts.end, format, value);
       case SLOT_INTEGER:
         return instantOfInteger(slots.numbers, index, format, value);
       case SLOT_INTEGER_WIDE:

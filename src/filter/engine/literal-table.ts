@@ -20,11 +20,11 @@ import {
   SLOT_TRUE,
 } from '../../core/slots.js';
 import { CompareLiteral, FORM_SAFE } from '../compare.js';
-import type { LiteralKind } from './equality.js';
 import type { Scalar } from '../ir.js';
+import type { LiteralKind } from './equality.js';
 
 /** The part of a walker that decodes escaped text. */
-type Unescaper = Pick<PayloadWalker, 'unescape' | 'unescaped'>;
+export type Unescaper = Pick<PayloadWalker, 'unescape' | 'unescaped'>;
 
 /** The value has the literals' kind but equals none of them. Every equality in the table gives no match. */
 export const ABSENT = -1;
@@ -35,7 +35,7 @@ export const UNKNOWN_VALUE = -3;
 
 export interface LiteralTable {
   /** Returns the index of the literal that equals `slots[index]`, or ABSENT, UNDECIDED or UNKNOWN_VALUE. */
-  find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper | null): number;
+  find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number;
 }
 
 /** Builds a table of distinct literals of one kind. Its results are indices into `literals`. */
@@ -89,12 +89,12 @@ export class TextTable implements LiteralTable {
     for (const [place, text] of texts.entries()) this.chains.add(hashOf(text, 0, text.length), place);
   }
 
-  find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper | null): number {
+  find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number {
     const kind = slots.kinds[index];
     if (kind === SLOT_STRING) return this.placeOf(bytes, slots.starts[index]!, slots.ends[index]!);
     if (kind !== SLOT_STRING_ESCAPED) return UNDECIDED;
-    const length = walker!.unescape(bytes, slots.starts[index]!, slots.ends[index]!);
-    return this.placeOf(walker!.unescaped, 0, length);
+    const length = walker.unescape(bytes, slots.starts[index]!, slots.ends[index]!);
+    return this.placeOf(walker.unescaped, 0, length);
   }
 
   /** Returns the index of the text that equals `bytes[start, end)`, or ABSENT. */

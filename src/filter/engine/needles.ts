@@ -17,8 +17,8 @@
  */
 import type { NeedleGate, Needles } from '../../codec/walker.js';
 import { REGEX_SUBJECT_BYTES_MAX } from '../../core/limits.js';
-import { mayMatchUndecided } from './equality.js';
 import { type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
+import { mayMatchUndecided } from './equality.js';
 
 /** Returns the gate for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
 export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | null {

@@ -21,11 +21,11 @@ import type { FrameTable } from '../../core/kernel.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits.js';
 import type { Slots } from '../../core/slots.js';
 import { isDataFault, NO_REASON } from '../../core/verdict.js';
-import { type Equality, equalitiesOf, type FilterEqualities, literalKey } from './equality.js';
 import type { LoweredFilter, Scalar, ValueSource } from '../ir.js';
+import type { HeaderReader } from './deps.js';
+import { type Equality, equalitiesOf, type FilterEqualities, literalKey } from './equality.js';
 import { ABSENT, type LiteralTable, literalTable, UNDECIDED, UNKNOWN_VALUE } from './literal-table.js';
-import type { HeaderReader, ProgramRecord } from './record.js';
-import type { SlotSource } from './source.js';
+import type { ProgramRecord, SlotSource } from './record.js';
 
 /** Returns the slot that has the value of a filter's leaf. */
 export type PlaceOf = (filter: LoweredFilter, source: ValueSource) => readonly [source: SlotSource, slot: number];
@@ -146,7 +146,7 @@ export class EqualityIndex {
    * Returns true if all filters of the branch reject, with NO_REASON, the record whose header slots start at `base`.
    */
   private rejectsAll(branch: Branch, bytes: Uint8Array, slots: Slots, base: number): boolean {
-    const place = branch.table.find(bytes, slots, base + branch.slot, null);
+    const place = branch.table.find(bytes, slots, base + branch.slot, this.record.headerTexts.walker);
     if (place === ABSENT) return true;
     if (place < 0) return place === UNDECIDED && branch.undecided.length === 0;
     const { filters, sure, guarded } = branch.nodes[place]!;
@@ -200,8 +200,8 @@ export class EqualityIndex {
 
   private follow(branch: Branch): void {
     const { source, slot } = branch;
-    const { slots, walker } = source;
-    const place = branch.table.find(this.record.bytes, slots, slots.base + slot, walker);
+    const { slots, texts } = source;
+    const place = branch.table.find(this.record.bytes, slots, slots.base + slot, texts.walker);
     if (place >= 0) this.reach(branch.nodes[place]!);
     else if (place === UNDECIDED) this.add(branch.undecided);
     else if (place === UNKNOWN_VALUE) this.add(branch.filters);
@@ -349,7 +349,7 @@ class IndexBuilder {
   }
 
   private crowdKeys(index: number, { source, literals }: Equality): string[] {
-    const [{ walker }, slot] = this.placeOf(this.filters[index]!, source);
-    return literals.map((literal) => `${walker === null ? 'header' : 'payload'} ${slot} ${literalKey(literal)}`);
+    const [, slot] = this.placeOf(this.filters[index]!, source);
+    return literals.map((literal) => `${source.from} ${slot} ${literalKey(literal)}`);
   }
 }

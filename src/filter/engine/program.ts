@@ -8,12 +8,12 @@
  * decides, it never notices a broken payload.
  *
  * No code is generated from text, a record that doesn't match allocates nothing, and nothing throws after
- * `compileProgram`. Tests check the program against `evaluate.ts`, so the two share only the comparison, coercion and
+ * `compileProgram`. Tests check the program against the oracle, so the two share only the comparison, coercion and
  * text code.
  */
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/header-value.js';
 import type { FrameTable } from '../../core/kernel.js';
 import { pathKey } from '../../core/path.js';
-import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/header-value.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
 import {
   FAULT,
@@ -37,16 +37,14 @@ import {
   readsPayload,
   type RecordPolicy,
 } from '../ir.js';
-import { compareTest } from './compare-tests.js';
-import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
-import { EqualityIndex, type PlaceOf } from './prefilter.js';
-import type { FamilySchema, ProgramDeps } from './deps.js';
-import { needsTape } from './laid.js';
-import { type Payload, payloadKey, payloadSources } from './payloads.js';
-import { ProgramRecord } from './record.js';
-import { BARREN, FAULTED, SlotSource } from './source.js';
-import { TapeTests } from './tape-tests.js';
 import type { RegexEngine } from '../regex.js';
+import { compareTest } from './compare-tests.js';
+import type { FamilySchema, ProgramDeps } from './deps.js';
+import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
+import { type Payload, payloadKey, payloadSources } from './payloads.js';
+import { EqualityIndex, type PlaceOf } from './prefilter.js';
+import { BARREN, FAULTED, ProgramRecord, SlotSource } from './record.js';
+import { needsTape, TapeTests } from './tape-tests.js';
 
 /** Compiled filters that are evaluated on one record at a time. */
 export interface Program {
@@ -111,7 +109,7 @@ export function compileProgram<Schema extends FamilySchema>(
     keys.indexOf(SCHEMA_ID_KEY),
     filters.some(judgesHeaders),
   );
-  const headerSource = new SlotSource(record, headers.slots, null);
+  const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
   const payloads = payloadSources(filters, record, deps, schemas, isGated);
   const payloadOf = (filter: LoweredFilter): Payload => {
     const payload = payloads.get(payloadKey(filter));
@@ -125,10 +123,10 @@ export function compileProgram<Schema extends FamilySchema>(
     const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : NO_SLOT;
     return [payload.source, slot ?? NO_SLOT];
   };
-  const tapeTests = new TapeTests(deps);
+  const tapeTests = new TapeTests(filters, payloadOf, record, deps);
   const compiled = filters.map((filter) => {
     const place = (leaf: Leaf) => placeOf(filter, leaf.source);
-    const onTape = (leaf: Leaf) => tapeTests.test(payloadOf(filter), leaf);
+    const onTape = (leaf: Leaf) => tapeTests.test(filter, leaf);
     return new RunnableFilter(filter, compileNode(filter.root, place, deps.regex, onTape));
   });
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => compiled[filter]!.rejectsByHeaders(record, bytes);

@@ -1,5 +1,5 @@
 /**
- * The current record of a program: where its bytes are, and which parts have been read so far.
+ * The current record of a program: where its bytes are, what has been read so far, and how leaves get at the values.
  *
  * The header block, the content type and the payload (per codec) are each read on first use and only once, however many
  * filters need them. docs/contract/laser-filter.md §4 gives the order of the checks. Bad data is reported as a number,
@@ -7,29 +7,14 @@
  *
  * Nothing is allocated per record. Slots are never used after a failed read.
  */
-import { SCHEMA_ID_MAX } from '../../core/header-value.js';
+import type { PayloadCodec } from '../../core/codecs.js';
+import { CONTENT_TYPE_NAMES, SCHEMA_ID_MAX } from '../../core/header-value.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../core/record-marks.js';
-import { SLOT_INTEGER, type Slots } from '../../core/slots.js';
-import { NO_REASON, type Reason } from '../../core/verdict.js';
-import type { Texts } from './cell.js';
-
-/** Reads header blocks; the segment formats implement it. Slot `i` gets the value of the reader's key `i`. */
-export interface HeaderReader {
-  readonly slots: Slots;
-  /**
-   * Reads and validates the whole block. Returns false if it is malformed; the slots must then not be used. If `isOdd`
-   * is true, keys and values may be null or of any length.
-   */
-  readAll(bytes: Uint8Array, start: number, end: number, isOdd?: boolean): boolean;
-  /** Reads one key and skips the other entries without validating them. Returns false if the block is malformed. */
-  readOnly(slot: number, bytes: Uint8Array, start: number, end: number, isOdd?: boolean): boolean;
-  /**
-   * Reads the header blocks of one or more of the rows `[from, end)` of the kernel's frame table, and returns the first
-   * row not read. Each result goes into the table's `headerReasons`. Afterwards the current row of slots belongs to
-   * `from`, and the other rows follow it. Only available with a kernel.
-   */
-  readRows?(from: number, end: number): number;
-}
+import { SLOT_INTEGER, SLOT_STRING, type Slots } from '../../core/slots.js';
+import type { ValueTape } from '../../core/value-tape.js';
+import { FOREIGN_CODEC, NO_REASON, type Reason } from '../../core/verdict.js';
+import type { HeaderReader } from './deps.js';
+import type { Unescaper } from './literal-table.js';
 
 /** Supplies the key `headers` for headers on the tape. It isn't in the record's bytes, so it poses as escaped text. */
 const HEADERS_KEY = { unescaped: new TextEncoder().encode('headers'), unescape: () => 7 } as const;
@@ -53,8 +38,8 @@ export class ProgramRecord {
   contentType = -1;
   /** Goes up with every record, so that cached results can be recognised as stale. */
   serial = 0;
-  /** Gives access to the text of headers on the tape. */
-  readonly headerTexts: Texts = { record: this, walker: HEADERS_KEY };
+  /** Gives access to the text of headers. */
+  readonly headerTexts: Texts = new Texts(this, HEADERS_KEY);
   headersStart = 0;
   headersEnd = 0;
   /** True for a tombstone, which has no payload at all, not even an empty one. Every path is then missing. */
@@ -149,5 +134,116 @@ export class ProgramRecord {
     const code = kinds[index] === SLOT_INTEGER ? numbers[index]! : -1;
     this.contentType = code >= 0 && code <= CONTENT_TYPE_CODE_MAX ? code : -1;
     this.contentTypeState = READ;
+  }
+}
+
+/** Gives access to the text that slots and cells refer to. */
+export class Texts {
+  readonly record: ProgramRecord;
+  /** Whoever filled the slots. Nobody else can decode their escaped text. */
+  walker: Unescaper;
+  /** The range of the last text in the bytes that were returned for it. */
+  start = 0;
+  end = 0;
+
+  constructor(record: ProgramRecord, walker: Unescaper) {
+    this.record = record;
+    this.walker = walker;
+  }
+
+  /** Returns bytes that hold the text in `slots[index]` at `start`…`end`, until the next call. */
+  ofValue(slots: Slots, index: number): Uint8Array {
+    return this.locate(slots.kinds[index]!, slots.starts[index]!, slots.ends[index]!);
+  }
+
+  /** Like `ofValue`, for the key of an object's member. */
+  ofKey(tape: ValueTape, member: number): Uint8Array {
+    return this.locate(tape.keyKinds[member]!, tape.keyStarts[member]!, tape.keyEnds[member]!);
+  }
+
+  private locate(kind: number, start: number, end: number): Uint8Array {
+    const { bytes } = this.record;
+    if (kind === SLOT_STRING) {
+      this.start = start;
+      this.end = end;
+      return bytes;
+    }
+    this.start = 0;
+    this.end = this.walker.unescape(bytes, start, end);
+    return this.walker.unescaped;
+  }
+}
+
+/** The record can't be evaluated. The reason is in `record.fault`. */
+export const FAULTED = 3;
+/** The payload is valid, but has none of the needles (see `needles.ts`), so the filter can't match. */
+export const BARREN = 4;
+
+/** The `agdx.ct` code of each codec (docs/contract/laser-filter.md §4). */
+const CONTENT_TYPE_CODES = new Map([...CONTENT_TYPE_NAMES].map(([code, name]) => [name, code]));
+/** Used for a codec that has no code, so that every record that names a codec is foreign to it. */
+const UNASSIGNED_CODE = 256;
+
+/** Reads the payload as one group of filters sees it. The slots are filled only if the result is NO_REASON. */
+export type Reading = () => Reason | typeof NO_NEEDLES;
+
+/** The result of reading a barren payload. It differs from every `Reason`. */
+export const NO_NEEDLES = -1;
+
+/**
+ * The slots of the record's headers, or of its payload as one group of filters reads it. A leaf may only use them if
+ * `isReady` is true or `load` has returned true.
+ */
+export class SlotSource {
+  readonly record: ProgramRecord;
+  readonly slots: Slots;
+  readonly texts: Texts;
+  /** True once the slots hold this record's values. Header slots are filled before any leaf runs. */
+  isReady: boolean;
+  private readonly read: Reading | null;
+  /** The `agdx.ct` code that records are expected to have, or −1 if the content type is ignored. */
+  private readonly contentType: number;
+  private isBarren = false;
+
+  /** `read` is null for headers. `codec` is null if the content type is ignored. */
+  constructor(slots: Slots, texts: Texts, read: Reading | null, codec: PayloadCodec | null) {
+    this.record = texts.record;
+    this.slots = slots;
+    this.texts = texts;
+    this.read = read;
+    this.isReady = read === null;
+    this.contentType = codec === null ? -1 : (CONTENT_TYPE_CODES.get(codec) ?? UNASSIGNED_CODE);
+  }
+
+  /** Forgets the previous record. */
+  begin(): void {
+    this.isReady = this.read === null;
+  }
+
+  /**
+   * Fills the slots from the payload, checking its content type, size, schema and bytes in that order. Returns false if
+   * the slots can't be used; `whyNotLoaded` then says why. The caller must already have read the headers that the
+   * filter needs.
+   *
+   * A null payload is not a fault in any codec, whatever its headers say. Every path is simply missing.
+   */
+  load(): boolean {
+    const { record, contentType } = this;
+    if (record.isPayloadNull) {
+      this.slots.clearRow();
+      this.isReady = true;
+      return true;
+    }
+    const isForeign = contentType >= 0 && record.contentType >= 0 && record.contentType !== contentType;
+    const result = isForeign ? FOREIGN_CODEC : this.read!();
+    this.isBarren = result === NO_NEEDLES;
+    this.isReady = result === NO_REASON;
+    record.fault = result === NO_NEEDLES ? NO_REASON : result;
+    return this.isReady;
+  }
+
+  /** Returns the result of a test after `load` has returned false. */
+  whyNotLoaded(): typeof FAULTED | typeof BARREN {
+    return this.isBarren ? BARREN : FAULTED;
   }
 }

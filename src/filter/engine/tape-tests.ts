@@ -5,125 +5,107 @@
  *
  * The first leaf that needs a slot's value lays it on the worker's tape, where all filters of the program can then use
  * it. An array is therefore parsed once per record. Each condition on it only pays for its own tests, up to the first
- * element that matches.
+ * element that matches. Only the outermost values are laid: if filters need both `a` and `a.b`, then `a` is laid and
+ * `b` is found inside it.
  *
  * All but `contains` are two-valued. A leaf below a `some` never lays anything, so cells don't move during a loop over
  * elements. Nothing is allocated per record unless the tape has to grow.
  */
-import { pathKey } from '../../core/path.js';
-import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, type Slots } from '../../core/slots.js';
+import { type Path, pathKey } from '../../core/path.js';
+import { SLOT_ARRAY, SLOT_OBJECT } from '../../core/slots.js';
 import { MATCH, NO_MATCH } from '../../core/truth.js';
 import type { ValueTape } from '../../core/value-tape.js';
-import type { Leaf, Predicate, Step } from '../ir.js';
-import type { Texts } from './cell.js';
+import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, type Step, type ValueSource } from '../ir.js';
 import { comparisonOf, containsTest } from './compare-tests.js';
+import type { ProgramDeps } from './deps.js';
 import type { Test } from './leaf-tests.js';
-import type { LayHeaders, ProgramDeps } from './deps.js';
-import { elementAt, lastUnder, memberKey, type MemberKey, NOWHERE } from './values.js';
 import type { Payload } from './payloads.js';
-import type { ProgramRecord } from './record.js';
-import type { SlotSource } from './source.js';
+import type { ProgramRecord, Texts } from './record.js';
+import { type CellTest, elementAt, lastUnder, type MemberKey, memberKey, NOWHERE } from './values.js';
 
 /** Equals no epoch of a tape, so it marks a cached cell as not yet set. */
 const NO_EPOCH = -1;
 
-/** Evaluates a leaf on the value at a cell. The cell is NOWHERE if the value is missing. */
-type CellTest = (cell: number) => boolean;
-
-/** Values that are laid on the tape on first use. */
-interface LaidValues {
-  /** Returns the cell of the value in `slot`, laying it first if necessary. Returns NOWHERE if it is missing. */
-  cellOf(slot: number): number;
+/** Returns true if the leaf may need the tape, and false if its slot is enough. */
+export function needsTape(leaf: Leaf): boolean {
+  const { node, source } = leaf;
+  if (source.from !== 'payload' && source.from !== 'header') return true;
+  if (node === 'compare' && leaf.op === 'contains') return source.from === 'payload';
+  return (
+    node === 'some' || (node === 'compare' && leaf.literals.some(({ kind }) => kind === 'array' || kind === 'object'))
+  );
 }
 
-/** Lays the values in a payload's slots. The payload must have been read successfully. */
-class LaidSlots implements LaidValues {
-  private readonly source: SlotSource;
-  private readonly tape: ValueTape;
-  /** For each slot: its cell, and the tape epoch in which that cell is valid. */
-  private readonly cells: Int32Array;
-  private readonly epochs: Float64Array;
-
-  constructor(source: SlotSource, tape: ValueTape) {
-    this.source = source;
-    this.tape = tape;
-    this.cells = new Int32Array(source.slots.count);
-    this.epochs = new Float64Array(source.slots.count).fill(NO_EPOCH);
-  }
-
-  cellOf(slot: number): number {
-    const { source, tape, cells, epochs } = this;
-    const { record, slots, walker } = source;
-    const index = slots.base + slot;
-    const kind = slots.kinds[index]!;
-    if (kind === SLOT_MISSING) return NOWHERE;
-    tape.beginFor(record, record.serial);
-    if (epochs[slot] === tape.epoch) return cells[slot]!;
-    tape.makeRoom();
-    const cell = tape.count;
-    if (kind === SLOT_ARRAY || kind === SLOT_OBJECT) walker!.lay(tape, record.bytes, slot);
-    else tape.addScalar(slots, index);
-    cells[slot] = cell;
-    epochs[slot] = tape.epoch;
-    return cell;
-  }
-}
-
-/** The record's headers as the object `{"headers": {…}}`. */
-class LaidHeaders implements LaidValues {
+/** A value that is laid on the tape on its first use in a record. */
+class LaidValue {
   private readonly record: ProgramRecord;
   private readonly tape: ValueTape;
-  private readonly lay: LayHeaders;
+  private readonly lay: () => void;
+  /** Its cell, and the tape epoch in which that cell is valid. */
   private cell = NOWHERE;
   private epoch = NO_EPOCH;
 
-  constructor(record: ProgramRecord, tape: ValueTape, lay: LayHeaders) {
+  /** `lay` appends the value to the tape, or nothing if it is missing. */
+  constructor(record: ProgramRecord, tape: ValueTape, lay: () => void) {
     this.record = record;
     this.tape = tape;
     this.lay = lay;
   }
 
-  cellOf(): number {
+  /** Returns the value's cell, or NOWHERE. */
+  find(): number {
     const { record, tape } = this;
     tape.beginFor(record, record.serial);
     if (this.epoch === tape.epoch) return this.cell;
     tape.makeRoom();
-    this.cell = tape.count;
-    this.lay(tape, record.bytes, record.headersStart, record.headersEnd);
+    const cell = tape.count;
+    this.lay();
+    this.cell = tape.count > cell ? cell : NOWHERE;
     this.epoch = tape.epoch;
     return this.cell;
   }
 }
 
-/** Compiles the leaves of one program that look at the tape; each payload's values, and the headers, are laid once. */
+/** Compiles the leaves of one program that look at the tape. */
 export class TapeTests {
   private readonly tape: ValueTape;
-  /** Keyed by slots rather than by source, because several sources can share the same slots. */
-  private readonly laidSlots = new Map<Slots, LaidSlots>();
-  private readonly layHeaders: LayHeaders;
-  private headers: LaidHeaders | null = null;
+  /** The record's headers as the object `{"headers": {…}}`. */
+  private readonly headers: LaidValue;
+  /** The payload values that leaves need, by `laidKey`. */
+  private readonly laid = new Map<string, LaidValue>();
+  private readonly payloadOf: (filter: LoweredFilter) => Payload;
 
-  constructor({ tape, layHeaders }: Pick<ProgramDeps, 'tape' | 'layHeaders'>) {
+  constructor(
+    filters: readonly LoweredFilter[],
+    payloadOf: (filter: LoweredFilter) => Payload,
+    record: ProgramRecord,
+    { tape, layHeaders }: Pick<ProgramDeps, 'tape' | 'layHeaders'>,
+  ) {
     this.tape = tape;
-    this.layHeaders = layHeaders;
+    this.payloadOf = payloadOf;
+    this.headers = new LaidValue(record, tape, () =>
+      layHeaders(tape, record.bytes, record.headersStart, record.headersEnd),
+    );
+    for (const filter of filters) {
+      forEachLeaf(filter.root, (leaf) => {
+        const { node, source } = leaf;
+        if (node === 'constant' || !needsTape(leaf) || (source.from !== 'payload' && source.from !== 'within')) return;
+        const { values, slots } = payloadOf(filter);
+        const slot = slots.get(pathKey(source.path))!;
+        this.laid.set(laidKey(filter, source.path), new LaidValue(record, tape, () => values.lay(slot)));
+      });
+    }
   }
 
-  /** Compiles a leaf that tests a value in `payload`, or the record's headers as an object. */
-  test(payload: Payload, leaf: Leaf): Test {
-    const { source } = payload;
-    const { from } = leaf.source;
-    if (from === 'element' || from === 'header')
-      throw new Error(`a leaf with the source ${from} cannot be tested on a payload`);
-    const isOfHeaders = from === 'metadata';
-    const [path, written] = isOfHeaders ? [[], leaf.source.steps] : payload.laid.placeOf(leaf.source);
-    const steps = stepsOf(written);
-    const slot = isOfHeaders ? 0 : payload.slots.get(pathKey(path))!;
-    const values = isOfHeaders ? this.headersOf(source.record) : this.slotsOf(source);
-    const texts: Texts = isOfHeaders ? source.record.headerTexts : source;
+  /** Compiles a leaf of `filter` for which `needsTape` is true. */
+  test(filter: LoweredFilter, leaf: Leaf): Test {
     const { tape } = this;
-    const cellOf = (): number => stepInto(tape, texts, values.cellOf(slot), steps);
-    if (from === 'payload' && leaf.node === 'compare' && leaf.op === 'contains') {
-      return containsTest(source, payload.slots.get(pathKey(leaf.source.path))!, leaf, tape, cellOf);
+    const { source, slots } = this.payloadOf(filter);
+    const texts = leaf.source.from === 'metadata' ? source.record.headerTexts : source.texts;
+    const [value, steps] = this.placeOf(filter, leaf.source);
+    const cellOf = (): number => stepInto(tape, texts, value.find(), steps);
+    if (leaf.source.from === 'payload' && leaf.node === 'compare' && leaf.op === 'contains') {
+      return containsTest(source, slots.get(pathKey(leaf.source.path))!, leaf, tape, cellOf);
     }
     const test = this.cellTest(leaf, texts);
     return () => {
@@ -132,16 +114,25 @@ export class TapeTests {
     };
   }
 
-  private slotsOf(source: SlotSource): LaidSlots {
-    let values = this.laidSlots.get(source.slots);
-    if (values === undefined) this.laidSlots.set(source.slots, (values = new LaidSlots(source, this.tape)));
-    return values;
+  /** Returns the outermost laid value that contains the source, and the steps from there. */
+  private placeOf(filter: LoweredFilter, source: ValueSource): readonly [LaidValue, readonly PreparedStep[]] {
+    if (source.from === 'metadata') return [this.headers, stepsOf(source.steps)];
+    if (source.from === 'payload' || source.from === 'within') {
+      const { path } = source;
+      for (let length = 0; length <= path.length; length++) {
+        const value = this.laid.get(laidKey(filter, path.slice(0, length)));
+        if (value === undefined) continue;
+        // A step with an index would also take a key. Only `contains` has indexes here, and it checks its slot first.
+        const steps = path
+          .slice(length)
+          .map((key) => ({ key: String(key), index: typeof key === 'number' ? key : -1 }));
+        return [value, stepsOf(source.from === 'within' ? [...steps, ...source.steps] : steps)];
+      }
+    }
+    throw new Error(`no value on the tape contains this ${source.from} source`);
   }
 
-  private headersOf(record: ProgramRecord): LaidHeaders {
-    return (this.headers ??= new LaidHeaders(record, this.tape, this.layHeaders));
-  }
-
+  /** The test takes NOWHERE for a missing value. */
   private cellTest(leaf: Leaf, texts: Texts): CellTest {
     const { tape } = this;
     switch (leaf.node) {
@@ -198,6 +189,10 @@ export class TapeTests {
       }
     }
   }
+}
+
+function laidKey({ codec }: LoweredFilter, path: Path): string {
+  return `${codec} ${pathKey(path)}`;
 }
 
 /** A path step, with a cache of its last search among the members that objects share. */

@@ -6,9 +6,9 @@
  *
  * Judges keep no state between calls. The caller tracks whether a record had a mismatch.
  */
+import type { Value } from '../../codec/value.js';
 import { MATCH, NO_MATCH } from '../../core/truth.js';
 import type { Truth } from '../../core/truth.js';
-import type { Value } from '../../codec/value.js';
 import { Decimal, decimalOfDouble, orderDecimals } from '../coerce-decimal.js';
 import { Instant, orderInstants } from '../coerce-instant.js';
 import { decimalLiteral, instantLiteral } from '../coerce.js';
@@ -37,7 +37,6 @@ import {
   UNORDERED,
 } from '../compare.js';
 import type { Order, ValueClass } from '../compare.js';
-import { isSameNumber, isWhole, someElement } from './evaluate-element.js';
 import {
   type CoerceLeaf,
   type CompareLeaf,
@@ -52,6 +51,7 @@ import {
 import type { RegexEngine } from '../regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text.js';
 import type { TextMatcher } from '../text.js';
+import { isSameNumber, isWhole, someElement } from './evaluate-element.js';
 
 /** The input of a leaf: a value, the bytes of a composite header, or undefined if it is missing. */
 export type Subject = Value | Uint8Array | undefined;

@@ -10,8 +10,11 @@
  * child. This matters because a mismatch, once flagged, stays flagged. A record that can't be evaluated gives a result,
  * never an exception.
  */
+import type { Decoded, PayloadDecoders, SchemaDecoder, Value } from '../../codec/value.js';
+import type { DecoderLimits } from '../../codec/walker.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY, SCHEMA_ID_MAX } from '../../core/header-value.js';
 import type { HeaderValue } from '../../core/header-value.js';
+import type { Path } from '../../core/path.js';
 import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/truth.js';
 import type { Truth } from '../../core/truth.js';
 import {
@@ -30,15 +33,12 @@ import {
   TYPE_MISMATCH,
 } from '../../core/verdict.js';
 import type { Outcome, Reason } from '../../core/verdict.js';
-import type { Path } from '../../core/path.js';
-import type { Decoded, PayloadDecoders, SchemaDecoder, Value } from '../../codec/value.js';
-import type { DecoderLimits } from '../../codec/walker.js';
-import { leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
-import type { LeafJudge, Subject } from './evaluate-leaf.js';
-import { stepInto } from './evaluate-element.js';
 import { forEachLeaf, headerFirst, limitsFor, readsHeaders, readsPayload } from '../ir.js';
 import type { EvaluationLimits, Leaf, LoweredFilter, Predicate, ValueSource } from '../ir.js';
 import type { RegexEngine } from '../regex.js';
+import { stepInto } from './evaluate-element.js';
+import { leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
+import type { LeafJudge, Subject } from './evaluate-leaf.js';
 
 /** How much of a header block a filter needs (docs/contract/laser-filter.md §4). */
 export type HeaderNeed = 'all' | 'content_type' | 'nothing';
