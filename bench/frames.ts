@@ -2,6 +2,7 @@
  * In-process passes over stored frames: cursor and program, no pages, no threads, no network. End-to-end figures are
  * measured against them.
  */
+import { CURSOR_FRAME } from '../src/source/cursor-status.js';
 import type { FilterDocument } from './datasets/orbit-filters.js';
 import { Checksum, type Engine, type Side } from './harness.js';
 import { kernelOf, programOf } from './programs.js';
@@ -11,7 +12,7 @@ import { SELECTED, verdictOf } from '../src/core/verdict.js';
 import { createReader } from '../src/segment/formats.js';
 import { NO_HEAD } from '../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../src/source/cursor-place.js';
-import { CURSOR_FRAME, FrameCursor } from '../src/source/frame-cursor.js';
+import { FrameCursor } from '../src/source/frame-cursor.js';
 import { inlineSource } from '../src/source/inline.js';
 import { Window } from '../src/source/window.js';
 
@@ -36,11 +37,12 @@ export function framesSide(
     run() {
       const checksum = new Checksum();
       open(cursor, segment);
-      const { frame, table } = cursor;
+      const { frame } = cursor;
+      const { table } = cursor.rows;
       for (let isQuiet = false; ;) {
         const ahead = isQuiet ? cursor.rowsAhead : 0;
         if (table !== null && ahead > 0) {
-          const from = cursor.nextRow;
+          const from = cursor.rows.next;
           const count = program.skipRejected(table, cursor.bytes, from, from + ahead);
           if (count > 0) cursor.takeRows(count);
           isQuiet = count === ahead;

@@ -10,7 +10,7 @@ import { type Admission, createAdmission } from './admission/admission.js';
 import { clustersOf } from './broker/cluster.js';
 import type { RegisteredSchema } from './catalog/schema-folder.js';
 import type { IdentifiedSchema } from './codec/schema-source.js';
-import type { Config } from './config/load.js';
+import type { Config } from './config/config.js';
 import { PROCESS_CLOCK } from './core/clock.js';
 import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
 import { checkSchemas } from './run/check-schemas.js';

@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import type { Config } from './config/config.js';
 import { CODEC_NAMES } from './core/codecs.js';
 import { LoopDelayGuard } from './admission/loop-delay.js';
 import type { Catalog } from './catalog/catalog.js';
@@ -15,10 +16,11 @@ import { listedSchema } from './catalog/listed-schema.js';
 import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './catalog/schema-folder.js';
 import type { ApiKey } from './config/grant.js';
-import { isLoopback, type Config } from './config/load.js';
+import { isLoopback } from './config/load.js';
 import { PROCESS_CLOCK } from './core/clock.js';
+import { slowEngineWarning } from './core/engine.js';
 import { refuse } from './core/error-codes.js';
-import { SHUTDOWN_GRACE_MS } from './core/limits.js';
+import { SHUTDOWN_GRACE_MS } from './core/service-limits.js';
 import { VERSION } from './core/version.js';
 import type { Dialect } from './filter/dialect/compiled-filter.js';
 import { DIALECTS } from './filter/dialect/dialects.js';
@@ -145,6 +147,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
       ),
   });
   log.info({ workers, engine }, 'workers started');
+  if (engine === 'walker') log.warn({}, slowEngineWarning(config.pool.engine));
   if (folder !== '') log.info({ schemas: schemas.length }, 'writer schemas compiled');
   loopDelays.enable();
   if (!isGuarded(config.auth) && !isLoopback(config.http.host)) {

@@ -83,7 +83,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   run: ['core', 'wire', 'source', 'broker', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
   http: ['core', 'wire', 'run', 'catalog', 'admission', 'metrics', 'config'],
   client: ['core', 'wire', 'filter'],
-  guard: ['core', 'wire', 'segment', 'codec', 'filter'],
+  guard: ['core', 'wire', 'segment', 'codec', 'filter', 'scan'],
   workers: ['core', 'wire', 'segment', 'codec', 'filter', 'source', 'scan'],
 };
 
@@ -121,11 +121,12 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     files: /^src\/codec\/(value|slots|walker|path-trie|schema-shape)\.ts$/,
     why: 'a filter knows values and slots, never a codec',
   },
+  { from: 'guard', to: 'scan', files: /^src\/scan\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
   { from: 'pool', to: 'scan', files: /^src\/scan\/task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   {
     from: 'run',
     to: 'scan',
-    files: /^src\/scan\/(task|plan|plan-filter|plan-resolved|plan-partition|plan-preview|progress|control)\.ts$/,
+    files: /^src\/scan\/(task|spec|plan|plan-filter|plan-resolved|plan-partition|plan-preview|progress|control)\.ts$/,
     why: 'a run plans and hands out tasks; scanning happens in workers',
   },
   {

@@ -3,7 +3,7 @@
  *
  *   no-eval    most files; `eval` and `new Function` are forbidden, as they are in the workers
  *   plain      `*.plain.test.ts`: they use a library that generates code, such as the HTTP router
- *   walker     the scan tests once more, with the TypeScript walkers instead of the kernel
+ *   walker     the scan tests once more, with the adapter instead of the kernel
  *   long       `*.long.test.ts`: only `npm run test:long` runs them
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test

@@ -5,6 +5,7 @@
  * Filters run in turn within a round, in passes short enough to fit between two interruptions; the time of a filter is
  * its fastest round. Ranks need that: a busy machine slows one filter and not the next. The engine is the default one.
  */
+import { CURSOR_FRAME } from '../../src/source/cursor-status.js';
 import { COST_FILTERS } from '../datasets/cost-filters.js';
 import type { FilterDocument } from '../datasets/orbit-filters.js';
 import { ORBIT_BLOCK, orbitDataset } from '../datasets/orbit.js';
@@ -19,7 +20,7 @@ import type { Program } from '../../src/filter/engine/program.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
-import { CURSOR_FRAME, FrameCursor } from '../../src/source/frame-cursor.js';
+import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Window } from '../../src/source/window.js';
 

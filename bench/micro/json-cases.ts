@@ -15,7 +15,7 @@ import { webhooksDataset } from '../datasets/webhooks.js';
 /** What an engine has to reach against the baseline, by kind of record; a shape that is not named has no bar. */
 const SPEEDUP_BARS: Record<Engine, Partial<Record<'change' | 'webhook' | ShapeName, number>>> = {
   kernel: { change: 12, webhook: 10, tiny: 4.5, document: 15 },
-  walker: { change: 4, webhook: 4 },
+  walker: {},
 };
 
 const SHAPES = ['tiny', 'document', 'numbers', 'escapes', 'deep', 'wide', 'long-text'] as const;

@@ -5,7 +5,7 @@
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
  * `validate`, go through the `tasks` gate before they wait for a turn.
  */
-import { ADMISSION_QUEUE_MAX } from '../core/limits.js';
+import { ADMISSION_QUEUE_MAX } from '../core/service-limits.js';
 import { FairGate } from './fair-gate.js';
 
 /** From the configuration's `admission` section and the pool's size. */

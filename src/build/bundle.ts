@@ -30,7 +30,7 @@ const PARTS: readonly Part[] = [
   {
     name: 'library',
     format: 'esm',
-    entries: ['src/client/client.js', 'src/guard/guard.js', 'workers/regex-module.js'],
+    entries: ['src/client/client.js', 'src/guard/guard.js', 'workers/regex-module.js', 'workers/kernel-module.js'],
   },
 ];
 

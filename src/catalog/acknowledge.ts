@@ -17,8 +17,9 @@
  * Clearing the identity would hide a recreated log from the next read, and computing a new one would need the log.
  * Neither case refuses a consumer that stays in the same log.
  */
+import { OFFSETS_PER_GROUP_MAX } from '../core/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
-import { OFFSET_MAX, OFFSETS_PER_GROUP_MAX } from '../core/limits.js';
+import { OFFSET_MAX } from '../core/limits.js';
 import { areOfTwoLogs } from '../core/log-identity.js';
 import type { Acknowledgment, GroupKey, GroupObject, LogFinding, StoredOffset } from './catalog.js';
 import type { Sql, SqlRow } from './database.js';

@@ -2,8 +2,8 @@
  * Limits concurrent mutations, in total and per caller (docs/contract/catalog.md §2). This keeps the database's queue
  * short and stops one caller from locking out the others. A refused mutation can be retried with the same operation id.
  */
+import { MUTATIONS_MAX, MUTATIONS_PER_CALLER_MAX } from '../core/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
-import { MUTATIONS_MAX, MUTATIONS_PER_CALLER_MAX } from '../core/limits.js';
 
 export class MutationGate {
   readonly #running = new Map<string, number>();

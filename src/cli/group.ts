@@ -12,7 +12,7 @@ import { pathNamed } from '../client/group-address.js';
 import type { GroupPreview } from '../client/group-filter.js';
 import type { ConsumerGroup, ResetTo } from '../client/group.js';
 import { refuse } from '../core/error-codes.js';
-import { JSON_BODY_BYTES_MAX } from '../core/limits.js';
+import { JSON_BODY_BYTES_MAX } from '../core/service-limits.js';
 import { checkSegmentFormat } from '../segment/formats.js';
 import { countOf, readWhole } from './command-output.js';
 import { type FilterArguments, filterOptions, refuseWithoutFilter } from './filter-options.js';

@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import type { BrokerSettings } from '../config/broker-url.js';
 import { loadConfig } from '../config/load.js';
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
+import { slowEngineWarning } from '../core/engine.js';
 import type { StoreRoot } from '../core/store-root.js';
 import { loadModules } from '../pool/modules.js';
 import { ScanPool } from '../pool/scan-pool.js';
@@ -37,6 +38,8 @@ export async function withLocalEngine<T>(
   use: (engine: LocalEngine) => Promise<T>,
 ): Promise<T> {
   const config = loadConfig('', {});
+  const modules = await loadModules(config.pool.engine);
+  if (modules.kernel === null) process.stderr.write(`winnow: ${slowEngineWarning(config.pool.engine)}\n`);
   const faults: string[] = [];
   const onRestart = (reason: string): void => void faults.push(`The worker thread was restarted (${reason}).`);
   const onFault = (fault: Error): void => void faults.push(fault.message);
@@ -44,7 +47,7 @@ export async function withLocalEngine<T>(
     const runtime = await startRuntime({
       config: { ...config, stores, brokers },
       workers: 1,
-      modules: await loadModules(config.pool.engine),
+      modules,
       schemas,
       continuationKeys: [randomBytes(32)],
       metrics: NO_METRICS,

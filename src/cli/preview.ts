@@ -6,7 +6,7 @@
  * fault under the policy `stop`, damage, an invalid filter).
  */
 import type { Command } from 'commander';
-import { PREVIEW_RECORDS_MAX } from '../core/limits.js';
+import { PREVIEW_RECORDS_MAX } from '../core/service-limits.js';
 import type { PreviewRecord, PreviewReply } from '../wire/preview.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from './command-output.js';
 import { explanationLines } from './explanation-text.js';

@@ -3,7 +3,7 @@
  * progress.
  */
 import type { Command } from 'commander';
-import { PREVIEW_EXAMINED_MAX } from '../core/limits.js';
+import { PREVIEW_EXAMINED_MAX } from '../core/service-limits.js';
 import type { PreviewReply } from '../wire/preview.js';
 import type { SegmentInput } from '../wire/scan-request.js';
 import { countOf } from './command-output.js';

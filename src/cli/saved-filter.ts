@@ -3,8 +3,8 @@
  */
 import type { FilterDefinition, FilterObject, Revision } from '../client/change.js';
 import type { FilterListOptions, ListOptions, SavedFilters } from '../client/filters.js';
+import { LIST_PAGE_MAX } from '../core/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
-import { LIST_PAGE_MAX } from '../core/limits.js';
 import type { SchemaInput } from '../wire/scan-request.js';
 import { countOf } from './command-output.js';
 import { type FilterArguments, filterOf } from './filter-options.js';

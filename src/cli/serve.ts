@@ -7,9 +7,9 @@
  */
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
-import type { Config } from '../config/load.js';
+import type { Config } from '../config/config.js';
 import { problemOf } from '../core/error-codes.js';
-import { SHUTDOWN_GRACE_MS } from '../core/limits.js';
+import { SHUTDOWN_GRACE_MS } from '../core/service-limits.js';
 import type { Log } from '../http/log.js';
 
 /** Exit code when the service could not start. */

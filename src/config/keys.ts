@@ -6,23 +6,24 @@
  * Names are snake_case. Section names contain no underscore, so `WINNOW_<SECTION>_<KEY>` is unambiguous. The sections
  * `stores` and `brokers` aren't in the table, because the operator chooses their keys.
  */
+import { CATALOG_LIMITS, OUTCOMES_CACHED } from '../core/catalog-limits.js';
 import { ENGINE_CHOICES } from '../core/engine.js';
 import {
-  CATALOG_LIMITS,
   COUNT_MAX,
   DEADLINE_MS_MAX,
-  JSON_BODY_BYTES_MAX,
   MAX_EXAMINED_BYTES_CAP,
   MAX_EXAMINED_CAP,
   MAX_REPLY_BYTES_MAX,
-  MSGPACK_BODY_BYTES_MAX,
-  OUTCOMES_CACHED,
   PAGES_MAX,
   PROGRESS_MS_CAP,
-  REPLY_FLUSH_MS_MAX,
-  REQUEST_ARRIVAL_MS_MAX,
 } from '../core/limits.js';
 import { POLICIES_CACHED, POLICIES_CACHED_MAX, POLICY_AGE_MS_MAX, UNBOUND_AGE_MS_MAX } from '../core/read-limits.js';
+import {
+  JSON_BODY_BYTES_MAX,
+  MSGPACK_BODY_BYTES_MAX,
+  REPLY_FLUSH_MS_MAX,
+  REQUEST_ARRIVAL_MS_MAX,
+} from '../core/service-limits.js';
 import { API_KEY_FORM } from './grant.js';
 
 const KIB = 1024;

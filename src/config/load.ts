@@ -8,110 +8,25 @@
  * - No message contains a secret.
  */
 import { TomlError, parse } from 'smol-toml';
-import { isAbsolute } from 'node:path';
-import { ENGINE_CHOICES, type EngineChoice } from '../core/engine.js';
+import type { EngineChoice } from '../core/engine.js';
 import { Refusal } from '../core/error-codes.js';
 import type { Problem } from '../core/error-codes.js';
 import type { StoreRoot } from '../core/store-root.js';
 import { type BrokerSettings, readBrokerUrl } from './broker-url.js';
+import type { Config } from './config.js';
 import {
   BROKERS_MAX,
   BROKERS_SECTION,
   CONFIG_KEYS,
-  CONTINUATION_KEY_BYTES_MIN,
   HS256_BYTES_MIN,
   JWT_ALGORITHMS,
-  LOG_LEVELS,
   STORES_MAX,
   STORES_SECTION,
   STORE_NAME_PATTERN,
 } from './keys.js';
-import { readApiKeys, type ApiKey } from './grant.js';
-import type { KeyRow } from './keys.js';
+import { readApiKeys } from './grant.js';
+import { type Scalar, readValue, shown } from './read-value.js';
 import { readStoreRoot, STORE_ROOT_FORM } from './store-text.js';
-import { BYTES_FORM, DURATION_FORM, INTEGER_FORM, readBytes, readDuration, readInteger } from './units.js';
-
-/** The effective configuration: bytes and milliseconds as numbers, deeply frozen. See `config/default.toml`. */
-export interface Config {
-  readonly http: {
-    readonly host: string;
-    readonly port: number;
-    readonly jsonBodyBytesMax: number;
-    readonly msgpackBodyBytesMax: number;
-    readonly headersBytesMax: number;
-    readonly headersTimeoutMs: number;
-    readonly requestTimeoutMs: number;
-    readonly idleTimeoutMs: number;
-    readonly replyTimeoutMs: number;
-    readonly connectionsMax: number;
-  };
-  /** `workers` 0: one per processor, decided when the service starts. */
-  readonly pool: { readonly workers: number; readonly engine: EngineChoice };
-  readonly admission: {
-    readonly scansPerShard: number;
-    readonly scansTotal: number;
-    readonly queuePerShard: number;
-    readonly inlineBytesMax: number;
-    /** 0 turns load shedding off. */
-    readonly loopDelayMsMax: number;
-  };
-  readonly slice: {
-    readonly recordsMax: number;
-    readonly bytesMax: number;
-    readonly timeMaxMs: number;
-    readonly killAfterMs: number;
-    /** Most bytes that a compressed batch may unpack to. */
-    readonly batchBytesMax: number;
-  };
-  /** The caps on a request's budgets, named as in the request. */
-  readonly limits: {
-    readonly count: number;
-    readonly max_reply_bytes: number;
-    readonly max_examined: number;
-    readonly max_examined_bytes: number;
-    readonly deadline_ms: number;
-    readonly pages: number;
-    readonly progress_ms: number;
-  };
-  /** The first key signs and all keys verify. If there are none, the service generates one and logs a warning. */
-  readonly continuation: { readonly keys: readonly Uint8Array[] };
-  readonly stores: Readonly<Record<string, StoreRoot>>;
-  readonly brokers: Readonly<Record<string, BrokerSettings>>;
-  /** The folder of the schema registry, or empty for none. */
-  readonly schemas: { readonly folder: string };
-  /**
-   * The catalog is in a SQLite `file` or at a PostgreSQL `url`. If both are empty, there is no catalog. A limit of 0
-   * means unlimited.
-   */
-  readonly catalog: {
-    readonly file: string;
-    readonly url: string;
-    readonly limits: {
-      readonly definitions: number;
-      readonly tombstones: number;
-      readonly revisions_per_filter: number;
-      readonly group_identities: number;
-      readonly revision_bytes: number;
-    };
-    readonly outcomes_cached: number;
-  };
-  /** The cache for catalog lookups of groups and revisions. */
-  readonly policies: { readonly entriesMax: number; readonly ageMaxMs: number; readonly unboundAgeMaxMs: number };
-  /** Authentication is off if neither keys nor tokens are configured. */
-  readonly auth: {
-    readonly keys: readonly ApiKey[];
-    readonly jwt?: {
-      readonly algorithm: (typeof JWT_ALGORITHMS)[number];
-      /** A secret, a PEM text or a JWK set; the service reads it when it starts. */
-      readonly key: string;
-      readonly issuer: string;
-      readonly audience: string;
-      readonly clockToleranceMs: number;
-    };
-    readonly allowAnonymous: boolean;
-  };
-  readonly log: { readonly level: (typeof LOG_LEVELS)[number] };
-}
 
 /** The prefix of every environment variable that the service reads. */
 export const ENV_PREFIX = 'WINNOW_';
@@ -131,8 +46,6 @@ interface Given {
 const SECTIONS = [...new Set(CONFIG_KEYS.map(({ section }) => section)), STORES_SECTION, BROKERS_SECTION];
 
 const NAME_RULE = 'must start with a lowercase letter and contain only a-z, 0-9 and _';
-
-type Scalar = string | number | boolean | readonly string[];
 
 /**
  * Reads a configuration.
@@ -215,68 +128,6 @@ function place(section: string, key: string, value: unknown, source: string, giv
 function keysHint(section: string): string {
   const keys = CONFIG_KEYS.filter((row) => row.section === section).map(({ key }) => key);
   return keys.length === 0 ? '' : ` ([${section}] has ${keys.join(', ')})`;
-}
-
-function readValue(row: KeyRow, value: unknown): Scalar | { readonly fault: string } {
-  switch (row.kind) {
-    case 'integer':
-      return bounded(row, readInteger(value), INTEGER_FORM, value);
-    case 'bytes':
-      return bounded(row, readBytes(value), BYTES_FORM, value);
-    case 'duration':
-      return bounded(row, readDuration(value, row.key.endsWith('_ms')), DURATION_FORM, value);
-    case 'text':
-      return typeof value === 'string' && (value !== '' || row.fallback === '')
-        ? value
-        : { fault: `expected text${row.fallback === '' ? '' : ' that is not empty'}` };
-    case 'algorithm':
-      return value === '' || JWT_ALGORITHMS.some((one) => one === value)
-        ? (value as string)
-        : { fault: `expected one of ${JWT_ALGORITHMS.join(', ')}, or "" to turn tokens off` };
-    case 'secret':
-      return typeof value === 'string' ? value : { fault: 'expected text' };
-    case 'folder':
-    case 'file':
-      return value === '' || (typeof value === 'string' && isAbsolute(value))
-        ? value
-        : { fault: `expected an absolute ${row.kind} path or "", given ${shown(value)}` };
-    case 'level':
-      return LOG_LEVELS.some((level) => level === value)
-        ? (value as string)
-        : { fault: `expected one of ${LOG_LEVELS.join(', ')}, given ${shown(value)}` };
-    case 'engine':
-      return ENGINE_CHOICES.some((one) => one === value)
-        ? (value as string)
-        : { fault: `expected one of ${ENGINE_CHOICES.join(', ')}, given ${shown(value)}` };
-    case 'flag':
-      return { true: true, false: false }[String(value)] ?? { fault: `expected true or false, given ${shown(value)}` };
-    case 'secrets':
-      return readSecrets(value, row.section === 'continuation' ? CONTINUATION_KEY_BYTES_MIN : 0);
-  }
-}
-
-function bounded(
-  row: KeyRow,
-  value: number | undefined,
-  form: string,
-  given: unknown,
-): number | { readonly fault: string } {
-  if (value === undefined) return { fault: `expected ${form}, given ${shown(given)}` };
-  if (value < row.min! || value > row.max!) {
-    const unit = row.kind === 'bytes' ? ' bytes' : row.kind === 'duration' ? ' ms' : '';
-    return { fault: `must be between ${row.min!} and ${row.max!}${unit}, given ${shown(given)}` };
-  }
-  return value;
-}
-
-function readSecrets(value: unknown, bytesMin: number): readonly string[] | { readonly fault: string } {
-  const list = typeof value === 'string' ? (value === '' ? [] : value.split(',').map((item) => item.trim())) : value;
-  if (!Array.isArray(list) || !list.every((item): item is string => typeof item === 'string' && !item.includes(','))) {
-    return { fault: 'expected a list of strings that contain no commas' };
-  }
-  const short = list.findIndex((item) => Buffer.byteLength(item) < bytesMin);
-  if (short >= 0) return { fault: `entry ${short} is shorter than ${bytesMin} bytes: use a longer key` };
-  return list;
 }
 
 /**
@@ -367,12 +218,6 @@ function readBrokers(brokers: ReadonlyMap<string, unknown>, faults: string[]): C
   if (brokers.size > BROKERS_MAX)
     faults.push(`${BROKERS_SECTION}: at most ${BROKERS_MAX} are allowed, given ${brokers.size}`);
   return settings;
-}
-
-/** Formats a value for an error message. Strings are shortened, and lists and tables show only their type. */
-function shown(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value.slice(0, 64));
-  return typeof value === 'number' || typeof value === 'boolean' ? String(value) : typeof value;
 }
 
 function freeze(

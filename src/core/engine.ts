@@ -3,10 +3,17 @@
  * speed and in what they need from the machine.
  */
 
-/** `kernel`: WebAssembly with SIMD. `walker`: TypeScript, on every machine. */
+/** `kernel`: WebAssembly with SIMD. `walker`: the plain decoders behind `codec/adapter.ts`, on every machine. */
 export const ENGINE_NAMES = ['kernel', 'walker'] as const;
 export type EngineName = (typeof ENGINE_NAMES)[number];
 
 /** What may be configured. `auto`: the kernel if the runtime has SIMD, else the walker. */
 export const ENGINE_CHOICES = ['auto', ...ENGINE_NAMES] as const;
 export type EngineChoice = (typeof ENGINE_CHOICES)[number];
+
+/** What to tell the operator when `choice` has led to the engine `walker`. */
+export function slowEngineWarning(choice: EngineChoice): string {
+  return choice === 'walker'
+    ? 'pool.engine is "walker": results are the same, but scans are many times slower. Set it to "auto"'
+    : 'this runtime or processor has no WebAssembly SIMD: results are the same, but scans are many times slower';
+}

@@ -4,6 +4,7 @@
  */
 import { compileSchema, type WriterSchema } from '../codec/codecs.js';
 import { refuse } from '../core/error-codes.js';
+import type { Kernel } from '../core/kernel.js';
 import { besideDefaults } from '../filter/dialect/beside.js';
 import type { BesideFilter, Dialect } from '../filter/dialect/compiled-filter.js';
 import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
@@ -48,12 +49,14 @@ export interface SavedFilter {
 
 export class FilterGuard {
   private readonly regex: RegexEngine;
+  private readonly kernel: Kernel | undefined;
   private readonly given: GuardedFilter | undefined;
   private readonly schemas: ReadonlyMap<number, WriterSchema>;
 
   /** Throws a `Refusal` with `invalid_request` if a schema doesn't compile. */
-  constructor(regex: RegexEngine, { filter, schemas = [] }: GuardOptions) {
+  constructor(regex: RegexEngine, { filter, schemas = [] }: GuardOptions, kernel?: Kernel) {
     this.regex = regex;
+    this.kernel = kernel;
     this.given = filter;
     this.schemas = new Map(schemas.map(({ id, source }) => [id, schemaOf(source)]));
   }
@@ -63,14 +66,14 @@ export class FilterGuard {
    * if the filter can't run here, with `conflict` if its digest differs from the policy's.
    */
   async judgeOf(policy: GuardedPolicy, bound: () => Promise<SavedFilter>): Promise<RecordJudge> {
-    const { given, regex } = this;
+    const { given, regex, kernel } = this;
     if (policy.mode === 'unfiltered') {
       if (given !== undefined)
         refuse(
           'conflict',
           'the group reads unfiltered, but the guard was given a filter. Bind the group to that filter, or open the guard without one.',
         );
-      return new RecordJudge(EVERYTHING, new Map(), regex);
+      return new RecordJudge(EVERYTHING, new Map(), regex, kernel);
     }
     const { lowered, digest } = given === undefined ? this.compile(entryOf(await bound())) : this.compile(given);
     if (digest !== policy.digest) {
@@ -79,7 +82,7 @@ export class FilterGuard {
         `the group uses the filter with digest ${policy.digest}, but the guard has ${digest}. Give the guard the group's filter.`,
       );
     }
-    return new RecordJudge(lowered, this.schemasOf(lowered), regex);
+    return new RecordJudge(lowered, this.schemasOf(lowered), regex, kernel);
   }
 
   private compile({ filter, dialect: name = DEFAULT_DIALECT, strict = false, ...members }: GuardedFilter) {

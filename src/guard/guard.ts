@@ -5,6 +5,7 @@
  *
  *     const reader = group.reader().partition(0).localGuard(await openLocalGuard()).build();
  */
+import { Kernel } from '../core/kernel.js';
 import { rustRegexEngine } from '../filter/rust-regex.js';
 import { FilterGuard, type GuardOptions } from './filter-guard.js';
 
@@ -17,14 +18,29 @@ export {
 } from './filter-guard.js';
 export type { GuardedPage, GuardedRecord, RecordJudge } from './record-judge.js';
 
-/** The loader of the regex engine. It is found by URL because `src/` may not import `workers/`. */
+/** The loaders of the regex engine and the kernel. They are found by URL because `src/` may not import `workers/`. */
 const REGEX_URL = new URL('../../workers/regex-module.js', import.meta.url);
+const KERNEL_URL = new URL('../../workers/kernel-module.js', import.meta.url);
+
+interface KernelLoader {
+  hasWasmSimd(): boolean;
+  loadKernelModule(): WebAssembly.Module;
+}
+
+/** All guards of a thread share one kernel. Each record is judged without a pause, so they can't disturb each other. */
+let kernel: Kernel | undefined;
 
 /**
- * Loads the regex engine, which takes tens of milliseconds, and creates a guard that any number of readers can share.
+ * Loads the engines, which takes tens of milliseconds, and creates a guard that any number of readers can share.
  * Rejects with `invalid_request` if a writer schema doesn't compile. Also rejects if the installation is broken.
  */
-export async function openLocalGuard(options: GuardOptions = {}, regexUrl: URL = REGEX_URL): Promise<FilterGuard> {
+export async function openLocalGuard(
+  options: GuardOptions = {},
+  regexUrl: URL = REGEX_URL,
+  kernelUrl: URL = KERNEL_URL,
+): Promise<FilterGuard> {
   const loader = (await import(regexUrl.href)) as { readonly loadRegexModule: () => WebAssembly.Module };
-  return new FilterGuard(rustRegexEngine(loader.loadRegexModule()), options);
+  const { hasWasmSimd, loadKernelModule } = (await import(kernelUrl.href)) as KernelLoader;
+  if (hasWasmSimd()) kernel ??= new Kernel(loadKernelModule());
+  return new FilterGuard(rustRegexEngine(loader.loadRegexModule()), options, kernel);
 }

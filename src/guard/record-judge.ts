@@ -3,21 +3,19 @@
  * docs/contract/laser-filter.md §4). Each record must either match, or be impossible to evaluate for the reason that
  * the page gives.
  *
- * The judge runs the same program as the service, with the portable walkers. That program reads records in their stored
+ * The judge runs the same program as the service, with the same kernel. That program reads records in their stored
  * form, so decoded headers are first encoded into a block again.
  */
-import { walkerMakers, type WriterSchema } from '../codec/codecs.js';
+import type { WriterSchema } from '../codec/codecs.js';
 import type { HeaderValue } from '../core/header-value.js';
-import { DEPTH_CEILING, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_MAX } from '../core/limits.js';
+import type { Kernel } from '../core/kernel.js';
+import { DEPTH_CEILING, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_MAX, PAYLOAD_BYTES_CEILING } from '../core/limits.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
-import { ValueTape } from '../core/value-tape.js';
 import { FAULT, isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
-import type { ProgramDeps } from '../filter/engine/deps.js';
 import type { RegexEngine } from '../filter/regex.js';
-import { HeaderTape } from '../segment/header-tape.js';
-import { HeaderWalker } from '../segment/header-walker.js';
+import { programInputs } from '../scan/program-inputs.js';
 import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../segment/header-encode.js';
 import { RECORD_KEY_HEADER } from '../segment/kafka/stored-record.js';
 import type { Page } from '../wire/page.js';
@@ -46,15 +44,17 @@ export class RecordJudge {
   private readonly filter: LoweredFilter;
   private readonly schemas: ReadonlyMap<number, WriterSchema>;
   private readonly regex: RegexEngine;
+  private readonly kernel: Kernel | undefined;
   /** The limits of the last page. Pages from one service share their limits, so the program can be reused. */
   private limits: Required<EvaluationLimits> | undefined;
   private program: Program | undefined;
 
   /** `schemas` must include every schema that the filter refers to. */
-  constructor(filter: LoweredFilter, schemas: ReadonlyMap<number, WriterSchema>, regex: RegexEngine) {
+  constructor(filter: LoweredFilter, schemas: ReadonlyMap<number, WriterSchema>, regex: RegexEngine, kernel?: Kernel) {
     this.filter = filter;
     this.schemas = schemas;
     this.regex = regex;
+    this.kernel = kernel;
   }
 
   /** Describes the first disagreement between the filter and the page. Returns undefined if there is none. */
@@ -65,7 +65,8 @@ export class RecordJudge {
       max_depth: maxDepth = this.filter.depthMax,
       regex_subject_bytes_max: subjectBytesMax = REGEX_SUBJECT_BYTES_MAX,
     } = evaluationLimits ?? {};
-    if (subjectBytesMax !== REGEX_SUBJECT_BYTES_MAX || !(maxDepth >= 0 && maxDepth <= DEPTH_CEILING)) {
+    const isWithinCeilings = maxDepth >= 0 && maxDepth <= DEPTH_CEILING && maxPayloadBytes <= PAYLOAD_BYTES_CEILING;
+    if (subjectBytesMax !== REGEX_SUBJECT_BYTES_MAX || !isWithinCeilings) {
       return 'the service used evaluation limits that this guard does not support; use the same version of Winnow for both';
     }
     const program = this.programFor(limitsFor(this.filter, { maxPayloadBytes, maxDepth }));
@@ -80,10 +81,12 @@ export class RecordJudge {
     const { payload, headerBlock, unevaluated } = record;
     const block = headerBlock ?? blockOf(record);
     if (block === undefined) return 'has a header that is not valid in a stored record';
-    const bytes = new Uint8Array(payload.length + block.length);
+    const end = payload.length + block.length;
+    const window = this.kernel?.window;
+    const bytes = window !== undefined && end <= window.length ? window : new Uint8Array(end);
     bytes.set(payload);
     bytes.set(block, payload.length);
-    program.begin(bytes, 0, payload.length, payload.length, bytes.length, marksOf(record));
+    program.begin(bytes, 0, payload.length, payload.length, end, marksOf(record));
     const delivered = this.deliveredAs(program.evaluate(0));
     if (delivered === null) return 'was delivered, but the filter does not select it';
     if (delivered === unevaluated) return undefined;
@@ -106,22 +109,11 @@ export class RecordJudge {
     const isSame = known?.maxPayloadBytes === limits.maxPayloadBytes && known.maxDepth === limits.maxDepth;
     if (program !== undefined && isSame) return program;
     this.limits = limits;
-    this.program = compileProgram([this.filter], portableInputs(this.regex, limits), { schemas: this.schemas });
+    this.program = compileProgram([this.filter], programInputs(this.regex, limits, this.kernel), {
+      schemas: this.schemas,
+    });
     return this.program;
   }
-}
-
-/** Returns what `compileProgram` needs to run without the kernel. */
-function portableInputs(regex: RegexEngine, limits: EvaluationLimits): ProgramDeps<WriterSchema> {
-  const headers = new HeaderTape();
-  return {
-    regex,
-    limits,
-    tape: new ValueTape(),
-    ...walkerMakers(),
-    layHeaders: (...block) => headers.lay(...block),
-    makeHeaders: (keys) => new HeaderWalker(keys),
-  };
 }
 
 /**

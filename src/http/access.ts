@@ -10,8 +10,8 @@
  * - Credentials are never logged or echoed.
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { Config } from '../config/config.js';
 import { isGranted, SCOPES, type Caller, type Scope } from '../config/grant.js';
-import type { Config } from '../config/load.js';
 import type { Action } from '../config/permission.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';

@@ -9,8 +9,8 @@
 import { randomBytes } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import type { GroupKey, ListQuery } from '../catalog/catalog.js';
+import { LIST_PAGE_MAX } from '../core/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
-import { LIST_PAGE_MAX } from '../core/limits.js';
 
 /**
  * The longest stream, topic or group name in UTF-8 bytes. Scans have the same limit

@@ -7,7 +7,7 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Config } from '../config/load.js';
+import type { Config } from '../config/config.js';
 import type { Clock } from '../core/clock.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { statusOf } from '../wire/problem.js';

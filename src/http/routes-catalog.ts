@@ -7,8 +7,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Catalog, FilterObject, ListQuery, Mutation } from '../catalog/catalog.js';
 import type { Action, Resource } from '../config/permission.js';
+import { LIST_PAGE_MAX } from '../core/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
-import { LIST_PAGE_MAX } from '../core/limits.js';
 import {
   ChangeFilterRequestSchema,
   OperationRequestSchema,

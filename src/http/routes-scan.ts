@@ -10,7 +10,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { shardOf } from '../admission/shard.js';
 import { Refusal } from '../core/error-codes.js';
 import { PAGES_DEFAULT } from '../core/limits.js';
-import type { PreparedScan, ScanSlot } from '../run/runner.js';
+import type { PreparedScan, ScanSlot } from '../run/order.js';
 import { checked } from '../wire/check.js';
 import { ScanRequestSchema } from '../wire/scan-request.js';
 import { Accept, acceptsAnyScanReply, scanReplyForm, type ScanReplyForm } from './accept.js';

@@ -19,10 +19,10 @@ import {
   type JWTHeaderParameters,
   type JWTPayload,
 } from 'jose';
+import type { Config } from '../config/config.js';
 import { HS256_BYTES_MIN } from '../config/keys.js';
 import { readPattern, SCOPES, type Caller, type GrantPattern } from '../config/grant.js';
 import { ACTIONS, type Permission, permissionOn } from '../config/permission.js';
-import type { Config } from '../config/load.js';
 import type { Clock } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 

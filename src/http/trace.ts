@@ -12,7 +12,7 @@ import type { Clock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
-import type { ScanSlot } from '../run/runner.js';
+import type { ScanSlot } from '../run/order.js';
 import { statusOf } from '../wire/problem.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Log } from './log.js';

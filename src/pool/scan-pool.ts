@@ -9,7 +9,7 @@
  */
 import { Piscina } from 'piscina';
 import type { Problem } from '../core/error-codes.js';
-import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../core/limits.js';
+import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../core/service-limits.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { Lane } from './lane.js';
 import type { ThreadSetup } from './thread.js';

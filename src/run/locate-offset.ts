@@ -9,7 +9,8 @@ import { DEADLINE_MS_MAX } from '../core/limits.js';
 import type { Page } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import { refuseClientGone } from './gate-wait.js';
-import type { Asker, Runner } from './runner.js';
+import type { Asker } from './order.js';
+import type { Runner } from './runner.js';
 import type { ScanSink } from './sink.js';
 
 export interface WantedPlace {

@@ -15,21 +15,21 @@ import type { Cluster } from '../broker/cluster.js';
 import type { Definition } from '../catalog/catalog.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
-import { DEADLINE_MS_DEFAULT, SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/limits.js';
+import { DEADLINE_MS_DEFAULT } from '../core/limits.js';
+import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/service-limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import { type DefineRequest, planDefine, planTest, planValidate } from '../scan/plan-filter.js';
 import { planDiff, planPreview } from '../scan/plan-preview.js';
 import { partitionName } from '../scan/plan-partition.js';
 import { namesPartition, plannedStarts, planScan, type ScanPlan } from '../scan/plan.js';
+import type { Budgets } from '../scan/spec.js';
 import type {
-  Budgets,
   DefinedFilter,
   DefineTask,
   DiffFound,
   InlineBytes,
   ListTask,
   PreviewFound,
-  ReplyEncoding,
   SliceBounds,
   TestTask,
   ValidateTask,
@@ -41,19 +41,14 @@ import { openBrokerLog } from './broker-log.js';
 import { schemaCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import { type GateAsk, enterGate, refuseAtGate, refuseClientGone } from './gate-wait.js';
+import type { ScanSlot, ScanOrder, Asker, PreparedScan } from './order.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
-import {
-  type CheckOwner,
-  type ResolvedEntries,
-  type Policies,
-  resolveWithoutCatalog,
-  storedOffsets,
-} from './policies.js';
+import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './policies.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { SentIdentities } from './sent-identities.js';
 import type { ScanSink } from './sink.js';
-import { type PlannedScan, type ScanMeans, type ScanSignals, sharedCopyOf } from './slice-driver.js';
+import { type ScanMeans, type ScanSignals, sharedCopyOf } from './slice-driver.js';
 import { runWatch, type WatchTaskOf } from './watch-run.js';
 
 export interface RunnerOptions {
@@ -71,50 +66,6 @@ export interface RunnerOptions {
   readonly policies?: Policies;
   /** Detects an overloaded event loop. If absent, no load is shed. */
   readonly loopDelay?: LoopDelayGuard;
-}
-
-/** A scan's admission slot. It is held from the request's headers to the last frame. */
-export interface ScanSlot {
-  readonly shard: string;
-  readonly arrivedAtMs: number;
-  /** Gives the slot back; from the second call on it does nothing. */
-  release(): void;
-}
-
-export interface ScanOrder {
-  readonly slot: ScanSlot;
-  /** Checked against its schema. */
-  readonly request: ScanRequest;
-  readonly requestId: string;
-  readonly encoding: ReplyEncoding;
-  /** Frames instead of a single page. */
-  readonly framed: boolean;
-  /** If true, a stream never flushes a page before it is full. */
-  readonly wantsWholePages?: boolean;
-  /**
-   * Checked before every slice. Once it returns false, the scan ends with `forbidden` (docs/contract/catalog.md §5).
-   */
-  readonly mayRead?: () => boolean;
-  /** Called with the owner of each revision that the request names. Throws to refuse. */
-  readonly checkOwner?: CheckOwner;
-  /** Policies to use instead of looking up groups and revisions in the catalog. */
-  readonly resolved?: ResolvedEntries;
-}
-
-/** The shard, arrival time and id of a request. */
-export interface Asker {
-  readonly shard: string;
-  readonly arrivedAtMs: number;
-  readonly requestId: string;
-}
-
-/**
- * A planned scan with its inline bytes in shared memory. It doesn't keep the request body alive, unless the body is
- * itself in shared memory and consists mostly of those bytes.
- */
-export interface PreparedScan {
-  readonly planned: PlannedScan;
-  readonly inlineHold: Hold | undefined;
 }
 
 /** The tasks that take a single turn. */

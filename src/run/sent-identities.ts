@@ -8,7 +8,8 @@
 import type { Acknowledgment } from '../catalog/catalog.js';
 import { SENT_PAGES_KEPT, SENT_PARTITIONS_KEPT } from '../core/read-limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import type { PageOut, ScanSpec } from '../scan/task.js';
+import type { ScanSpec } from '../scan/spec.js';
+import type { PageOut } from '../scan/task.js';
 
 type Reader = Pick<Acknowledgment, 'generation' | 'group_id' | 'policy_generation' | 'partition_id'>;
 

@@ -13,11 +13,11 @@ import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TaskPool } from '../pool/scan-pool.js';
+import type { ScanSpec } from '../scan/spec.js';
 import {
   CONTROL_CANCEL,
   CONTROL_CELLS,
   type InlineBytes,
-  type ScanSpec,
   type SliceBounds,
   type SliceTask,
   type WatchTask,

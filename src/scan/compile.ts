@@ -28,8 +28,9 @@ import { PatternCache, patternKey } from './pattern-cache.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { SchemaShelf, type SeenSchemas } from './schema-shelf.js';
+import type { FilterEntrySpec, FilterTextSpec, ScanSpec } from './spec.js';
 import { StageClock } from './stage-clock.js';
-import type { FilterEntrySpec, FilterPolicy, FilterTextSpec, ScanSpec, SliceCounters } from './task.js';
+import type { FilterPolicy, SliceCounters } from './task.js';
 
 /**
  * The limits of every scan (docs/contract/laser-filter.md §4). The depth limit is the filter's own. Only `test` can set

@@ -24,7 +24,8 @@ import { addTo } from './counters.js';
 import { encodePage } from './page-encode.js';
 import { OpenPage, type PageBatches, replyBytesOf, type SparePageBuffer } from './page.js';
 import { type CountColumn, DROPPED, MATCHED, type ProgressTable, UNEVALUATED } from './progress-table.js';
-import type { FilterChange, OpenPageState, PageOut, ScanSpec, SliceCounters } from './task.js';
+import type { ScanSpec } from './spec.js';
+import type { FilterChange, OpenPageState, PageOut, SliceCounters } from './task.js';
 
 /** State shared by all pagers of a slice. */
 export interface SliceContext {

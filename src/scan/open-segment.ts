@@ -20,7 +20,8 @@ import type { CursorMark } from '../source/cursor-place.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import { headOf } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
-import type { OpenedSegment, ScanSpec, SegmentSpec } from './task.js';
+import type { ScanSpec, SegmentSpec } from './spec.js';
+import type { OpenedSegment } from './task.js';
 
 /** Records a segment's length, identity and format. Throws `unsupported` if the format isn't given or recognised. */
 export function identifySegment(source: SegmentSource, segment: SegmentSpec, index: number): OpenedSegment {

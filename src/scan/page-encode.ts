@@ -13,7 +13,8 @@ import type { Page, PageFault } from '../wire/page.js';
 import type { CompiledFilterEntry } from './compile.js';
 import type { OpenPage } from './page.js';
 import { integer, recordObject } from './record-object.js';
-import type { FilterTotals, ScanSpec } from './task.js';
+import type { ScanSpec } from './spec.js';
+import type { FilterTotals } from './task.js';
 
 /** The members of a page other than its counts and records. */
 export interface PageEnding {

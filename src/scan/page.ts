@@ -14,7 +14,8 @@ import { PAGE_BYTES_FIRST, PAGE_RECORDS_FIRST, SPARE_PAGE_BYTES_MAX } from '../c
 import { type FrameFormat, REPLY_FORMATS } from '../segment/formats.js';
 import type { Frame } from '../segment/frame.js';
 import type { ReplyBatches } from '../segment/reply-format.js';
-import type { OpenPageState, ReplyForm, ScanSpec } from './task.js';
+import type { ReplyForm, ScanSpec } from './spec.js';
+import type { OpenPageState } from './task.js';
 
 /** Bytes that an `offsets` reply counts for each record. */
 const OFFSET_REPLY_BYTES = 8;

@@ -12,7 +12,8 @@ import type { TestRequest, ValidateRequest } from '../wire/filter-request.js';
 import type { FilterEntryInput } from '../wire/scan-request.js';
 import { type BesideMembers, besideMembers, planBeside } from './plan-beside.js';
 import { planSchemas } from './plan-schemas.js';
-import type { DefineTask, FilterTextSpec, TestTask, ValidateTask } from './task.js';
+import type { FilterTextSpec } from './spec.js';
+import type { DefineTask, TestTask, ValidateTask } from './task.js';
 
 /** A filter with the schemas that it refers to. */
 export type DefineRequest = FilterMembers & Pick<ValidateRequest, 'schemas'>;

@@ -11,7 +11,7 @@ import type { ListedPartition, PartitionName } from '../source/listed-partition.
 import { fileNameOf } from '../source/segment-name.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import type { LogState } from '../core/same-log.js';
-import type { SegmentSpec } from './task.js';
+import type { SegmentSpec } from './spec.js';
 
 /** Returns the partition that a request names. Throws `invalid_request` if a name can't be a folder name. */
 export function partitionName({ source, partition_id: partition }: ScanRequest): PartitionName {

@@ -5,19 +5,14 @@
  * The request schema refuses numbers above the contract's bounds. The configured caps then lower them, as in a scan.
  */
 import { refuse } from '../core/error-codes.js';
-import {
-  DEADLINE_MS_DEFAULT,
-  MAX_EXAMINED_BYTES_DEFAULT,
-  OFFSET_MAX,
-  PREVIEW_EXAMINED_DEFAULT,
-  PREVIEW_RECORDS_DEFAULT,
-} from '../core/limits.js';
+import { DEADLINE_MS_DEFAULT, MAX_EXAMINED_BYTES_DEFAULT, OFFSET_MAX } from '../core/limits.js';
+import { PREVIEW_EXAMINED_DEFAULT, PREVIEW_RECORDS_DEFAULT } from '../core/service-limits.js';
 import type { DiffRequest, PreviewEntry, PreviewRequest } from '../wire/preview.js';
 import { planFilterText } from './plan-filter.js';
 import { offsetOf } from './plan-offset.js';
 import { planSchemas } from './plan-schemas.js';
 import { planSegments, planSource, type ScanPlan } from './plan.js';
-import type { Budgets, FilterTextSpec } from './task.js';
+import type { Budgets, FilterTextSpec } from './spec.js';
 
 /** The inputs of a plan other than the request. */
 export interface RangeInput {

@@ -14,7 +14,7 @@ import type { ResolvedPolicy } from '../wire/policy.js';
 import { type FilterEntryInput, SavedMembersSchema, type ScanRequest, type StartInput } from '../wire/scan-request.js';
 import { planFilterText } from './plan-filter.js';
 import type { ReaderPlace } from '../core/same-log.js';
-import type { FilterEntrySpec } from './task.js';
+import type { FilterEntrySpec } from './spec.js';
 
 /** A filter as the catalog saved it. */
 export interface SavedDefinition {

@@ -6,7 +6,7 @@ import type { SchemaSource } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
 import { MESSAGE_TYPE_BYTES_MAX, SCHEMA_BYTES_MAX, SCHEMAS_BYTES_MAX } from '../core/limits.js';
 import type { SchemaInput } from '../wire/scan-request.js';
-import type { SchemaSpec } from './task.js';
+import type { SchemaSpec } from './spec.js';
 
 /** Plans the schemas at `/schemas`. Throws a `Refusal` that points at the wrong member. */
 export function planSchemas(inputs: readonly SchemaInput[] = []): readonly SchemaSpec[] {

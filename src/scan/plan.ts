@@ -27,7 +27,7 @@ import { offsetOf } from './plan-offset.js';
 import { logStateOf, planPartition } from './plan-partition.js';
 import { planSchemas } from './plan-schemas.js';
 import { checkAbortedCount, planAborted } from './plan-transactions.js';
-import type { Budgets, FilterEntrySpec, ReplyEncoding, ScanSpec, SegmentSpec, StartSpec } from './task.js';
+import type { Budgets, FilterEntrySpec, ReplyEncoding, ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
 /** Length limits of names in UTF-8 bytes (docs/contract/scan-protocol.md §1). The schema can only count characters. */
 const SOURCE_NAME_BYTES_MAX = 255;

@@ -7,7 +7,7 @@
  * - The funnel counts exactly the examined records.
  * - At most `maxRecords` records are kept at a time, each with at most `PREVIEW_TEXT_BYTES` of its payload.
  */
-import { PREVIEW_TEXT_BYTES } from '../core/limits.js';
+import { PREVIEW_TEXT_BYTES } from '../core/service-limits.js';
 import { FAULT, isDataFault, type Outcome, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import { Evaluator } from '../filter/oracle/evaluate.js';
 import { Funnel, type FunnelNode } from '../filter/advice/funnel.js';
@@ -20,15 +20,8 @@ import { explanationOf, verdictMembers } from './filter-tasks.js';
 import { sharedDecoders } from './payload-decoders.js';
 import { ScanProgress } from './progress.js';
 import type { SliceRunner, SliceWatch } from './slice.js';
-import type {
-  FilterProgress,
-  PreviewFound,
-  PreviewSliceReply,
-  PreviewTask,
-  ScanSpec,
-  ScanState,
-  WorkerReply,
-} from './task.js';
+import type { ScanSpec } from './spec.js';
+import type { FilterProgress, PreviewFound, PreviewSliceReply, PreviewTask, ScanState, WorkerReply } from './task.js';
 import { WatchedProgram } from './watched-program.js';
 import { copyOf } from './watched-record.js';
 

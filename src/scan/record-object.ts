@@ -7,7 +7,7 @@
  * integers. Header entries look the same in both (`segment/header-reply.ts`).
  */
 import type { ReplyFormat } from '../segment/reply-format.js';
-import type { ReplyEncoding } from './task.js';
+import type { ReplyEncoding } from './spec.js';
 
 /**
  * Returns the record at `bytes[start, end)` as an object. `hasPayload` is true if the payload was kept between the

@@ -24,6 +24,7 @@ import { addTo } from './counters.js';
 import { type Ending, FilterPager, type FramePlace, OVERHEAD_PER_RECORD, type SliceContext } from './filter-pager.js';
 import { REJECTED_COUNT, type ProgressTable } from './progress-table.js';
 import type { FilterChange, OpenPageState } from './task.js';
+import { WaitingFilters } from './waiting-filters.js';
 
 // Indexes into `pass`. It is a typed array, so counting never allocates a number on the heap.
 /** The records, and their bytes, that active filters have seen in this slice. */
@@ -38,12 +39,10 @@ const NEAREST_RECORDS = 5;
 const NEAREST_BYTES = 6;
 const FARTHEST_RECORDS = 7;
 const FARTHEST_BYTES = 8;
-/** Lowest start among the waiting filters. */
-const NEXT_START = 9;
 /** The rest of the last record's stamp. */
-const LAST_FINGERPRINT = 10;
-const LAST_TIMESTAMP = 11;
-const CELLS = 12;
+const LAST_FINGERPRINT = 9;
+const LAST_TIMESTAMP = 10;
+const CELLS = 11;
 
 export class Roster {
   /** The number of active filters. */
@@ -62,12 +61,7 @@ export class Roster {
   private readonly settledBytes: Float64Array;
   private readonly lastRecords: Float64Array;
   private readonly lastBytes: Float64Array;
-  /** Filters that wait for an offset, lowest first. `waitingAt` is the first one still waiting. */
-  private waiting: number[] = [];
-  private waitingAt = 0;
-  /** Filters that wait for a timestamp, earliest first. */
-  private waitingForTime: number[] = [];
-  private waitingForTimeAt = 0;
+  private readonly waiting: WaitingFilters;
 
   /** `pages` are those that the slice before left open. */
   constructor(
@@ -94,7 +88,7 @@ export class Roster {
       program.setActive(filter, false);
       if (table.isRunning(filter)) this.runningCount += 1;
     }
-    this.pass[NEXT_START] = Infinity;
+    this.waiting = new WaitingFilters(table, (filter) => this.enter(filter));
     this.pass[LAST_OFFSET] = -1;
     this.forgetBudgets();
   }
@@ -135,29 +129,14 @@ export class Roster {
 
   /** Sorts the running filters into active and waiting. The pass resumes after `previousOffset`. */
   gather(previousOffset: number): void {
-    const { table } = this;
-    this.waiting = [];
-    this.waitingForTime = [];
-    this.waitingAt = 0;
-    this.waitingForTimeAt = 0;
-    for (let filter = 0; filter < table.count; filter++) {
-      if (!table.isRunning(filter)) continue;
-      if (table.waits(filter)) this.waitingForTime.push(filter);
-      else if (table.wantsFrom(filter) > previousOffset + 1) this.waiting.push(filter);
-      else this.enter(filter);
-    }
-    this.waiting.sort((a, b) => table.wantsFrom(a) - table.wantsFrom(b));
-    this.waitingForTime.sort(
-      (a, b) => table.timeHigh(a) - table.timeHigh(b) || table.timeLow(a) - table.timeLow(b) || a - b,
-    );
-    this.noteNextStart();
+    this.waiting.gather(previousOffset);
   }
 
   /** Activates the filters that start at this record, and stops those that have no budget left for it. */
   admit(frame: Frame): void {
     const { pass } = this;
-    if (frame.offset >= pass[NEXT_START]!) this.enterUpTo(frame.offset);
-    if (this.waitingForTimeAt < this.waitingForTime.length) this.enterInTime(frame);
+    if (frame.offset >= this.waiting.nextStart) this.waiting.enterUpTo(frame.offset);
+    if (this.waiting.waitsForTime) this.waiting.enterInTime(frame);
     const isNear =
       pass[RECORDS]! >= pass[NEAREST_RECORDS]! ||
       pass[BYTES]! + frame.frameEnd - frame.frameStart > pass[NEAREST_BYTES]!;
@@ -168,7 +147,7 @@ export class Roster {
    * Returns a row in `from`…`end` that can be reached without calling `admit`. Returns `from` if no filter is active.
    */
   rowsUntilChange(frames: FrameTable, from: number, end: number): number {
-    if (this.activeCount === 0 || this.waitingForTimeAt < this.waitingForTime.length) return from;
+    if (this.activeCount === 0 || this.waiting.waitsForTime) return from;
     const { pass } = this;
     const records = pass[NEAREST_RECORDS]! - pass[RECORDS]!;
     const bytes = pass[NEAREST_BYTES]! - pass[BYTES]!;
@@ -176,7 +155,7 @@ export class Roster {
     const start = frames.frameStarts[from]!;
     while (
       last > from &&
-      (frames.offsets[last - 1]! >= pass[NEXT_START]! || frames.frameEnds[last - 1]! - start > bytes)
+      (frames.offsets[last - 1]! >= this.waiting.nextStart || frames.frameEnds[last - 1]! - start > bytes)
     ) {
       last = from + ((last - from) >> 1);
     }
@@ -218,7 +197,7 @@ export class Roster {
   reach(offset: number, place: FramePlace): void {
     const { pass } = this;
     if (offset <= pass[LAST_OFFSET]!) return;
-    if (offset >= pass[NEXT_START]!) this.enterUpTo(offset);
+    this.waiting.enterUpTo(offset);
     pass[LAST_OFFSET] = offset;
     pass[LAST_SEGMENT] = place.segment;
     pass[LAST_POSITION] = place.position;
@@ -259,7 +238,7 @@ export class Roster {
   worthReading(averageFrameBytes: number): number {
     // Records before a filter's start don't count, so no budget limits the reading while a filter waits.
     const { pass } = this;
-    const isSomeoneWaiting = pass[NEXT_START]! < Infinity || this.waitingForTimeAt < this.waitingForTime.length;
+    const isSomeoneWaiting = this.waiting.nextStart < Infinity || this.waiting.waitsForTime;
     if (isSomeoneWaiting || this.activeCount === 0) return Infinity;
     const records = pass[FARTHEST_RECORDS]! - pass[RECORDS]!;
     return Math.min(pass[FARTHEST_BYTES]! - pass[BYTES]!, records * averageFrameBytes);
@@ -378,34 +357,6 @@ export class Roster {
   private leave(filter: number): void {
     this.runningCount -= 1;
     this.remove(filter);
-  }
-
-  private enterUpTo(offset: number): void {
-    const { waiting, table } = this;
-    while (this.waitingAt < waiting.length && table.wantsFrom(waiting[this.waitingAt]!) <= offset) {
-      this.enter(waiting[this.waitingAt]!);
-      this.waitingAt += 1;
-    }
-    this.noteNextStart();
-  }
-
-  private noteNextStart(): void {
-    const next = this.waiting[this.waitingAt];
-    this.pass[NEXT_START] = next === undefined ? Infinity : this.table.wantsFrom(next);
-  }
-
-  private enterInTime(frame: Frame): void {
-    const { waitingForTime, table } = this;
-    while (this.waitingForTimeAt < waitingForTime.length) {
-      const filter = waitingForTime[this.waitingForTimeAt]!;
-      const high = table.timeHigh(filter);
-      const isThere =
-        frame.timestampHigh > high || (frame.timestampHigh === high && frame.timestampLow >= table.timeLow(filter));
-      if (!isThere) return;
-      table.waitsNoMore(filter, frame.offset);
-      this.enter(filter);
-      this.waitingForTimeAt += 1;
-    }
   }
 
   private forgetBudgets(): void {

@@ -1,9 +1,8 @@
 /**
  * The pass: reads frames and hands outcomes to the filters, for the length of one slice (docs/architecture.md).
  *
- * All filters share one pass, which begins at the lowest start. The cheap steps come first: frame header, offset,
- * budgets. Only then does the program pick the filters that could match, and read as much of the headers and payload as
- * they need. A record that no filter delivers allocates nothing, and costs nothing for filters that can't match it.
+ * All filters share one pass, which begins at the lowest start. This file moves from segment to segment, and
+ * `record-loop.ts` reads the records of each.
  *
  * Stops are checked in this order (docs/contract/scan-protocol.md §1 "Stops"): cancellation and deadline (every N
  * records), the end of the visible records, budgets, then the record itself. Damage ends the scan on the spot; later
@@ -11,34 +10,19 @@
  */
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits.js';
-import { REJECTED, verdictOf } from '../core/verdict.js';
-import type { Program } from '../filter/engine/program.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
-import {
-  CURSOR_DAMAGED,
-  CURSOR_FRAME,
-  CURSOR_SKIPPED,
-  CURSOR_TORN,
-  type CursorStatus,
-  type FrameCursor,
-} from '../source/frame-cursor.js';
+import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-status.js';
 import type { LogPiece, PieceWanted } from '../source/log-piece.js';
-import { fingerprintOf } from '../source/record-stamps.js';
 import type { SegmentSource } from '../source/segment-source.js';
-import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON, type SliceControl } from './control.js';
+import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';
 import { damageProblem } from './damage.js';
-import type { SliceContext } from './filter-pager.js';
 import { openCursor } from './open-segment.js';
-import type { Roster } from './roster.js';
+import { NONE, RecordLoop, type RecordLoopDeps } from './record-loop.js';
+import type { ScanSpec } from './spec.js';
 import { firstMark, isBelow } from './start.js';
-import type { ScanCursorState, ScanSpec } from './task.js';
+import type { ScanCursorState } from './task.js';
 
-export interface PassDeps {
-  readonly program: Program;
-  readonly roster: Roster;
-  readonly context: SliceContext;
-  readonly control: SliceControl;
-  readonly cursor: FrameCursor;
+export interface PassDeps extends RecordLoopDeps {
   /** Opens the segment at an index of the request; the pass closes it. */
   openSegment(index: number): SegmentSource;
   /** The current piece of the log, if the scan reads from a broker. */
@@ -54,42 +38,27 @@ export class ScanPass {
   private segment: number;
   /** Where the next frame is read; kept up to date only between segments and at the end of the slice. */
   private mark: CursorMark;
-  /** The last visible record so far, while it is being located. */
-  private lastSegment: number;
-  private lastOffset: number;
-  private readonly lastMark: CursorMark;
+  private readonly records: RecordLoop;
   private source: SegmentSource | null = null;
   /** Bytes left by a crash that were skipped in the segments closed so far. */
   private skippedBytes: number;
-  private cursorStatus: CursorStatus = CURSOR_FRAME;
-  /** True if the slice ended before all filters had evaluated a record. The next slice reads it again. */
-  private isMidRecord = false;
-  /** True while no filter is a candidate for the records being read. */
-  private isQuiet = false;
   /** True if the only segment is a broker's log, which arrives in pieces. */
   private readonly isInPieces: boolean;
   /** The piece being read. Undefined once it is used up and the next one must be fetched. */
   private piece: LogPiece | undefined;
   /** Stored bytes that the filters may still examine, as far as that is known. */
   private worthFetching = Infinity;
-  /** Place of the current frame, reused for every record. */
-  private readonly place = { segment: 0, position: 0, fingerprint: 0 };
-  /** True if the log is identified by the stamps of its records. */
-  private readonly isStamped: boolean;
 
   constructor(deps: PassDeps, state: ScanCursorState) {
     this.deps = deps;
     this.isInPieces = isInPieces(deps.context.spec);
-    this.isStamped = deps.context.spec.log?.stamps !== undefined;
     this.piece = deps.piece;
     this.opened = state.opened;
     this.phase = state.phase;
     this.skippedBytes = state.skippedBytes;
     this.segment = state.segment;
     this.mark = { ...state.mark };
-    this.lastSegment = state.last?.segment ?? 0;
-    this.lastOffset = state.last?.offset ?? NONE;
-    this.lastMark = { ...(state.last?.mark ?? startMark()) };
+    this.records = new RecordLoop(deps, state.last);
     // No filter is active while the last record is being located.
     if (this.phase === 'scan') deps.roster.gather(this.mark.previousOffset);
   }
@@ -102,7 +71,7 @@ export class ScanPass {
     try {
       while (this.isRunning && this.step());
       if (this.source === null) return;
-      if (this.isMidRecord) this.deps.cursor.saveFrame(this.mark);
+      if (this.records.isMidRecord) this.deps.cursor.saveFrame(this.mark);
       else this.deps.cursor.saveNext(this.mark);
     } finally {
       this.closeSegment();
@@ -112,14 +81,14 @@ export class ScanPass {
   /** Returns where the next slice resumes. Call it after `run`. */
   save(): ScanCursorState {
     const { phase, segment, mark, opened, skippedBytes } = this;
-    const last = { segment: this.lastSegment, offset: this.lastOffset, mark: this.lastMark };
+    const { last } = this.records;
     return {
       phase,
       segment,
       mark,
       opened,
       skippedBytes,
-      last: this.lastOffset === NONE ? null : last,
+      last: last.offset === NONE ? null : last,
       frontier: this.deps.context.frontier,
     };
   }
@@ -150,11 +119,11 @@ export class ScanPass {
       this.reachEnd(0);
       return true;
     }
-    const check = this.passFrames();
+    const check = this.records.run(this.phase === 'locate');
     if (check !== CHECK_GO_ON) return this.halt(check);
     if (!this.isRunning) return false;
-    if (this.phase === 'scan') this.reach();
-    switch (this.cursorStatus) {
+    if (this.phase === 'scan') this.records.reach();
+    switch (this.records.cursorStatus) {
       case CURSOR_SKIPPED:
         control.skipped();
         break;
@@ -171,121 +140,11 @@ export class ScanPass {
     return true;
   }
 
-  /** The segment for continuation hints. Pieces get none, because the next request fetches different ones. */
-  private get hintedSegment(): number {
-    return this.isInPieces ? NONE : this.segment;
-  }
-
-  /** Moves the filters up to the cursor, even across offsets that have no record. */
-  private reach(): void {
-    const { cursor, roster } = this.deps;
-    this.place.segment = this.hintedSegment;
-    this.place.position = cursor.framePosition;
-    roster.reach(cursor.reachedOffset, this.place);
-  }
-
-  /**
-   * The hot loop. It ends when a check says so, when the cursor returns anything but a frame (`cursorStatus`), or when
-   * the last filter stops. It is a separate function so that the per-segment code isn't compiled into it.
-   */
-  private passFrames(): CheckResult {
-    const { control, cursor } = this.deps;
-    const { frame } = cursor;
-    const isLocating = this.phase === 'locate';
-    for (;;) {
-      const check = control.check();
-      if (check !== CHECK_GO_ON) return check;
-      if (this.isQuiet && this.skipRejected()) continue;
-      this.cursorStatus = cursor.next();
-      if (this.cursorStatus !== CURSOR_FRAME) return CHECK_GO_ON;
-      control.passed(frame.frameEnd - frame.frameStart);
-      if (isLocating) {
-        this.noteLast();
-      } else {
-        this.examine();
-        if (!this.isRunning) return CHECK_GO_ON;
-      }
-    }
-  }
-
   /** Ends the slice, and stops all filters on cancellation or at the deadline. Always returns false. */
   private halt(check: CheckResult): boolean {
     if (check === CHECK_CANCELLED) this.deps.roster.stopAll({ stop: 'cancelled' });
     else if (check === CHECK_DEADLINE) this.deps.roster.stopAll({ stop: 'deadline' });
     return false;
-  }
-
-  /** Offers the current record to every active filter. If there is none, the program doesn't read it. */
-  private examine(): void {
-    const { roster, program, cursor, control, context } = this.deps;
-    const { frame, bytes } = cursor;
-    roster.admit(frame);
-    const taking = roster.activeCount;
-    if (taking > 0) {
-      this.noteFrame();
-      const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
-      program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks);
-      const { candidates } = program;
-      const count = program.select();
-      context.counters.skippedByIndex += taking - count;
-      this.isQuiet = count === 0;
-      for (let at = 0; at < count; at += 1) {
-        if (control.isEnded) {
-          this.isMidRecord = true;
-          roster.leaveUnjudged(candidates[at]!);
-          continue;
-        }
-        const filter = candidates[at]!;
-        const outcome = program.evaluate(filter);
-        if (verdictOf(outcome) !== REJECTED) roster.take(filter, outcome, bytes, frame, this.place);
-        control.evaluated();
-      }
-      roster.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart);
-    }
-    if (control.isCheckDue) this.setReadAhead();
-  }
-
-  /**
-   * Skips records of the current batch that every filter rejects on headers alone, with the same effect as calling
-   * `examine` on each. Returns false if it skipped none. It is tried after a record without candidates, because similar
-   * records tend to come together.
-   */
-  private skipRejected(): boolean {
-    const { roster, program, cursor, control, context } = this.deps;
-    const { table } = cursor;
-    const ahead = cursor.rowsAhead;
-    if (table === null || ahead === 0) return false;
-    const from = cursor.nextRow;
-    const end = roster.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
-    const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
-    // If skipping stopped early, the next record needs a full evaluation.
-    this.isQuiet = count > 0 && from + count === end;
-    if (count === 0) return false;
-    const bytes = table.frameEnds[from + count - 1]! - table.frameStarts[from]!;
-    cursor.takeRows(count);
-    control.passed(bytes, count);
-    const evaluated = program.evaluatedInSkipping;
-    context.counters.skippedByIndex += roster.activeCount * count - evaluated;
-    this.noteFrame();
-    roster.passed(cursor.frame, this.place, count, bytes);
-    if (evaluated > 0) control.evaluated(evaluated);
-    if (control.isCheckDue) this.setReadAhead();
-    return true;
-  }
-
-  /** Points `place` at the current frame. */
-  private noteFrame(): void {
-    const { cursor } = this.deps;
-    this.place.segment = this.hintedSegment;
-    this.place.position = cursor.framePosition;
-    if (this.isStamped) this.place.fingerprint = fingerprintOf(cursor.bytes, cursor.frame);
-  }
-
-  private noteLast(): void {
-    const { cursor } = this.deps;
-    this.lastSegment = this.segment;
-    this.lastOffset = cursor.frame.offset;
-    cursor.saveFrame(this.lastMark);
   }
 
   /** Opens the next segment that may contain wanted records. Returns false if there is none. */
@@ -304,7 +163,7 @@ export class ScanPass {
     }
     if (opened === null) return false;
     this.source = this.deps.openSegment(this.segment);
-    this.setReadAhead();
+    this.records.begin(this.segment, this.source, this.isInPieces);
     openCursor(cursor, context.spec, this.segment, this.source, opened, this.mark, lowest);
     context.frontier = Math.max(context.frontier, cursor.announcedOffset);
     return true;
@@ -329,7 +188,7 @@ export class ScanPass {
     this.worthFetching = roster.worthReading(cursor.averageFrameBytes);
     if (nextOffset < end) return false;
     this.mark.previousOffset = Math.max(this.mark.previousOffset, end - 1);
-    if (this.phase === 'scan') roster.reach(end - 1, this.place);
+    if (this.phase === 'scan') roster.reach(end - 1, this.records.place);
     return true;
   }
 
@@ -358,19 +217,20 @@ export class ScanPass {
 
   /** Starts the real scan once the last visible record is known: there, or earlier if another filter starts earlier. */
   private goToLast(): void {
+    const { last } = this.records;
     this.phase = 'scan';
     this.skippedBytes = 0;
     if (this.piece !== undefined) {
       const { end } = this.piece;
-      this.deps.roster.startAtLast(Math.max(this.lastOffset === NONE ? end - 1 : this.lastOffset, 0));
+      this.deps.roster.startAtLast(Math.max(last.offset === NONE ? end - 1 : last.offset, 0));
       this.awaitPiece(this.lowestWanted() - 1);
       this.deps.roster.gather(this.mark.previousOffset);
       return;
     }
-    this.deps.roster.startAtLast(Math.max(this.lastOffset, 0));
-    const isBeyondOthers = this.lastOffset !== NONE && this.lowestWanted() >= this.lastOffset;
-    this.segment = isBeyondOthers ? this.lastSegment : 0;
-    this.mark = isBeyondOthers ? { ...this.lastMark } : firstMark(this.deps.context.spec);
+    this.deps.roster.startAtLast(Math.max(last.offset, 0));
+    const isBeyondOthers = last.offset !== NONE && this.lowestWanted() >= last.offset;
+    this.segment = isBeyondOthers ? last.segment : 0;
+    this.mark = isBeyondOthers ? { ...last.mark } : firstMark(this.deps.context.spec);
     this.deps.roster.gather(this.mark.previousOffset);
   }
 
@@ -391,19 +251,7 @@ export class ScanPass {
   private lowestWanted(): number {
     return this.deps.roster.lowestWanted(OFFSET_MAX);
   }
-
-  /**
-   * Limits read-ahead to what the slice's bounds and the filters' budgets can use (docs/contract/scan-protocol.md §4).
-   */
-  private setReadAhead(): void {
-    const { cursor, control, roster } = this.deps;
-    if (this.source?.resident !== null) return;
-    const worth = roster.worthReading(cursor.averageFrameBytes);
-    cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth));
-  }
 }
-
-const NONE = -1;
 
 /** True for a scan of a broker's log, which is its only segment. */
 export function isInPieces({ segments }: ScanSpec): boolean {

@@ -16,7 +16,7 @@ import type { Path } from '../core/path.js';
 import type { PathShape } from '../codec/schema-shape.js';
 import type { KnownSchema } from '../filter/dialect/known-schemas.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import type { SchemaSpec } from './task.js';
+import type { SchemaSpec } from './spec.js';
 
 /** A compiled schema. Filters are checked against it, and programs decode with it. */
 export class ShelvedSchema implements KnownSchema {

@@ -34,14 +34,13 @@ import { Roster } from './roster.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInPieces, ScanPass } from './scan-loop.js';
 import { checkTimestampStart } from './plan.js';
+import type { ScanSpec, SegmentSpec } from './spec.js';
 import { firstMark, givenFrontier, isBelow, startOf } from './start.js';
 import type {
   FilterChange,
   OpenedSegment,
   ScanCursorState,
-  ScanSpec,
   ScanState,
-  SegmentSpec,
   SliceCounters,
   SliceReply,
   SliceTask,

@@ -12,7 +12,7 @@ import { type Continuation, readContinuation } from '../wire/continuation.js';
 import type { CompiledFilterEntry, CompiledScan } from './compile.js';
 import type { RowStart } from './progress-table.js';
 import { checkContinued, identityAt } from '../core/same-log.js';
-import type { ScanSpec, SegmentSpec, StartSpec } from './task.js';
+import type { ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */
 export function startOf(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {

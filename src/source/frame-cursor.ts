@@ -13,7 +13,7 @@
  * positions are valid until the following `next`. After END, TORN or DAMAGED, `next` keeps returning that status.
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
-import type { FrameTable, Kernel } from '../core/kernel.js';
+import type { Kernel } from '../core/kernel.js';
 import { BATCH_BYTES_MAX, INLINE_PIECE_BYTES, PROBE_RECORDS_MAX } from '../core/limits.js';
 import { MARKS } from '../core/record-marks.js';
 import type { BatchReader } from '../segment/batch.js';
@@ -31,22 +31,18 @@ import { PlainFrameReader } from '../segment/plain-frame.js';
 import { UnpackedBytes } from '../segment/unpacked-bytes.js';
 import { BatchFeed, FEED_DAMAGED, FEED_END, FEED_FRAMES, FEED_SKIPPED } from './batch-feed.js';
 import { type CursorMark, type CursorOptions, missesOffsets, WHOLE_SEGMENT } from './cursor-place.js';
+import {
+  CURSOR_FRAME,
+  CURSOR_END,
+  CURSOR_TORN,
+  CURSOR_DAMAGED,
+  CURSOR_SKIPPED,
+  type CursorStatus,
+} from './cursor-status.js';
+import { FrameRows } from './frame-rows.js';
 import { inlineSource } from './inline.js';
 import type { SegmentSource } from './segment-source.js';
 import type { Window } from './window.js';
-
-/** A visible record is in `frame`. */
-export const CURSOR_FRAME = 0;
-/** No visible record is left in this segment. */
-export const CURSOR_END = 1;
-/** No visible record is left, and the segment ends in `tornBytes` of an unfinished frame. */
-export const CURSOR_TORN = 2;
-/** The segment is damaged at `damagePosition`; `fault` says how. */
-export const CURSOR_DAMAGED = 3;
-/** The cursor skipped bytes without records (blank lines, control batches). Check the clock and call again. */
-export const CURSOR_SKIPPED = 4;
-
-export type CursorStatus = 0 | 1 | 2 | 3 | 4;
 
 /** The empty segment that a cursor has before its first `open`. */
 const NOTHING = inlineSource(new Uint8Array(0));
@@ -110,16 +106,13 @@ export class FrameCursor {
   #isInPlace = false;
   /** The kernel in whose window frames are read; undefined without one. */
   readonly kernel: Kernel | undefined;
-  /** The number of rows in the frame table, and the next row to return. */
-  #rowCount = 0;
-  #rowNext = 0;
-  /** Rows returned from the table that the reader's `ordinal` doesn't count yet. */
-  #rowsUntold = 0;
+  readonly rows: FrameRows;
 
   constructor(window: Window, batchBytesMax: number = BATCH_BYTES_MAX) {
     this.#window = window;
     this.batchBytesMax = batchBytesMax;
     this.kernel = window.kernel;
+    this.rows = new FrameRows(window.kernel);
     this.#batches = new BatchFeed(window.kernel);
     this.unpacked = new UnpackedBytes(window.kernel);
     this.bytes = window.bytes;
@@ -145,8 +138,7 @@ export class FrameCursor {
     this.#base = 0;
     this.#at = 0;
     this.#end = 0;
-    this.#rowsUntold = 0;
-    this.#forgetRows();
+    this.rows.forget(this.#reader);
     if (reader.unpacks === true) {
       this.#openBatches(reader, mark);
       return;
@@ -156,13 +148,8 @@ export class FrameCursor {
     this.#isProbing = source.resident === null && (mark.position === 0 || reader.prefixBytes > 0);
     // The kernel sees only its own memory, so with a kernel even an in-memory segment is copied through the window.
     this.#isInPlace = source.resident !== null && this.kernel === undefined;
-    if (source.resident !== null && this.#isInPlace) {
-      this.bytes = source.resident;
-      this.#end = source.length;
-    } else {
-      this.bytes = this.#window.bytes;
-      this.#end = 0;
-    }
+    this.bytes = this.#isInPlace ? source.resident! : this.#window.bytes;
+    if (this.#isInPlace) this.#end = source.length;
     const start = Math.max(mark.position, reader.prefixBytes);
     this.#firstOffset = mark.position === 0 ? (options.firstOffset ?? ANY) : ANY;
     if (reader.prefixBytes > 0 && !this.#readPrefix()) return;
@@ -173,7 +160,9 @@ export class FrameCursor {
     this.#startPosition = start;
     this.#startOrdinal = Math.max(mark.ordinal, 0);
     reader.restart(this.#startOrdinal);
-    this.#seek(start);
+    // The window is emptied if the start is beyond it.
+    if (start <= this.#end) this.#at = start;
+    else [this.#base, this.#end] = [start, 0];
   }
 
   /** Highest offset that the segment's prefix announces; −1 if there is none. */
@@ -217,22 +206,20 @@ export class FrameCursor {
   /** Steps to the next visible record. */
   next(): CursorStatus {
     if (this.#isFinal) return this.#final;
-    const frame = this.frame;
+    const { frame, rows } = this;
     if (this.#previousOffset >= this.#options.lastOffset) return this.#finish(CURSOR_END);
     for (;;) {
-      if (this.#rowNext < this.#rowCount || this.#readRows()) return this.#takeRow();
+      const marks = this.#feed === null ? 0 : MARKS;
+      if (rows.next < rows.count || rows.read(this.#reader, this.bytes, this.#at, this.#end, marks, this.#isGapless)) {
+        rows.take(frame);
+        return this.#accept();
+      }
       const left = (this.#feed === null ? this.#source.length - this.#base : this.#end) - this.#at;
       frame.expectedOffset = this.#expectedOffset;
       const status = this.#reader.read(this.bytes, this.#at, this.#end, left, frame);
       switch (status) {
         case FRAME_OK:
-          if (frame.offset <= this.#previousOffset) return this.#damage('order', this.framePosition);
-          if (frame.offset > this.#options.lastOffset) return this.#finish(CURSOR_END);
-          if (this.#isGapless && !this.#followsOn(frame.offset)) return this.#finish(CURSOR_DAMAGED);
-          this.offsetBefore = this.#previousOffset;
-          this.#previousOffset = frame.offset;
-          this.#at = frame.next;
-          return CURSOR_FRAME;
+          return this.#accept();
         case FRAME_NEEDS_BYTES:
           this.#at = frame.frameStart;
           if (!this.#refill(frame.needed)) return this.#damage('shrunk', this.#base + this.#at);
@@ -259,38 +246,18 @@ export class FrameCursor {
     }
   }
 
-  /**
-   * How many rows of the frame table, from `nextRow` on, the caller may skip with `takeRows`. They are visible frames
-   * with ascending offsets, and never include the table's first row. 0 without a kernel.
-   */
+  /** How many rows the caller may skip with `takeRows`. They are visible frames with ascending offsets. */
   get rowsAhead(): number {
-    const kernel = this.kernel;
-    if (kernel === undefined || this.#rowNext === 0) return 0;
-    const { offsets } = kernel.frames;
-    let end = this.#rowCount;
-    while (end > this.#rowNext && offsets[end - 1]! > this.#options.lastOffset) end -= 1;
-    return end - this.#rowNext;
-  }
-
-  /** Row of the frame that `next` gives, if it is one of `rowsAhead`. */
-  get nextRow(): number {
-    return this.#rowNext;
-  }
-
-  /** The kernel's frame table; null without a kernel. */
-  get table(): FrameTable | null {
-    return this.kernel?.frames ?? null;
+    return this.rows.ahead(this.#options.lastOffset);
   }
 
   /** Advances by `count` rows (1 to `rowsAhead`). The last of them becomes the current frame. */
   takeRows(count: number): void {
-    const skipped = count - 1;
-    if (skipped > 0) {
-      this.#rowNext += skipped;
-      this.#rowsUntold += skipped;
-      this.#previousOffset = this.kernel!.frames.offsets[this.#rowNext - 1]!;
-    }
-    this.#takeRow();
+    const { rows } = this;
+    rows.next += count - 1;
+    this.#previousOffset = rows.table!.offsets[rows.next - 1]!;
+    rows.take(this.frame);
+    this.#accept();
   }
 
   /** After FRAME: notes the place of `frame`, so that a cursor opened there reads it again. */
@@ -321,7 +288,7 @@ export class FrameCursor {
 
   /** Fills the window with the next plain frames. Returns CURSOR_FRAME if there are any. */
   #fill(feed: BatchFeed): CursorStatus {
-    this.#forgetRows();
+    this.rows.forget(this.#reader);
     this.#window.reserve(0, 0, 0);
     let status = feed.next(this.#window.bytes, Math.min(this.#window.capacity, INLINE_PIECE_BYTES));
     if (feed.needed > 0) {
@@ -365,76 +332,18 @@ export class FrameCursor {
   }
 
   get #ordinal(): number {
-    return this.#reader.ordinal + this.#rowsUntold;
+    return this.#reader.ordinal + this.rows.next;
   }
 
-  /** Fills the frame table from `#at` on. Returns false if the reader has to parse the next frame. */
-  #readRows(): boolean {
-    const kernel = this.kernel;
-    if (kernel === undefined) return false;
-    this.#forgetRows();
-    if (this.bytes !== kernel.window) return false;
-    const most = Math.min(this.#reader.framesAhead, kernel.frames.rows);
-    if (most === 0) return false;
-    const allowed = this.#feed === null ? 0 : MARKS;
-    const count = this.#untilGap(
-      kernel.exports.readFrames(this.#at, this.#end, most, allowed, this.#reader.checks),
-      kernel.frames,
-    );
-    this.#rowCount = count;
-    kernel.frames.begin(count);
-    return count > 0;
-  }
-
-  /** Returns how many rows come before the first gap in a gapless segment. The frame after a gap is checked alone. */
-  #untilGap(count: number, { offsets }: FrameTable): number {
-    if (!this.#isGapless || count < 2) return count;
-    const first = offsets[0]!;
-    const last = offsets[count - 1]!;
-    if (last === first + count - 1) return count;
-    let end = 1;
-    while (offsets[end] === first + end) end += 1;
-    return end;
-  }
-
-  /** Adds the returned rows to the reader's `ordinal` and drops the other rows. */
-  #forgetRows(): void {
-    if (this.#rowsUntold > 0) this.#reader.restart(this.#ordinal);
-    this.#rowsUntold = 0;
-    this.#rowCount = 0;
-    this.#rowNext = 0;
-    this.kernel?.frames.begin(0);
-  }
-
-  /** Makes the next row the current record. */
-  #takeRow(): CursorStatus {
+  /** Makes the frame that was just parsed the current record, if it is in order and visible. */
+  #accept(): CursorStatus {
     const { frame } = this;
-    const frames = this.kernel!.frames;
-    const row = this.#rowNext;
-    const offset = frames.offsets[row]!;
-    const frameStart = frames.frameStarts[row]!;
-    frame.frameStart = frameStart;
-    if (offset <= this.#previousOffset) return this.#damage('order', this.framePosition);
-    if (offset > this.#options.lastOffset) return this.#finish(CURSOR_END);
-    if (this.#isGapless && !this.#followsOn(offset)) return this.#finish(CURSOR_DAMAGED);
-    const payloadEnd = frames.payloadEnds[row]!;
-    const frameEnd = frames.frameEnds[row]!;
-    frames.row = row;
-    frame.offset = offset;
-    frame.timestampLow = frames.timestampLow[row]!;
-    frame.timestampHigh = frames.timestampHigh[row]!;
-    frame.payloadStart = frames.payloadStarts[row]!;
-    frame.payloadEnd = payloadEnd;
-    frame.headersStart = payloadEnd;
-    frame.headersEnd = frameEnd;
-    frame.frameEnd = frameEnd;
-    frame.next = frameEnd;
-    frame.marks = frames.marks[row]!;
-    this.#rowNext = row + 1;
-    this.#rowsUntold += 1;
+    if (frame.offset <= this.#previousOffset) return this.#damage('order', this.framePosition);
+    if (frame.offset > this.#options.lastOffset) return this.#finish(CURSOR_END);
+    if (this.#isGapless && !this.#followsOn(frame.offset)) return this.#finish(CURSOR_DAMAGED);
     this.offsetBefore = this.#previousOffset;
-    this.#previousOffset = offset;
-    this.#at = frameEnd;
+    this.#previousOffset = frame.offset;
+    this.#at = frame.next;
     return CURSOR_FRAME;
   }
 
@@ -450,24 +359,13 @@ export class FrameCursor {
     return false;
   }
 
-  /** Moves to `position`. Empties the window if the position is beyond it. */
-  #seek(position: number): void {
-    if (position <= this.#base + this.#end) {
-      this.#at = position - this.#base;
-    } else {
-      this.#base = position;
-      this.#at = 0;
-      this.#end = 0;
-    }
-  }
-
   /** Loads at least `neededBytes` from `#at` on, or the rest of the segment. Returns false if the file has shrunk. */
   #refill(neededBytes: number): boolean {
     const position = this.#base + this.#at;
     const left = this.#source.length - position;
     const held = this.#end - this.#at;
     const needed = Math.min(neededBytes, left);
-    this.#forgetRows();
+    this.rows.forget(this.#reader);
     this.#window.reserve(needed, this.#at, this.#end);
     this.bytes = this.#window.bytes;
     this.#base = position;

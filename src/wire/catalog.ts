@@ -5,7 +5,7 @@
  * A filter is saved with the same members that it has in a scan request, so users can save exactly what they tried out.
  */
 import Type from 'typebox';
-import { FILTER_DESCRIPTION_BYTES_MAX, FILTER_NAME_BYTES_MAX, LIST_PAGE_MAX } from '../core/limits.js';
+import { FILTER_DESCRIPTION_BYTES_MAX, FILTER_NAME_BYTES_MAX, LIST_PAGE_MAX } from '../core/catalog-limits.js';
 import { PROBLEM_MEMBERS } from './problem.js';
 import { CLOSED, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';

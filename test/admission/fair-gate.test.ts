@@ -2,9 +2,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';
-import { ADMISSION_QUEUE_MAX } from '../../src/core/limits.js';
 import { FairGate } from '../../src/admission/fair-gate.js';
 import type { GateCaps, GateDecision, GateRefusal, Hold } from '../../src/admission/fair-gate.js';
+import { ADMISSION_QUEUE_MAX } from '../../src/core/service-limits.js';
 
 const WIDE: GateCaps = { units: 100, holdersPerShard: 16, queuePerShard: 0, queue: 10 };
 

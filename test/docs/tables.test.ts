@@ -7,6 +7,7 @@ import { STOP_NAMES } from '../../src/core/stop-names.js';
 import { METRICS } from '../../src/metrics/table.js';
 import { ERROR_CATALOGUE } from '../../src/core/error-codes.js';
 import * as limits from '../../src/core/limits.js';
+import * as serviceLimits from '../../src/core/service-limits.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { compileFilter, DIALECTS } from '../../src/filter/dialect/dialects.js';
 import { WARNING_REASONS } from '../../src/filter/advice/warning-reasons.js';
@@ -60,11 +61,11 @@ describe('the documentation', () => {
       .split('\n')
       .find((text) => text.startsWith('A preview examines at most'))!;
     expect([...line.matchAll(/\d[\d,]*/g)].map(([number]) => Number(number.replaceAll(',', '')))).toEqual([
-      limits.PREVIEW_EXAMINED_MAX,
-      limits.PREVIEW_EXAMINED_DEFAULT,
-      limits.PREVIEW_RECORDS_MAX,
-      limits.PREVIEW_RECORDS_DEFAULT,
-      limits.PREVIEW_TEXT_BYTES,
+      serviceLimits.PREVIEW_EXAMINED_MAX,
+      serviceLimits.PREVIEW_EXAMINED_DEFAULT,
+      serviceLimits.PREVIEW_RECORDS_MAX,
+      serviceLimits.PREVIEW_RECORDS_DEFAULT,
+      serviceLimits.PREVIEW_TEXT_BYTES,
     ]);
   });
 

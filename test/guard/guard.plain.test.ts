@@ -41,7 +41,7 @@ function groupNamed(name: string): ConsumerGroup {
 }
 
 function guard(options?: GuardOptions): Promise<LocalGuard> {
-  return openLocalGuard(options, REGEX);
+  return openLocalGuard(options, REGEX, new URL('kernel-module.js', REGEX));
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');

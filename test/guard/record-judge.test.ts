@@ -9,6 +9,7 @@ import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode
 import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
 import type { SchemaInput } from '../../src/wire/scan-request.js';
 import { kafkaBatch } from '../support/kafka-writer.js';
+import { engineKernel } from '../support/kernel.js';
 import { cachedRegexEngine } from '../support/regex-engine.js';
 import { newRunner, scanned } from '../support/scan-harness.js';
 import { requestOf } from '../support/scan-requests.js';
@@ -137,7 +138,7 @@ function pageBy({ filter, ...beside }: GuardedFilter, segment: Uint8Array | obje
 }
 
 function guardOf(options: GuardOptions): FilterGuard {
-  return new FilterGuard(cachedRegexEngine, { schemas: SCHEMAS, ...options });
+  return new FilterGuard(cachedRegexEngine, { schemas: SCHEMAS, ...options }, engineKernel());
 }
 
 const NOT_ASKED = () => Promise.reject(new Error('nobody has to ask for the revision'));

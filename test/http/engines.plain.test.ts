@@ -72,6 +72,12 @@ describe('the service says which engine it runs', () => {
     expect(JSON.parse(text)).toMatchObject({ engine });
     expect(await stat(service, 'winnow_engine_info', { engine })).toBe(1);
   });
+
+  it('and warns that the walker is slow', () => {
+    const warning = { level: 'warn', message: expect.stringContaining('many times slower') };
+    expect(services[ENGINE_NAMES.indexOf('walker')]!.lines).toContainEqual(warning);
+    expect(services[ENGINE_NAMES.indexOf('kernel')]!.lines).not.toContainEqual(warning);
+  });
 });
 
 describe('both engines', () => {

@@ -3,7 +3,7 @@
  * piece by piece selects, wherever they stand in the body and whatever stands beside them.
  */
 import { afterAll, describe, expect, it } from 'vitest';
-import { SHARED_BODY_BYTES_MIN } from '../../src/core/limits.js';
+import { SHARED_BODY_BYTES_MIN } from '../../src/core/service-limits.js';
 import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { framesOfText, open, replyTo, scanBody, serviceWith, stopServices } from '../support/http-service.js';

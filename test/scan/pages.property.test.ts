@@ -7,7 +7,7 @@
  */
 import { expect, test } from 'vitest';
 import type { SliceRunner } from '../../src/scan/slice.js';
-import type { ReplyForm } from '../../src/scan/task.js';
+import type { ReplyForm } from '../../src/scan/spec.js';
 import type { Page } from '../../src/wire/page.js';
 import { fuzzSeed } from '../support/fuzz-mode.js';
 import { oracleOf } from '../support/oracle.js';

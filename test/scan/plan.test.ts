@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../src/core/error-codes.js';
 import { planTest, planValidate } from '../../src/scan/plan-filter.js';
 import { planScan } from '../../src/scan/plan.js';
-import type { Budgets } from '../../src/scan/task.js';
+import type { Budgets } from '../../src/scan/spec.js';
 import type { ScanRequest } from '../../src/wire/scan-request.js';
 
 const CAPS: Budgets = {

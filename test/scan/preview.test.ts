@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
-import { PREVIEW_EXAMINED_MAX, PREVIEW_TEXT_BYTES } from '../../src/core/limits.js';
+import { PREVIEW_EXAMINED_MAX, PREVIEW_TEXT_BYTES } from '../../src/core/service-limits.js';
 import { decodingOnce } from '../../src/scan/payload-decoders.js';
 import { planPreview } from '../../src/scan/plan-preview.js';
 import { encodeIggySegment } from '../../src/segment/iggy/writer.js';

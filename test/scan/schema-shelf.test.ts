@@ -4,7 +4,7 @@ import { type IdentifiedSchema, schemaBytes, schemaHash, type SchemaSource } fro
 import { problemOf, type Problem } from '../../src/core/error-codes.js';
 import { SCHEMAS_CACHED_BYTES_MAX } from '../../src/core/limits.js';
 import { SchemaShelf } from '../../src/scan/schema-shelf.js';
-import type { SchemaSpec } from '../../src/scan/task.js';
+import type { SchemaSpec } from '../../src/scan/spec.js';
 
 function avro(schema: string): SchemaSource {
   return { kind: 'avro', schema };

@@ -4,13 +4,8 @@
 import { describe, expect, it } from 'vitest';
 import { MARK_NULL_PAYLOAD } from '../../src/core/record-marks.js';
 import { type CursorOptions, startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
-import {
-  CURSOR_DAMAGED,
-  CURSOR_FRAME,
-  CURSOR_SKIPPED,
-  CURSOR_TORN,
-  FrameCursor,
-} from '../../src/source/frame-cursor.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/source/cursor-status.js';
+import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Window } from '../../src/source/window.js';
 import { encodeBatches, TestBatchReader } from '../support/batch-format.js';

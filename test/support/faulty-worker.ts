@@ -3,7 +3,8 @@
  * the work of the fourth slice and before its reply. Other scans run normally.
  */
 import runTask from '../../workers/scan-worker.js';
-import type { ScanSpec, WorkerReply, WorkerTask } from '../../src/scan/task.js';
+import type { ScanSpec } from '../../src/scan/spec.js';
+import type { WorkerReply, WorkerTask } from '../../src/scan/task.js';
 import { decodeMsgpack } from '../../src/wire/msgpack.js';
 
 const FAULTY_SLICE = 4;

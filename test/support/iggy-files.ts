@@ -5,13 +5,8 @@
 import type { Kernel } from '../../src/core/kernel.js';
 import { createReader } from '../../src/segment/formats.js';
 import { type CursorMark, startMark } from '../../src/source/cursor-place.js';
-import {
-  CURSOR_DAMAGED,
-  CURSOR_FRAME,
-  CURSOR_SKIPPED,
-  CURSOR_TORN,
-  FrameCursor,
-} from '../../src/source/frame-cursor.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/source/cursor-status.js';
+import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { headOf } from '../../src/source/segment-head.js';
 import type { SegmentSource } from '../../src/source/segment-source.js';

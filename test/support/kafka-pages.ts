@@ -1,6 +1,6 @@
 /** Scans of the partitions that real Kafka brokers wrote, which deliver every committed record. */
 import type { SliceRunner } from '../../src/scan/slice.js';
-import type { SegmentSpec } from '../../src/scan/task.js';
+import type { SegmentSpec } from '../../src/scan/spec.js';
 import type { Page } from '../../src/wire/page.js';
 import type { RecordedKafkaPartition } from './kafka-fixtures.js';
 import { planOf, runPlan, type ScanOptions } from './scan-harness.js';

@@ -4,12 +4,12 @@
  */
 import { rustRegexEngine } from '../../src/filter/rust-regex.js';
 import type { ResolvedEntries } from '../../src/run/policies.js';
+import type { Budgets } from '../../src/scan/spec.js';
 import type { ListedPartition } from '../../src/source/listed-partition.js';
 import { planScan, type ScanPlan } from '../../src/scan/plan.js';
 import { ScanProgress } from '../../src/scan/progress.js';
 import { SliceRunner, type SliceDeps } from '../../src/scan/slice.js';
 import {
-  type Budgets,
   CONTROL_CELLS,
   type FilterPolicy,
   type FilterProgress,

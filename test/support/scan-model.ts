@@ -8,9 +8,9 @@ import type { StopName } from '../../src/core/stop-names.js';
 import { isDataFault, REASON_NAMES, reasonOf, SELECTED, verdictOf, FAULT } from '../../src/core/verdict.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import type { Evaluator } from '../../src/filter/oracle/evaluate.js';
+import type { Budgets, ReplyForm } from '../../src/scan/spec.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../../src/segment/iggy/writer.js';
-import type { Budgets, ReplyForm } from '../../src/scan/task.js';
 import { storedRecord } from './oracle.js';
 import type { Seeded } from './seeded.js';
 

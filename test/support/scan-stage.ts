@@ -5,7 +5,8 @@ import { Metrics } from '../../src/metrics/metrics.js';
 import { runScan } from '../../src/run/scan-run.js';
 import type { PlannedScan, ScanMeans } from '../../src/run/slice-driver.js';
 import type { ScanSink } from '../../src/run/sink.js';
-import type { ScanSpec, SliceReply, SliceTask, WorkerReply } from '../../src/scan/task.js';
+import type { ScanSpec } from '../../src/scan/spec.js';
+import type { SliceReply, SliceTask, WorkerReply } from '../../src/scan/task.js';
 import { sliceState } from './slice-state.js';
 
 export type Answer = WorkerReply<SliceReply>;

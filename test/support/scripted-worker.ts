@@ -9,13 +9,8 @@
  * - `dies`, `hangs`, `throws`, `hoards`, `exhausts`: as `chatty`, but the third slice takes the worker with it, never
  *   ends, throws, fills the worker's heap, or asks for more memory than there is.
  */
-import {
-  CONTROL_CANCEL,
-  type ScanSpec,
-  type SliceReply,
-  type WorkerReply,
-  type WorkerTask,
-} from '../../src/scan/task.js';
+import type { ScanSpec } from '../../src/scan/spec.js';
+import { CONTROL_CANCEL, type SliceReply, type WorkerReply, type WorkerTask } from '../../src/scan/task.js';
 import { decodeMsgpack } from '../../src/wire/msgpack.js';
 import { examinedBefore, sliceState } from './slice-state.js';
 

@@ -6,13 +6,8 @@ import { createReader, type SegmentFormatName } from '../../src/segment/formats.
 import type { ReaderOptions } from '../../src/segment/frame.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { startMark, type CursorMark } from '../../src/source/cursor-place.js';
-import {
-  CURSOR_DAMAGED,
-  CURSOR_FRAME,
-  CURSOR_SKIPPED,
-  CURSOR_TORN,
-  FrameCursor,
-} from '../../src/source/frame-cursor.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/source/cursor-status.js';
+import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import type { SegmentSource } from '../../src/source/segment-source.js';
 import { Window } from '../../src/source/window.js';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openPlace } from '../../../src/scan/segment-place.js';
-import type { SegmentSpec } from '../../../src/scan/task.js';
+import type { SegmentSpec } from '../../../src/scan/spec.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
 import { Stores } from '../../../src/source/store.js';
 import type { Page } from '../../../src/wire/page.js';

@@ -1,0 +1,53 @@
+/**
+ * `node dist/bench/compare-scans.js OTHER` times the same scans in this build and in the built checkout OTHER.
+ *
+ * Both builds run in one process and take turns in every round, so this finds smaller differences than `compare.ts`.
+ * A ratio above 1 means that this build takes more CPU time.
+ */
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import type { Dataset } from './datasets/dataset.js';
+import { inCodec, ORBIT_CODECS, orbitInCodec } from './datasets/orbit-codecs.js';
+import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from './datasets/orbit-filters.js';
+import { REVIEW_QUEUE } from './datasets/webhook-groups.js';
+import { webhooksDataset } from './datasets/webhooks.js';
+import { segmentBytes } from './datasets/write.js';
+import { framesSide } from './frames.js';
+import { type CaseResult, measure, type Sides, toMarkdown } from './harness.js';
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { rounds: { type: 'string', default: '21' } },
+});
+if (positionals.length !== 1) throw new Error('give the folder of another built checkout');
+const other: { framesSide: typeof framesSide } = await import(
+  pathToFileURL(resolve(positionals[0]!, 'dist/bench/frames.js')).href
+);
+
+const SAFE_MODE = ORBIT_GROUPS.find(({ name }) => name === 'safe-mode-entered')!.filter;
+const results: CaseResult[] = [];
+for (const codec of ORBIT_CODECS) {
+  const filters = { '5 %': inCodec(selectivityFilter(5), codec), 'safe mode entered': inCodec(SAFE_MODE, codec) };
+  await compare(`orbit ${codec}`, orbitInCodec(codec), 60_000, filters);
+}
+await compare('webhooks', webhooksDataset(), 6_000, { 'review queue': REVIEW_QUEUE });
+console.log(toMarkdown(results));
+
+async function compare(
+  title: string,
+  dataset: Dataset,
+  records: number,
+  filters: Record<string, FilterDocument>,
+): Promise<void> {
+  const segment = segmentBytes(dataset, 'iggy', records);
+  for (const [name, filter] of Object.entries(filters)) {
+    const sides = (): Sides => [
+      framesSide('kernel', 'this', segment, filter),
+      other.framesSide('kernel', 'other', segment, filter),
+    ];
+    const size = () => ({ records, bytes: segment.length });
+    const one = { name: `${title}, ${name}`, engine: 'kernel', ratio: 'cost', isOneThread: true, size, sides } as const;
+    results.push(await measure(one, Number(options.rounds), 5));
+  }
+}

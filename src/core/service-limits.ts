@@ -1,0 +1,80 @@
+/** Limits on previews, connections and the process, each with its reason. Most other limits are in `limits.ts`. */
+import { DEADLINE_MS_MAX } from './limits.js';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/**
+ * How many records a preview or diff examines (docs/contract/scan-protocol.md §2). The oracle takes 10–50 µs per 1 KiB
+ * record, so the default takes well under a second and the maximum at most a few. Both run in slices, so other scans
+ * get their turns.
+ */
+export const PREVIEW_EXAMINED_DEFAULT = 1_000;
+export const PREVIEW_EXAMINED_MAX = 10_000;
+
+/** Records that a preview returns (docs/contract/scan-protocol.md §2): 100 of 4 KiB of text are 400 KiB of reply. */
+export const PREVIEW_RECORDS_DEFAULT = 20;
+export const PREVIEW_RECORDS_MAX = 100;
+
+/** Payload bytes of a returned record that a preview shows as text (docs/contract/scan-protocol.md §2). */
+export const PREVIEW_TEXT_BYTES = 4096;
+
+/** The largest JSON body. The main thread parses it at 50–100 MB/s, so this takes about a tenth of a second. */
+export const JSON_BODY_BYTES_MAX = 8 * MIB;
+
+/** Largest MessagePack body: 64 MiB of inline segment bytes and 1 MiB for everything else. */
+export const MSGPACK_BODY_BYTES_MAX = 65 * MIB;
+
+/**
+ * MessagePack bodies of at least this size are read into shared memory. For smaller ones, allocating that memory costs
+ * more than the copy it saves.
+ */
+export const SHARED_BODY_BYTES_MIN = 256 * KIB;
+
+/**
+ * A scan keeps the request body only if inline segments make up at least this share of it. Otherwise they are copied
+ * out, because admission counts only the segments and not the rest of the body.
+ */
+export const SHARED_BODY_SEGMENTS_SHARE_MIN = 0.9;
+
+/**
+ * Scans that may wait for a slot or for inline bytes, over all shards. A waiting request has only its headers, or its
+ * body, in memory; past 256 waiters the drain rate of a loaded service makes the wait longer than most deadlines.
+ */
+export const ADMISSION_QUEUE_MAX = 256;
+
+/**
+ * The highest configurable timeout for receiving a request, after which it gets a 408 and its slot is freed. It equals
+ * the longest deadline, because a request that arrives later couldn't be scanned anyway.
+ */
+export const REQUEST_ARRIVAL_MS_MAX = DEADLINE_MS_MAX;
+
+/**
+ * The highest configurable time for a client to read the rest of a finished reply before it is cut off. Until then, up
+ * to one slice's pages stay in memory.
+ */
+export const REPLY_FLUSH_MS_MAX = 600_000;
+
+/**
+ * Time from SIGTERM to a forced end; scans end within a slice, the rest is for their receivers to take the last frames.
+ */
+export const SHUTDOWN_GRACE_MS = 10_000;
+
+/** Log lines that wait to be written, in bytes: some thousand lines, for a disk or a reader that pauses. */
+export const LOG_BYTES_MAX = 1 * MIB;
+
+/** Longest shard name (docs/contract/scan-protocol.md §1). */
+export const SHARD_NAME_BYTES_MAX = 64;
+
+/**
+ * One worker's heap in MiB. A slice holds one window, one record and the open pages (32 MiB together). Segment bytes
+ * and compiled patterns are outside the heap. A worker that exceeds this is lost, but the process survives.
+ */
+export const WORKER_HEAP_MIB_MAX = 512;
+
+/**
+ * One worker's young generation in MiB, three times its semi-space. Records allocate nothing, so it only holds a few
+ * objects per slice and page. Node's default of 48 wastes memory: a one-minute soak with two workers peaks at 353 MiB
+ * resident, against 276 MiB with this value.
+ */
+export const WORKER_YOUNG_MIB_MAX = 12;

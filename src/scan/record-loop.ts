@@ -1,0 +1,171 @@
+/**
+ * The per-record part of a pass (`scan-loop.ts`): reads the frames of the open segment and hands outcomes to the filters.
+ *
+ * The cheap steps come first: frame header, offset, budgets. Only then does the program pick the filters that could
+ * match, and read as much of the headers and payload as they need. A record that no filter delivers allocates nothing,
+ * and costs nothing for filters that can't match it.
+ */
+import { REJECTED, verdictOf } from '../core/verdict.js';
+import type { Program } from '../filter/engine/program.js';
+import { type CursorMark, startMark } from '../source/cursor-place.js';
+import { CURSOR_FRAME, type CursorStatus } from '../source/cursor-status.js';
+import type { FrameCursor } from '../source/frame-cursor.js';
+import { fingerprintOf } from '../source/record-stamps.js';
+import type { SegmentSource } from '../source/segment-source.js';
+import { type CheckResult, CHECK_GO_ON, type SliceControl } from './control.js';
+import type { SliceContext } from './filter-pager.js';
+import type { Roster } from './roster.js';
+import type { ScanCursorState } from './task.js';
+
+export interface RecordLoopDeps {
+  readonly program: Program;
+  readonly roster: Roster;
+  readonly context: SliceContext;
+  readonly control: SliceControl;
+  readonly cursor: FrameCursor;
+}
+
+/** No segment, or no offset. */
+export const NONE = -1;
+
+export class RecordLoop {
+  private readonly deps: RecordLoopDeps;
+  /** The last visible record so far, while it is being located. Its offset is NONE before the first. */
+  readonly last: { segment: number; offset: number; readonly mark: CursorMark };
+  cursorStatus: CursorStatus = CURSOR_FRAME;
+  /** True if the slice ended before all filters had evaluated a record. The next slice reads it again. */
+  isMidRecord = false;
+  /** True while no filter is a candidate for the records being read. */
+  private isQuiet = false;
+  /** Place of the current frame, reused for every record. */
+  readonly place = { segment: 0, position: 0, fingerprint: 0 };
+  /** True if the log is identified by the stamps of its records. */
+  private readonly isStamped: boolean;
+  private segment = 0;
+  private isFile = false;
+
+  constructor(deps: RecordLoopDeps, last: ScanCursorState['last']) {
+    this.deps = deps;
+    this.isStamped = deps.context.spec.log?.stamps !== undefined;
+    this.last = { segment: 0, offset: NONE, ...last, mark: { ...(last?.mark ?? startMark()) } };
+  }
+
+  /** Call it before the cursor opens a segment. Pieces get no hints, because the next request fetches different ones. */
+  begin(segment: number, source: SegmentSource, isPiece: boolean): void {
+    this.segment = segment;
+    this.place.segment = isPiece ? NONE : segment;
+    this.isFile = source.resident === null;
+    this.setReadAhead();
+  }
+
+  /** Moves the filters up to the cursor, even across offsets that have no record. */
+  reach(): void {
+    const { cursor, roster } = this.deps;
+    this.place.position = cursor.framePosition;
+    roster.reach(cursor.reachedOffset, this.place);
+  }
+
+  /**
+   * The hot loop. It ends when a check says so, when the cursor returns anything but a frame (`cursorStatus`), or when
+   * the last filter stops.
+   */
+  run(isLocating: boolean): CheckResult {
+    const { control, cursor, roster } = this.deps;
+    const { frame } = cursor;
+    for (;;) {
+      const check = control.check();
+      if (check !== CHECK_GO_ON) return check;
+      if (this.isQuiet && this.skipRejected()) continue;
+      this.cursorStatus = cursor.next();
+      if (this.cursorStatus !== CURSOR_FRAME) return CHECK_GO_ON;
+      control.passed(frame.frameEnd - frame.frameStart);
+      if (isLocating) {
+        this.noteLast();
+      } else {
+        this.examine();
+        if (!roster.isRunning) return CHECK_GO_ON;
+      }
+    }
+  }
+
+  /** Offers the current record to every active filter. If there is none, the program doesn't read it. */
+  private examine(): void {
+    const { roster, program, cursor, control, context } = this.deps;
+    const { frame, bytes } = cursor;
+    roster.admit(frame);
+    const taking = roster.activeCount;
+    if (taking > 0) {
+      this.noteFrame();
+      const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
+      program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks);
+      const { candidates } = program;
+      const count = program.select();
+      context.counters.skippedByIndex += taking - count;
+      this.isQuiet = count === 0;
+      for (let at = 0; at < count; at += 1) {
+        if (control.isEnded) {
+          this.isMidRecord = true;
+          roster.leaveUnjudged(candidates[at]!);
+          continue;
+        }
+        const filter = candidates[at]!;
+        const outcome = program.evaluate(filter);
+        if (verdictOf(outcome) !== REJECTED) roster.take(filter, outcome, bytes, frame, this.place);
+        control.evaluated();
+      }
+      roster.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart);
+    }
+    if (control.isCheckDue) this.setReadAhead();
+  }
+
+  /**
+   * Skips records of the current batch that every filter rejects on headers alone, with the same effect as calling
+   * `examine` on each. Returns false if it skipped none. It is tried after a record without candidates, because similar
+   * records tend to come together.
+   */
+  private skipRejected(): boolean {
+    const { roster, program, cursor, control, context } = this.deps;
+    const { table, next: from } = cursor.rows;
+    const ahead = cursor.rowsAhead;
+    if (table === null || ahead === 0) return false;
+    const end = roster.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
+    const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
+    // If skipping stopped early, the next record needs a full evaluation.
+    this.isQuiet = count > 0 && from + count === end;
+    if (count === 0) return false;
+    const bytes = table.frameEnds[from + count - 1]! - table.frameStarts[from]!;
+    cursor.takeRows(count);
+    control.passed(bytes, count);
+    const evaluated = program.evaluatedInSkipping;
+    context.counters.skippedByIndex += roster.activeCount * count - evaluated;
+    this.noteFrame();
+    roster.passed(cursor.frame, this.place, count, bytes);
+    if (evaluated > 0) control.evaluated(evaluated);
+    if (control.isCheckDue) this.setReadAhead();
+    return true;
+  }
+
+  /** Points `place` at the current frame. */
+  private noteFrame(): void {
+    const { cursor } = this.deps;
+    this.place.position = cursor.framePosition;
+    if (this.isStamped) this.place.fingerprint = fingerprintOf(cursor.bytes, cursor.frame);
+  }
+
+  private noteLast(): void {
+    const { cursor } = this.deps;
+    this.last.segment = this.segment;
+    this.last.offset = cursor.frame.offset;
+    cursor.saveFrame(this.last.mark);
+  }
+
+  /**
+   * Limits read-ahead to what the slice's bounds and the filters' budgets can use (docs/contract/scan-protocol.md §4).
+   */
+  private setReadAhead(): void {
+    const { cursor, control, roster } = this.deps;
+    if (!this.isFile) return;
+    const worth = roster.worthReading(cursor.averageFrameBytes);
+    cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth));
+  }
+}

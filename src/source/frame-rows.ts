@@ -1,0 +1,71 @@
+/** The frames that the kernel has parsed ahead of the cursor, as rows of its frame table. */
+import type { FrameTable, Kernel } from '../core/kernel.js';
+import type { Frame, FrameReader } from '../segment/frame.js';
+
+export class FrameRows {
+  /** Null without a kernel. There are never any rows then. */
+  readonly table: FrameTable | null;
+  /** The number of rows in the table, and the next row to return. */
+  count = 0;
+  next = 0;
+  readonly #kernel: Kernel | undefined;
+
+  constructor(kernel: Kernel | undefined) {
+    this.#kernel = kernel;
+    this.table = kernel?.frames ?? null;
+  }
+
+  /** Parses the frames in `bytes[at, end)`. Returns false if `reader` has to parse the next one. */
+  read(reader: FrameReader, bytes: Uint8Array, at: number, end: number, marks: number, isGapless: boolean): boolean {
+    const kernel = this.#kernel;
+    this.forget(reader);
+    if (bytes !== kernel?.window) return false;
+    const most = Math.min(reader.framesAhead, kernel.frames.rows);
+    if (most === 0) return false;
+    const count = kernel.exports.readFrames(at, end, most, marks, reader.checks);
+    this.count = isGapless ? untilGap(count, kernel.frames) : count;
+    kernel.frames.begin(this.count);
+    return this.count > 0;
+  }
+
+  /** Adds the returned rows to the reader's `ordinal` and drops the other rows. */
+  forget(reader: FrameReader): void {
+    if (this.next > 0) reader.restart(reader.ordinal + this.next);
+    this.count = 0;
+    this.next = 0;
+    this.table?.begin(0);
+  }
+
+  /** How many rows from `next` on are at or below `lastOffset`. 0 until the first row has been returned. */
+  ahead(lastOffset: number): number {
+    if (this.next === 0) return 0;
+    const { offsets } = this.table!;
+    let end = this.count;
+    while (end > this.next && offsets[end - 1]! > lastOffset) end -= 1;
+    return end - this.next;
+  }
+
+  /** Copies the next row to `frame`, and makes it the table's current record. */
+  take(frame: Frame): void {
+    const table = this.table!;
+    const row = this.next++;
+    table.row = row;
+    frame.offset = table.offsets[row]!;
+    frame.timestampLow = table.timestampLow[row]!;
+    frame.timestampHigh = table.timestampHigh[row]!;
+    frame.frameStart = table.frameStarts[row]!;
+    frame.payloadStart = table.payloadStarts[row]!;
+    frame.payloadEnd = frame.headersStart = table.payloadEnds[row]!;
+    frame.headersEnd = frame.frameEnd = frame.next = table.frameEnds[row]!;
+    frame.marks = table.marks[row]!;
+  }
+}
+
+/** Returns how many rows come before the first gap in the offsets. The frame after a gap is checked alone. */
+function untilGap(count: number, { offsets }: FrameTable): number {
+  const first = offsets[0]!;
+  if (count < 2 || offsets[count - 1] === first + count - 1) return count;
+  let end = 1;
+  while (offsets[end] === first + end) end += 1;
+  return end;
+}
