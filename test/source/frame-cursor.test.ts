@@ -111,7 +111,7 @@ describe('frames a batch at a time', () => {
     }
   });
 
-  it('leave a frame to the reader that has to see it: a frame larger than the window, a wrong checksum', () => {
+  it('include a frame larger than the ordinary window, and leave a wrong checksum to the reader', () => {
     const kernel = newKernel();
     const bytes = segmentOf(3, (index) => (index === 1 ? 2_000_000 : 10));
     const rows = (verifyChecksums: boolean) => {
@@ -122,7 +122,7 @@ describe('frames a batch at a time', () => {
       while (cursor.next() === CURSOR_FRAME) seen.push(kernel.frames.row);
       return seen;
     };
-    expect(rows(false)).toEqual([0, -1, 0]);
+    expect(rows(false)).toEqual([0, 0, 0]);
     expect(rows(true)).toEqual([0, -1, 0]);
     bytes[0] = 1;
     expect(rows(false)).toEqual([0, -1, 0]);
