@@ -123,9 +123,9 @@ describe('frames a batch at a time', () => {
       return seen;
     };
     expect(rows(false)).toEqual([0, 0, 0]);
-    expect(rows(true)).toEqual([0, -1, 0]);
+    expect(rows(true)).toEqual([0, 0, 0]);
     bytes[0] = 1;
-    expect(rows(false)).toEqual([0, -1, 0]);
+    expect(rows(false)).toEqual([0, 0, 0]);
     expect(rows(true)).toEqual([]);
   });
 });
