@@ -101,6 +101,15 @@ describe('the work for one record', () => {
     expect(lay).toHaveBeenCalledTimes(1);
   });
 
+  it('keeps a cell for each byte of the payload before it asks the tape for room', () => {
+    // This tape is always full, as it is after a million cells.
+    vi.spyOn(ValueTape.prototype, 'makeRoom').mockImplementation(ValueTape.prototype.clear);
+    const lay = vi.spyOn(Adapter.prototype, 'lay');
+    const filters = ['a', 'b', 'a', 'b'].map((key) => ['iii', { [`input.${key}`]: { $any: { $eq: 2 } } }] as const);
+    expect(verdictsOn('{"a":[0,1],"b":[1,2]}', filters)).toEqual(['rejected', 'selected', 'rejected', 'selected']);
+    expect(lay).toHaveBeenCalledTimes(2);
+  });
+
   it('lays no value twice where the paths of filters lie within each other', () => {
     const lay = vi.spyOn(Adapter.prototype, 'lay');
     const paths = Array.from({ length: 12 }, (_, i) => '.a'.repeat(i + 1));

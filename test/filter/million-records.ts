@@ -9,7 +9,8 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { SELECTED, verdictOf } from '../../src/core/verdict.js';
-import { programOf } from '../support/program.js';
+import { DEFAULT_LIMITS, programOf } from '../support/program.js';
+import { KERNEL_ENGINE } from '../support/walker-engines.js';
 
 const string = (value: string) => ({ kind: 'string', value });
 const long = (value: number) => ({ kind: 'long', value });
@@ -110,9 +111,11 @@ const program = programOf(
       codec: name === 'headers' ? 'headers_only' : 'json',
     }),
   ),
+  DEFAULT_LIMITS,
+  KERNEL_ENGINE,
 );
 
-// A few hundred distinct records behind each other in one buffer, gone over again and again.
+// A few hundred distinct records behind each other in the kernel's window, gone over again and again.
 const DISTINCT = 500;
 const dataset = orbitDataset();
 const parts: Uint8Array[] = [];
@@ -125,7 +128,8 @@ for (let index = 0; index < DISTINCT; index++) {
   places.set([end, end + extended.length, end + extended.length + headers.length], index * 3);
   end += extended.length + headers.length;
 }
-const bytes = new Uint8Array(Buffer.concat(parts));
+const bytes = KERNEL_ENGINE.stage;
+bytes.set(Buffer.concat(parts));
 
 function scan(records: number): number {
   let selected = 0;

@@ -109,6 +109,12 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: '',
     },
     {
+      rule: '`contains` looks at every element',
+      file: 'src/filter/engine/values.ts',
+      from: '!== length) continue;',
+      to: '!== length) break;',
+    },
+    {
       rule: 'values of different types are not comparable',
       file: 'src/filter/engine/compare-tests.ts',
       from: 'if (!isComparable) return incomparable(texts, undecided);',

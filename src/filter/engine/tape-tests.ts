@@ -57,7 +57,8 @@ class LaidValue {
     const { record, tape } = this;
     tape.beginFor(record, record.serial);
     if (this.epoch === tape.epoch) return this.cell;
-    tape.makeRoom();
+    // A payload may keep a cell per byte, however large it is. Otherwise two large arrays would evict each other.
+    if (tape.count > record.payloadEnd - record.payloadStart) tape.makeRoom();
     const cell = tape.count;
     this.lay();
     this.cell = tape.count > cell ? cell : NOWHERE;
