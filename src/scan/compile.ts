@@ -80,7 +80,7 @@ export class ScanCompiler {
   readonly shelf: SchemaShelf;
 
   /**
-   * Programs use `kernel` if it is given, otherwise the TypeScript walkers. `registered` are the writer schemas that
+   * Programs use `kernel` if it is given, otherwise the adapter. `registered` are the writer schemas that
    * every request can use.
    */
   constructor(

@@ -51,7 +51,7 @@ import type {
 export interface SliceDeps {
   readonly clock: Clock;
   readonly regex: RegexEngine;
-  /** The worker's kernel; absent if the TypeScript walkers do the work. */
+  /** The worker's kernel; absent if the adapter does the work. */
   readonly kernel?: Kernel | undefined;
   /** The registry of writer schemas; default none. */
   readonly schemas?: readonly IdentifiedSchema[];

@@ -54,6 +54,9 @@ class NdjsonReader implements FrameReader {
   ordinal = 0;
   readonly #baseOffset: number;
   readonly #sealed: boolean;
+  /** The buffer of the last search, and a view of its filled part. */
+  #whole: Uint8Array | null = null;
+  #filled: Uint8Array = new Uint8Array(0);
 
   constructor(baseOffset: number, sealed: boolean) {
     this.#baseOffset = baseOffset;
@@ -80,8 +83,8 @@ class NdjsonReader implements FrameReader {
       } else if (byte !== SPACE && byte !== TAB && byte !== CARRIAGE_RETURN) break;
     }
     frame.frameStart = lineStart;
-    const found = textStart < end ? findByte.call(bytes, LINE_FEED, textStart) : -1;
-    if (found >= 0 && found < end) return this.#take(bytes, lineStart, found, true, frame);
+    const found = textStart < end ? findByte.call(this.#upTo(bytes, end), LINE_FEED, textStart) : -1;
+    if (found >= 0) return this.#take(bytes, lineStart, found, true, frame);
     const lineBytes = end - lineStart;
     if (left - (lineStart - at) > lineBytes) {
       if (lineBytes >= LINE_BYTES_MAX) return corrupt(frame, 'length');
@@ -92,6 +95,13 @@ class NdjsonReader implements FrameReader {
     if (lineBytes > FRAME_BYTES_MAX) return corrupt(frame, 'length');
     if (!this.#sealed) return FRAME_TORN;
     return textStart === end ? FRAME_END : this.#take(bytes, lineStart, end, false, frame);
+  }
+
+  /** A search can't be told where to stop, and the kernel's window goes on for many MiB after `end`. */
+  #upTo(bytes: Uint8Array, end: number): Uint8Array {
+    if (bytes !== this.#whole || end !== this.#filled.length) this.#filled = bytes.subarray(0, end);
+    this.#whole = bytes;
+    return this.#filled;
   }
 
   #take(bytes: Uint8Array, start: number, lineEnd: number, isTerminated: boolean, frame: Frame): FrameStatus {
