@@ -1,6 +1,6 @@
 /**
- * Laying JSON values on a tape, by itself: the kernel against the portable pass, over the same bytes in the window. What
- * the tables call a record is a cell here.
+ * Laying JSON values, by itself: on the kernel's tape, against copying them out in parts as large values need. What the
+ * tables call a record is a cell here.
  */
 import { WINDOW_BYTES } from '../../src/core/limits.js';
 import { type Case, Checksum, once, type Side } from '../harness.js';
@@ -8,8 +8,8 @@ import { ENGINES, LIMITS, theKernel } from '../programs.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { Random } from '../datasets/random.js';
 import { webhooksDataset } from '../datasets/webhooks.js';
-import { JsonLayer } from '../../src/codec/json/tape.js';
-import { JsonWalker } from '../../src/codec/json/walker.js';
+import { JsonKernelWalker } from '../../src/codec/json/kernel-walker.js';
+import { TapeParts } from '../../src/codec/json/tape-parts.js';
 import type { Path } from '../../src/core/path.js';
 import { SLOT_ARRAY } from '../../src/core/slots.js';
 import { ValueTape } from '../../src/core/value-tape.js';
@@ -60,13 +60,13 @@ function wideArray(elementOf: (random: Random, index: number) => string): Uint8A
 
 /** The payloads as far as the window takes them, and what stands at `path` in them. */
 function valuesOf(payloads: readonly Uint8Array[], path: Path): Values {
-  const bytes = new Uint8Array(WINDOW_BYTES);
-  const walker = new JsonWalker([path], LIMITS);
+  const bytes = theKernel().window;
+  const walker = new JsonKernelWalker(theKernel(), [path], LIMITS);
   const tape = new ValueTape();
   const ranges: number[] = [];
   let at = 0;
   for (const payload of payloads) {
-    if (at + payload.length > bytes.length) break;
+    if (at + payload.length > WINDOW_BYTES) break;
     bytes.set(payload, at);
     walker.walk(bytes, at, at + payload.length);
     at += payload.length;
@@ -74,7 +74,7 @@ function valuesOf(payloads: readonly Uint8Array[], path: Path): Values {
     ranges.push(walker.slots.starts[0]!, walker.slots.ends[0]!);
     walker.lay(tape, bytes, 0);
   }
-  return { bytes, ranges: Int32Array.from(ranges), cells: tape.count };
+  return { bytes: bytes.slice(0, at), ranges: Int32Array.from(ranges), cells: tape.count };
 }
 
 function laying(name: string, scale: number, make: () => Values): Case {
@@ -84,21 +84,20 @@ function laying(name: string, scale: number, make: () => Values): Case {
   );
   const passes = once(() => Math.max(1, Math.round((RUN_BYTES * scale) / laidBytes())));
   return {
-    name: `${name}, laid on a tape, against the portable pass`,
+    name: `${name}, laid on a tape, against laying in parts`,
     engine: 'kernel',
     size: () => ({ records: values().cells * passes(), bytes: laidBytes() * passes() }),
     ratio: 'speedup',
     sides: () => {
       const { window, exports } = theKernel();
       window.set(values().bytes);
-      const layer = new JsonLayer();
+      const parts = new TapeParts(theKernel());
       const tape = new ValueTape();
       return [
-        // None of these numbers waits for the host.
-        laySide('kernel', values(), passes(), (start) => exports.layJson(start, 0) >> 1),
-        laySide('TypeScript', values(), passes(), (start, end) => {
+        laySide('kernel', values(), passes(), (start) => exports.layJson(start, 0)),
+        laySide('in parts', values(), passes(), (start, end) => {
           tape.clear();
-          layer.lay(tape, window, start, end);
+          parts.lay(tape, start, end);
           return tape.count;
         }),
       ];

@@ -13,10 +13,11 @@ import { compileProgram } from '../../src/filter/engine/program.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { regex, theKernel } from '../programs.js';
+import { JSON_CASES } from './json.js';
 import type { WorstCase } from './worst-case.js';
 
 const CASES: Record<string, readonly WorstCase[]> = {
-  json: [],
+  json: JSON_CASES,
 
   cbor: [],
   avro: [],

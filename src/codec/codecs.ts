@@ -15,7 +15,7 @@ import { type AvroSchema, compileAvro } from './avro/schema.js';
 import { decodeCbor } from './cbor/decode.js';
 import { CborKernelWalker } from './cbor/kernel-walker.js';
 import { decodeJson } from './json/decode.js';
-import { KernelWalker as JsonKernelWalker } from './json/kernel-walker.js';
+import { JsonKernelWalker } from './json/kernel-walker.js';
 import { protobufDecoder } from './protobuf/decode.js';
 import { describePath as describeProtobufPath } from './protobuf/describe-path.js';
 import { ProtobufKernelWalker } from './protobuf/kernel-walker.js';

@@ -24,6 +24,12 @@ export interface KernelExports {
   readonly HEADER_IMAGE_BYTES: KernelPlace;
   readonly HEADER_SLOTS_AT: KernelPlace;
   readonly HEADER_SLOTS_BYTES: KernelPlace;
+  readonly JSON_PART_AT: KernelPlace;
+  readonly JSON_PART_CELLS: KernelPlace;
+  readonly JSON_ENDS_AT: KernelPlace;
+  readonly JSON_ENDS_BYTES: KernelPlace;
+  readonly JSON_TEXT_AT: KernelPlace;
+  readonly JSON_TEXT_BYTES: KernelPlace;
   readonly PATH_IMAGE_AT: KernelPlace;
   readonly PATH_IMAGE_BYTES: KernelPlace;
   readonly PATH_SLOTS_AT: KernelPlace;
@@ -68,8 +74,6 @@ export interface KernelExports {
   readHeader(first: number, count: number, slot: number): void;
   /** Returned instead of a reason: the payload is valid but contains none of the needles. Its slots aren't filled. */
   readonly BARREN: KernelPlace;
-  /** Returned instead of a reason: the payload is valid, but the caller must still convert the doubles left as NaN. */
-  readonly NUMBERS_LEFT: KernelPlace;
   /** Returned instead of a reason: the TypeScript walker must read this payload. */
   readonly ASKS_WALKER: KernelPlace;
   /**
@@ -78,10 +82,16 @@ export interface KernelExports {
    */
   walkJson(first: number, count: number): void;
   /**
-   * Writes the valid JSON container at `start` of the window to the tape, starting at cell `first`. Returns twice the
-   * next free cell, plus one if doubles were left as NaN for the caller to convert. Returns 0 if the tape is too short.
+   * Writes the valid JSON container at `start` of the window to the tape, starting at cell `first`. Returns the next
+   * free cell, or 0 if the tape is too short.
    */
   layJson(start: number, first: number): number;
+  /** Chooses the valid JSON container at `start` of the window for `layJsonPart`. */
+  beginJsonValue(start: number): void;
+  /** Writes its next cells to JSON_PART, to be copied to cell `base` of a tape. Returns how many, or 0 after the last. */
+  layJsonPart(base: number): number;
+  /** Unescapes the valid JSON string at `start`…`end` of the window into JSON_TEXT, and returns its length. */
+  unescapeJson(start: number, end: number): number;
   /**
    * Walks the Avro payload at `start`…`end` of the window with a schema from AVRO_IMAGE. Returns a reason, or 0 after
    * filling AVRO_SLOTS.

@@ -15,6 +15,7 @@
  * Invariants: `c < past[c] <= count`. A container's cells end at its `past`. Repeated members are all kept, in order,
  * and the last one wins.
  */
+import { copySparse, freeNow } from './large-buffers.js';
 import { SLOT_BYTES, SLOT_MISSING, Slots } from './slots.js';
 
 /**
@@ -30,16 +31,25 @@ const CELL_BYTES = SLOT_BYTES + 13;
 const CELLS_FIRST = 1024;
 
 /**
- * Once a record has used this many cells, the tape is cleared before the next value is laid.
+ * Once a record has used this many cells, or one per byte of a larger payload, the tape is cleared before the next value
+ * is laid.
  *
- * A payload of 1 MiB needs at most a million cells, one per byte (half that in JSON), so values that aren't nested in
- * each other all fit. A tape therefore never exceeds two million cells, 88 MB, and only while such payloads keep
+ * A payload needs at most one cell per byte (half that in JSON), so values that aren't nested in each other all fit. A
+ * tape therefore never uses more than two million cells, 80 MB, per MiB of payload, and only while such payloads keep
  * coming. Avro can double that, because its nulls take no bytes.
  */
 const CELLS_BEFORE_ANEW = 1024 * 1024;
 
-/** The size up to which a tape never shrinks, 3 MB. A larger tape is freed once small records follow. */
+/** The size up to which a tape never shrinks, 2.5 MB. A larger tape is freed once small records follow. */
 const CELLS_KEPT = 64 * 1024;
+
+/**
+ * The next size after that, which is enough for a payload of 1 MiB. Only pages that are written take memory, so one
+ * large step costs less than several small ones.
+ */
+const CELLS_LARGE = CELLS_BEFORE_ANEW + CELLS_KEPT;
+
+export type TapeColumn = Float64Array | Uint32Array | Int32Array | Uint8Array;
 
 /** Memory for a tape. `cells` must be a multiple of 4, and `at` a multiple of 8. */
 export interface TapeMemory {
@@ -114,14 +124,30 @@ export class ValueTape {
     if (owner === this.owner && serial === this.serial) return;
     this.owner = owner;
     this.serial = serial;
-    const cells = this.past.length;
-    if (cells > CELLS_KEPT && this.count < Math.max(cells / 4, this.first.past.length)) this.takeColumns(this.first);
+    if (this.past.length > CELLS_KEPT && this.count < CELLS_KEPT / 2) this.takeColumns(this.first);
     this.clear();
   }
 
+  /** True while the columns are not in the memory that the tape was made with. */
+  get hasGrown(): boolean {
+    return this.past !== this.first.past;
+  }
+
+  /** Gives back the memory of a very large tape, and forgets its values. Call it when no record may follow soon. */
+  release(): void {
+    if (this.past.length <= CELLS_LARGE) return;
+    this.takeColumns(this.first);
+    this.clear();
+  }
+
+  /** Grows the tape, if necessary, so that `cells` more cells fit. */
+  reserve(cells: number): void {
+    if (this.count + cells > this.past.length) this.grow(this.count + cells);
+  }
+
   /** Clears the tape if another value of the same record might not fit. Call it before laying a value. */
-  makeRoom(): void {
-    if (this.count >= CELLS_BEFORE_ANEW) this.clear();
+  makeRoom(payloadBytes: number): void {
+    if (this.count >= Math.max(CELLS_BEFORE_ANEW, payloadBytes)) this.clear();
   }
 
   /** Forgets every value. */
@@ -147,7 +173,7 @@ export class ValueTape {
   /** Appends a cell and returns it. Growing replaces the column arrays, so read them again afterwards. */
   add(): number {
     const cell = this.count++;
-    if (cell === this.past.length) this.grow();
+    if (cell === this.past.length) this.grow(this.count);
     this.past[cell] = cell + 1;
     return cell;
   }
@@ -166,28 +192,27 @@ export class ValueTape {
     return first < this.past[cell]! && this.keyKinds[first] === KEY_OF_SHARED ? this.slots.starts[first]! : -1;
   }
 
-  private grow(): void {
-    const { slots, past, keyKinds, keyStarts, keyEnds } = this;
-    this.takeColumns(columnsIn(newMemory(past.length * 2)));
-    this.slots.numbers.set(slots.numbers);
-    this.slots.high.set(slots.high);
-    this.slots.low.set(slots.low);
-    this.slots.starts.set(slots.starts);
-    this.slots.ends.set(slots.ends);
-    this.slots.kinds.set(slots.kinds);
-    this.past.set(past);
-    this.keyKinds.set(keyKinds);
-    this.keyStarts.set(keyStarts);
-    this.keyEnds.set(keyEnds);
+  private grow(needed: number): void {
+    const cells = Math.max(this.past.length * 2, Math.ceil(needed / 4) * 4);
+    const grown = columnsIn(newMemory(cells > CELLS_KEPT ? Math.max(cells, CELLS_LARGE) : cells));
+    const targets = listOf(grown);
+    listOf(this).forEach((column, at) => copySparse(column.subarray(0, this.count), targets[at]!));
+    this.takeColumns(grown);
   }
 
   private takeColumns({ slots, past, keyKinds, keyStarts, keyEnds }: TapeColumns): void {
+    if (this.hasGrown && this.past.length > CELLS_KEPT) freeNow(this.past.buffer as ArrayBuffer);
     this.slots = slots;
     this.past = past;
     this.keyKinds = keyKinds;
     this.keyStarts = keyStarts;
     this.keyEnds = keyEnds;
   }
+}
+
+function listOf({ slots, past, keyStarts, keyEnds, keyKinds }: TapeColumns): TapeColumn[] {
+  const { numbers, high, low, starts, ends, kinds } = slots;
+  return [numbers, high, low, starts, ends, kinds, past, keyStarts, keyEnds, keyKinds];
 }
 
 function newMemory(cells: number): TapeMemory {

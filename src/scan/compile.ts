@@ -73,7 +73,7 @@ export class ScanCompiler {
   private readonly scans = new RecentlyUsed<CompiledScan>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly filterSets = new RecentlyUsed<CompiledFilters>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   /** Shared by all programs of the worker. Only one of them runs at a time. */
-  private readonly tape: ValueTape;
+  readonly tape: ValueTape;
   private readonly isIndexed: boolean;
   private readonly kernel: Kernel | undefined;
   /** The writer schemas of this worker. */

@@ -107,6 +107,8 @@ export class SliceRunner {
       return { ok: this.runSlice(task, watch) };
     } catch (thrown) {
       return { problem: problemFrom(thrown, this.deps) };
+    } finally {
+      this.compiler.tape.release();
     }
   }
 

@@ -1,6 +1,5 @@
 /**
- * Every engine on damaged payloads: cut at every byte, and with every byte changed. All engines agree on each of them,
- * and with the decoder on each of the corpora's cuts and on a part of the rest, or on all of it under `npm run fuzz`.
+ * The kernel against the plain decoder on damaged payloads: cut at every byte, and with every byte changed.
  */
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
@@ -9,6 +8,7 @@ import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.
 import { corpusPayloads, datasetPayloads, pathsWithin, shortPayloads } from '../support/payload-corpus.js';
 import { Seeded } from '../support/seeded.js';
 import { RANDOM_PATHS } from '../support/walker-comparison.js';
+import { KERNEL_ENGINE } from '../support/walker-engines.js';
 import { WalkerTrial } from '../support/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
@@ -30,31 +30,27 @@ const TELLING_BYTES: ReadonlySet<number> = new Set(
 /** A trial of what `payload` holds, or of what random documents hold where it cannot be read. */
 function trialOf(payload: Uint8Array): WalkerTrial {
   const decoded = decodeJson(payload, LIMITS);
-  return new WalkerTrial(decoded.ok ? pathsWithin(decoded.value, 6) : RANDOM_PATHS, LIMITS);
+  return new WalkerTrial(decoded.ok ? pathsWithin(decoded.value, 6) : RANDOM_PATHS, LIMITS, [KERNEL_ENGINE]);
 }
 
-/** Cuts `payload` before every byte, and asks the decoder about one cut in `decodeEvery`. */
-function cutEverywhere(payload: Uint8Array, decodeEvery: number): void {
+/** Cuts `payload` before every byte. */
+function cutEverywhere(payload: Uint8Array): void {
   const trial = trialOf(payload);
-  for (let length = payload.length; length >= 0; length--) {
-    const cut = payload.subarray(0, length);
-    if (length % decodeEvery === 0) trial.check(cut);
-    else trial.checkAgreement(cut);
-  }
+  for (let length = payload.length; length >= 0; length--) trial.check(payload.subarray(0, length));
 }
 
 describe('a payload cut short', FUZZ_SUITE, () => {
   it('gives the same reason and slots at every byte of every corpus payload up to 4 KiB', () => {
     const payloads = corpusPayloads().filter(({ length }) => length <= CUT_WHOLLY_BYTES_MAX);
     expect(payloads.length).toBeGreaterThan(300);
-    for (const payload of payloads) cutEverywhere(payload, 1);
+    for (const payload of payloads) cutEverywhere(payload);
   });
 
   it('gives the same reason and slots at every byte of dataset payloads up to 4 KiB', () => {
     const payloads = datasetPayloads(fuzzScale(40, 400), fuzzScale(60, 329));
     const short = payloads.filter(({ length }) => length <= CUT_WHOLLY_BYTES_MAX);
     expect(short.length).toBeGreaterThan(fuzzScale(40));
-    for (const payload of short) cutEverywhere(payload, testSize === 'fuzz' ? 1 : 8);
+    for (const payload of short) cutEverywhere(payload);
   });
 
   it(`gives the same reason and slots at ${SAMPLED_CUTS} bytes of longer ones, seed ${SEED}`, () => {
@@ -64,12 +60,9 @@ describe('a payload cut short', FUZZ_SUITE, () => {
     expect(long.length).toBeGreaterThan(fuzzScale(10));
     for (const payload of long) {
       const trial = trialOf(payload);
-      // Decoding the largest again and again would take minutes.
-      const decodeEvery = payload.length > 100_000 || testSize !== 'fuzz' ? 25 : 1;
       for (let cut = 0; cut < SAMPLED_CUTS; cut++) {
         const shortened = payload.subarray(0, random.below(payload.length + 1));
-        if (cut % decodeEvery === 0) trial.check(shortened);
-        else trial.checkAgreement(shortened);
+        trial.check(shortened);
       }
     }
   });
@@ -81,9 +74,7 @@ describe('a payload with one byte changed', FUZZ_SUITE, () => {
     const random = new Seeded(SEED);
     const payloads = shortPayloads(random, CHANGED_PAYLOADS, 70, CHANGED_BYTES_MAX);
     expect(payloads).toHaveLength(CHANGED_PAYLOADS);
-    const decodeEvery = testSize === 'fuzz' ? 1 : 61;
     const seen = new Map<number, number>();
-    let turn = 0;
     for (const payload of payloads) {
       const trial = trialOf(payload);
       const isSparse = payload.length > CHANGED_WHOLLY_BYTES_MAX;
@@ -92,7 +83,7 @@ describe('a payload with one byte changed', FUZZ_SUITE, () => {
         for (let byte = 0; byte < 256; byte++) {
           if (byte === payload[at] || (isSparse && byte % 8 !== at % 8 && !TELLING_BYTES.has(byte))) continue;
           trial.setByte(at, byte);
-          const reason = turn++ % decodeEvery === 0 ? trial.checkPlaced() : trial.checkPlacedAgreement();
+          const reason = trial.checkPlaced();
           seen.set(reason, (seen.get(reason) ?? 0) + 1);
         }
       }
@@ -105,12 +96,12 @@ describe('a payload with one byte changed', FUZZ_SUITE, () => {
     const tight = { maxPayloadBytes: 1 << 20, maxDepth: 3 };
     const seen = new Set<number>();
     for (const payload of datasetPayloads(fuzzScale(30, 300), fuzzScale(30, 329))) {
-      const trials = [trialOf(payload), new WalkerTrial(RANDOM_PATHS, tight)];
+      const trials = [trialOf(payload), new WalkerTrial(RANDOM_PATHS, tight, [KERNEL_ENGINE])];
       for (let change = 0; change < fuzzScale(60, 600); change++) {
         const changed = payload.slice();
         changed[random.below(changed.length)] = random.below(256);
         const trial = random.pick(trials);
-        seen.add(change % (testSize === 'fuzz' ? 1 : 10) === 0 ? trial.check(changed) : trial.checkAgreement(changed));
+        seen.add(trial.check(changed));
       }
     }
     expect([...seen].sort()).toEqual([NO_REASON, MALFORMED, TOO_DEEP]);

@@ -90,18 +90,17 @@ describe('a payload at an end of the memory', FUZZ_SUITE, () => {
     }
   });
 
-  it('may fill all of it, or be larger than it', () => {
-    const limits = { maxPayloadBytes: 2 * PAYLOAD_BYTES_MAX, maxDepth: 64 };
-    const trial = new WalkerTrial(RANDOM_PATHS, limits);
+  it('may fill the last MiB of it, or more', () => {
+    const trial = new WalkerTrial(RANDOM_PATHS, { maxPayloadBytes: 2 * PAYLOAD_BYTES_MAX, maxDepth: 64 });
+    const atEnd = { at: Infinity, before: 0, after: 0 };
     const document = (bytes: number) => utf8.encode(`{"a":"${'\\n'.repeat((bytes - 20) >> 1)}${'é'}","mode":[1]}`);
-    for (const { stage } of WALKER_ENGINES) {
-      for (const length of [stage.length - 1, stage.length, stage.length + 1, stage.length + 64]) {
-        const payload = new Uint8Array(length).fill(0x20);
-        payload.set(document(length - 8));
-        expect(trial.check(payload)).toBe(NO_REASON);
-        payload[length - 1] = 0x7d;
-        expect(trial.check(payload)).toBe(MALFORMED);
-      }
+    for (const more of [-1, 0, 1, 64]) {
+      const length = PAYLOAD_BYTES_MAX + more;
+      const payload = new Uint8Array(length).fill(0x20);
+      payload.set(document(length - 8));
+      expect(trial.check(payload, atEnd)).toBe(NO_REASON);
+      payload[length - 1] = 0x7d;
+      expect(trial.check(payload, atEnd)).toBe(MALFORMED);
     }
   });
 });

@@ -15,7 +15,7 @@ import {
 } from '../support/block-texts.js';
 import { blockCases, recordCases } from '../support/cases.js';
 import { runDifferential } from '../support/differential.js';
-import { checkDouble, checkNearest, midpoint, randomDouble } from '../support/double-check.js';
+import { checkDouble, midpoint, randomDouble } from '../support/double-check.js';
 import { runGateDifferential } from '../support/gate-differential.js';
 import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support/json-texts.js';
 import { programOf, shown } from '../support/program.js';
@@ -98,11 +98,10 @@ function numbers(random: Seeded, rounds: number): void {
       const { digits, exponent } = midpoint(Math.abs(value));
       for (const near of [-1n, 0n, 1n]) {
         checkDouble(`${digits + near}e${exponent}`);
-        checkNearest(`${digits + near}e${exponent}`);
       }
       // Below a power of two the doubles stand twice as close.
       const below = midpoint(2 ** (round % 900) * (1 - 2 ** -53));
-      checkNearest(`${below.digits - 1n}e${below.exponent}`);
+      checkDouble(`${below.digits - 1n}e${below.exponent}`);
       // The smallest doubles stand as far apart as those twice their size.
       checkDouble(String(random.below(2 ** 32) * 5e-324));
       // Beyond the digits that are kept, something or nothing still follows.

@@ -157,8 +157,8 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'the depth limit of JSON is exact',
       file: 'workers/kernel/json-bitmaps.ts',
-      from: 'if (depth > maxDepth) return JSON_BROKEN;',
-      to: 'if (depth > maxDepth + 1) return JSON_BROKEN;',
+      from: 'if (depth > maxDepth) return false;',
+      to: 'if (depth > maxDepth + 1) return false;',
     },
     {
       rule: 'the last of two equal JSON keys wins',
@@ -169,8 +169,14 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a large JSON integer does not wrap around',
       file: 'workers/kernel/json-numbers.ts',
-      from: 'if (whole <= 19) putInteger',
-      to: 'if (whole <= 20) putInteger',
+      from: 'const fits = whole <= 19',
+      to: 'const fits = whole <= 20',
+    },
+    {
+      rule: 'a JSON number halfway between two doubles rounds to the even one',
+      file: 'workers/kernel/json-decimals.ts',
+      from: '(mantissa & 1) == 1',
+      to: '(mantissa & 1) == 0',
     },
     {
       rule: 'a surrogate is not valid UTF-8',

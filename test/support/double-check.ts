@@ -1,47 +1,25 @@
 /** Compares our decimal-to-double conversion with JavaScript's, which rounds correctly. */
-import { NearestDouble } from '../../src/codec/json/decimal-order.js';
-import { isAboveMidpoint } from '../../src/codec/json/double-exact.js';
-import { numberOverflows, putDouble } from '../../src/codec/json/double.js';
+import { SLOT_DOUBLE } from '../../src/core/slots.js';
+import { MALFORMED, NO_REASON } from '../../src/core/verdict.js';
 import type { Seeded } from './seeded.js';
+import { KERNEL_ENGINE } from './walker-engines.js';
 
 const utf8 = new TextEncoder();
-const out = new Float64Array(1);
 const word = new DataView(new ArrayBuffer(8));
+const walker = KERNEL_ENGINE.makeWalker([[]], { maxPayloadBytes: 1 << 20, maxDepth: 1 });
 
-/** Reads the number in `text` in every way there is; throws an `Error` where one differs from the platform's. */
+/** Lets the kernel read `text` as a double. Throws an `Error` if it disagrees about the value, or about overflow. */
 export function checkDouble(text: string): void {
-  const bytes = utf8.encode(`1${text}2`);
-  const end = bytes.length - 1;
+  const { stage, moveTo } = KERNEL_ENGINE;
+  const mayBeInteger = /^-?\d{1,20}$/.test(text);
+  const { written } = utf8.encodeInto(`1${text}${mayBeInteger ? '.0' : ''}2`, stage);
   const wanted = Number(text);
-  if (numberOverflows(bytes, 1, end) !== !Number.isFinite(wanted)) throw new Error(`overflow of ${text}`);
-  if (!Number.isFinite(wanted)) return;
-  putDouble(bytes, 1, end, out, 0);
-  if (!Object.is(out[0], wanted)) throw new Error(`${text} is not ${out[0]}`);
-  // The last step by itself, which few numbers need: seen from the double below and from the nearest one.
-  const magnitude = Math.abs(wanted);
-  if (magnitude === 0) return;
-  if (!isAboveMidpoint(bytes, 1, end, Float64Array.of(neighbour(magnitude, -1n))))
-    throw new Error(`${text} does not reach ${wanted}`);
-  if (isAboveMidpoint(bytes, 1, end, Float64Array.of(magnitude))) throw new Error(`${text} is past ${wanted}`);
-}
-
-/** Tells the nearest double of a number from its neighbours by the text alone; throws an `Error` where that fails. */
-export function checkNearest(text: string): void {
-  const bytes = utf8.encode(`1${text}2`);
-  const end = bytes.length - 1;
-  const wanted = Number(text);
-  if (!new NearestDouble(wanted).isNearest(bytes, 1, end)) throw new Error(`${text} is not nearest to ${wanted}`);
-  for (const other of [-wanted, neighbour(wanted, 1n), wanted === 0 ? 5e-324 : neighbour(wanted, -1n)]) {
-    if (!Number.isFinite(other) || other === wanted) continue;
-    if (new NearestDouble(other).isNearest(bytes, 1, end)) throw new Error(`${text} is also nearest to ${other}`);
-  }
-}
-
-/** The double one step away from zero (1) or, of one that is not zero, towards it (−1). */
-function neighbour(value: number, step: 1n | -1n): number {
-  word.setFloat64(0, value);
-  word.setBigUint64(0, word.getBigUint64(0) + step);
-  return word.getFloat64(0);
+  moveTo?.(-1);
+  const reason = walker.walk(stage, 1, written - 1);
+  if (reason !== (Number.isFinite(wanted) ? NO_REASON : MALFORMED)) throw new Error(`overflow of ${text}`);
+  if (reason === MALFORMED) return;
+  const { kinds, numbers } = walker.slots;
+  if (kinds[0] !== SLOT_DOUBLE || !Object.is(numbers[0], wanted)) throw new Error(`${text} is not ${numbers[0]}`);
 }
 
 /** Any finite double. */

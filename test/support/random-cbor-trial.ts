@@ -60,7 +60,7 @@ export class CborTrial {
   }
 
   private compare(walker: PayloadWalker, bytes: Uint8Array, start: number, end: number, decoded: Decoded): void {
-    compareWithDecoded(walker, this.paths, bytes, start, end, decoded, decodeCbor);
+    compareWithDecoded(walker, this.paths, bytes, start, end, decoded);
     if (decoded.ok) compareLaid(walker, this.paths, this.tape, bytes, decoded.value);
   }
 }

@@ -4,11 +4,14 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { decodeJson } from '../../src/codec/json/decode.js';
-import type { Decoded, PayloadDecoder } from '../../src/codec/value.js';
+import type { Decoded, PayloadDecoder, Value } from '../../src/codec/value.js';
 import type { DecoderLimits, PayloadWalker } from '../../src/codec/walker.js';
 import { comparePaths, type Path } from '../../src/core/path.js';
+import { SLOT_ARRAY } from '../../src/core/slots.js';
+import { ValueTape } from '../../src/core/value-tape.js';
 import { NO_REASON, REASON_NAMES, type Reason } from '../../src/core/verdict.js';
-import { slotValue, valueAt } from './slot-value.js';
+import { type MISSING, slotValue, valueAt } from './slot-value.js';
+import { valueOfTape } from './tape-value.js';
 
 /** Paths that random documents have, and the root, in order. */
 export const RANDOM_PATHS: readonly Path[] = (
@@ -40,7 +43,7 @@ export function compareWithDecoder(
   decode: PayloadDecoder = decodeJson,
 ): Reason {
   try {
-    return compareWithDecoded(walker, paths, bytes, 0, bytes.length, decode(bytes, limits), decode);
+    return compareWithDecoded(walker, paths, bytes, 0, bytes.length, decode(bytes, limits));
   } catch (thrown) {
     throw new Error(`${(thrown as Error).message}: ${spellBytes(bytes)}`, { cause: thrown });
   }
@@ -54,7 +57,6 @@ export function compareWithDecoded(
   start: number,
   end: number,
   decoded: Decoded,
-  decode: PayloadDecoder = decodeJson,
 ): Reason {
   const reason = walker.walk(bytes, start, end);
   const wanted = decoded.ok ? NO_REASON : decoded.reason;
@@ -63,36 +65,22 @@ export function compareWithDecoded(
   for (const [slot, path] of paths.entries()) {
     // Object.is inside: −0 is told from 0, an integer from a double by its type.
     const value = valueAt(decoded.value, path);
-    if (!isDeepStrictEqual(slotValue(walker, walker.slots, slot, bytes, decode), value)) {
+    if (!isDeepStrictEqual(wholeValue(walker, slot, bytes), value)) {
       throw new Error(`another value at ${JSON.stringify(path)}`);
-    }
-    if (Array.isArray(value) && !isDeepStrictEqual(elementsOf(walker, slot, bytes, value, decode), value)) {
-      throw new Error(`other elements at ${JSON.stringify(path)}`);
     }
   }
   return reason;
 }
 
-/** The elements as the cursor gives them; a double that it leaves open is asked for by its value. */
-function elementsOf(
-  walker: PayloadWalker,
-  slot: number,
-  bytes: Uint8Array,
-  wanted: readonly unknown[],
-  decode: PayloadDecoder,
-): unknown[] {
-  const { elements, slots } = walker;
-  const values: unknown[] = [];
-  elements.open(bytes, slots.starts[slots.base + slot]!, slots.ends[slots.base + slot]!, null, slot);
-  while (elements.next()) {
-    const value = slotValue(walker, elements.slots, 0, bytes, decode);
-    const expected = wanted[values.length];
-    const isOpen = Number.isNaN(value) && typeof expected === 'number';
-    const isFound =
-      isOpen && elements.seek(expected).isNearest(bytes, elements.slots.starts[0]!, elements.slots.ends[0]!);
-    values.push(isFound ? expected : value);
-  }
-  return values;
+const tape = new ValueTape();
+
+/** Returns the value in `slot`. An array or object is read from a tape. */
+export function wholeValue(walker: PayloadWalker, slot: number, bytes: Uint8Array): Value | typeof MISSING {
+  const { slots } = walker;
+  if (slots.kinds[slots.base + slot]! < SLOT_ARRAY) return slotValue(walker, slots, slot, bytes);
+  tape.clear();
+  walker.lay(tape, bytes, slot);
+  return valueOfTape(tape, 0, bytes, walker);
 }
 
 const SPELLED_BYTES_MAX = 2000;

@@ -2,9 +2,8 @@
  * Describes an engine to the tests: how to make its walkers and the parts of a program, and where in memory records
  * must be for that engine to read them.
  */
-import { JsonWalker } from '../../src/codec/json/walker.js';
 import type { DecoderLimits, PayloadWalker } from '../../src/codec/walker.js';
-import type { WriterSchema } from '../../src/codec/codecs.js';
+import { walkerMakers, type WriterSchema } from '../../src/codec/codecs.js';
 import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import type { Path } from '../../src/core/path.js';
 import type { EvaluationLimits } from '../../src/filter/ir.js';
@@ -40,11 +39,11 @@ export interface StagedRecord {
   readonly marks: number;
 }
 
-/** The portable engine. */
+/** The engine without a kernel. */
 export const TYPESCRIPT_ENGINE: WalkerEngine = {
-  name: 'TypeScript walker',
+  name: 'adapter',
   stage: new Uint8Array(PAYLOAD_BYTES_MAX),
   tape: new ValueTape(),
-  makeWalker: (paths, limits) => new JsonWalker(paths, limits),
+  makeWalker: (paths, limits) => walkerMakers().makeWalker('json', paths, limits),
   programInputs: (limits) => programInputs(cachedRegexEngine, limits),
 };

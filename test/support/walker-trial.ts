@@ -8,15 +8,7 @@
 import { decodeJson } from '../../src/codec/json/decode.js';
 import type { DecoderLimits, PayloadWalker } from '../../src/codec/walker.js';
 import type { Path } from '../../src/core/path.js';
-import {
-  SLOT_DOUBLE,
-  SLOT_INTEGER,
-  SLOT_INTEGER_WIDE,
-  SLOT_NEGATIVE_WIDE,
-  SLOT_STRING,
-  type Slots,
-} from '../../src/core/slots.js';
-import { NO_REASON, REASON_NAMES, type Reason } from '../../src/core/verdict.js';
+import { NO_REASON, type Reason } from '../../src/core/verdict.js';
 import { placeAmid, SURROUNDINGS } from './surroundings.js';
 import { compareLaid } from './tape-comparison.js';
 import { compareWithDecoded, spellBytes } from './walker-comparison.js';
@@ -69,12 +61,6 @@ export class WalkerTrial {
     return this.checkPlaced();
   }
 
-  /** All engines say the same, which is quicker to find than what the decoder says. */
-  checkAgreement(payload: Uint8Array, placement = this.nextPlacement()): Reason {
-    this.place(payload, placement);
-    return this.checkPlacedAgreement();
-  }
-
   /** Puts a copy of `payload` before every engine. */
   place(payload: Uint8Array, placement = this.nextPlacement()): void {
     this.payload = payload.slice();
@@ -106,26 +92,6 @@ export class WalkerTrial {
       endWatched();
     }
     return decoded.ok ? NO_REASON : decoded.reason;
-  }
-
-  /** As `checkAgreement`, of the payload that was placed last. */
-  checkPlacedAgreement(): Reason {
-    const { payload, runners } = this;
-    const first = runners[0]!;
-    let wanted: Reason = NO_REASON;
-    for (const runner of runners) {
-      beginWatched(runner.engine.name, payload);
-      try {
-        const reason = runner.walker.walk(runner.bytes, runner.start, runner.start + payload.length);
-        if (runner === first) wanted = reason;
-        else if (reason !== wanted) throw new Error(`${REASON_NAMES[reason]}, not ${REASON_NAMES[wanted]}`);
-        else if (reason === NO_REASON) compareSlots(first, runner);
-      } catch (thrown) {
-        throw this.disagreement(runner, thrown);
-      }
-      endWatched();
-    }
-    return wanted;
   }
 
   /** True if the payload that was placed last, and the bytes around it, are what they were. */
@@ -180,29 +146,4 @@ function putBefore(runner: Runner, payload: Uint8Array, { at, before, after }: P
 
 function isSame(left: Uint8Array, right: Uint8Array): boolean {
   return Buffer.compare(left, right) === 0;
-}
-
-/** What each kind of slot says, places relative to the payload. */
-function compareSlots(first: Runner, other: Runner): void {
-  const left = first.walker.slots;
-  const right = other.walker.slots;
-  for (let slot = 0; slot < left.count; slot++) {
-    if (!isSameSlot(left, first.start, right, other.start, slot)) throw new Error(`another slot ${slot}`);
-  }
-}
-
-function isSameSlot(left: Slots, leftStart: number, right: Slots, rightStart: number, slot: number): boolean {
-  const a = left.base + slot;
-  const b = right.base + slot;
-  const kind = left.kinds[a]!;
-  if (kind !== right.kinds[b]) return false;
-  if (kind === SLOT_INTEGER || kind === SLOT_DOUBLE) return Object.is(left.numbers[a], right.numbers[b]);
-  if (kind === SLOT_INTEGER_WIDE || kind === SLOT_NEGATIVE_WIDE) {
-    return left.high[a] === right.high[b] && left.low[a] === right.low[b];
-  }
-  if (kind < SLOT_STRING) return true;
-  return (
-    left.starts[a]! - leftStart === right.starts[b]! - rightStart &&
-    left.ends[a]! - leftStart === right.ends[b]! - rightStart
-  );
 }

@@ -23,6 +23,13 @@ export {
   HEADER_IMAGE_BYTES,
   HEADER_SLOTS_AT,
   HEADER_SLOTS_BYTES,
+  JSON_ENDS_AT,
+  JSON_ENDS_BYTES,
+  JSON_PART_AT,
+  JSON_PART_BYTES,
+  JSON_PART_CELLS,
+  JSON_TEXT_AT,
+  JSON_TEXT_BYTES,
   NEEDLES_AT,
   NEEDLES_BYTES,
   PACKED_AT,
@@ -51,8 +58,9 @@ export { walkCbor } from './cbor';
 export { foldCrc32c } from './crc32c';
 export { readFrames } from './frames';
 export { readHeader, readHeaders } from './headers';
-export { ASKS_WALKER, BARREN, NUMBERS_LEFT, walkJson } from './json';
-export { layJson } from './json-tape';
+export { ASKS_WALKER, BARREN, walkJson } from './json';
+export { beginJsonValue, layJson, layJsonPart } from './json-tape';
+export { unescapeJson } from './json-unescape';
 export { writeKafkaRecords } from './kafka-records';
 export { unpackLz4 } from './lz4';
 export { findNeedles } from './needles';

@@ -10,12 +10,10 @@
  * All state crosses blocks as carries, so no rule depends on where a block ends. A violated bitmap rule sets a bit in
  * `broken`, which is tested once at the end. Checks on individual bytes return immediately.
  *
- * Up to 63 bytes past the payload are read and treated as spaces. The root must be an object or array; other payloads
- * are left to the portable walker.
+ * Up to 63 bytes past the payload are read and treated as spaces. The root must be an object or array.
  */
 import { areUnicodeEscapes, resetEscapes, simpleEscapes } from './json-escapes';
 import { explainOdds, noteOdd } from './json-odds';
-import { JSON_ASKS, JSON_BROKEN } from './json-verdict';
 import { BITMAPS_AT, ODDS_AT } from './layout';
 import { breaksUtf8 } from './utf8';
 
@@ -78,11 +76,9 @@ const DIGIT_BOUND: usize = SPLATS + 224;
 const EVERY_BIT: u64 = u64.MAX_VALUE;
 const ODD_BITS: u64 = (u64.MAX_VALUE / 3) * 2;
 
-/** Validates the payload `start`…`end` and fills the bitmaps. `maxDepth` 0…127. */
-export function mapPayload(start: usize, end: usize, maxDepth: i32): i32 {
+/** True if `start`…`end`, which begins with an opening bracket, is valid. Fills the bitmaps. `maxDepth` 0…127. */
+export function mapPayload(start: usize, end: usize, maxDepth: i32): bool {
   let at = start;
-  while (at < end && isSpace(load<u8>(at))) at++;
-  if (at == end || (load<u8>(at) & 0xdf) != 0x5b) return JSON_ASKS;
   origin = at;
   resetEscapes();
 
@@ -104,7 +100,6 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32): i32 {
   let fractionCarry: u64 = 0;
   let zeroCarry: u64 = 0;
   let minusCarry: u64 = 0;
-  let longest: u64 = 0;
   // Carries for what must come next (see `after…` below).
   let wantsKey: u64 = 0;
   let wantsColon: u64 = 0;
@@ -146,7 +141,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32): i32 {
     if (((<u64>i8x16.bitmask(rare)) | escapeCarry | cutCarry) != 0) {
       const high = signs(a, b, c, d);
       if ((high | cutCarry) != 0) {
-        if (breaksUtf8(before, a, b, c, d)) return JSON_BROKEN;
+        if (breaksUtf8(before, a, b, c, d)) return false;
         // A character that is split across blocks is checked with the next block.
         cutCarry = high >> 61;
       }
@@ -161,7 +156,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32): i32 {
         escapeCarry = (terminals & backslashes) >> 63;
         quotes &= ~escaped;
         const simple = signs(simpleEscapes(a), simpleEscapes(b), simpleEscapes(c), simpleEscapes(d));
-        if (!areUnicodeEscapes(at, escaped & ~simple)) return JSON_BROKEN;
+        if (!areUnicodeEscapes(at, escaped & ~simple)) return false;
       }
     }
     before = d;
@@ -205,17 +200,17 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32): i32 {
       // The false positives of `bracketsOf` have both of these bits set, or neither.
       if ((byte & 6) == 2) {
         depth++;
-        if (depth > maxDepth) return JSON_BROKEN;
+        if (depth > maxDepth) return false;
         opens |= bit;
         store<u8>(IS_OBJECT + depth, isObject);
         inObject = isObject ? inObject | (0 - bit) : inObject & (bit - 1);
       } else {
-        if ((byte & 6) != 4 || depth == 0 || <i32>load<u8>(IS_OBJECT + depth) != isObject) return JSON_BROKEN;
+        if ((byte & 6) != 4 || depth == 0 || <i32>load<u8>(IS_OBJECT + depth) != isObject) return false;
         depth--;
         if (depth == 0) {
           endBit = bit;
           // Only spaces may follow; the next bracket would be a second root.
-          if (rest != 0) return JSON_BROKEN;
+          if (rest != 0) return false;
         }
         inObject = load<u8>(IS_OBJECT + depth) ? inObject | (0 - bit) : inObject & (bit - 1);
       }
@@ -252,9 +247,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32): i32 {
       // Literals and exponents are rare. They are recorded without a branch and checked later.
       const odd = scalars & ~(digits | dots | minuses);
       const strayDigits = digits & ~(afterDigits | firsts | afterDots);
-      odds = noteOdd(odds, at, odd, starts, strayDigits);
-      // A whole block of digits may overflow a double.
-      longest |= u64(digits == u64.MAX_VALUE);
+      odds = noteOdd(odds, at, odd, starts, strayDigits, digits == EVERY_BIT);
     }
     // Check the order of tokens. Keys come first, since only a key may be followed by a colon.
     const commasInObjects = commas & inObject;
@@ -316,19 +309,17 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32): i32 {
       at = text;
     }
     if (endBit != 0) {
-      if (longest != 0) return JSON_ASKS;
       broken |= ~(endBit | (endBit - 1)) & ~spaces;
       rootEnd = at - 64 + <usize>ctz(endBit);
       while (at < end) {
-        if (!isSpace(load<u8>(at))) return JSON_BROKEN;
+        if (!isSpace(load<u8>(at))) return false;
         at++;
       }
       hasBackslash = backslashSeen != 0;
-      if (broken != 0) return JSON_BROKEN;
-      return explainOdds(odds);
+      return broken == 0 && explainOdds(odds);
     }
   }
-  return JSON_BROKEN;
+  return false;
 }
 
 /** Skips blocks that contain only ordinary string characters, and clears their rows. Returns the next block. */
@@ -351,7 +342,7 @@ function plainText(at: usize, end: usize, row: usize): usize {
   return at;
 }
 
-function isSpace(byte: u32): bool {
+export function isSpace(byte: u32): bool {
   return byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09;
 }
 

@@ -2,16 +2,12 @@
  * Parses a valid JSON number into a slot (docs/contract/laser-filter.md §3). A number in −2^63 … 2^64−1 without a
  * fraction or exponent becomes an exact integer. Any other number, and `-0`, becomes the nearest double.
  *
- * Numbers with an exponent or more than 19 digits are left to the host. Their slot holds NaN and the range of the text.
- *
- * Digits are read eight at a time, so numbers of different lengths mostly take the same branches.
+ * Plain numbers are read eight digits at a time, so those of different lengths mostly take the same branches.
  */
-import { decimalToDouble } from './json-decimals';
-import { WINDOW_AT } from './layout';
+import { LEADING_DIGITS, nearestDouble } from './json-decimals';
 import {
   putKind,
   putNumber,
-  putRange,
   putWords,
   SLOT_DOUBLE,
   SLOT_INTEGER,
@@ -28,13 +24,8 @@ const UPPER_HALVES: u64 = (u64.MAX_VALUE / 0xff) * 0xf0;
 const EVEN_BYTES: u64 = (u64.MAX_VALUE / 0xffff) * 0xff;
 const EVEN_PAIRS: u64 = (u64.MAX_VALUE / 0xffffffff) * 0xffff;
 
-/** True if a number in the current payload was left to the host. */
-export let numbersLeft: bool = false;
-
-/** To be called before the first number of a payload. */
-export function resetNumbers(): void {
-  numbersLeft = false;
-}
+/** No payload has enough digits to make up for an exponent this large, so larger ones need not be told apart. */
+const EXPONENT_MAX: i32 = 100_000_000;
 
 /** Fills `slot` from the number at `start` and returns its end. In a valid payload, another byte always follows it. */
 export function putJsonNumber(slot: i32, start: usize): usize {
@@ -46,18 +37,16 @@ export function putJsonNumber(slot: i32, start: usize): usize {
   at += digits;
   while (digits == 8) {
     digits = digitsAt(at);
-    // Past nineteen digits the value is wrong, and not used.
+    // Past nineteen digits the value may wrap around.
     if (digits != 0) value = value * scaleOf(digits) + valueAt(at, digits);
     at += digits;
   }
   const whole = at - first;
   const byte = load<u8>(at);
   if (byte != 0x2e && (byte | 0x20) != 0x65) {
-    if (whole <= 19) putInteger(slot, value, isNegative, start, at);
-    else leave(slot, start, at);
-    return at;
-  }
-  if (byte == 0x2e) {
+    const fits = whole <= 19 || (whole == 20 && fitsTwentyDigits(first, value));
+    if (fits && putInteger(slot, value, isNegative)) return at;
+  } else if (byte == 0x2e) {
     at++;
     digits = digitsAt(at);
     value = value * scaleOf(digits) + valueAt(at, digits);
@@ -70,17 +59,50 @@ export function putJsonNumber(slot: i32, start: usize): usize {
       power += digits;
     }
     if ((load<u8>(at) | 0x20) != 0x65 && whole + power <= 19) {
-      const magnitude = value <= SAFE_MAX ? <f64>value / powerOfTen(power) : decimalToDouble(value, power);
-      if (magnitude == magnitude) {
-        putKind(slot, SLOT_DOUBLE);
-        putNumber(slot, isNegative ? -magnitude : magnitude);
-        return at;
-      }
+      const isExact = value <= SAFE_MAX;
+      const magnitude = isExact ? <f64>value / powerOfTen(power) : nearestDouble(first, value, -(<i32>power), false);
+      putDouble(slot, magnitude, isNegative);
+      return at;
     }
   }
-  while (isNumberByte(load<u8>(at))) at++;
-  leave(slot, start, at);
-  return at;
+  putDouble(slot, readDouble(first), isNegative);
+  return doubleEnd;
+}
+
+/** The end of the number that `readDouble` read last. */
+let doubleEnd: usize = 0;
+
+/** Returns the nearest double of any valid unsigned number, or Infinity if it overflows. */
+export function readDouble(first: usize): f64 {
+  let digits: u64 = 0;
+  let count = 0;
+  let power = 0;
+  let isFraction = false;
+  let at = first;
+  for (; isMantissa(at); at++) {
+    if (load<u8>(at) == 0x2e) {
+      isFraction = true;
+      continue;
+    }
+    if (count < LEADING_DIGITS) digits = digits * 10 + <u64>load<u8>(at) - 0x30;
+    else power++;
+    count += i32(digits != 0);
+    power -= i32(isFraction);
+  }
+  if ((load<u8>(at) | 0x20) == 0x65) {
+    const isNegative = load<u8>(++at) == 0x2d;
+    if (!isDigit(at)) at++;
+    let exponent = 0;
+    for (; isDigit(at); at++) exponent = min(exponent * 10 + <i32>load<u8>(at) - 0x30, EXPONENT_MAX);
+    power += isNegative ? -exponent : exponent;
+  }
+  doubleEnd = at;
+  return nearestDouble(first, digits, power, count > LEADING_DIGITS);
+}
+
+/** True if the twenty digits at `first` are below 2^64. If they start with 1 and wrap around, little is left. */
+function fitsTwentyDigits(first: usize, wrapped: u64): bool {
+  return load<u8>(first) == 0x31 && wrapped >> 63 == 1;
 }
 
 /** Counts the leading digits among the eight bytes at `at`. */
@@ -99,7 +121,8 @@ function valueAt(at: usize, digits: usize): u64 {
   return (bytes * 10000 + (bytes >> 32)) & 0xffffffff;
 }
 
-function putInteger(slot: i32, value: u64, isNegative: bool, start: usize, end: usize): void {
+/** Returns false, and writes nothing, if the integer is below −2^63. */
+function putInteger(slot: i32, value: u64, isNegative: bool): bool {
   if (value <= SAFE_MAX) {
     const magnitude = <f64>value;
     putKind(slot, isNegative && value == 0 ? SLOT_DOUBLE : SLOT_INTEGER);
@@ -110,18 +133,22 @@ function putInteger(slot: i32, value: u64, isNegative: bool, start: usize, end: 
   } else if (value <= (<u64>1) << 63) {
     putKind(slot, SLOT_NEGATIVE_WIDE);
     putWords(slot, 0 - value);
-  } else leave(slot, start, end);
+  } else return false;
+  return true;
 }
 
-function leave(slot: i32, start: usize, end: usize): void {
-  numbersLeft = true;
+function putDouble(slot: i32, magnitude: f64, isNegative: bool): void {
   putKind(slot, SLOT_DOUBLE);
-  putNumber(slot, NaN);
-  putRange(slot, start - WINDOW_AT, end - WINDOW_AT);
+  putNumber(slot, isNegative ? -magnitude : magnitude);
 }
 
-function isNumberByte(byte: u32): bool {
-  return byte - 0x30 <= 9 || byte == 0x2e || byte == 0x2b || byte == 0x2d || (byte | 0x20) == 0x65;
+export function isDigit(at: usize): bool {
+  return <u32>load<u8>(at) - 0x30 <= 9;
+}
+
+/** True if the byte at `at` is a digit or a point. */
+export function isMantissa(at: usize): bool {
+  return isDigit(at) || load<u8>(at) == 0x2e;
 }
 
 /** 10^0 … 10^18, all of which are doubles. */

@@ -8,8 +8,8 @@
  * Invariants: the container is known to close, so there is no check for the end of the payload. Up to 15 bytes after it
  * are read and ignored. The walk has limited nesting to at most 127 levels.
  */
-import { numbersLeft, putJsonNumber, resetNumbers } from './json-numbers';
-import { TAPE_AT, TAPE_CELLS, WINDOW_AT } from './layout';
+import { putJsonNumber } from './json-numbers';
+import { JSON_ENDS_AT, JSON_PART_AT, JSON_PART_CELLS, TAPE_AT, TAPE_CELLS, WINDOW_AT } from './layout';
 import {
   openCells,
   putKind,
@@ -28,33 +28,60 @@ const COLON: u32 = 0x3a;
 const OBJECT_OPEN: u32 = 0x7b;
 const ARRAY_OPEN: u32 = 0x5b;
 
-// The tape's own columns, which follow the slot columns.
-const CELLS: usize = TAPE_CELLS;
-const PAST: usize = TAPE_AT + CELLS * 25;
-const KEY_STARTS: usize = TAPE_AT + CELLS * 29;
-const KEY_ENDS: usize = TAPE_AT + CELLS * 33;
-const KEY_KINDS: usize = TAPE_AT + CELLS * 37;
-
 /** For each level: 2 × the open container's cell, plus 1 if its parent is an object. */
 const OPEN: usize = memory.data(128 * 4, 4);
 
+// Where `layCells` goes on. The address is 0 once the value is complete.
+let nextAt: usize = 0;
+let nextLevel: usize = 0;
+let nextInObject: bool = false;
+
 /**
- * Writes the container at `start` of the window to the tape, from cell `first`. Returns 2 × the next free cell, plus 1
- * if the host must convert some numbers. Returns 0 if the tape is full; the cells from `first` on are then undefined.
+ * Writes the container at `start` of the window to the tape, from cell `first`. Returns the next free cell, or 0 if the
+ * tape is full; the cells from `first` on are then undefined.
  */
-export function layJson(start: i32, first: i32): i32 {
-  openCells(TAPE_AT, CELLS);
-  resetNumbers();
-  let at = WINDOW_AT + <usize>start;
+export function layJson(start: usize, first: i32): i32 {
+  beginJsonValue(start);
+  const count = layCells(TAPE_AT, <usize>TAPE_CELLS, first, 0);
+  return nextAt == 0 ? count : 0;
+}
+
+/** Chooses the container at `start` of the window for `layJsonPart`. */
+export function beginJsonValue(start: usize): void {
+  nextAt = WINDOW_AT + start;
+  nextLevel = 0;
+  nextInObject = false;
+}
+
+/**
+ * Writes the value's next cells to JSON_PART, for the host to copy to its tape at cell `base`. Returns how many, or 0
+ * after the last. JSON_ENDS gets a count, and the cell and `past` of each container of an earlier part that ends here.
+ */
+export function layJsonPart(base: i32): i32 {
+  store<i32>(JSON_ENDS_AT, 0);
+  return nextAt == 0 ? 0 : layCells(JSON_PART_AT, <usize>JSON_PART_CELLS, 0, base);
+}
+
+/** Fills the `cells` cells at `table` from `first` on, and returns the next free one. Cell 0 is `base` on the tape. */
+function layCells(table: usize, cells: usize, first: i32, base: i32): i32 {
+  openCells(table, cells);
+  // The tape's own columns follow the slot columns.
+  const pasts = table + cells * 25;
+  const keyStarts = table + cells * 29;
+  const keyEnds = table + cells * 33;
+  const keyKinds = table + cells * 37;
+  let at = nextAt;
+  let level = nextLevel;
+  let inObject = nextInObject;
   let cell = first;
-  let level: usize = 0;
-  let inObject = false;
+  nextAt = 0;
   // Each iteration writes one value, with its key if it is in an object.
-  while (true) {
-    if (cell == TAPE_CELLS) return 0;
+  while (cell != <i32>cells) {
     if (inObject) {
       const close = closingQuote(at + 1);
-      putKey(cell, at + 1, close, hasEscape);
+      putWord(keyStarts, cell, <i32>(at + 1 - WINDOW_AT));
+      putWord(keyEnds, cell, <i32>(close - WINDOW_AT));
+      store<u8>(keyKinds + <usize>cell, SLOT_STRING + <u8>hasEscape);
       at = close + 1;
       // Usually there is no white space around the colon.
       if (load<u8>(at) != COLON) at = skipSpace(at);
@@ -67,7 +94,7 @@ export function layJson(start: i32, first: i32): i32 {
       putRange(cell, at + 1 - WINDOW_AT, close - WINDOW_AT);
       at = close + 1;
     } else if (byte == OBJECT_OPEN || byte == ARRAY_OPEN) {
-      store<i32>(OPEN + (level << 2), (cell << 1) | i32(inObject));
+      store<i32>(OPEN + (level << 2), ((base + cell) << 1) | i32(inObject));
       level++;
       inObject = byte == OBJECT_OPEN;
       putKind(cell, inObject ? SLOT_OBJECT : SLOT_ARRAY);
@@ -83,7 +110,7 @@ export function layJson(start: i32, first: i32): i32 {
       at += byte == 0x66 ? 5 : 4;
     }
     cell++;
-    putPast(cell - 1, cell);
+    putWord(pasts, cell - 1, base + cell);
 
     // Close containers until a comma announces another value.
     while (true) {
@@ -91,12 +118,18 @@ export function layJson(start: i32, first: i32): i32 {
       if (load<u8>(at - 1) == COMMA) break;
       level--;
       const outer = load<i32>(OPEN + (level << 2));
-      putPast(outer >> 1, cell);
-      if (level == 0) return (cell << 1) | i32(numbersLeft);
+      const container = outer >> 1;
+      if (container >= base) putWord(pasts, container - base, base + cell);
+      else noteEnd(container, base + cell);
+      if (level == 0) return cell;
       inObject = (outer & 1) != 0;
     }
     at = skipSpace(at);
   }
+  nextAt = at;
+  nextLevel = level;
+  nextInObject = inObject;
+  return cell;
 }
 
 /** True if the string that `closingQuote` last read contains an escape. */
@@ -129,12 +162,13 @@ function skipSpace(from: usize): usize {
   return at;
 }
 
-function putPast(cell: i32, past: i32): void {
-  store<i32>(PAST + ((<usize>cell) << 2), past);
+function putWord(column: usize, index: i32, word: i32): void {
+  store<i32>(column + ((<usize>index) << 2), word);
 }
 
-function putKey(cell: i32, start: usize, end: usize, isEscaped: bool): void {
-  store<u32>(KEY_STARTS + ((<usize>cell) << 2), <u32>(start - WINDOW_AT));
-  store<u32>(KEY_ENDS + ((<usize>cell) << 2), <u32>(end - WINDOW_AT));
-  store<u8>(KEY_KINDS + <usize>cell, SLOT_STRING + <u8>isEscaped);
+function noteEnd(container: i32, past: i32): void {
+  const count = load<i32>(JSON_ENDS_AT) + 1;
+  store<i32>(JSON_ENDS_AT, count);
+  putWord(JSON_ENDS_AT, count * 2 - 1, container);
+  putWord(JSON_ENDS_AT, count * 2, past);
 }

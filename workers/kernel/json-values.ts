@@ -20,7 +20,7 @@ import {
   rootEnd,
   ROW_BYTES,
 } from './json-bitmaps';
-import { KEY_AT, unescapeKey } from './json-keys';
+import { KEY_AT, unescapeKey } from './json-unescape';
 import { putJsonNumber } from './json-numbers';
 import { BITMAPS_AT, WINDOW_AT } from './layout';
 import {
@@ -57,10 +57,17 @@ const EVERY_BIT: u64 = u64.MAX_VALUE;
 /** True if a key in the current payload contains an escape. */
 let hasEscapedKey: bool = false;
 
-/** Fills the current row of slots from the payload whose bitmaps were made last. */
-export function findValues(): void {
+/** Fills the current row of slots from the value at `root`, in the payload whose bitmaps were made last. */
+export function findValues(root: usize): void {
   hasEscapedKey = hasBackslash && isKeyEscaped();
-  take(0, origin, 0);
+  take(0, root, 0);
+}
+
+/** True if the payload whose bitmaps were made last has a comma outside its strings. */
+export function hasComma(): bool {
+  const end = rowOf(rootEnd);
+  for (let row = BITMAPS_AT; row <= end; row += ROW_BYTES) if (load<u64>(row, COMMAS) != 0) return true;
+  return false;
 }
 
 /** True if the first quote after some backslash closes a key. */

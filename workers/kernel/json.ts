@@ -3,10 +3,8 @@
  * bytes (`json-bitmaps.ts`), applies the needle gate (`needles.ts`) and fills the slots (`json-values.ts`).
  */
 import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from './layout';
-import { mapPayload } from './json-bitmaps';
-import { JSON_ASKS, JSON_GOOD } from './json-verdict';
-import { numbersLeft, resetNumbers } from './json-numbers';
-import { findValues } from './json-values';
+import { isSpace, mapPayload } from './json-bitmaps';
+import { findValues, hasComma } from './json-values';
 import { isBarren } from './needles';
 import { depthMax, openPathRow, payloadBytesMax, slotCount } from './paths';
 
@@ -18,8 +16,6 @@ const TOO_DEEP: u8 = 8;
 
 /** Returned instead of a reason: the payload is valid but contains no needle, so its slots were not filled. */
 export const BARREN: i32 = 253;
-/** Returned instead of a reason: the payload is valid, but the host must still convert the numbers in some slots. */
-export const NUMBERS_LEFT: i32 = 254;
 /** Returned instead of a reason: the kernel can't decide, so the portable walker must read this payload. */
 export const ASKS_WALKER: i32 = 255;
 
@@ -43,17 +39,40 @@ export function walkJson(first: i32, count: i32): void {
 
 function walkOne(start: usize, end: usize, row: usize): u8 {
   if (end - start > payloadBytesMax()) return TOO_LARGE;
-  const verdict = mapPayload(start, end, depthMax());
-  if (verdict != JSON_GOOD) {
-    if (verdict == JSON_ASKS) return <u8>ASKS_WALKER;
-    return exceedsDepth(start, end, depthMax()) ? TOO_DEEP : MALFORMED;
-  }
+  let root = start;
+  while (root < end && isSpace(load<u8>(root))) root++;
+  if (root == end) return MALFORMED;
+  if ((load<u8>(root) & 0xdf) != 0x5b) return walkScalar(root, end, row) ? NO_REASON : faultOf(root, end);
+  if (!mapPayload(root, end, depthMax())) return faultOf(root, end);
   if (isBarren(start, end)) return <u8>BARREN;
-  if (slotCount() == 0) return NO_REASON;
+  fillRow(root, row);
+  return NO_REASON;
+}
+
+/**
+ * Walks a root that is no container, and returns whether it is valid. Both stages rely on a closing bracket, so `12` is
+ * read as `[12]`. The two bytes around it are borrowed for that, and put back.
+ */
+function walkScalar(root: usize, end: usize, row: usize): bool {
+  const before = load<u8>(root - 1);
+  const behind = load<u8>(end);
+  store<u8>(root - 1, 0x5b);
+  store<u8>(end, 0x5d);
+  const isValid = mapPayload(root - 1, end + 1, 1) && !hasComma();
+  if (isValid) fillRow(root, row);
+  store<u8>(root - 1, before);
+  store<u8>(end, behind);
+  return isValid;
+}
+
+function fillRow(root: usize, row: usize): void {
+  if (slotCount() == 0) return;
   openPathRow(row);
-  resetNumbers();
-  findValues();
-  return numbersLeft ? <u8>NUMBERS_LEFT : NO_REASON;
+  findValues(root);
+}
+
+function faultOf(start: usize, end: usize): u8 {
+  return exceedsDepth(start, end, depthMax()) ? TOO_DEEP : MALFORMED;
 }
 
 /**

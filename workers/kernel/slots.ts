@@ -56,7 +56,9 @@ export function openCells(at: usize, cells: usize): void {
 
 /** Makes the slots `from`…`to` of the row missing. */
 export function clearSlots(from: i32, to: i32): void {
-  for (let slot = from; slot < to; slot++) store<u8>(kindsAt + <usize>slot, 0);
+  // PERF: a fill is a call out of the module, which only pays for many slots.
+  if (to - from > 16) memory.fill(kindsAt + <usize>from, 0, <usize>(to - from));
+  else for (let slot = from; slot < to; slot++) store<u8>(kindsAt + <usize>slot, 0);
 }
 export function putKind(slot: i32, kind: u8): void {
   store<u8>(kindsAt + <usize>slot, kind);

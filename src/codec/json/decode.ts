@@ -7,20 +7,24 @@
  *
  * Invariants: the depth check runs before parsing and bounds recursion. Faults are returned, never thrown.
  */
+import { isUtf8 } from 'node:buffer';
 import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
+
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
+/** Made once, because a stack trace takes longer than decoding a short payload. */
+const NOT_JSON = new SyntaxError('not JSON');
 
 /** Decodes the payload. Reasons: `too_large`, `too_deep`, `malformed`, looked at in this order. */
 export function decodeJson(payload: Uint8Array, limits: DecoderLimits): Decoded {
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
   if (bracketDepth(payload) > limits.maxDepth) return { ok: false, reason: TOO_DEEP };
+  if (!isUtf8(payload)) return { ok: false, reason: MALFORMED };
   try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(payload);
-    return { ok: true, value: new Parser(text).parse() };
+    return { ok: true, value: new Parser(utf8.decode(payload)).parse() };
   } catch (thrown) {
-    // TextDecoder throws a TypeError for invalid UTF-8.
-    if (thrown instanceof SyntaxError || thrown instanceof TypeError) return { ok: false, reason: MALFORMED };
+    if (thrown === NOT_JSON) return { ok: false, reason: MALFORMED };
     throw thrown;
   }
 }
@@ -67,7 +71,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   t: '\t',
 };
 
-/** RFC 8259 by recursive descent; throws SyntaxError. */
+/** RFC 8259 by recursive descent; throws NOT_JSON. */
 class Parser {
   readonly #text: string;
   #at = 0;
@@ -78,7 +82,7 @@ class Parser {
 
   parse(): Value {
     const value = this.#element();
-    if (this.#at !== this.#text.length) throw new SyntaxError('bytes after the value');
+    if (this.#at !== this.#text.length) throw NOT_JSON;
     return value;
   }
 
@@ -140,7 +144,7 @@ class Parser {
     let text = '';
     while (!this.#take('"')) {
       const character = this.#next();
-      if (character < ' ') throw new SyntaxError('control character in a string');
+      if (character < ' ') throw NOT_JSON; // control character in a string
       text += character === '\\' ? this.#escape() : character;
     }
     return text;
@@ -150,22 +154,22 @@ class Parser {
     const letter = this.#next();
     if (letter !== 'u') {
       const meant = ESCAPES[letter];
-      if (meant === undefined) throw new SyntaxError('unknown escape');
+      if (meant === undefined) throw NOT_JSON;
       return meant;
     }
     const unit = this.#fourHex();
-    if (unit >= 0xdc00 && unit <= 0xdfff) throw new SyntaxError('low surrogate without a high one');
+    if (unit >= 0xdc00 && unit <= 0xdfff) throw NOT_JSON; // low surrogate without a high one
     if (unit < 0xd800 || unit > 0xdbff) return String.fromCharCode(unit);
     this.#expect('\\');
     this.#expect('u');
     const low = this.#fourHex();
-    if (low < 0xdc00 || low > 0xdfff) throw new SyntaxError('high surrogate without a low one');
+    if (low < 0xdc00 || low > 0xdfff) throw NOT_JSON; // high surrogate without a low one
     return String.fromCharCode(unit, low);
   }
 
   #fourHex(): number {
     const digits = this.#text.slice(this.#at, this.#at + 4);
-    if (!/^[0-9a-fA-F]{4}$/.test(digits)) throw new SyntaxError('four hex digits expected');
+    if (!/^[0-9a-fA-F]{4}$/.test(digits)) throw NOT_JSON;
     this.#at += 4;
     return Number.parseInt(digits, 16);
   }
@@ -173,7 +177,7 @@ class Parser {
   #number(): Value {
     NUMBER.lastIndex = this.#at;
     const match = NUMBER.exec(this.#text);
-    if (match === null) throw new SyntaxError('value expected');
+    if (match === null) throw NOT_JSON;
     this.#at = NUMBER.lastIndex;
     const [literal, fraction, exponent] = match;
     const isWhole = fraction === undefined && exponent === undefined && literal !== '-0';
@@ -182,7 +186,7 @@ class Parser {
       if (integer >= INTEGER_MIN && integer <= INTEGER_MAX) return integer;
     }
     const double = Number(literal);
-    if (!Number.isFinite(double)) throw new SyntaxError('number overflows a double');
+    if (!Number.isFinite(double)) throw NOT_JSON;
     return double;
   }
 
@@ -202,13 +206,13 @@ class Parser {
   }
 
   #expect(character: string): void {
-    if (!this.#take(character)) throw new SyntaxError(`${character} expected`);
+    if (!this.#take(character)) throw NOT_JSON;
   }
 
   /** The next UTF-16 unit. */
   #next(): string {
     const character = this.#text[this.#at++];
-    if (character === undefined) throw new SyntaxError('unfinished string');
+    if (character === undefined) throw NOT_JSON;
     return character;
   }
 }

@@ -30,7 +30,6 @@ export class KernelNeedles {
   /** The legs of each reader. Empty if the gate is never on. */
   private readonly choices: readonly (readonly Leg[])[];
   private readonly barren: number;
-  private readonly numbersLeft: number;
   /** The needles found in each payload of the current sample. */
   private readonly samples = new Int32Array(SAMPLES);
   private sampled = 0;
@@ -44,7 +43,6 @@ export class KernelNeedles {
   constructor(kernel: Kernel, gate: NeedleGate | null) {
     this.kernel = kernel;
     this.barren = kernel.exports.BARREN.value;
-    this.numbersLeft = kernel.exports.NUMBERS_LEFT.value;
     const numbered = numberedLegs(gate?.choices ?? []);
     this.choices = numbered?.choices ?? [];
     this.table = needleTable(numbered?.needles ?? [], gate?.payloadBytesMax ?? 0);
@@ -72,7 +70,7 @@ export class KernelNeedles {
     const { exports, frames } = this.kernel;
     for (let row = first; row < first + count && this.sampled < SAMPLES; row++) {
       const reason = frames.payloadReasons[row]!;
-      const isValid = reason === NO_REASON || reason === this.barren || reason === this.numbersLeft;
+      const isValid = reason === NO_REASON || reason === this.barren;
       if (isValid) this.samples[this.sampled++] = exports.findNeedles(row);
     }
     if (this.sampled < SAMPLES) return;

@@ -4,10 +4,6 @@
  * If the record is in the frame table, the following rows are walked with it. The read-ahead is at most twice what was
  * used last time, which bounds the wasted work.
  *
- * It falls back to the portable walker, with results in the same slots, if the payload is outside the kernel's window,
- * if its root is a scalar, if a number may overflow, or if the paths don't fit the kernel's tables. Likewise, the
- * kernel writes values to its own tape only while they fit there.
- *
  * Invariants: those of `PayloadWalker`. Rows belong to one batch and one owner, and both are checked before use.
  */
 import type { FrameTable, Kernel } from '../../core/kernel.js';
@@ -15,29 +11,28 @@ import type { Path } from '../../core/path.js';
 import { SLOT_BYTES, Slots } from '../../core/slots.js';
 import { NO_REASON, type Reason } from '../../core/verdict.js';
 import type { ValueTape } from '../../core/value-tape.js';
+import { Adapter } from '../adapter.js';
 import { pathImage } from '../kernel-paths.js';
+import { KernelWalker } from '../kernel-walker.js';
 import { PathTrie } from '../path-trie.js';
-import type { DecoderLimits, NeedleGate, PayloadWalker } from '../walker.js';
-import type { JsonElements } from './elements.js';
+import type { DecoderLimits, NeedleGate } from '../walker.js';
+import { decodeJson } from './decode.js';
 import { KernelNeedles } from './kernel-needles.js';
-import { finishNumbers } from './number.js';
-import { JsonWalker } from './walker.js';
+import { TapeParts } from './tape-parts.js';
 
 /** Most records and bytes per call. They bound the work that is wasted when a scan stops. */
 const ROWS_AHEAD_MAX = 32;
 const BYTES_AHEAD_MAX = 64 * 1024;
 
-export class KernelWalker implements PayloadWalker {
-  readonly slots: Slots;
-  isBarren = false;
-  private readonly kernel: Kernel;
+export class JsonKernelWalker extends KernelWalker {
   private readonly frames: FrameTable;
-  private readonly portable: JsonWalker;
-  /** Null if the paths don't fit the kernel's tables. */
-  private readonly image: Uint8Array | null;
+  private readonly image: Uint8Array;
   private readonly needles: KernelNeedles;
   private readonly barren: number;
-  private readonly asksWalker: number;
+  /** Where the kernel unescapes strings. */
+  private readonly text: Uint8Array;
+  /** Made for the first value that needs it. */
+  private parts: TapeParts | null = null;
   /** The slots are filled for rows `first`…`past` of this batch of the frame table. */
   private first = 0;
   private past = 0;
@@ -49,68 +44,45 @@ export class KernelWalker implements PayloadWalker {
   private ahead = 1;
 
   constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, gate: NeedleGate | null = null) {
-    this.kernel = kernel;
-    this.frames = kernel.frames;
-    this.portable = new JsonWalker(paths, limits);
-    this.needles = new KernelNeedles(kernel, gate);
-    const { exports } = kernel;
-    this.barren = exports.BARREN.value;
-    this.asksWalker = exports.ASKS_WALKER.value;
+    const { exports, buffer } = kernel;
     const count = paths.length;
     const rowsThatFit = Math.floor(exports.PATH_SLOTS_BYTES.value / (SLOT_BYTES * Math.max(count, 1)));
     const rows = Math.min(ROWS_AHEAD_MAX, rowsThatFit);
     const image = pathImage(new PathTrie(paths), limits, count, rows);
     const fits = rows > 0 && image.length <= exports.PATH_IMAGE_BYTES.value;
-    this.image = fits ? image : null;
-    this.slots = fits
-      ? new Slots(count, { buffer: kernel.buffer, at: exports.PATH_SLOTS_AT.value, rows })
-      : this.portable.slots;
+    const slots = new Slots(count, fits ? { buffer, at: exports.PATH_SLOTS_AT.value, rows } : undefined);
+    super(kernel, new Adapter(paths, limits, [decodeJson], slots));
+    this.frames = kernel.frames;
+    this.image = image;
+    this.needles = new KernelNeedles(kernel, gate);
+    this.barren = exports.BARREN.value;
+    this.text = new Uint8Array(buffer, exports.JSON_TEXT_AT.value, exports.JSON_TEXT_BYTES.value);
   }
 
-  get elements(): JsonElements {
-    return this.portable.elements;
+  protected walkWindow(start: number, end: number): Reason {
+    if (this.kernel.pathOwner !== this) this.load(this.image);
+    const { frames } = this;
+    const reason = frames.isPayload(start, end) ? this.walkRow(frames.row) : this.walkAlone(start, end);
+    this.isBarren = reason === this.barren;
+    return this.isBarren ? NO_REASON : (reason as Reason);
   }
 
-  get unescaped(): Uint8Array {
-    return this.portable.unescaped;
+  protected unescapeWindow(start: number, end: number): number {
+    this.unescaped = this.text;
+    return this.kernel.exports.unescapeJson(start, end);
   }
 
-  unescape(bytes: Uint8Array, start: number, end: number): number {
-    return this.portable.unescape(bytes, start, end);
-  }
-
-  lay(tape: ValueTape, bytes: Uint8Array, slot: number): void {
+  protected layWindow(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     const { starts, ends, base } = this.slots;
     const start = starts[base + slot]!;
-    if (bytes === kernel.window && tape.past.buffer === kernel.buffer) {
-      const first = tape.count;
-      const laid = kernel.exports.layJson(start, first);
-      if (laid !== 0) {
-        tape.count = laid >> 1;
-        if ((laid & 1) === 1) finishNumbers(bytes, tape.slots, first, tape.count);
-        return;
-      }
-    }
-    this.portable.layer.lay(tape, bytes, start, ends[base + slot]!);
+    const count = tape === kernel.tape && !tape.hasGrown ? kernel.exports.layJson(start, tape.count) : 0;
+    if (count > 0) tape.count = count;
+    else (this.parts ??= new TapeParts(kernel)).lay(tape, start, ends[base + slot]!);
   }
 
-  walk(bytes: Uint8Array, start: number, end: number): Reason {
-    if (this.image === null) return this.portable.walk(bytes, start, end);
-    if (this.kernel.pathOwner !== this) this.load(this.image);
-    const { frames, slots } = this;
-    if (bytes !== this.kernel.window) return this.walkPortably(bytes, start, end);
-    const reason = frames.isPayload(start, end) ? this.walkRow(frames.row) : this.walkAlone(start, end);
-    this.isBarren = reason === this.barren;
-    if (this.isBarren) return NO_REASON;
-    if (reason < this.barren) return reason as Reason;
-    if (reason === this.asksWalker) {
-      const found = this.portable.walk(bytes, start, end);
-      if (found === NO_REASON) slots.takeRow(this.portable.slots);
-      return found;
-    }
-    finishNumbers(bytes, slots, slots.base, slots.base + slots.count);
-    return NO_REASON;
+  protected disown(): void {
+    this.kernel.pathOwner = null;
   }
 
   /** Returns the kernel's result for a row of the frame table, and selects that row's slots. */
@@ -173,16 +145,5 @@ export class KernelWalker implements PayloadWalker {
     this.past = 0;
     this.used = 0;
     this.lastAsked = -1;
-  }
-
-  /** The slow path for bytes outside the window: runs the portable walker and copies its slots. */
-  private walkPortably(bytes: Uint8Array, start: number, end: number): Reason {
-    const { slots, portable } = this;
-    this.forgetRows();
-    this.isBarren = false;
-    slots.base = 0;
-    const reason = portable.walk(bytes, start, end);
-    if (reason === NO_REASON) slots.takeRow(portable.slots);
-    return reason;
   }
 }

@@ -57,8 +57,7 @@ class LaidValue {
     const { record, tape } = this;
     tape.beginFor(record, record.serial);
     if (this.epoch === tape.epoch) return this.cell;
-    // A payload may keep a cell per byte, however large it is. Otherwise two large arrays would evict each other.
-    if (tape.count > record.payloadEnd - record.payloadStart) tape.makeRoom();
+    tape.makeRoom(record.payloadEnd - record.payloadStart);
     const cell = tape.count;
     this.lay();
     this.cell = tape.count > cell ? cell : NOWHERE;

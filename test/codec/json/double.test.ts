@@ -1,11 +1,7 @@
 /** Decimal text to the nearest double, against the language's own conversion. */
-import { expect, test } from 'vitest';
-import { putEasyDouble } from '../../../src/codec/json/double.js';
-import { checkDouble, checkNearest, midpoint, randomDouble } from '../../support/double-check.js';
+import { test } from 'vitest';
+import { checkDouble, midpoint, randomDouble } from '../../support/double-check.js';
 import { Seeded } from '../../support/seeded.js';
-
-const utf8 = new TextEncoder();
-const out = new Float64Array(1);
 
 test('random doubles, in shortest and in other spellings', () => {
   const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 4));
@@ -50,23 +46,23 @@ test('the first digits of a midpoint, at every size of double', () => {
   }
 });
 
-test('the nearest double is told from its neighbours by the text alone', () => {
+test('numbers next to powers of two and to zero', () => {
   const random = new Seeded(6);
   for (let round = 0; round < 200; round++) {
     const value = randomDouble(random);
-    checkNearest(String(value));
-    checkNearest(value.toPrecision(1 + random.below(30)));
+    checkDouble(String(value));
+    checkDouble(value.toPrecision(1 + random.below(30)));
     const { digits, exponent } = midpoint(Math.abs(value));
-    checkNearest(`${digits}e${exponent}`);
-    checkNearest(`${digits}${'0'.repeat(851)}1e${exponent - 852}`);
-    checkNearest(`-${digits - 1n}e${exponent}`);
+    checkDouble(`${digits}e${exponent}`);
+    checkDouble(`${digits}${'0'.repeat(851)}1e${exponent - 852}`);
+    checkDouble(`-${digits - 1n}e${exponent}`);
     // Below a power of two the doubles stand twice as close.
     const below = midpoint(2 ** (round * 5 - 500) * (1 - 2 ** -53));
-    for (const near of [-1n, 0n, 1n]) checkNearest(`${below.digits + near}e${below.exponent}`);
+    for (const near of [-1n, 0n, 1n]) checkDouble(`${below.digits + near}e${below.exponent}`);
   }
   for (const text of ['0', '0.0', '0e999', '2e-324', '2.4703282292062327e-324', '2.4703282292062328e-324', '5e-324']) {
-    checkNearest(text);
-    checkNearest(`-${text}`);
+    checkDouble(text);
+    checkDouble(`-${text}`);
   }
   for (const text of [
     '1',
@@ -76,11 +72,11 @@ test('the nearest double is told from its neighbours by the text alone', () => {
     '1.7976931348623157e308',
     '9007199254740993.000',
   ]) {
-    checkNearest(text);
+    checkDouble(text);
   }
 });
 
-test('the easy way is certain for what data mostly holds', () => {
+test('numbers that data often holds', () => {
   for (const text of [
     '0.1',
     '-12.50',
@@ -91,9 +87,21 @@ test('the easy way is certain for what data mostly holds', () => {
     '6.02214076e23',
     '97.4',
   ]) {
-    const bytes = utf8.encode(text);
-    expect(putEasyDouble(bytes, 0, bytes.length, out, 0)).toBe(true);
-    expect(out[0]).toBe(Number(text));
+    checkDouble(text);
+  }
+});
+
+test('short, full and cut digits at every power of ten', () => {
+  const mantissas = ['1', '3', '25', '9'.repeat(19), '9'.repeat(20), `1${'0'.repeat(18)}99`, String(2n ** 63n)];
+  for (let power = -365; power <= 310; power++) for (const digits of mantissas) checkDouble(`${digits}e${power}`);
+});
+
+test('midpoints between subnormal doubles, with more digits than are kept', () => {
+  for (let bits = 0; bits <= 53; bits++) {
+    const { digits, exponent } = midpoint((2 ** bits - 1) * 5e-324);
+    checkDouble(`${digits}e${exponent}`);
+    checkDouble(`${digits}.${'0'.repeat(100)}1e${exponent}`);
+    checkDouble(`${digits - 1n}.${'9'.repeat(100)}e${exponent}`);
   }
 });
 
@@ -122,6 +130,12 @@ test('the ends of the range', () => {
     `${'9'.repeat(900)}e-900`,
     `0.${'9'.repeat(2000)}`,
     `${'123'.repeat(400)}.5e-1100`,
+    `1e${'0'.repeat(400)}308`,
+    `1e${'0'.repeat(400)}309`,
+    `1e-${'9'.repeat(400)}`,
+    `${'9'.repeat(400)}e-91`,
+    `${'9'.repeat(400)}e-92`,
+    `1.${'9'.repeat(400)}`,
     '4.9e-324',
     '2.4703282292062327e-324',
     '2.4703282292062328e-324',

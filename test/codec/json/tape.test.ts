@@ -17,7 +17,7 @@ import { compareLaid } from '../../support/tape-comparison.js';
 import { valueOfTape } from '../../support/tape-value.js';
 import { RANDOM_PATHS } from '../../support/walker-comparison.js';
 import type { WalkerEngine } from '../../support/walker-engine.js';
-import { WALKER_ENGINES } from '../../support/walker-engines.js';
+import { KERNEL_ENGINE, WALKER_ENGINES } from '../../support/walker-engines.js';
 import { WalkerTrial } from '../../support/walker-trial.js';
 
 const SEED = fuzzSeed(23);
@@ -75,17 +75,6 @@ function lay({ stage, tape, makeWalker, moveTo }: WalkerEngine, text: string): P
 describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
   const { stage, tape } = engine;
 
-  it('stand in written order, each container before what is in it', () => {
-    tape.clear();
-    const walker = lay(engine, ' {"a" : [1, [], {"b\\n": "x"}], "a": "\\n", "é":{}} ');
-    expect(tape.count).toBe(8);
-    expect([...tape.past.subarray(0, 8)]).toEqual([8, 6, 3, 4, 6, 6, 7, 8]);
-    const keys = [1, 5, 6, 7].map((cell) => tape.keyKinds[cell]);
-    expect(keys).toEqual([SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_STRING, SLOT_STRING]);
-    expect([...tape.slots.kinds.subarray(5, 7)]).toEqual([SLOT_STRING, SLOT_STRING_ESCAPED]);
-    expect(valueOfTape(tape, 1, stage, walker)).toEqual([1n, [], new Map([['b\n', 'x']])]);
-  });
-
   it('stand behind those that were there before, which keep their values when the tape grows', () => {
     // What came before may have left it grown.
     for (const serial of [1, 2]) tape.beginFor(engine, serial);
@@ -140,6 +129,32 @@ describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
       expect(compareLaid(walker, [['a']], on, payload, value)).toBe(1);
       expect(walker.walk(stage, 5, 5 + payload.length)).toBe(NO_REASON);
       expect(compareLaid(walker, [['a']], on, stage, value)).toBe(1);
+    }
+  });
+});
+
+describe('cells that the kernel writes', () => {
+  const engine = KERNEL_ENGINE;
+  const { stage, tape } = engine;
+
+  it('stand in written order, each container before what is in it', () => {
+    tape.clear();
+    const walker = lay(engine, ' {"a" : [1, [], {"b\\n": "x"}], "a": "\\n", "é":{}} ');
+    expect(tape.count).toBe(8);
+    expect([...tape.past.subarray(0, 8)]).toEqual([8, 6, 3, 4, 6, 6, 7, 8]);
+    expect(valueOfTape(tape, 1, stage, walker)).toEqual([1n, [], new Map([['b\n', 'x']])]);
+    const keys = [1, 5, 6, 7].map((cell) => tape.keyKinds[cell]);
+    expect(keys).toEqual([SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_STRING, SLOT_STRING]);
+    expect([...tape.slots.kinds.subarray(5, 7)]).toEqual([SLOT_STRING, SLOT_STRING_ESCAPED]);
+  });
+
+  it('are the same wherever a large value is cut into parts', () => {
+    const item = '{"a":[[],{"\\n":"x"}],"b":-9223372036854775808,"c":1e-7}';
+    // The item has seven cells, so each of them comes last in a part once.
+    const texts = [0, 1, 2, 3, 4, 5, 6].map((shift) => `[${'0,'.repeat(shift)}${`${item},`.repeat(1200)}0]`);
+    for (const text of [...texts, `${'['.repeat(127)}${'0,'.repeat(20_000)}"x"${']'.repeat(127)}`]) {
+      const trial = new WalkerTrial([[]], LIMITS, [{ ...engine, tape: new ValueTape() }]);
+      expect(trial.check(utf8.encode(text))).toBe(NO_REASON);
     }
   });
 

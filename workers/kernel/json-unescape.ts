@@ -1,8 +1,9 @@
 /**
- * Unescapes JSON keys, because keys are compared in decoded form (docs/contract/laser-filter.md §5). For example,
- * `"\u0061"` is the key `a`.
+ * Decodes the escapes of valid JSON strings (RFC 8259 §7), which never makes them longer. Keys are compared in decoded
+ * form too (docs/contract/laser-filter.md §5). For example, `"\u0061"` is the key `a`.
  */
 import { hexUnit } from './json-escapes';
+import { JSON_TEXT_AT, WINDOW_AT } from './layout';
 
 /** The longest spelling of a wanted key: `PATH_BYTES_MAX` bytes, each written as `\u00xx`. */
 const WRITTEN_BYTES_MAX: usize = 256 * 6;
@@ -15,7 +16,16 @@ export const KEY_AT: usize = memory.data(256 * 6 + 8);
  */
 export function unescapeKey(start: usize, end: usize): isize {
   if (end - start > WRITTEN_BYTES_MAX) return -1;
-  let out = KEY_AT;
+  return unescapeInto(KEY_AT, start, end);
+}
+
+/** Unescapes the text at `start`…`end` of the window into `JSON_TEXT_AT`, and returns its length. */
+export function unescapeJson(start: usize, end: usize): usize {
+  return unescapeInto(JSON_TEXT_AT, WINDOW_AT + start, WINDOW_AT + end);
+}
+
+function unescapeInto(into: usize, start: usize, end: usize): usize {
+  let out = into;
   let at = start;
   while (at < end) {
     const byte = load<u8>(at);
@@ -38,7 +48,7 @@ export function unescapeKey(start: usize, end: usize): isize {
     }
     out = putPoint(out, point);
   }
-  return out - KEY_AT;
+  return out - into;
 }
 
 function simple(escape: u8): u8 {

@@ -1,0 +1,70 @@
+/**
+ * Lays a JSON value on a tape outside the kernel's memory. That memory can't be given back, so its tape is short. For
+ * a larger value the kernel writes a few thousand cells at a time, and they are copied out here.
+ *
+ * Only the columns that a part uses are copied, because pages that are never written take no memory. An array of small
+ * integers thus needs 13 of a cell's 38 bytes.
+ */
+import type { Kernel, KernelExports } from '../../core/kernel.js';
+import {
+  SLOT_DOUBLE,
+  SLOT_INTEGER,
+  SLOT_INTEGER_WIDE,
+  SLOT_MISSING,
+  SLOT_NEGATIVE_WIDE,
+  SLOT_STRING,
+  SLOT_STRING_ESCAPED,
+} from '../../core/slots.js';
+import { type TapeColumn, ValueTape } from '../../core/value-tape.js';
+
+export class TapeParts {
+  private readonly exports: KernelExports;
+  private readonly part: ValueTape;
+  /** A count, then the cell and the `past` of each container of an earlier part that ends in this one. */
+  private readonly ends: Int32Array;
+
+  constructor({ exports, buffer }: Kernel) {
+    this.exports = exports;
+    this.part = new ValueTape({ buffer, at: exports.JSON_PART_AT.value, cells: exports.JSON_PART_CELLS.value });
+    this.ends = new Int32Array(buffer, exports.JSON_ENDS_AT.value, exports.JSON_ENDS_BYTES.value / 4);
+  }
+
+  /** Appends the valid container at `start`…`end` of the window to `tape`. */
+  lay(tape: ValueTape, start: number, end: number): void {
+    const { exports, part, ends } = this;
+    // Each value takes a byte, and each but the outermost is followed by a comma or a bracket.
+    tape.reserve(Math.ceil((end - start) / 2));
+    exports.beginJsonValue(start);
+    for (let count = exports.layJsonPart(tape.count); count > 0; count = exports.layJsonPart(tape.count)) {
+      append(tape, part, count);
+      for (let at = 1; at <= ends[0]!; at++) tape.past[ends[at * 2 - 1]!] = ends[at * 2]!;
+      // The kernel writes keys only for members, so old ones would make the column look used.
+      part.keyKinds.fill(SLOT_MISSING, 0, count);
+    }
+  }
+}
+
+/** Appends the first `count` cells of `part`. */
+function append(tape: ValueTape, part: ValueTape, count: number): void {
+  const copy = (to: TapeColumn, from: TapeColumn): void => to.set(from.subarray(0, count), tape.count);
+  const has = (column: Uint8Array, ...kinds: number[]): boolean =>
+    kinds.some((kind) => Buffer.from(column.buffer, column.byteOffset, count).includes(kind));
+  const { slots } = part;
+  copy(tape.slots.kinds, slots.kinds);
+  copy(tape.past, part.past);
+  if (has(slots.kinds, SLOT_INTEGER, SLOT_DOUBLE)) copy(tape.slots.numbers, slots.numbers);
+  if (has(slots.kinds, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE)) {
+    copy(tape.slots.high, slots.high);
+    copy(tape.slots.low, slots.low);
+  }
+  if (has(slots.kinds, SLOT_STRING, SLOT_STRING_ESCAPED)) {
+    copy(tape.slots.starts, slots.starts);
+    copy(tape.slots.ends, slots.ends);
+  }
+  if (has(part.keyKinds, SLOT_STRING, SLOT_STRING_ESCAPED)) {
+    copy(tape.keyKinds, part.keyKinds);
+    copy(tape.keyStarts, part.keyStarts);
+    copy(tape.keyEnds, part.keyEnds);
+  }
+  tape.count += count;
+}
