@@ -13,14 +13,16 @@ import { compileProgram } from '../../src/filter/engine/program.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { regex, theKernel } from '../programs.js';
+import { AVRO_CASES } from './avro.js';
+import { CBOR_CASES } from './cbor.js';
 import { JSON_CASES } from './json.js';
 import type { WorstCase } from './worst-case.js';
 
 const CASES: Record<string, readonly WorstCase[]> = {
   json: JSON_CASES,
 
-  cbor: [],
-  avro: [],
+  cbor: CBOR_CASES,
+  avro: AVRO_CASES,
 
   protobuf: [],
 };

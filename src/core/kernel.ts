@@ -50,6 +50,10 @@ export interface KernelExports {
   readonly PROTOBUF_SLOTS_BYTES: KernelPlace;
   readonly TAPE_AT: KernelPlace;
   readonly TAPE_CELLS: KernelPlace;
+  readonly PART_AT: KernelPlace;
+  readonly PART_CELLS: KernelPlace;
+  readonly PART_ENDS_AT: KernelPlace;
+  readonly PART_ENDS_BYTES: KernelPlace;
   readonly NEEDLES_AT: KernelPlace;
   readonly NEEDLES_BYTES: KernelPlace;
   readonly PACKED_AT: KernelPlace;
@@ -97,11 +101,19 @@ export interface KernelExports {
    * filling AVRO_SLOTS.
    */
   walkAvro(start: number, end: number, schema: number): number;
+  /** Like the three functions for JSON. An Avro value is given by the range and the low word of its slot. */
+  layAvro(start: number, end: number, type: number, first: number): number;
+  beginAvroValue(start: number, end: number, type: number): void;
+  layAvroPart(base: number): number;
   /**
-   * Walks the CBOR payload at `start`…`end` of the window for the paths in CBOR_IMAGE. Returns a reason, ASKS_WALKER,
-   * or 0 after filling CBOR_SLOTS.
+   * Walks the CBOR payload at `start`…`end` of the window for the paths in CBOR_IMAGE. Returns a reason, or 0 after
+   * filling CBOR_SLOTS.
    */
   walkCbor(start: number, end: number): number;
+  /** Like the three functions for JSON. */
+  layCbor(start: number, first: number): number;
+  beginCborValue(start: number): void;
+  layCborPart(base: number): number;
   /**
    * Walks the Protobuf payload at `start`…`end` of the window with a schema from PROTOBUF_IMAGE. Returns a reason,
    * ASKS_WALKER, or 0 after filling PROTOBUF_SLOTS.

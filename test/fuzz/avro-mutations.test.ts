@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 import { avroDecoder } from '../../src/codec/avro/decode.js';
 import { compileAvro } from '../../src/codec/avro/schema.js';
-import { AvroWalker } from '../../src/codec/avro/walker.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../src/core/verdict.js';
+import { avroOnKernel } from '../support/binary-engines.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { randomAvroDatum, randomAvroSchema } from '../support/random-avro.js';
 import { AvroTrial, randomAvroPaths } from '../support/random-avro-trial.js';
@@ -62,7 +62,7 @@ describe('counts without bytes behind them', () => {
         { type: 'map', values: items },
       ]) {
         const compiled = compileAvro(JSON.stringify(schema));
-        const walker = new AvroWalker([[], [0], ['a']], limits, [compiled]);
+        const walker = avroOnKernel([[], [0], ['a']], limits, [compiled]);
         const decode = avroDecoder(compiled);
         globalThis.gc!();
         const before = process.memoryUsage();
@@ -77,7 +77,7 @@ describe('counts without bytes behind them', () => {
 
   it.each(['bytes', 'string'])('of a length of %s take no memory', (type) => {
     const compiled = compileAvro(JSON.stringify(type));
-    const walker = new AvroWalker([[]], limits, [compiled]);
+    const walker = avroOnKernel([[]], limits, [compiled]);
     globalThis.gc!();
     const before = process.memoryUsage();
     expect(walker.walk(HOSTILE, 0, HOSTILE.length)).toBe(MALFORMED);
@@ -87,7 +87,7 @@ describe('counts without bytes behind them', () => {
 
   it('as many as the budget allows are gone through in no time', () => {
     const compiled = compileAvro(JSON.stringify({ type: 'array', items: EMPTY }));
-    const walker = new AvroWalker([[999_999]], limits, [compiled]);
+    const walker = avroOnKernel([[999_999]], limits, [compiled]);
     // One million items and their array, in five bytes.
     const bytes = Uint8Array.from(Buffer.from('80897a00', 'hex'));
     const started = performance.now();

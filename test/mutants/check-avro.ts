@@ -4,10 +4,10 @@
  * their kinds; and a payload between bytes that mean something. Prints `agree` or fails.
  */
 import { compileAvro } from '../../src/codec/avro/schema.js';
-import { AvroWalker } from '../../src/codec/avro/walker.js';
 import { problemOf } from '../../src/core/error-codes.js';
 import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/slots.js';
 import { NO_REASON } from '../../src/core/verdict.js';
+import { avroOnKernel } from '../support/binary-engines.js';
 import { randomAvroDatum, randomAvroSchema } from '../support/random-avro.js';
 import { AvroTrial, randomAvroPaths, runAvroTrials } from '../support/random-avro-trial.js';
 import { Seeded } from '../support/seeded.js';
@@ -120,7 +120,7 @@ function floats(): void {
 
 /** What a value does not tell: integers beyond ±(2^53−1) are wide. */
 function wideIntegers(): void {
-  const walker = new AvroWalker([[]], LIMITS, [compileAvro('"long"')]);
+  const walker = avroOnKernel([[]], LIMITS, [compileAvro('"long"')]);
   for (const [hex, kind] of [
     ['feffffffffffff1f', SLOT_INTEGER],
     ['8080808080808020', SLOT_INTEGER_WIDE],

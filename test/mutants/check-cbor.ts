@@ -2,14 +2,13 @@
  * What a mutant of the CBOR codec has to survive, in one process without a test runner: chosen items in every place, maps
  * with repeated keys, and seeded random payloads, whole and damaged, against the decoder. Prints `agree` or fails.
  */
-import { RepeatedKey } from '../../src/codec/cbor/repeated-key.js';
 import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/slots.js';
 import type { Value } from '../../src/codec/value.js';
 import type { PayloadWalker } from '../../src/codec/walker.js';
 import { comparePaths, type Path } from '../../src/core/path.js';
 import { NO_REASON } from '../../src/core/verdict.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../support/cbor-bytes.js';
-import { CBOR_ENGINES } from '../support/cbor-engines.js';
+import { CBOR_ENGINES } from '../support/binary-engines.js';
 import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../support/random-cbor.js';
 import { cborMap, CborTrial, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../support/random-cbor-trial.js';
 import { Seeded } from '../support/seeded.js';
@@ -99,27 +98,6 @@ function wideIntegersOf(name: string, walker: PayloadWalker): void {
   }
 }
 
-/** Texts whose hashes are one, by what a table makes of eight bytes. */
-function sortedTexts(): void {
-  const count = 3000;
-  const bytes = new Uint8Array((count + 1) * 8);
-  const view = new DataView(bytes.buffer);
-  for (let index = 0; index < count; index++) {
-    let hash = Math.imul(8 ^ (index * 7919), 0x9e3779b1);
-    hash ^= hash >>> 15;
-    view.setInt32(index * 8, index * 7919, true);
-    view.setInt32(index * 8 + 4, hash ^ 0x1234567, true);
-  }
-  bytes.copyWithin(count * 8, 8, 16);
-  const starts = Int32Array.from({ length: count + 1 }, (_, index) => index * 8);
-  const ends = starts.map((start) => start + 8);
-  const finder = new RepeatedKey();
-  for (const to of [count, count + 1]) {
-    if (finder.isAmong(bytes, view, starts, ends, 0, to) !== to > count)
-      throw new Error('a text that is repeated, or not');
-  }
-}
-
 function payloads(random: Seeded, rounds: number): void {
   const limits = { maxPayloadBytes: 3000, maxDepth: 3 };
   const trials = [RANDOM_PATHS, RANDOM_PATHS.slice(0, 1), []].map((paths) => new CborTrial(paths, limits));
@@ -138,6 +116,5 @@ repeatedKeys();
 keyLengths();
 largeInLarge();
 wideIntegers();
-sortedTexts();
 payloads(new Seeded(2), 8_000);
 console.log('agree');

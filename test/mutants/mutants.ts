@@ -222,6 +222,18 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       from: 'return load<u32>(cell, 4) == stamp;',
       to: 'return false;',
     },
+    {
+      rule: 'a repeated key in a wide CBOR map is malformed',
+      file: 'workers/kernel/cbor-wide-keys.ts',
+      from: 'let at = top + 4;',
+      to: 'let at = top + 8;',
+    },
+    {
+      rule: 'a repeated key in a wide CBOR map comes before a value that is too deep',
+      file: 'workers/kernel/cbor.ts',
+      from: '!closeWideMaps()',
+      to: 'false',
+    },
   ],
   'check-avro': [
     {

@@ -1,19 +1,17 @@
 /**
- * Compares both Avro walkers (TypeScript and kernel) with the plain decoder. They must give the same reason, and the
+ * Compares the adapter and the Avro kernel with the plain decoder. They must give the same reason, and the
  * same value at every requested path.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { avroDecoder } from '../../src/codec/avro/decode.js';
 import { AvroKernelWalker } from '../../src/codec/avro/kernel-walker.js';
 import { type AvroSchema, compileAvro } from '../../src/codec/avro/schema.js';
-import { AvroWalker } from '../../src/codec/avro/walker.js';
 import type { Decoded, PayloadDecoder, Value } from '../../src/codec/value.js';
 import type { DecoderLimits, PayloadWalker, SchemaWalker } from '../../src/codec/walker.js';
 import { comparePaths, type Path } from '../../src/core/path.js';
 import { SLOT_ARRAY, SLOT_OBJECT, type Slots } from '../../src/core/slots.js';
-import { ValueTape } from '../../src/core/value-tape.js';
 import { NO_REASON, REASON_NAMES, type Reason } from '../../src/core/verdict.js';
-import { newKernel } from './kernel.js';
+import { avroOnAdapter, kernel } from './binary-engines.js';
 import { randomAvroDatum, randomAvroSchema } from './random-avro.js';
 import type { Seeded } from './seeded.js';
 import { slotValue, valueAt } from './slot-value.js';
@@ -34,25 +32,22 @@ export function randomAvroPaths(random: Seeded): Path[] {
 
 const HEX_MAX = 2000;
 
-/** One instance for all, as a worker has: whoever comes next finds what the one before left. */
-const kernel = newKernel();
 /** Where payloads stand in the window, so that words meet in each of their bytes; with room for what stands around. */
 const PLACES = 23;
-const BEHIND_BYTES = 64;
 const placeIn = (turn: number) => 192 + (turn % PLACES);
 
 export class AvroTrial {
-  private readonly portable: AvroWalker;
+  private readonly adapter: SchemaWalker;
   private readonly overKernel: AvroKernelWalker;
   private readonly paths: readonly Path[];
   private readonly limits: DecoderLimits;
   private readonly decoders: readonly PayloadDecoder[];
   /** One for all walkers, as a worker has. */
-  private readonly tape = new ValueTape();
+  private readonly tape = kernel.tape;
   private turn = 0;
 
   constructor(schemas: readonly AvroSchema[], paths: readonly Path[], limits: DecoderLimits) {
-    this.portable = new AvroWalker(paths, limits, schemas);
+    this.adapter = avroOnAdapter(paths, limits, schemas);
     this.overKernel = new AvroKernelWalker(kernel, paths, limits, schemas);
     this.paths = paths;
     this.limits = limits;
@@ -64,21 +59,16 @@ export class AvroTrial {
    * mean something. Throws an `Error` where they differ.
    */
   check(bytes: Uint8Array, start = 0, end = bytes.length, schema = 0): Reason {
-    this.tape.clear();
+    this.tape.beginFor(this, this.turn);
     const payload = bytes.subarray(start, end);
     try {
       const decoded = this.decoders[schema]!(payload, this.limits);
-      this.compare(this.portable, bytes, start, end, schema, decoded);
+      this.compare(this.adapter, bytes, start, end, schema, decoded);
       const place = placeIn(this.turn);
-      if (place + payload.length + BEHIND_BYTES <= kernel.window.length) {
-        const before = SURROUNDINGS[this.turn % SURROUNDINGS.length]!;
-        const after = SURROUNDINGS[(this.turn * 7) % SURROUNDINGS.length]!;
-        placeAmid(kernel.window, payload, place, before, after);
-        this.compare(this.overKernel, kernel.window, place, place + payload.length, schema, decoded);
-        if (decoded.ok) this.compareContainers(place - start);
-      } else {
-        this.compare(this.overKernel, bytes, start, end, schema, decoded);
-      }
+      const before = SURROUNDINGS[this.turn % SURROUNDINGS.length]!;
+      const after = SURROUNDINGS[(this.turn * 7) % SURROUNDINGS.length]!;
+      placeAmid(kernel.window, payload, place, before, after);
+      this.compare(this.overKernel, kernel.window, place, place + payload.length, schema, decoded);
       this.turn++;
       return decoded.ok ? NO_REASON : decoded.reason;
     } catch (thrown) {
@@ -96,7 +86,7 @@ export class AvroTrial {
     schema: number,
     decoded: Decoded,
   ): void {
-    const name = walker === this.portable ? 'walker' : 'kernel';
+    const name = walker === this.adapter ? 'adapter' : 'kernel';
     walker.chooseSchema(schema);
     const reason = walker.walk(bytes, start, end);
     const wanted = decoded.ok ? NO_REASON : decoded.reason;
@@ -106,43 +96,15 @@ export class AvroTrial {
       const value = valueAt(decoded.value, path);
       const isResolved = holds(walker, walker.slots, slot, bytes, value);
       if (!isResolved) throw new Error(`${name} has another value at ${JSON.stringify(path)}`);
-      if (!Array.isArray(value)) continue;
-      if (!holdsElements(walker, slot, bytes, value)) {
-        throw new Error(`${name} has other elements at ${JSON.stringify(path)}`);
-      }
     }
     compareLaid(walker, this.paths, this.tape, bytes, decoded.value);
   }
-
-  /** Arrays and objects begin and end at the same bytes for both walkers, `distance` apart. */
-  private compareContainers(distance: number): void {
-    const { slots } = this.portable;
-    const given = this.overKernel.slots;
-    for (let slot = 0; slot < slots.count; slot++) {
-      if (slots.kinds[slot] !== SLOT_ARRAY && slots.kinds[slot] !== SLOT_OBJECT) continue;
-      const starts = given.starts[slot]! - slots.starts[slot]!;
-      const ends = given.ends[slot]! - slots.ends[slot]!;
-      if (starts !== distance || ends !== distance) throw new Error(`kernel has other bytes in slot ${slot}`);
-    }
-  }
-}
-
-function holdsElements(walker: PayloadWalker, slot: number, bytes: Uint8Array, value: readonly Value[]): boolean {
-  const { elements, slots } = walker;
-  // A pass that is abandoned leaves nothing behind.
-  elements.open(bytes, slots.starts[slot]!, slots.ends[slot]!, null, slot);
-  elements.next();
-  elements.open(bytes, slots.starts[slot]!, slots.ends[slot]!, null, slot);
-  for (const element of value) {
-    if (!elements.next() || !holds(walker, elements.slots, 0, bytes, element)) return false;
-  }
-  return !elements.next();
 }
 
 function holds(walker: PayloadWalker, slots: Slots, slot: number, bytes: Uint8Array, value: Value | symbol): boolean {
   const kind = slots.kinds[slot];
-  if (Array.isArray(value)) return kind === SLOT_ARRAY && slots.starts[slot]! <= slots.ends[slot]!;
-  if (value instanceof Map) return kind === SLOT_OBJECT && slots.starts[slot]! <= slots.ends[slot]!;
+  if (Array.isArray(value)) return kind === SLOT_ARRAY;
+  if (value instanceof Map) return kind === SLOT_OBJECT;
   if (kind === SLOT_ARRAY || kind === SLOT_OBJECT) return false;
   // Object.is inside: −0 is told from 0, an integer from a double by its type.
   return isDeepStrictEqual(slotValue(walker, slots, slot, bytes), value);

@@ -6,9 +6,8 @@ import { decodeCbor } from '../../src/codec/cbor/decode.js';
 import type { Decoded } from '../../src/codec/value.js';
 import type { DecoderLimits, PayloadWalker } from '../../src/codec/walker.js';
 import type { Path } from '../../src/core/path.js';
-import { ValueTape } from '../../src/core/value-tape.js';
 import { NO_REASON, type Reason } from '../../src/core/verdict.js';
-import { CBOR_ENGINES } from './cbor-engines.js';
+import { CBOR_ENGINES, kernel } from './binary-engines.js';
 import { compareLaid } from './tape-comparison.js';
 import { compareWithDecoded } from './walker-comparison.js';
 import { beginWatched, endWatched } from './watchdog.js';
@@ -25,7 +24,7 @@ export class CborTrial {
   private readonly walkers: readonly (readonly [name: string, walker: PayloadWalker])[];
   private stage = new Uint8Array(STAGE_BYTES_FIRST);
   /** One for all walkers, as a worker has. */
-  private readonly tape = new ValueTape();
+  private readonly tape = kernel.tape;
   private turn = 0;
 
   /** `paths` in order, without repeats. */
@@ -37,7 +36,7 @@ export class CborTrial {
 
   /** Every walker says what the decoder says; throws an `Error` that spells the payload otherwise. */
   check(payload: Uint8Array): Reason {
-    this.tape.clear();
+    this.tape.beginFor(this, this.turn);
     const start = this.turn % PLACES;
     const end = start + payload.length;
     if (this.stage.length < end + BEHIND_BYTES) this.stage = new Uint8Array((end + BEHIND_BYTES) * 2);

@@ -1,18 +1,11 @@
 /**
- * Validates and skips consecutive Avro scalars, and reads integers (docs/contract/laser-filter.md §5). The rules are
- * the same as in `src/codec/avro/{skip-scalars,varint}.ts`.
+ * Validates and skips consecutive Avro scalars, and reads integers (docs/contract/laser-filter.md §5).
  *
  * The skip functions return the address after the last value, or 0 if a value is malformed. `valuesLeft` is then the
  * number of unread values, including that one. Bytes past `end` may be loaded but never affect the result.
  */
+import { DOUBLE, FLOAT, INT, LONG, STRING } from './avro-image';
 import { isText } from './texts';
-
-// Kinds, as instructions name them: `src/codec/avro/instructions.ts`.
-const STRING: i32 = 1;
-const LONG: i32 = 2;
-const INT: i32 = 3;
-const DOUBLE: i32 = 4;
-const FLOAT: i32 = 5;
 
 const HIGH_BITS: u64 = ((<u64>0x80808080) << 32) | 0x80808080;
 // Masks for the low 7, 14 and 28 bits of lanes that are 16, 32 and 64 bits wide.

@@ -1,15 +1,12 @@
 /**
  * Executes a walk plan on an Avro datum. It validates every value and fills the slots of the wanted paths
  * (docs/contract/laser-filter.md §5). `src/codec/avro/instructions.ts` lists the instructions.
- * `src/codec/avro/machine.ts` executes the same programs and reports the same faults in the same order.
- *
- * An array's slot stores the program for one item in its high word, for the host's element cursor.
  *
  * Invariants: bytes outside the payload never affect the result. Open arrays, maps and record calls are kept on a
  * fixed-size stack, bounded by the depth limit. Every value is counted before the next loop or call, so the payload's
  * size and the value budget bound the work.
  */
-import { budget, codeAt, depthMax, entryOf, NONE, ordinalByKey, slotCount, symbolAt } from './avro-image';
+import { budget, codeAt, codeByKey, depthMax, entryOf, MAP, NONE, slotCount } from './avro-image';
 import {
   isInt,
   long,
@@ -23,6 +20,7 @@ import {
   skipStrings,
   valuesLeft,
 } from './avro-scalars';
+import { openSlot, putDouble, putLong, putSpan, putSymbol, putText, textStart } from './avro-values';
 import { AVRO_SLOTS_AT, WINDOW_AT } from './layout';
 import {
   clearSlots,
@@ -30,18 +28,11 @@ import {
   putEnd,
   putKind,
   putNumber,
-  putRange,
-  putWords,
   SLOT_ARRAY,
-  SLOT_DOUBLE,
   SLOT_FALSE,
   SLOT_INTEGER,
-  SLOT_INTEGER_WIDE,
-  SLOT_NEGATIVE_WIDE,
   SLOT_NULL,
   SLOT_OBJECT,
-  SLOT_STRING,
-  SLOT_STRING_ESCAPED,
 } from './slots';
 
 // Reasons: `src/core/verdict.ts`.
@@ -50,17 +41,12 @@ const MALFORMED: i32 = 6;
 const TOO_LARGE: i32 = 7;
 const TOO_DEEP: i32 = 8;
 
-/** The instruction code of MAP. */
-const MAP: i32 = 16;
-/** Stored instead of an item program if the items are raw bytes. */
-const BYTE_ITEMS: i32 = -1;
-
 // The operands of ARRAY and MAP, in bytes from the start of the instruction.
 const HEADER_SLOT: usize = 8;
 const HEADER_BODY: usize = 12;
 const HEADER_AFTER: usize = 16;
 const HEADER_FIRST: usize = 20;
-const HEADER_INNER: usize = 24;
+const HEADER_TYPE: usize = 24;
 const HEADER_TARGETS: usize = 28;
 
 /** Stack entry of an array or map: items left in the block, the block's end or 0, item index, next target's address. */
@@ -71,10 +57,9 @@ const CALL_BYTES: usize = 8;
 const STACK_LEVELS: i32 = 130;
 const STACK_AT: usize = memory.data(STACK_LEVELS * 24, 16);
 
-const SAFE_MAX: i64 = (1 << 53) - 1;
-
-/** Results of `readBlock`: the number of items, and the block's declared end or 0. */
+/** Results of `readBlock`: the number of items, the address of the first, and the block's declared end or 0. */
 let blockItems: i32 = 0;
+let itemsAt: usize = 0;
 let blockEnd: usize = 0;
 
 /**
@@ -97,6 +82,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
   let top = STACK_AT;
   /** Where BYTES or FIXED found their bytes; they end at `p`. */
   let spanStart: usize = 0;
+  let values: i32;
   for (;;) {
     switch (load<i32>(pc)) {
       case 0: // END
@@ -150,54 +136,42 @@ function run(entry: usize, start: usize, end: usize): i32 {
         pc += 12;
         continue;
       }
-      case 7: {
-        // STRINGS
-        const values = load<i32>(pc, 4);
+      case 7: // STRINGS
+        values = load<i32>(pc, 4);
         p = skipStrings(p, end, values);
         if (p == 0) return faultIn(pc, values, count);
         pc += 8 + ((<usize>values) << 2);
         continue;
-      }
-      case 8: {
-        // LONGS
-        const values = load<i32>(pc, 4);
+      case 8: // LONGS
+        values = load<i32>(pc, 4);
         p = skipLongs(p, end, values);
         if (p == 0) return faultIn(pc, values, count);
         pc += 8 + ((<usize>values) << 2);
         continue;
-      }
-      case 9: {
-        // INTS
-        const values = load<i32>(pc, 4);
+      case 9: // INTS
+        values = load<i32>(pc, 4);
         p = skipInts(p, end, values);
         if (p == 0) return faultIn(pc, values, count);
         pc += 8 + ((<usize>values) << 2);
         continue;
-      }
-      case 10: {
-        // DOUBLES
-        const values = load<i32>(pc, 4);
+      case 10: // DOUBLES
+        values = load<i32>(pc, 4);
         p = skipDoubles(p, end, values);
         if (p == 0) return faultIn(pc, values, count);
         pc += 8 + ((<usize>values) << 2);
         continue;
-      }
-      case 11: {
-        // FLOATS
-        const values = load<i32>(pc, 4);
+      case 11: // FLOATS
+        values = load<i32>(pc, 4);
         p = skipFloats(p, end, values);
         if (p == 0) return faultIn(pc, values, count);
         pc += 8 + ((<usize>values) << 2);
         continue;
-      }
-      case 12: {
-        // BOOLEANS
-        const values = load<i32>(pc, 4);
+      case 12: // BOOLEANS
+        values = load<i32>(pc, 4);
         p = skipBooleans(p, end, values);
         if (p == 0) return faultIn(pc, values, count);
         pc += 8 + ((<usize>values) << 2);
         continue;
-      }
       case 13: {
         // UNION
         count += load<i32>(pc, 4);
@@ -254,12 +228,8 @@ function run(entry: usize, start: usize, end: usize): i32 {
         }
         const past = skipStrings(p, end, 1);
         if (past == 0) return MALFORMED;
-        const node = load<i32>(header, HEADER_INNER);
-        if (node != NONE) {
-          const key = textStart(p, past);
-          const ordinal = ordinalByKey(node, key, <u32>(past - key));
-          if (ordinal != NONE) pc = codeAt(load<u32>(header + ((<usize>ordinal) << 2), HEADER_TARGETS));
-        }
+        const key = textStart(p, past);
+        pc = codeByKey(header + HEADER_TARGETS, key, <i32>(past - key), pc);
         p = past;
         continue;
       }
@@ -272,10 +242,8 @@ function run(entry: usize, start: usize, end: usize): i32 {
         store<u32>(top, <u32>(pc + HEADER_TARGETS), 12);
         top += LOOP_BYTES;
         const slot = load<i32>(pc, HEADER_SLOT);
-        if (slot != NONE) {
-          if (load<i32>(pc) == MAP) openObject(slot, p);
-          else openArray(slot, p, load<i32>(pc, HEADER_INNER));
-        }
+        if (slot != NONE)
+          openSlot(slot, load<i32>(pc) == MAP ? SLOT_OBJECT : SLOT_ARRAY, p, load<i32>(pc, HEADER_TYPE));
         pc = codeAt(load<u32>(pc, HEADER_FIRST));
         continue;
       }
@@ -284,7 +252,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
         count += load<i32>(pc, 4);
         if (count > budget()) return TOO_LARGE;
         const slot = load<i32>(pc, 8);
-        if (slot != NONE) openArray(slot, p, load<i32>(pc, 12));
+        if (slot != NONE) openSlot(slot, SLOT_ARRAY, p, load<i32>(pc, 12));
         for (;;) {
           let items = <i32>load<u8>(p);
           // PERF: nearly all block heads are one byte, and calling `readBlock` would cost more than the rest of the
@@ -379,8 +347,8 @@ function run(entry: usize, start: usize, end: usize): i32 {
         continue;
       }
       case 27: // OBJECT
-        openObject(load<i32>(pc, 8), p);
-        pc += 12;
+        openSlot(load<i32>(pc, 8), SLOT_OBJECT, p, load<i32>(pc, 12));
+        pc += 16;
         continue;
       case 28: // OBJECT_END
         putEnd(load<i32>(pc, 8), p - WINDOW_AT);
@@ -404,9 +372,6 @@ function faultIn(pc: usize, values: i32, count: i32): i32 {
   return fault(count + load<i32>(pc + ((<usize>(values - valuesLeft)) << 2), 8));
 }
 
-/** The address of the first item in the block that was read last. */
-let itemsAt: usize = 0;
-
 /** Reads a block head. `left` is the remaining value budget. Returns a reason or NO_REASON. */
 function readBlock(from: usize, end: usize, left: i32): i32 {
   blockEnd = 0;
@@ -422,51 +387,4 @@ function readBlock(from: usize, end: usize, left: i32): i32 {
     blockEnd = itemsAt + <usize>long;
   }
   return NO_REASON;
-}
-
-/** Returns the address after the length prefix of the string at `from`…`past`. */
-function textStart(from: usize, past: usize): usize {
-  return load<u8>(from) < 0x80 ? from + 1 : readLong(from, past);
-}
-
-function putText(slot: i32, from: usize, past: usize): void {
-  putKind(slot, SLOT_STRING);
-  putRange(slot, textStart(from, past) - WINDOW_AT, past - WINDOW_AT);
-}
-
-function putLong(slot: i32): void {
-  if (long >= -SAFE_MAX && long <= SAFE_MAX) {
-    putKind(slot, SLOT_INTEGER);
-    putNumber(slot, <f64>long);
-    return;
-  }
-  putKind(slot, long < 0 ? SLOT_NEGATIVE_WIDE : SLOT_INTEGER_WIDE);
-  putWords(slot, <u64>long);
-}
-
-function putDouble(slot: i32, value: f64): void {
-  putKind(slot, SLOT_DOUBLE);
-  putNumber(slot, value);
-}
-
-function putSymbol(slot: i32, symbol: i32): void {
-  const at = symbolAt(symbol);
-  putKind(slot, SLOT_STRING_ESCAPED);
-  putRange(slot, load<u32>(at), load<u32>(at, 4));
-}
-
-function openObject(slot: i32, start: usize): void {
-  putKind(slot, SLOT_OBJECT);
-  putRange(slot, start - WINDOW_AT, start - WINDOW_AT);
-}
-
-function openArray(slot: i32, start: usize, items: i32): void {
-  putKind(slot, SLOT_ARRAY);
-  putRange(slot, start - WINDOW_AT, start - WINDOW_AT);
-  putWords(slot, (<u64>(<u32>items)) << 32);
-}
-
-function putSpan(slot: i32, start: usize, end: usize): void {
-  openArray(slot, start, BYTE_ITEMS);
-  putEnd(slot, end - WINDOW_AT);
 }

@@ -1,17 +1,17 @@
 /**
- * Detects duplicate keys in the CBOR maps that are open during a walk (docs/contract/laser-filter.md §5).
+ * Detects duplicate keys in the small CBOR maps that are open during a walk (docs/contract/laser-filter.md §5).
  *
  * Each nesting level has a hash table with linear probing. A cell holds a key's address and the stamp of its map.
  * Stamps are unique, even across walks, so the table doesn't need clearing between maps.
  *
- * Invariant: a map has at most SMALL_MAP_KEYS keys, so a table is at most a quarter full. Even if all keys are crafted
- * to collide, they average 32 comparisons each.
+ * Invariant: a map has at most SMALL_MAP_KEYS keys, so a table is at most a quarter full. A secret factor picks the
+ * cell, so only keys with the same 64-bit hash can be crafted to collide. Those are long, and average 32 comparisons.
  */
 import { argumentAt, contentAt } from './cbor-heads';
-import { isSame } from './cbor-tree';
+import { cellFactor, isSame } from './cbor-tree';
 import { CBOR_CELLS_AT, CBOR_CELLS_BYTES } from './layout';
 
-/** The kernel leaves maps with more keys than this to the portable walker. */
+/** Maps with more keys than this are checked by `cbor-wide-keys.ts`. */
 export const SMALL_MAP_KEYS: i32 = 64;
 /** Cells of a level: 256 of eight bytes. */
 export const LEVEL_BYTES_LOG: usize = 11;
@@ -36,7 +36,7 @@ export function nextStamp(): u32 {
 
 /** Returns the first cell to try for a hash. */
 export function cellOf(cells: usize, hash: u64): usize {
-  return cells + ((<usize>(hash >> 53)) & CELL_OFFSETS);
+  return cells + ((<usize>((hash * cellFactor()) >> 53)) & CELL_OFFSETS);
 }
 export function isTaken(cell: usize, stamp: u32): bool {
   return load<u32>(cell, 4) == stamp;
@@ -52,9 +52,13 @@ export function freeCell(cells: usize, taken: usize, stamp: u32, key: usize, pas
   const length = <u32>(past - start);
   let cell = taken;
   while (isTaken(cell, stamp)) {
-    const other: usize = load<u32>(cell);
-    if (<u32>argumentAt(other) == length && isSame(contentAt(other), start, length)) return 0;
+    if (isKey(load<u32>(cell), start, length)) return 0;
     cell = cells + ((cell + 8 - cells) & CELL_OFFSETS);
   }
   return cell;
+}
+
+/** True if the key whose head is at `key` has the `length` bytes at `start`. The same length can have several heads. */
+export function isKey(key: usize, start: usize, length: u32): bool {
+  return <u32>argumentAt(key) == length && isSame(contentAt(key), start, length);
 }

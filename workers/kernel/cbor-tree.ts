@@ -2,8 +2,8 @@
  * Reads the wanted paths at `CBOR_IMAGE_AT`: a tree of keys and indexes whose nodes are identified by address. The host
  * builds it in `src/codec/cbor/kernel-tree.ts`.
  *
- * The header has 32-bit words for the payload size limit, the depth limit and the slots per record. The root node
- * follows it. A node's keyed children are in a chained hash table.
+ * The header has 32-bit words for the payload size limit, the depth limit and the slots per record. Random bytes
+ * for the duplicate checks follow, and then the root node. A node's keyed children are in a chained hash table.
  */
 import { shortText, SHORT_TEXT_BYTES } from './cbor-heads';
 import { CBOR_IMAGE_AT } from './layout';
@@ -11,7 +11,9 @@ import { CBOR_IMAGE_AT } from './layout';
 /** No node. */
 export const NO_NODE: usize = 0;
 /** The node of the whole payload. */
-export const ROOT: usize = CBOR_IMAGE_AT + 16;
+export const ROOT: usize = CBOR_IMAGE_AT + 48;
+/** The address of 16 secret bytes. */
+export const SEED_AT: usize = CBOR_IMAGE_AT + 16;
 
 /** Must match the hash in `src/codec/cbor/kernel-tree.ts`. */
 const SECOND_FACTOR: u64 = ((<u64>0x9e3779b9) << 32) | 0x7f4a7c15;
@@ -25,6 +27,10 @@ export function depthMax(): usize {
 }
 export function slotCount(): usize {
   return load<u32>(CBOR_IMAGE_AT, 8);
+}
+/** Returns a secret odd number. */
+export function cellFactor(): u64 {
+  return load<u64>(CBOR_IMAGE_AT, 32) | 1;
 }
 
 /** Slot of the value at a node, or a negative number. */

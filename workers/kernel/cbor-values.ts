@@ -40,7 +40,8 @@ export function putItem(node: usize, from: usize, past: usize): void {
   }
 }
 
-function putValue(slot: i32, head: u32, from: usize, past: usize): void {
+/** Fills a slot or tape cell from the item at `from`…`past`, whose first byte is `head`. */
+export function putValue(slot: i32, head: u32, from: usize, past: usize): void {
   if (head >= SIMPLE) putSimple(slot, head, from);
   else if (head < BYTES) putInteger(slot, head >= NEGATIVE, argumentAt(from));
   else if (head >= TEXT && head < ARRAY) {

@@ -1,6 +1,6 @@
 /**
  * The kernel's CBOR walker. It reads a payload once, validates all of it, and fills the slots of the wanted paths
- * (docs/contract/laser-filter.md §5). `src/codec/cbor/walker.ts` is the portable equivalent.
+ * (docs/contract/laser-filter.md §5).
  *
  * Invariants: bytes past the payload may be loaded but never affect the result. The walk is a single loop with one
  * stack entry per nesting level. It reports the first error in reading order: a duplicate key comes before its value,
@@ -38,7 +38,7 @@ import {
   slotOf,
 } from './cbor-tree';
 import { putItem } from './cbor-values';
-import { ASKS_WALKER } from './json';
+import { beginWideMaps, closeWideMap, closeWideMaps, openWideMap, pushWideKey } from './cbor-wide-keys';
 import { CBOR_CELLS_AT, CBOR_SLOTS_AT, WINDOW_AT } from './layout';
 import { openRow, putEnd, putKind, putRange, SLOT_ARRAY, SLOT_OBJECT } from './slots';
 import { isText } from './texts';
@@ -57,18 +57,19 @@ const LEVELS: usize = memory.data(128 * 32, 16);
 const LEVEL_BYTES: usize = 32;
 const LEVEL_BYTES_BITS: usize = 5;
 
-/** The value of `cells` inside an array, which has no key table. */
+/** The value of `cells` inside an array and inside a wide map, which have no key table. */
 const IN_ARRAY: usize = 0;
+const IN_WIDE_MAP: usize = 1;
 
-/**
- * Walks the payload at `start`…`end` of the window. Returns a reason, or ASKS_WALKER if a map has too many keys, or
- * NO_REASON after filling the slots.
- */
+/** Walks the payload at `start`…`end` of the window. Returns a reason, or NO_REASON after filling the slots. */
 export function walkCbor(start: i32, end: i32): i32 {
   if (<usize>(end - start) > payloadBytesMax()) return TOO_LARGE;
   openRow(CBOR_SLOTS_AT, 1, slotCount(), 0);
   beginMaps();
-  return walk(WINDOW_AT + <usize>start, WINDOW_AT + <usize>end);
+  beginWideMaps();
+  const reason = walk(WINDOW_AT + <usize>start, WINDOW_AT + <usize>end);
+  // A wide map that is still open may have had a duplicate key, which comes first.
+  return reason == TOO_DEEP && !closeWideMaps() ? MALFORMED : reason;
 }
 
 function walk(start: usize, end: usize): i32 {
@@ -90,6 +91,7 @@ function walk(start: usize, end: usize): i32 {
   while (true) {
     if (left == 0) {
       if (level == LEVELS) return p == end ? NO_REASON : MALFORMED;
+      if (cells == IN_WIDE_MAP && !closeWideMap()) return MALFORMED;
       level -= LEVEL_BYTES;
       left = load<i32>(level);
       cells = load<u32>(level, 4);
@@ -118,12 +120,15 @@ function walk(start: usize, end: usize): i32 {
         const from = contentAt(key);
         hash = hashOfText(from, <u32>(p - from));
       }
-      let cell = cellOf(cells, hash);
-      if (isTaken(cell, stamp)) {
-        cell = freeCell(cells, cell, stamp, key, p);
-        if (cell == 0) return MALFORMED;
+      if (cells == IN_WIDE_MAP) pushWideKey(key);
+      else {
+        let cell = cellOf(cells, hash);
+        if (isTaken(cell, stamp)) {
+          cell = freeCell(cells, cell, stamp, key, p);
+          if (cell == 0) return MALFORMED;
+        }
+        putKey(cell, stamp, key);
       }
-      putKey(cell, stamp, key);
       if (isMarked(marks, hash)) {
         const from = contentAt(key);
         child = childByKey(node, hash, from, <u32>(p - from));
@@ -165,10 +170,14 @@ function walk(start: usize, end: usize): i32 {
             wantedLeft = leftAtFirst(wanted, left);
           }
         } else {
-          if (count > SMALL_MAP_KEYS) return ASKS_WALKER;
           if (node != NO_NODE) marks = keyMarksOf(node);
-          cells = CBOR_CELLS_AT + ((level - LEVELS) << (LEVEL_BYTES_LOG - LEVEL_BYTES_BITS));
-          stamp = nextStamp();
+          if (count > SMALL_MAP_KEYS) {
+            cells = IN_WIDE_MAP;
+            openWideMap();
+          } else {
+            cells = CBOR_CELLS_AT + ((level - LEVELS) << (LEVEL_BYTES_LOG - LEVEL_BYTES_BITS));
+            stamp = nextStamp();
+          }
         }
         level += LEVEL_BYTES;
         continue;

@@ -34,6 +34,11 @@ export {
   NEEDLES_BYTES,
   PACKED_AT,
   PACKED_BYTES,
+  PART_AT,
+  PART_BYTES,
+  PART_CELLS,
+  PART_ENDS_AT,
+  PART_ENDS_BYTES,
   PATH_IMAGE_AT,
   PATH_IMAGE_BYTES,
   PATH_SLOTS_AT,
@@ -54,7 +59,9 @@ export {
   WINDOW_BYTES,
 } from './layout';
 export { walkAvro } from './avro';
+export { beginAvroValue, layAvro, layAvroPart } from './avro-tape';
 export { walkCbor } from './cbor';
+export { beginCborValue, layCbor, layCborPart } from './cbor-tape';
 export { foldCrc32c } from './crc32c';
 export { readFrames } from './frames';
 export { readHeader, readHeaders } from './headers';

@@ -56,16 +56,25 @@ export const ODDS_BYTES: usize = (PAYLOAD_BYTES / 64) * 32 + 16 * KIB;
  * loading an image takes longer than walking a record.
  */
 export const CBOR_IMAGE_AT: usize = ODDS_AT + ODDS_BYTES;
-export const CBOR_IMAGE_BYTES: usize = 256 * KIB;
+export const CBOR_IMAGE_BYTES: usize = 1024 * KIB;
 export const CBOR_SLOTS_AT: usize = CBOR_IMAGE_AT + CBOR_IMAGE_BYTES;
-export const CBOR_SLOTS_BYTES: usize = 64 * KIB;
+export const CBOR_SLOTS_BYTES: usize = 512 * KIB;
 /** Cells for the keys of maps, a table for each level of nesting: see `cbor-keys.ts`. */
 export const CBOR_CELLS_AT: usize = CBOR_SLOTS_AT + CBOR_SLOTS_BYTES;
 export const CBOR_CELLS_BYTES: usize = 256 * KIB;
-export const AVRO_IMAGE_AT: usize = CBOR_CELLS_AT + CBOR_CELLS_BYTES;
-export const AVRO_IMAGE_BYTES: usize = 512 * KIB;
+/**
+ * The stack of keys and the hash table of `cbor-wide-keys.ts`. The table's size is a power of two. It has 16 million
+ * cells, and a payload has room for about 6 million distinct keys.
+ */
+export const CBOR_WIDE_KEYS_AT: usize = CBOR_CELLS_AT + CBOR_CELLS_BYTES;
+export const CBOR_WIDE_KEYS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
+export const CBOR_WIDE_CELLS_AT: usize = CBOR_WIDE_KEYS_AT + CBOR_WIDE_KEYS_BYTES;
+export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
+/** Room for the largest plan, which has 16 MiB, and for its types. */
+export const AVRO_IMAGE_AT: usize = CBOR_WIDE_CELLS_AT + CBOR_WIDE_CELLS_BYTES;
+export const AVRO_IMAGE_BYTES: usize = 20 * 1024 * KIB;
 export const AVRO_SLOTS_AT: usize = AVRO_IMAGE_AT + AVRO_IMAGE_BYTES;
-export const AVRO_SLOTS_BYTES: usize = 64 * KIB;
+export const AVRO_SLOTS_BYTES: usize = 512 * KIB;
 export const PROTOBUF_IMAGE_AT: usize = AVRO_SLOTS_AT + AVRO_SLOTS_BYTES;
 export const PROTOBUF_IMAGE_BYTES: usize = 512 * KIB;
 export const PROTOBUF_SLOTS_AT: usize = PROTOBUF_IMAGE_AT + PROTOBUF_IMAGE_BYTES;
@@ -86,12 +95,18 @@ export const NEEDLES_BYTES: usize = 4 * KIB;
 export const TAPE_CELLS: i32 = 64 * 1024 - 360;
 export const TAPE_AT: usize = NEEDLES_AT + NEEDLES_BYTES;
 export const TAPE_BYTES: usize = 38 * 64 * KIB;
+/** One part of a value that is too large for the tape, and the containers that end in it: see `tape-cells.ts`. */
+export const PART_CELLS: i32 = 8 * 1024 - 360;
+export const PART_AT: usize = TAPE_AT + TAPE_BYTES;
+export const PART_BYTES: usize = 38 * 8 * KIB;
+export const PART_ENDS_AT: usize = PART_AT + PART_BYTES;
+export const PART_ENDS_BYTES: usize = 4 * KIB;
 
 /**
  * The read buffer for segments whose batches must be unpacked into the window, one at a time. Kafka's default batch
  * limit is 1 MiB plus 12 bytes.
  */
-export const PACKED_AT: usize = TAPE_AT + TAPE_BYTES;
+export const PACKED_AT: usize = PART_ENDS_AT + PART_ENDS_BYTES;
 export const PACKED_BYTES: usize = 1088 * KIB;
 
 /**

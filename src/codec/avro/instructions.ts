@@ -1,5 +1,5 @@
 /**
- * The instruction set of an Avro walk plan. The planner writes these instructions and the machine executes them.
+ * The instruction set of an Avro walk plan. The planner writes these instructions and the kernel executes them.
  *
  * An instruction is a sequence of words, starting with its code. A word shown as `+` or `begun` is the number of values
  * started since the last instruction with a `+`. A `+` is added to the value count when the instruction executes; a
@@ -10,9 +10,9 @@
  *     STRINGS    n begun×n                values of one type, one after another, all unwanted; likewise LONGS … BOOLEANS
  *     UNION      + size (target added)×size           `added`: values started on the way to `target`
  *     NEXT       + header                             the next item of the ARRAY or MAP at `header`
- *     ARRAY      + slot body after first items (index target)… −1 0
- *     MAP        + slot body after first node target…           targets by the ordinal of the node's children
- *     LEAVES     + slot items kind        an array of scalars, none wanted by index
+ *     ARRAY      + slot body after first type (index target)… −1 0
+ *     MAP        + slot body after first type n (length key target)×n        sorted by length, then by bytes
+ *     LEAVES     + slot type kind         an array of scalars, none wanted by index
  *     CALL       + target levels          the program of a record, `levels` below the one that runs
  *     RETURN     +
  *     JUMP       + target
@@ -22,13 +22,13 @@
  *     BYTES      begun slot               slot is NONE if it is unwanted
  *     FIXED      begun slot size
  *     PICK       begun slot index         one of the bytes that BYTES or FIXED just read
- *     ENUM       begun slot size symbols              `symbols`: place of the first in `symbolStarts`
- *     OBJECT     begun slot               a wanted record begins
+ *     ENUM       begun slot size symbols              `symbols`: index of the first in the type table's names
+ *     OBJECT     begun slot type          a wanted record begins
  *     OBJECT_END begun slot
  *     CLEAR      begun from to            slots that an earlier entry under the same key may have filled
  *
- * In ARRAY, MAP and LEAVES, `slot` and `node` may be NONE. `items` is the program that reads one element, or NONE if
- * the array itself is not wanted.
+ * `type` is the value's entry in the type table (`type-table.ts`). In ARRAY, MAP and LEAVES, `slot` and `type` are NONE
+ * if the value itself is not wanted.
  */
 export const END = 0;
 export const STRING = 1;
@@ -61,14 +61,23 @@ export const OBJECT = 27;
 export const OBJECT_END = 28;
 export const CLEAR = 29;
 
+/** The instruction that reads each scalar type. The code also serves as the scalar's kind. */
+export const SCALARS = {
+  boolean: BOOLEAN,
+  int: INT,
+  long: LONG,
+  float: FLOAT,
+  double: DOUBLE,
+  string: STRING,
+} as const;
+
+/** Sizes and indexes are capped here, since no payload is that large. */
+export const OPERAND_MAX = 0x7fffffff;
+
 /** Add this to the instruction that reads one value to get the one that skips several: STRING becomes STRINGS. */
 export const SPAN_OF = STRINGS - STRING;
 
 /** The operands of ARRAY and MAP, in words from the start of the instruction. */
-export const HEADER_SLOT = 2;
 export const HEADER_BODY = 3;
 export const HEADER_AFTER = 4;
 export const HEADER_FIRST = 5;
-/** `items` or `node`. */
-export const HEADER_INNER = 6;
-export const HEADER_TARGETS = 7;

@@ -1,44 +1,24 @@
-/**
- * Serializes an Avro walk plan and the wanted paths for the kernel. `workers/kernel/avro-image.ts` reads the image and
- * documents its layout.
- */
-import type { PathTrie } from '../path-trie.js';
+/** Serializes an Avro walk plan for the kernel. `workers/kernel/avro-image.ts` reads the image and documents its layout. */
 import type { DecoderLimits } from '../walker.js';
 import type { AvroPlan } from './plan.js';
 
 const HEADER_WORDS = 8;
-const NODE_WORDS = 8;
 /** The kernel compares keys eight bytes at a time. */
 const PADDING_BYTES = 8;
 
-/** The image of `plan` and `trie`, for `count` slots. */
-export function avroImage(plan: AvroPlan, trie: PathTrie, limits: DecoderLimits, count: number): Uint8Array {
-  const nodes = trie.slotOf.length;
-  const entriesAt = HEADER_WORDS + plan.code.length;
-  const symbolStartsAt = entriesAt + plan.entries.length;
-  const nodesAt = symbolStartsAt + plan.symbolStarts.length;
-  const bucketsAt = nodesAt + nodes * NODE_WORDS;
-  const keysAt = (bucketsAt + trie.table.length) * 4;
-  const words = new Int32Array(Math.ceil((keysAt + trie.keyBytes.length + PADDING_BYTES) / 4));
-  words.set([limits.maxPayloadBytes, limits.maxDepth, count, entriesAt * 4, symbolStartsAt * 4, nodesAt * 4, keysAt]);
-  words.set(plan.code, HEADER_WORDS);
-  words.set(plan.entries, entriesAt);
-  words.set(plan.symbolStarts, symbolStartsAt);
-  for (let node = 0; node < nodes; node++) {
-    words.set(
-      [
-        (bucketsAt + trie.tableStart[node]!) * 4,
-        trie.tableMask[node]!,
-        trie.nextInBucket[node]!,
-        trie.keyStart[node]!,
-        trie.keyLength[node]!,
-        plan.ordinals[node]!,
-      ],
-      nodesAt + node * NODE_WORDS,
-    );
-  }
-  words.set(trie.table, bucketsAt);
+/** Returns the image of `plan`, for `count` slots. */
+export function avroImage({ code, entries, types, keys }: AvroPlan, limits: DecoderLimits, count: number): Uint8Array {
+  const entriesAt = HEADER_WORDS + code.length;
+  const nameStartsAt = entriesAt + entries.length;
+  const typesAt = nameStartsAt + types.nameStarts.length;
+  const keysAt = typesAt + types.words.length;
+  const words = new Int32Array(keysAt + Math.ceil((keys.length + PADDING_BYTES) / 4));
+  words.set([limits.maxPayloadBytes, limits.maxDepth, count, entriesAt * 4, nameStartsAt * 4, typesAt * 4, keysAt * 4]);
+  words.set(code, HEADER_WORDS);
+  words.set(entries, entriesAt);
+  words.set(types.nameStarts, nameStartsAt);
+  words.set(types.words, typesAt);
   const image = new Uint8Array(words.buffer);
-  image.set(trie.keyBytes, keysAt);
+  image.set(keys, keysAt * 4);
   return image;
 }

@@ -1,81 +1,78 @@
 /**
  * The Avro walker that executes its plan in the WebAssembly kernel. Each call walks one payload into one row of slots.
  *
- * It falls back to the portable walker, with results in the same slots, if the payload is outside the kernel's window
- * or if the plan or slots don't fit the kernel's regions.
+ * Enum symbols and field names aren't in the payload. Slots and cells point into the plan's table of names instead, and
+ * `unescape` copies them from there.
  *
  * Invariant: if another walker has used the kernel, this one reloads its image before walking.
  */
 import type { Kernel } from '../../core/kernel.js';
+import { DEPTH_CEILING } from '../../core/limits.js';
 import type { Path } from '../../core/path.js';
 import { SLOT_BYTES, Slots } from '../../core/slots.js';
 import type { ValueTape } from '../../core/value-tape.js';
-import { NO_REASON, type Reason } from '../../core/verdict.js';
-import type { DecoderLimits, SchemaWalker } from '../walker.js';
-import type { AvroElements } from './elements.js';
+import type { Reason } from '../../core/verdict.js';
+import { Adapter } from '../adapter.js';
+import { KernelWalker } from '../kernel-walker.js';
+import type { NameTable } from '../name-table.js';
+import { PathTrie } from '../path-trie.js';
+import { TapeParts } from '../tape-parts.js';
+import type { DecoderLimits } from '../walker.js';
+import { avroDecoder } from './decode.js';
+import { avroImage } from './kernel-image.js';
+import { planWalk } from './plan.js';
 import type { AvroSchema } from './schema.js';
-import { AvroWalker } from './walker.js';
 
-export class AvroKernelWalker implements SchemaWalker {
-  /** Always false, because this walker has no needle gate. */
-  readonly isBarren = false;
-  readonly slots: Slots;
-  readonly elements: AvroElements;
-  private readonly kernel: Kernel;
-  private readonly portable: AvroWalker;
-  /** Null if the plan or slots don't fit the kernel's regions. */
-  private readonly image: Uint8Array | null;
-  private schema = 0;
+export class AvroKernelWalker extends KernelWalker {
+  private readonly image: Uint8Array;
+  private readonly names: NameTable;
+  /** Made for the first value that needs it. */
+  private parts: TapeParts | null = null;
 
-  /** Takes the kernel, then the same arguments as `AvroWalker`. */
+  /** Refuses with `invalid_request` and `limit` if the schemas and paths together make too large a plan. */
   constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, schemas: readonly AvroSchema[]) {
     const { AVRO_IMAGE_BYTES, AVRO_SLOTS_AT, AVRO_SLOTS_BYTES } = kernel.exports;
-    this.kernel = kernel;
-    this.portable = new AvroWalker(paths, limits, schemas);
-    const image = this.portable.kernelImage();
-    const fits =
-      image.length <= AVRO_IMAGE_BYTES.value &&
-      paths.length * SLOT_BYTES <= AVRO_SLOTS_BYTES.value &&
-      limits.maxPayloadBytes <= kernel.window.length;
-    this.image = fits ? image : null;
-    this.slots = fits
-      ? new Slots(paths.length, { buffer: kernel.buffer, at: AVRO_SLOTS_AT.value, rows: 1 })
-      : this.portable.slots;
-    this.elements = fits ? this.portable.elementsOf(this.slots) : this.portable.elements;
+    const count = paths.length;
+    const maxDepth = Math.min(limits.maxDepth, DEPTH_CEILING);
+    const plan = planWalk(new PathTrie(paths), schemas, maxDepth);
+    const image = avroImage(plan, { ...limits, maxDepth }, count);
+    const fits = image.length <= AVRO_IMAGE_BYTES.value && count * SLOT_BYTES <= AVRO_SLOTS_BYTES.value;
+    const slots = new Slots(count, fits ? { buffer: kernel.buffer, at: AVRO_SLOTS_AT.value, rows: 1 } : undefined);
+    super(kernel, new Adapter(paths, limits, schemas.map(avroDecoder), slots));
+    this.image = image;
+    this.names = plan.types.names;
   }
 
-  get unescaped(): Uint8Array {
-    return this.portable.unescaped;
-  }
-
-  unescape(bytes: Uint8Array, start: number, end: number): number {
-    return this.portable.unescape(bytes, start, end);
-  }
-
-  lay(tape: ValueTape, bytes: Uint8Array, slot: number): void {
-    this.portable.lay(tape, bytes, slot);
-  }
-
-  chooseSchema(index: number): void {
-    this.schema = index;
-    this.portable.chooseSchema(index);
-  }
-
-  walk(bytes: Uint8Array, start: number, end: number): Reason {
-    const { image, kernel } = this;
-    if (image !== null && bytes === kernel.window) {
-      if (kernel.avroOwner !== this) this.load(image);
-      this.portable.begin(start, end);
-      return kernel.exports.walkAvro(start, end, this.schema) as Reason;
-    }
-    const reason = this.portable.walk(bytes, start, end);
-    if (image !== null && reason === NO_REASON) this.slots.takeRow(this.portable.slots);
-    return reason;
-  }
-
-  private load(image: Uint8Array): void {
+  protected walkWindow(start: number, end: number): Reason {
     const { kernel } = this;
-    new Uint8Array(kernel.buffer).set(image, kernel.exports.AVRO_IMAGE_AT.value);
-    kernel.avroOwner = this;
+    if (kernel.avroOwner !== this) {
+      new Uint8Array(kernel.buffer).set(this.image, kernel.exports.AVRO_IMAGE_AT.value);
+      kernel.avroOwner = this;
+    }
+    return kernel.exports.walkAvro(start, end, this.schema) as Reason;
+  }
+
+  protected unescapeWindow(start: number, end: number): number {
+    const length = this.names.copy(start, end);
+    this.unescaped = this.names.copied;
+    return length;
+  }
+
+  protected layWindow(tape: ValueTape, slot: number): void {
+    const { kernel, slots } = this;
+    const { exports } = kernel;
+    const start = slots.starts[slot]!;
+    const end = slots.ends[slot]!;
+    const type = slots.low[slot]! | 0;
+    const count = tape === kernel.tape && !tape.hasGrown ? exports.layAvro(start, end, type, tape.count) : 0;
+    if (count > 0) tape.count = count;
+    else {
+      exports.beginAvroValue(start, end, type);
+      (this.parts ??= new TapeParts(kernel, exports.layAvroPart)).lay(tape);
+    }
+  }
+
+  protected disown(): void {
+    this.kernel.avroOwner = null;
   }
 }

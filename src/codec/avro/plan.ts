@@ -1,5 +1,5 @@
 /**
- * Compiles writer schemas and wanted paths into a walk plan: one flat program for `AvroMachine` and the kernel.
+ * Compiles writer schemas and wanted paths into a walk plan: one flat program for the kernel.
  *
  * Nested records are inlined, so a datum is mostly read by going straight through the program. A record becomes a
  * procedure if it is recursive, or if it is large and used more than once. There is one procedure for each node of the
@@ -13,14 +13,9 @@ import { refuse } from '../../core/error-codes.js';
 import { AVRO_PLAN_WORDS_MAX } from '../../core/limits.js';
 import { NONE, type PathTrie } from '../path-trie.js';
 import * as op from './instructions.js';
-import type { AvroArray, AvroEnum, AvroMap, AvroRecord, AvroSchema, AvroType, AvroUnion } from './schema.js';
+import type { AvroArray, AvroMap, AvroRecord, AvroSchema, AvroType, AvroUnion } from './schema.js';
 import { SchemaSurvey } from './survey.js';
-
-/** The pseudo-node of an array element that is read on its own. It fills slot 0 and has no wanted children. */
-const ELEMENT = -2;
-
-/** Sizes and indexes are capped here, since no payload is that large. */
-const INT32_MAX = 0x7fffffff;
+import { TypeTable } from './type-table.js';
 
 const ROOT = 0;
 
@@ -28,25 +23,14 @@ const ROOT = 0;
 const SMALL_RECORD_TYPES = 32;
 const SMALL_PROGRAM_WORDS = 16_384;
 
-/** The instruction that reads each scalar type. The code also serves as the scalar's kind. */
-export const SCALARS = {
-  boolean: op.BOOLEAN,
-  int: op.INT,
-  long: op.LONG,
-  float: op.FLOAT,
-  double: op.DOUBLE,
-  string: op.STRING,
-} as const;
-
 export interface AvroPlan {
-  readonly code: Int32Array;
+  readonly code: readonly number[];
   /** Where the program of each schema starts. */
-  readonly entries: Int32Array;
-  /** Symbols of wanted enums, one after another in UTF-8: symbol `i` from `symbolStarts[i]` to `symbolStarts[i + 1]`. */
-  readonly symbols: Uint8Array;
-  readonly symbolStarts: Int32Array;
-  /** For each node of the path tree, its index among its parent's keyed children. */
-  readonly ordinals: Int32Array;
+  readonly entries: readonly number[];
+  /** The types of the wanted values. */
+  readonly types: TypeTable;
+  /** The wanted keys in UTF-8, which MAP instructions point into. */
+  readonly keys: Uint8Array;
 }
 
 /**
@@ -54,8 +38,8 @@ export interface AvroPlan {
  */
 export function planWalk(trie: PathTrie, schemas: readonly AvroSchema[], maxDepth: number): AvroPlan {
   const planner = new Planner(trie, maxDepth);
-  const entries = Int32Array.from(schemas, ({ root }) => planner.program(root));
-  return planner.finish(entries);
+  const entries = schemas.map(({ root }) => planner.program(root));
+  return { code: planner.words, entries, types: planner.types, keys: trie.keyBytes };
 }
 
 /** A procedure that will be written later, and the words to patch with its address. */
@@ -66,19 +50,16 @@ interface Waiting {
 }
 
 class Planner {
+  readonly words: number[] = [];
+  readonly types = new TypeTable();
   private readonly trie: PathTrie;
   private readonly maxDepth: number;
-  private readonly ordinals: Int32Array;
-  private readonly words: number[] = [];
-  private readonly symbolBytes: number[] = [];
-  private readonly symbolStarts: number[] = [0];
-  private readonly symbolPlaces = new Map<AvroEnum, number>();
   private readonly encoder = new TextEncoder();
   /** The survey of the current schema. */
   private survey = new SchemaSurvey({ kind: 'null' });
   private isDepthBound = false;
-  /** Programs of records by node of the path tree, and of elements under ELEMENT. */
-  private programs = new Map<AvroRecord | AvroArray, Map<number, Waiting>>();
+  /** Programs of records by node of the path tree. */
+  private programs = new Map<AvroRecord, Map<number, Waiting>>();
   private waiting: Waiting[] = [];
   /** Values begun since the last instruction that counted. */
   private pending = 0;
@@ -92,7 +73,6 @@ class Planner {
   constructor(trie: PathTrie, maxDepth: number) {
     this.trie = trie;
     this.maxDepth = maxDepth;
-    this.ordinals = ordinalsOf(trie);
   }
 
   /** Writes the program for one schema and returns its address. */
@@ -102,7 +82,9 @@ class Planner {
     this.programs = new Map();
     this.waiting = [];
     const place = this.words.length;
-    this.whole(root, ROOT, false);
+    this.begin(true);
+    this.value(root, ROOT, 0, false);
+    this.count(op.END);
     // Writing a procedure may queue more procedures, or refer to earlier ones.
     for (const waiting of this.waiting) {
       waiting.start = this.words.length;
@@ -112,22 +94,6 @@ class Planner {
       for (const word of words) this.words[word] = start;
     }
     return place;
-  }
-
-  finish(entries: Int32Array): AvroPlan {
-    return {
-      code: Int32Array.from(this.words),
-      entries,
-      symbols: Uint8Array.from(this.symbolBytes),
-      symbolStarts: Int32Array.from(this.symbolStarts),
-      ordinals: this.ordinals,
-    };
-  }
-
-  private whole(type: AvroType, node: number, isCounted: boolean): void {
-    this.begin(true);
-    this.value(type, node, 0, isCounted);
-    this.count(op.END);
   }
 
   private begin(isRooted: boolean): void {
@@ -159,7 +125,7 @@ class Planner {
       case 'map':
         return this.map(type, node, slot, level);
       case 'enum':
-        return this.read(op.ENUM, slot, type.symbols.length, slot === NONE ? NONE : this.symbolsOf(type));
+        return this.read(op.ENUM, slot, type.symbols.length, slot === NONE ? NONE : this.types.namesOf(type));
       case 'null':
         if (slot !== NONE) this.read(op.NULL, slot);
         return;
@@ -167,11 +133,11 @@ class Planner {
         this.read(op.BYTES, slot);
         return this.picks(node);
       case 'fixed':
-        if (type.size > 0 || node !== NONE) this.read(op.FIXED, slot, Math.min(type.size, INT32_MAX));
+        if (type.size > 0 || node !== NONE) this.read(op.FIXED, slot, Math.min(type.size, op.OPERAND_MAX));
         return this.picks(node);
       default:
-        if (slot === NONE) this.skip(SCALARS[type.kind]);
-        else this.read(SCALARS[type.kind], slot);
+        if (slot === NONE) this.skip(op.SCALARS[type.kind]);
+        else this.read(op.SCALARS[type.kind], slot);
     }
   }
 
@@ -188,7 +154,7 @@ class Planner {
 
   private fields(type: AvroRecord, node: number, level: number): void {
     const slot = this.slotOf(node);
-    if (slot !== NONE) this.read(op.OBJECT, slot);
+    if (slot !== NONE) this.read(op.OBJECT, slot, this.types.entryOf(type));
     for (const field of type.fields) this.value(field.type, this.childByKey(node, field.name), level + 1, false);
     if (slot !== NONE) this.read(op.OBJECT_END, slot);
   }
@@ -236,12 +202,10 @@ class Planner {
   private array(type: AvroArray, node: number, slot: number, level: number): void {
     const children = this.indexChildren(node);
     if (children.length === 0 && isScalar(type.items) && !this.isDepthAsked(level + 1)) {
-      this.count(op.LEAVES, slot, NONE, SCALARS[type.items.kind]);
-      this.wantItems(this.words.length - 2, type, node, slot);
+      this.count(op.LEAVES, slot, this.entryOf(type, slot), op.SCALARS[type.items.kind]);
       return;
     }
-    const header = this.header(op.ARRAY, slot);
-    this.wantItems(header + op.HEADER_INNER, type, node, slot);
+    const header = this.header(op.ARRAY, slot, type);
     const targets = this.words.length;
     for (const child of children) this.emit(this.trie.indexAt[child]!, NONE);
     this.emit(NONE, NONE);
@@ -255,21 +219,16 @@ class Planner {
     this.checked = checked;
   }
 
-  /** Patches `word` with the program for one item if the array may be iterated. An array inside an element never is. */
-  private wantItems(word: number, type: AvroArray, node: number, slot: number): void {
-    if (slot !== NONE && node !== ELEMENT) this.later(word, type, ELEMENT, () => this.whole(type.items, ELEMENT, true));
-  }
-
   private map(type: AvroMap, node: number, slot: number, level: number): void {
-    const header = this.header(op.MAP, slot);
-    const children = this.keyChildren(node);
-    if (children.length > 0) this.words[header + op.HEADER_INNER] = node;
+    const header = this.header(op.MAP, slot, type);
+    const children = node === NONE ? [] : keyChildrenOf(this.trie, node);
+    this.emit(children.length);
     const targets = this.words.length;
-    for (let place = 0; place < children.length; place++) this.emit(NONE);
+    for (const child of children) this.emit(this.trie.keyLength[child]!, this.trie.keyStart[child]!, NONE);
     const checked = this.checked;
     this.loop(header, type.values, level);
-    for (const child of children) {
-      this.words[targets + this.ordinals[child]!] = this.words.length;
+    for (const [place, child] of children.entries()) {
+      this.words[targets + 3 * place + 2] = this.words.length;
       const from = this.trie.below[child]!;
       const to = this.trie.belowEnd[child]!;
       if (from < to) this.read(op.CLEAR, from, to);
@@ -280,9 +239,9 @@ class Planner {
   }
 
   /** Emits an ARRAY or MAP without its targets, and returns its address. */
-  private header(code: number, slot: number): number {
+  private header(code: number, slot: number, type: AvroType): number {
     const header = this.words.length;
-    this.count(code, slot, NONE, NONE, NONE, NONE);
+    this.count(code, slot, NONE, NONE, NONE, this.entryOf(type, slot));
     return header;
   }
 
@@ -308,23 +267,15 @@ class Planner {
     }
   }
 
-  private symbolsOf(type: AvroEnum): number {
-    let place = this.symbolPlaces.get(type);
-    if (place === undefined) {
-      place = this.symbolStarts.length - 1;
-      this.symbolPlaces.set(type, place);
-      for (const symbol of type.symbols) {
-        for (const byte of this.encoder.encode(symbol)) this.symbolBytes.push(byte);
-        this.symbolStarts.push(this.symbolBytes.length);
-      }
-    }
-    return place;
+  /** Returns the entry of `type` in the type table, or NONE if the value isn't wanted. */
+  private entryOf(type: AvroType, slot: number): number {
+    return slot === NONE ? NONE : this.types.entryOf(type);
   }
 
   /**
    * Arranges to patch `word` with the address of the procedure for `type` at `node`. Only the first `write` is used.
    */
-  private later(word: number, type: AvroRecord | AvroArray, node: number, write: () => void): void {
+  private later(word: number, type: AvroRecord, node: number, write: () => void): void {
     let known = this.programs.get(type);
     if (known === undefined) {
       known = new Map();
@@ -376,49 +327,39 @@ class Planner {
   }
 
   private slotOf(node: number): number {
-    if (node === ELEMENT) return 0;
     return node === NONE ? NONE : this.trie.slotOf[node]!;
   }
 
   private childByKey(node: number, key: string): number {
-    if (node < 0 || this.trie.keyMarks[node] === 0) return NONE;
+    if (node === NONE) return NONE;
     const bytes = this.encoder.encode(key);
     return this.trie.childByKey(node, bytes, 0, bytes.length);
-  }
-
-  private keyChildren(node: number): number[] {
-    return node < 0 ? [] : keyChildrenOf(this.trie, node);
   }
 
   /** Returns the node's array-element children in ascending order, without indexes that no array can reach. */
   private indexChildren(node: number): number[] {
     const children: number[] = [];
-    if (node < 0) return children;
+    if (node === NONE) return children;
     const { firstIndex, nextIndex, indexAt } = this.trie;
     for (let child = firstIndex[node]!; child !== NONE; child = nextIndex[child]!) {
-      if (indexAt[child]! <= INT32_MAX) children.push(child);
+      if (indexAt[child]! <= op.OPERAND_MAX) children.push(child);
     }
     return children;
   }
 }
 
-function isScalar(type: AvroType): type is AvroType & { readonly kind: keyof typeof SCALARS } {
-  return type.kind in SCALARS;
+function isScalar(type: AvroType): type is AvroType & { readonly kind: keyof typeof op.SCALARS } {
+  return type.kind in op.SCALARS;
 }
 
+/** Returns the node's keyed children in the order that the kernel searches: by length, then by bytes. */
 function keyChildrenOf(trie: PathTrie, node: number): number[] {
   const children: number[] = [];
   const start = trie.tableStart[node]!;
   for (let bucket = start; bucket <= start + trie.tableMask[node]!; bucket++) {
     for (let child = trie.table[bucket]!; child !== NONE; child = trie.nextInBucket[child]!) children.push(child);
   }
-  return children;
-}
-
-function ordinalsOf(trie: PathTrie): Int32Array {
-  const ordinals = new Int32Array(trie.slotOf.length);
-  for (let node = 0; node < ordinals.length; node++) {
-    for (const [ordinal, child] of keyChildrenOf(trie, node).entries()) ordinals[child] = ordinal;
-  }
-  return ordinals;
+  const { keyBytes, keyLength, keyStart } = trie;
+  const keyOf = (child: number) => keyBytes.subarray(keyStart[child], keyStart[child]! + keyLength[child]!);
+  return children.toSorted((a, b) => keyLength[a]! - keyLength[b]! || Buffer.compare(keyOf(a), keyOf(b)));
 }

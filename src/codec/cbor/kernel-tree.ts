@@ -2,11 +2,15 @@
  * Serializes the wanted paths for the kernel's CBOR walker, which reads them in `workers/kernel/cbor-tree.ts`. The
  * image is a `PathTrie` whose nodes and tables refer to each other by their addresses in kernel memory.
  */
+import { randomFillSync } from 'node:crypto';
 import { DEPTH_CEILING } from '../../core/limits.js';
 import { NONE, type PathTrie } from '../path-trie.js';
 import type { DecoderLimits } from '../walker.js';
 
-const HEADER_WORDS = 4;
+const HEADER_WORDS = 12;
+/** The header's random bytes, which keep payloads from choosing keys that collide. They never affect a result. */
+const SEED_AT = 16;
+const SEED_BYTES = 24;
 const NODE_WORDS = 12;
 /** The null address. */
 const NO_NODE = 0;
@@ -31,6 +35,7 @@ export function cborTree(trie: PathTrie, limits: DecoderLimits, count: number, i
   const placeOf = (node: number) => (node === NONE ? NO_NODE : imageAt + (HEADER_WORDS + node * NODE_WORDS) * 4);
   const { table, marks, nextInBucket } = keyTable(trie);
   put(0, [limits.maxPayloadBytes, Math.min(limits.maxDepth, DEPTH_CEILING), count]);
+  randomFillSync(image, SEED_AT, SEED_BYTES);
   for (let node = 0; node < nodes; node++) {
     put((HEADER_WORDS + node * NODE_WORDS) * 4, [
       trie.slotOf[node]!,

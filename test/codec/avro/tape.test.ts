@@ -1,11 +1,10 @@
-/** Avro values on tapes: everything in an array or object, as the obvious decoder has it, over the walker and the kernel. */
+/** Avro values on tapes: everything in an array or object, as the obvious decoder has it, over the adapter and the kernel. */
 import { describe, expect, it } from 'vitest';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
-import { AvroWalker } from '../../../src/codec/avro/walker.js';
 import type { Path } from '../../../src/core/path.js';
-import { ValueTape } from '../../../src/core/value-tape.js';
 import { NO_REASON } from '../../../src/core/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
+import { avroOnKernel, kernel } from '../../support/binary-engines.js';
 import { randomAvroDatum, randomAvroSchema } from '../../support/random-avro.js';
 import { AvroTrial } from '../../support/random-avro-trial.js';
 import { Seeded } from '../../support/seeded.js';
@@ -62,9 +61,11 @@ describe('a walker of several schemas', () => {
       { type: 'array', items: 'int' },
       { type: 'map', values: 'string' },
     ].map(compile);
-    const walker = new AvroWalker([[]], LIMITS, schemas);
+    const walker = avroOnKernel([[]], LIMITS, schemas);
     const bytes = bytesOf('04 02 04 00 02 026b 0278 00');
-    const tape = new ValueTape();
+    const { tape } = kernel;
+    tape.clear();
+    tape.beginFor(walker, 0);
     expect(walker.walk(bytes, 0, 4)).toBe(NO_REASON);
     walker.chooseSchema(1);
     walker.lay(tape, bytes, 0);
@@ -77,14 +78,16 @@ describe('a walker of several schemas', () => {
 });
 
 describe('memory', () => {
-  it('is not taken by laying, once the tape has grown and the names are known', () => {
+  it('is not taken by laying, once the tape has grown', () => {
     const random = new Seeded(5);
     const schema = compile(TREE);
-    const walker = new AvroWalker([[], ['all']], LIMITS, [schema]);
+    const walker = avroOnKernel([[], ['all']], LIMITS, [schema]);
     const payloads = Array.from({ length: 200 }, () => Uint8Array.from(randomAvroDatum(random, schema.root)));
     const valid = payloads.filter((payload) => walker.walk(payload, 0, payload.length) === NO_REASON);
     const bytes = Buffer.concat(valid);
-    const tape = new ValueTape();
+    const { tape } = kernel;
+    tape.clear();
+    tape.beginFor(walker, 0);
     let cells = 0;
     const run = () => {
       for (let round = 0; round < 40; round++) {

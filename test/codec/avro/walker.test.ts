@@ -1,7 +1,6 @@
 /** The Avro walker: slots of wanted paths, elements of arrays, and the obvious decoder's word on random data. */
 import { describe, expect, it } from 'vitest';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
-import { AvroWalker } from '../../../src/codec/avro/walker.js';
 import { problemOf } from '../../../src/core/error-codes.js';
 import { AVRO_PLAN_WORDS_MAX } from '../../../src/core/limits.js';
 import { comparePaths, type Path } from '../../../src/core/path.js';
@@ -19,6 +18,7 @@ import {
 } from '../../../src/core/slots.js';
 import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../../src/core/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
+import { avroOnKernel, kernel } from '../../support/binary-engines.js';
 import { AvroTrial, runAvroTrials } from '../../support/random-avro-trial.js';
 import { Seeded } from '../../support/seeded.js';
 import { MISSING, slotValue } from '../../support/slot-value.js';
@@ -28,17 +28,23 @@ const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
 
 const walkerOf = (paths: readonly Path[], ...schemas: unknown[]) =>
-  new AvroWalker(
+  avroOnKernel(
     paths,
     LIMITS,
     schemas.map((schema) => compileAvro(JSON.stringify(schema))),
   );
+
+/** Checks the adapter and the kernel against the decoder. */
+function compare(schema: unknown, bytes: Uint8Array, paths: readonly Path[]): void {
+  new AvroTrial([compileAvro(JSON.stringify(schema))], paths, LIMITS).check(bytes);
+}
 
 /** Scalars at `paths`. */
 function read(schema: unknown, hex: string, ...paths: Path[]) {
   const sorted = [...paths].sort(comparePaths);
   const walker = walkerOf(sorted, schema);
   const bytes = bytesOf(hex);
+  compare(schema, bytes, sorted);
   expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
   return paths.map((path) => slotValue(walker, walker.slots, sorted.indexOf(path), bytes));
 }
@@ -175,6 +181,15 @@ describe('slots of wanted paths', () => {
     expect(values).toEqual(keys.map((_, index) => BigInt((index & 0x7e) / 2)));
   });
 
+  it('tell map keys apart that differ in one byte, wherever it is', () => {
+    const keys = Array.from({ length: 20 }, (_, at) => `${'k'.repeat(at)}${at % 2 ? 'a' : 'z'}`.padEnd(20, 'k'));
+    const paths = keys.map((key) => [key]);
+    for (const key of [...keys, 'k'.repeat(20)]) {
+      const values = read({ type: 'map', values: 'int' }, `02 28${Buffer.from(key).toString('hex')} 02 00`, ...paths);
+      expect(values).toEqual(keys.map((wanted) => (wanted === key ? 1n : MISSING)));
+    }
+  });
+
   it('of a union are those of its branch', () => {
     const schema = ['null', 'string', { type: 'array', items: 'string' }, 'bytes', { type: 'map', values: 'string' }];
     const walker = walkerOf([[], [0], ['a']], schema);
@@ -196,16 +211,17 @@ describe('elements', () => {
   function elementsOf(schema: unknown, hex: string, ...path: Path) {
     const walker = walkerOf([path], schema);
     const bytes = bytesOf(hex);
+    compare(schema, bytes, [path]);
     expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
     expect(walker.slots.kinds[0]).toBe(SLOT_ARRAY);
-    const { elements } = walker;
-    elements.open(bytes, walker.slots.starts[0]!, walker.slots.ends[0]!, elements.seek(1), 0);
+    const { tape } = kernel;
+    tape.clear();
+    walker.lay(tape, bytes, 0);
     const seen = [];
-    while (elements.next()) {
-      const kind = elements.slots.kinds[0];
-      seen.push(kind === SLOT_ARRAY || kind === SLOT_OBJECT ? kind : slotValue(walker, elements.slots, 0, bytes));
+    for (let cell = 1; cell < tape.count; cell = tape.past[cell]!) {
+      const kind = tape.slots.kinds[cell];
+      seen.push(kind === SLOT_ARRAY || kind === SLOT_OBJECT ? kind : slotValue(walker, tape.slots, cell, bytes));
     }
-    expect(elements.next()).toBe(false);
     return seen;
   }
 
@@ -301,12 +317,12 @@ describe('a walker', () => {
     );
     const walker = walkerOf([['a'], ['b'], ['d'], ['e', 'k', 'stage']], schema);
     const bytes = bytesOf('046162 fdffffffffffff3f 02 000000000000f03f 02 0261 00 02 026b 0e0000 00');
-    const { elements, slots } = walker;
+    const { slots } = walker;
     const growth = heapGrowth(() => {
       for (let round = 0; round < 20_000; round++) {
         if (walker.walk(bytes, 0, bytes.length) !== NO_REASON) throw new Error('a fault');
-        elements.open(bytes, slots.starts[2]!, slots.ends[2]!, null, 2);
-        while (elements.next());
+        kernel.tape.clear();
+        walker.lay(kernel.tape, bytes, 2);
         walker.unescape(bytes, slots.starts[3]!, slots.ends[3]!);
         walker.walk(bytes, 0, bytes.length - 1);
       }
@@ -318,6 +334,7 @@ describe('a walker', () => {
     const records: unknown[] = [record('R0', ['f', 'int'])];
     for (let at = 1; at < 10_000; at++) records.push(record(`R${at}`, ['f', `R${at - 1}`]));
     const walker = walkerOf([['f', 'f']], records);
+    expect(walker.slots.kinds.buffer === kernel.buffer).toBe(true);
     const bytes = bytesOf('0202');
     expect(walker.walk(bytes, 0, 2)).toBe(NO_REASON);
     const deep = bytesOf('9e9c0102');

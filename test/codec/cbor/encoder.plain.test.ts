@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { orbitDataset } from '../../../bench/datasets/orbit.js';
 import { webhooksDataset } from '../../../bench/datasets/webhooks.js';
 import { decodeCbor } from '../../../src/codec/cbor/decode.js';
-import { CborWalker } from '../../../src/codec/cbor/walker.js';
 import { decodeJson } from '../../../src/codec/json/decode.js';
 import type { Value } from '../../../src/codec/value.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/verdict.js';
+import { cborOnKernel } from '../../support/binary-engines.js';
 import { pathsWithin } from '../../support/payload-corpus.js';
 import { ANY_CBOR, randomCborValue } from '../../support/random-cbor.js';
 import { Seeded } from '../../support/seeded.js';
@@ -53,7 +53,7 @@ describe.each(SETTINGS)('payloads written with %j', (settings) => {
     if (!decoded.ok) throw new Error(Buffer.from(bytes).toString('hex'));
     expect(unkinded(decoded.value)).toEqual(unkinded(lossy(value)));
     const paths = pathsWithin(decoded.value, 8);
-    const walker = new CborWalker(paths, LIMITS);
+    const walker = cborOnKernel(paths, LIMITS);
     expect(compareWithDecoder(walker, paths, bytes, LIMITS, decodeCbor)).toBe(NO_REASON);
     expect(walker.walk(bytes, 0, bytes.length - 1)).toBe(MALFORMED);
   }
@@ -88,7 +88,7 @@ describe('floats of 32 bits', () => {
       new Encoder({ useRecords: false, useFloat32: FLOAT32_OPTIONS.ALWAYS }).encode([0.1, -1.5]),
     );
     expect(decodeCbor(bytes, LIMITS)).toEqual({ ok: true, value: [Math.fround(0.1), -1.5] });
-    const walker = new CborWalker([[0], [1]], LIMITS);
+    const walker = cborOnKernel([[0], [1]], LIMITS);
     expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
     expect([...walker.slots.numbers]).toEqual([Math.fround(0.1), -1.5]);
   });
@@ -105,6 +105,6 @@ describe('what the library writes beyond the contract', () => {
   ] as const)('%s, is malformed', (_, value, settings: Options = { useRecords: false }) => {
     const bytes = Uint8Array.from(new Encoder(settings).encode(value));
     expect(decodeCbor(bytes, LIMITS)).toEqual({ ok: false, reason: MALFORMED });
-    expect(new CborWalker([], LIMITS).walk(bytes, 0, bytes.length)).toBe(MALFORMED);
+    expect(cborOnKernel([], LIMITS).walk(bytes, 0, bytes.length)).toBe(MALFORMED);
   });
 });

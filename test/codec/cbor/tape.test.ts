@@ -1,18 +1,15 @@
 /** CBOR values on tapes: everything in an array or object, as the obvious decoder has it. */
 import { describe, expect, it } from 'vitest';
-import { CborTapeWriter } from '../../../src/codec/cbor/tape.js';
 import type { Value } from '../../../src/codec/value.js';
 import type { Path } from '../../../src/core/path.js';
-import { SLOT_ARRAY, SLOT_BYTES, Slots } from '../../../src/core/slots.js';
-import { ValueTape } from '../../../src/core/value-tape.js';
+import { SLOT_ARRAY } from '../../../src/core/slots.js';
 import { NO_REASON } from '../../../src/core/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { WELL_FORMED_ITEMS } from '../../support/cbor-bytes.js';
-import { CBOR_ENGINES } from '../../support/cbor-engines.js';
+import { cborOnKernel, kernel } from '../../support/binary-engines.js';
 import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random-cbor.js';
 import { CborTrial } from '../../support/random-cbor-trial.js';
 import { Seeded } from '../../support/seeded.js';
-import { valueOfTape } from '../../support/tape-value.js';
 import { RANDOM_PATHS } from '../../support/walker-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 127 };
@@ -58,36 +55,16 @@ describe('a value on a tape', () => {
   });
 });
 
-describe('rows of slots', () => {
-  it('are read where the current one stands', () => {
-    const values: Value[] = [[1n, ['x']], new Map([['a', [2n]]]), [3n]];
-    const payloads = values.map((value) => encodeCbor(value));
-    const bytes = Buffer.concat(payloads);
-    const slots = new Slots(2, { buffer: new ArrayBuffer(6 * SLOT_BYTES), at: 0, rows: 3 });
-    const writer = new CborTapeWriter();
-    let start = 0;
-    for (const [row, { length }] of payloads.entries()) {
-      slots.starts[row * 2 + 1] = start;
-      slots.ends[row * 2 + 1] = start += length;
-    }
-    const tape = new ValueTape();
-    for (const [row, value] of values.entries()) {
-      slots.base = row * 2;
-      const cell = tape.count;
-      writer.lay(tape, bytes, slots, 1);
-      expect(valueOfTape(tape, cell, bytes, { unescape: () => 0, unescaped: bytes })).toEqual(value);
-    }
-  });
-});
-
-describe.each(CBOR_ENGINES)('memory of the $name', ({ makeWalker }) => {
+describe('memory of the kernel', () => {
   it('is not taken by laying, once the tape has grown', () => {
     const random = new Seeded(8);
     const payloads = Array.from({ length: 200 }, () => encodeCbor(randomCborValue(random, ANY_CBOR), random));
     const bytes = Buffer.concat(payloads);
     const paths: Path[] = [[]];
-    const walker = makeWalker(paths, LIMITS);
-    const tape = new ValueTape();
+    const walker = cborOnKernel(paths, LIMITS);
+    const { tape } = kernel;
+    tape.clear();
+    tape.beginFor(walker, 0);
     let cells = 0;
     const run = () => {
       for (let round = 0; round < 20; round++) {

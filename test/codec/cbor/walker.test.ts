@@ -14,31 +14,31 @@ import {
 } from '../../../src/core/slots.js';
 import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { CBOR_ENGINES } from '../../support/cbor-engines.js';
+import { CBOR_ENGINES, cborOnKernel } from '../../support/binary-engines.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/cbor-bytes.js';
 import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../../support/random-cbor.js';
 import { cborMap, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../../support/random-cbor-trial.js';
 import { Seeded } from '../../support/seeded.js';
 import { MISSING, slotValue } from '../../support/slot-value.js';
-import { compareWithDecoder, RANDOM_PATHS } from '../../support/walker-comparison.js';
+import { compareWithDecoder, RANDOM_PATHS, wholeValue } from '../../support/walker-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const DEEP = { maxPayloadBytes: 1 << 20, maxDepth: 127 };
+
+function object(entries: Record<string, Value>): Map<string, Value> {
+  return new Map(Object.entries(entries));
+}
 
 describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
   function read(bytes: Uint8Array, ...paths: Path[]) {
     const sorted = [...paths].sort(comparePaths);
     const walker = makeWalker(sorted, LIMITS);
     expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
-    return paths.map((path) => slotValue(walker, walker.slots, sorted.indexOf(path), bytes, decodeCbor));
+    return paths.map((path) => wholeValue(walker, sorted.indexOf(path), bytes));
   }
 
   function reasonOf(bytes: Uint8Array, limits = LIMITS): string {
     return REASON_NAMES[makeWalker([['a']], limits).walk(bytes, 0, bytes.length)];
-  }
-
-  function object(entries: Record<string, Value>): Map<string, Value> {
-    return new Map(Object.entries(entries));
   }
 
   describe('slots of wanted paths', () => {
@@ -100,39 +100,6 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
       expect(read(fromHex('63616263'), [0])).toEqual([MISSING]);
     });
 
-    it('tell the kinds apart', () => {
-      const paths: Path[] = [['a'], ['b'], ['c'], ['d'], ['e'], ['f'], ['g'], ['h']];
-      const walker = makeWalker(paths, LIMITS);
-      const bytes = encodeCbor(
-        object({
-          a: 5n,
-          b: 5,
-          c: 2n ** 53n - 1n,
-          d: 2n ** 53n,
-          e: -(2n ** 53n) + 1n,
-          f: -(2n ** 53n),
-          g: 'text',
-          h: [5n],
-        }),
-      );
-      expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
-      expect([...walker.slots.kinds]).toEqual([
-        SLOT_INTEGER,
-        SLOT_DOUBLE,
-        SLOT_INTEGER,
-        SLOT_INTEGER_WIDE,
-        SLOT_INTEGER,
-        SLOT_NEGATIVE_WIDE,
-        SLOT_STRING,
-        SLOT_ARRAY,
-      ]);
-      expect(Buffer.from(bytes.subarray(walker.slots.starts[6], walker.slots.ends[6])).toString()).toBe('text');
-      const map = fromHex('a0');
-      const root = makeWalker([[]], LIMITS);
-      expect(root.walk(map, 0, 1)).toBe(NO_REASON);
-      expect(root.slots.kinds[0]).toBe(SLOT_OBJECT);
-    });
-
     it('are found by keys of every length and spelling', () => {
       const keys = ['', 'a', 'é', 'mode', 'exactly8', 'ninebytes', 'x'.repeat(23), 'x'.repeat(24), 'é'.repeat(200)];
       const entries = new Map<string, Value>(keys.map((key, index) => [key, BigInt(index)]));
@@ -163,7 +130,7 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
   });
 
   describe('elements of an array', () => {
-    it('come one by one, nested ones whole, from arrays and byte strings', () => {
+    it('are all there, nested ones whole, from arrays and byte strings', () => {
       const items: Value[] = [
         1n,
         'x',
@@ -177,16 +144,7 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
         [],
       ];
       const bytes = encodeCbor(object({ a: items, b: [1n, 2n, 255n] }), new Seeded(4));
-      const walker = makeWalker([['a'], ['b']], LIMITS);
-      expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
-      const { elements, slots } = walker;
-      for (const [slot, wanted] of [items, [1n, 2n, 255n]].entries()) {
-        elements.open(bytes, slots.starts[slot]!, slots.ends[slot]!, null, slot);
-        const seen = [];
-        while (elements.next()) seen.push(slotValue(walker, elements.slots, 0, bytes, decodeCbor));
-        expect(seen).toEqual(wanted);
-        expect(elements.next()).toBe(false);
-      }
+      expect(read(bytes, ['a'], ['b'])).toEqual([items, [1n, 2n, 255n]]);
     });
   });
 
@@ -241,15 +199,6 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
     it.each(MALFORMED_ITEMS)('%s is malformed, wherever it stands', (hex) => {
       for (const around of AROUND_ITEM) expect(reasonOf(fromHex(around(hex))), around(hex)).toBe('malformed');
     });
-
-    it('nest to the ceiling of 127 and no deeper, whatever limit is asked', () => {
-      const limits = { maxPayloadBytes: 1 << 20, maxDepth: 1000 };
-      for (const open of ['81', 'a16161']) {
-        expect(reasonOf(fromHex(`${open.repeat(127)}00`), limits)).toBe('none');
-        expect(reasonOf(fromHex(`${open.repeat(128)}00`), limits)).toBe('too_deep');
-        expect(reasonOf(fromHex(`${open.repeat(127)}80`), limits)).toBe('none');
-      }
-    });
   });
 
   describe('reading inside a larger buffer', () => {
@@ -276,7 +225,7 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
       const walker = makeWalker([['a']], LIMITS);
       for (const bytes of [payload, shared, payload.slice()]) {
         expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
-        expect(walker.slots.ends[0]).toBe(bytes.length);
+        expect(slotValue(walker, walker.slots, 0, bytes)).toBe('text at the end');
       }
     });
   });
@@ -311,6 +260,51 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
       for (const reason of [NO_REASON, MALFORMED, TOO_LARGE, TOO_DEEP]) expect(seen.get(reason)).toBeGreaterThan(200);
     });
   });
+});
+
+describe('only the kernel', () => {
+  it('tells the kinds of slots apart', () => {
+    const paths: Path[] = [['a'], ['b'], ['c'], ['d'], ['e'], ['f'], ['g'], ['h']];
+    const walker = cborOnKernel(paths, LIMITS);
+    const bytes = encodeCbor(
+      object({
+        a: 5n,
+        b: 5,
+        c: 2n ** 53n - 1n,
+        d: 2n ** 53n,
+        e: -(2n ** 53n) + 1n,
+        f: -(2n ** 53n),
+        g: 'text',
+        h: [5n],
+      }),
+    );
+    expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
+    expect([...walker.slots.kinds]).toEqual([
+      SLOT_INTEGER,
+      SLOT_DOUBLE,
+      SLOT_INTEGER,
+      SLOT_INTEGER_WIDE,
+      SLOT_INTEGER,
+      SLOT_NEGATIVE_WIDE,
+      SLOT_STRING,
+      SLOT_ARRAY,
+    ]);
+    expect(Buffer.from(bytes.subarray(walker.slots.starts[6], walker.slots.ends[6])).toString()).toBe('text');
+    const map = fromHex('a0');
+    const root = cborOnKernel([[]], LIMITS);
+    expect(root.walk(map, 0, 1)).toBe(NO_REASON);
+    expect(root.slots.kinds[0]).toBe(SLOT_OBJECT);
+  });
+
+  it('nests to the ceiling of 127 and no deeper, whatever limit is asked', () => {
+    const walker = cborOnKernel([['a']], { ...LIMITS, maxDepth: 1000 });
+    const walk = (bytes: Uint8Array) => REASON_NAMES[walker.walk(bytes, 0, bytes.length)];
+    for (const open of ['81', 'a16161']) {
+      expect(walk(fromHex(`${open.repeat(127)}00`))).toBe('none');
+      expect(walk(fromHex(`${open.repeat(128)}00`))).toBe('too_deep');
+      expect(walk(fromHex(`${open.repeat(127)}80`))).toBe('none');
+    }
+  });
 
   describe('memory', () => {
     it('is not taken by records, whatever they hold', () => {
@@ -324,7 +318,7 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
         bytes.set(payload, ends.at(-1));
         ends.push(ends.at(-1)! + payload.length);
       }
-      const walker = makeWalker(RANDOM_PATHS, LIMITS);
+      const walker = cborOnKernel(RANDOM_PATHS, LIMITS);
       let faults = 0;
       const run = () => {
         for (let round = 0; round < 40; round++) {
@@ -345,7 +339,7 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
         '5a02faf080',
         '7a02faf080',
       ];
-      const walker = makeWalker(RANDOM_PATHS, LIMITS);
+      const walker = cborOnKernel(RANDOM_PATHS, LIMITS);
       const before = process.memoryUsage();
       for (const claim of claims) {
         const bytes = fromHex(claim);

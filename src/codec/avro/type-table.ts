@@ -1,0 +1,82 @@
+/**
+ * Describes the types of wanted values to the kernel, which needs them to lay a value on the tape: Avro bytes carry no
+ * types, field names or enum symbols. An entry starts with the code of the instruction that reads such a value.
+ *
+ *     NULL, STRING … BOOLEAN, BYTES
+ *     FIXED   size
+ *     ENUM    names                 `names`: the index of the first name in `nameStarts`
+ *     ARRAY   type                  `type`: the index of another entry's first word
+ *     MAP     type
+ *     UNION   type…
+ *     OBJECT  fields names type…
+ *
+ * Invariant: a type has at most one entry, so the table grows with the schemas and not with the paths.
+ */
+import { NameTable } from '../name-table.js';
+import * as op from './instructions.js';
+import type { AvroEnum, AvroRecord, AvroType } from './schema.js';
+
+export class TypeTable {
+  readonly words: number[] = [];
+  /** Field names and enum symbols. Name `i` is at `nameStarts[i]`…`nameStarts[i + 1]`. */
+  readonly names = new NameTable();
+  readonly nameStarts: number[] = [0];
+  private readonly entries = new Map<AvroType, number>();
+  private readonly firstNames = new Map<AvroEnum | AvroRecord, number>();
+
+  /** Returns the entry of `type`, after adding it and all types inside it. */
+  entryOf(type: AvroType): number {
+    const { entries, words } = this;
+    // This uses a queue, because a chain of references can be longer than the call stack allows.
+    const queue = [type];
+    const links: [word: number, target: AvroType][] = [];
+    for (const next of queue) {
+      if (entries.has(next)) continue;
+      entries.set(next, words.length);
+      for (const part of this.partsOf(next)) {
+        if (typeof part === 'number') words.push(part);
+        else {
+          links.push([words.push(0) - 1, part]);
+          queue.push(part);
+        }
+      }
+    }
+    for (const [word, target] of links) words[word] = entries.get(target)!;
+    return entries.get(type)!;
+  }
+
+  /** Returns the index of an enum's first symbol, or of a record's first field name. The others follow it. */
+  namesOf(type: AvroEnum | AvroRecord): number {
+    if (!this.firstNames.has(type)) {
+      this.firstNames.set(type, this.nameStarts.length - 1);
+      for (const name of type.kind === 'enum' ? type.symbols : type.fields.map((field) => field.name)) {
+        this.names.add(name);
+        this.nameStarts.push(this.names.length);
+      }
+    }
+    return this.firstNames.get(type)!;
+  }
+
+  private partsOf(type: AvroType): (number | AvroType)[] {
+    switch (type.kind) {
+      case 'null':
+        return [op.NULL];
+      case 'bytes':
+        return [op.BYTES];
+      case 'fixed':
+        return [op.FIXED, Math.min(type.size, op.OPERAND_MAX)];
+      case 'enum':
+        return [op.ENUM, this.namesOf(type)];
+      case 'array':
+        return [op.ARRAY, type.items];
+      case 'map':
+        return [op.MAP, type.values];
+      case 'union':
+        return [op.UNION, ...type.branches];
+      case 'record':
+        return [op.OBJECT, type.fields.length, this.namesOf(type), ...type.fields.map((field) => field.type)];
+      default:
+        return [op.SCALARS[type.kind]];
+    }
+  }
+}

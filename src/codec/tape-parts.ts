@@ -1,0 +1,69 @@
+/**
+ * Lays a value on a tape outside the kernel's memory. That memory can't be given back, so its tape is short. For
+ * a larger value the kernel writes a few thousand cells at a time, and they are copied out here.
+ *
+ * Only the columns that a part uses are copied, because pages that are never written take no memory. An array of small
+ * integers thus needs 13 of a cell's 38 bytes.
+ */
+import type { Kernel } from '../core/kernel.js';
+import {
+  SLOT_DOUBLE,
+  SLOT_INTEGER,
+  SLOT_INTEGER_WIDE,
+  SLOT_MISSING,
+  SLOT_NEGATIVE_WIDE,
+  SLOT_STRING,
+  SLOT_STRING_ESCAPED,
+} from '../core/slots.js';
+import { type TapeColumn, ValueTape } from '../core/value-tape.js';
+
+export class TapeParts {
+  private readonly layPart: (base: number) => number;
+  private readonly part: ValueTape;
+  /** A count, then the cell and the `past` of each container of an earlier part that ends in this one. */
+  private readonly ends: Int32Array;
+
+  /** `layPart` is the function of the kernel that writes the next part for one codec. */
+  constructor({ exports, buffer }: Kernel, layPart: (base: number) => number) {
+    this.layPart = layPart;
+    this.part = new ValueTape({ buffer, at: exports.PART_AT.value, cells: exports.PART_CELLS.value });
+    this.ends = new Int32Array(buffer, exports.PART_ENDS_AT.value, exports.PART_ENDS_BYTES.value / 4);
+  }
+
+  /** Appends the value that was last chosen in the kernel to `tape`. */
+  lay(tape: ValueTape): void {
+    const { layPart, part, ends } = this;
+    for (let count = layPart(tape.count); count > 0; count = layPart(tape.count)) {
+      tape.reserve(count);
+      append(tape, part, count);
+      for (let at = 1; at <= ends[0]!; at++) tape.past[ends[at * 2 - 1]!] = ends[at * 2]!;
+      // The kernel writes keys only for members, so old ones would make the column look used.
+      part.keyKinds.fill(SLOT_MISSING, 0, count);
+    }
+  }
+}
+
+/** Appends the first `count` cells of `part`. */
+function append(tape: ValueTape, part: ValueTape, count: number): void {
+  const copy = (to: TapeColumn, from: TapeColumn): void => to.set(from.subarray(0, count), tape.count);
+  const has = (column: Uint8Array, ...kinds: number[]): boolean =>
+    kinds.some((kind) => Buffer.from(column.buffer, column.byteOffset, count).includes(kind));
+  const { slots } = part;
+  copy(tape.slots.kinds, slots.kinds);
+  copy(tape.past, part.past);
+  if (has(slots.kinds, SLOT_INTEGER, SLOT_DOUBLE)) copy(tape.slots.numbers, slots.numbers);
+  if (has(slots.kinds, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE)) {
+    copy(tape.slots.high, slots.high);
+    copy(tape.slots.low, slots.low);
+  }
+  if (has(slots.kinds, SLOT_STRING, SLOT_STRING_ESCAPED)) {
+    copy(tape.slots.starts, slots.starts);
+    copy(tape.slots.ends, slots.ends);
+  }
+  if (has(part.keyKinds, SLOT_STRING, SLOT_STRING_ESCAPED)) {
+    copy(tape.keyKinds, part.keyKinds);
+    copy(tape.keyStarts, part.keyStarts);
+    copy(tape.keyEnds, part.keyEnds);
+  }
+  tape.count += count;
+}
