@@ -87,7 +87,7 @@ function layCells(first: i32, cells: i32): i32 {
     endCell(cell++);
     while (top != LEVELS && !hasChild(top - LEVEL_BYTES)) {
       top -= LEVEL_BYTES;
-      endContainer(load<i32>(top, 8), cell);
+      inline.always(endContainer(load<i32>(top, 8), cell));
     }
   }
   return cell;
@@ -126,7 +126,8 @@ function enterChild(cell: i32, level: usize): usize {
 
 /** Fills `cell` with the next value. A container is only opened. */
 function layValue(cell: i32, declared: usize): void {
-  const type = load<i32>(declared) == UNION ? typeAt(load<i32>(declared + ((<usize>readInt()) << 2), 4)) : declared;
+  const type =
+    load<i32>(declared) == UNION ? typeAt(load<i32>(declared + ((<usize>inline.always(readInt())) << 2), 4)) : declared;
   const code = load<i32>(type);
   switch (code) {
     case NULL:
@@ -137,6 +138,12 @@ function layValue(cell: i32, declared: usize): void {
       return;
     case INT:
     case LONG:
+      if (load<u8>(p) < 0x80) {
+        const zigzag = <i32>load<u8>(p++);
+        putKind(cell, SLOT_INTEGER);
+        putNumber(cell, <f64>((zigzag >> 1) ^ -(zigzag & 1)));
+        return;
+      }
       p = readLong(p, usize.MAX_VALUE);
       putLong(cell);
       return;

@@ -72,7 +72,7 @@ function layCells(first: i32, cells: i32): i32 {
     }
     endCell(cell++);
     while (left == 0 && level != LEVELS) {
-      endContainer(load<i32>(level, 8), cell);
+      inline.always(endContainer(load<i32>(level, 8), cell));
       level -= LEVEL_BYTES;
       left = load<i32>(level);
     }

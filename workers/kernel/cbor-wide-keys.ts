@@ -10,8 +10,15 @@
 import { argumentAt, contentAt } from './cbor-heads';
 import { isKey } from './cbor-keys';
 import { SEED_AT } from './cbor-tree';
-import { CBOR_WIDE_CELLS_AT, CBOR_WIDE_CELLS_BYTES, CBOR_WIDE_KEYS_AT } from './layout';
+import { CBOR_WIDE_CELLS_AT, CBOR_WIDE_CELLS_BYTES, CBOR_WIDE_KEYS_AT, WINDOW_AT, WINDOW_BYTES } from './layout';
 import { sipHash } from './siphash';
+
+/** The bits of a cell that hold a key's position in the window, which is never 0. The others come from its hash. */
+const POSITION: u32 = u32.MAX_VALUE >> clz<u32>(<u32>WINDOW_BYTES);
+/** Keys are added 64 at a time. */
+const GROUP_BYTES: usize = 64 * 4;
+const HASHES: usize = memory.data(64 * 4, 4);
+const FETCHED: usize = memory.data(4, 4);
 
 let top: usize = 0;
 
@@ -37,18 +44,37 @@ export function closeWideMap(): bool {
   while (load<u32>(top) != 0);
   // Two to four cells for each key. The largest table has that many for the distinct keys that a payload can hold.
   const bytes = min<usize>((<usize>2) << (32 - clz<u32>(<u32>(end - top))), CBOR_WIDE_CELLS_BYTES);
-  const offsets = bytes - 4;
   memory.fill(CBOR_WIDE_CELLS_AT, 0, bytes);
-  for (let at = top + 4; at < end; at += 4) {
-    const key: usize = load<u32>(at);
-    const start = contentAt(key);
-    const length = <u32>argumentAt(key);
-    let cell = (<usize>sipHash(SEED_AT, start, length)) & offsets;
-    for (; load<u32>(CBOR_WIDE_CELLS_AT + cell) != 0; cell = (cell + 4) & offsets) {
-      if (isKey(load<u32>(CBOR_WIDE_CELLS_AT + cell), start, length)) return false;
-    }
-    store<u32>(CBOR_WIDE_CELLS_AT + cell, <u32>key);
+  for (let at = top + 4; at < end; at += GROUP_BYTES) {
+    if (!addGroup(at, min(GROUP_BYTES, end - at), <u32>bytes - 4)) return false;
   }
+  return true;
+}
+
+/** Adds the keys in `bytes` bytes of the stack to the table, whose mask is `offsets`. Returns false on a duplicate. */
+function addGroup(keys: usize, bytes: usize, offsets: u32): bool {
+  for (let at: usize = 0; at < bytes; at += 4) {
+    const key: usize = load<u32>(keys + at);
+    store<u32>(HASHES + at, <u32>sipHash(SEED_AT, contentAt(key), <u32>argumentAt(key)));
+  }
+  // PERF: WebAssembly can't prefetch. Loading the cells in a loop of their own lets their cache misses overlap.
+  for (let at: usize = 0; at < bytes; at += 4) {
+    store<u32>(FETCHED, load<u32>(CBOR_WIDE_CELLS_AT + (load<u32>(HASHES + at) & offsets)));
+  }
+  for (let at: usize = 0; at < bytes; at += 4) {
+    if (!addKey(load<u32>(keys + at), load<u32>(HASHES + at), offsets)) return false;
+  }
+  return true;
+}
+
+function addKey(key: usize, hash: u32, offsets: u32): bool {
+  let cell = hash & offsets;
+  for (; load<u32>(CBOR_WIDE_CELLS_AT + cell) != 0; cell = (cell + 4) & offsets) {
+    const other = load<u32>(CBOR_WIDE_CELLS_AT + cell);
+    if (((other ^ hash) & ~POSITION) != 0) continue;
+    if (isKey(WINDOW_AT + (other & POSITION), contentAt(key), <u32>argumentAt(key))) return false;
+  }
+  store<u32>(CBOR_WIDE_CELLS_AT + cell, (hash & ~POSITION) | <u32>(key - WINDOW_AT));
   return true;
 }
 
