@@ -62,16 +62,8 @@ export const CBOR_SLOTS_BYTES: usize = 512 * KIB;
 /** Cells for the keys of maps, a table for each level of nesting: see `cbor-keys.ts`. */
 export const CBOR_CELLS_AT: usize = CBOR_SLOTS_AT + CBOR_SLOTS_BYTES;
 export const CBOR_CELLS_BYTES: usize = 256 * KIB;
-/**
- * The stack of keys and the hash table of `cbor-wide-keys.ts`. The table's size is a power of two. It has 16 million
- * cells, and a payload has room for about 6 million distinct keys.
- */
-export const CBOR_WIDE_KEYS_AT: usize = CBOR_CELLS_AT + CBOR_CELLS_BYTES;
-export const CBOR_WIDE_KEYS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
-export const CBOR_WIDE_CELLS_AT: usize = CBOR_WIDE_KEYS_AT + CBOR_WIDE_KEYS_BYTES;
-export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
 /** Room for the largest plan, which has 16 MiB, and for its types. */
-export const AVRO_IMAGE_AT: usize = CBOR_WIDE_CELLS_AT + CBOR_WIDE_CELLS_BYTES;
+export const AVRO_IMAGE_AT: usize = CBOR_CELLS_AT + CBOR_CELLS_BYTES;
 export const AVRO_IMAGE_BYTES: usize = 20 * 1024 * KIB;
 export const AVRO_SLOTS_AT: usize = AVRO_IMAGE_AT + AVRO_IMAGE_BYTES;
 export const AVRO_SLOTS_BYTES: usize = 512 * KIB;
@@ -103,10 +95,19 @@ export const PART_ENDS_AT: usize = PART_AT + PART_BYTES;
 export const PART_ENDS_BYTES: usize = 4 * KIB;
 
 /**
+ * The stack of keys and the hash table of `cbor-wide-keys.ts`. The table's size is a power of two. It has 16 million
+ * cells, and a payload has room for about 6 million distinct keys.
+ */
+export const CBOR_WIDE_KEYS_AT: usize = PART_ENDS_AT + PART_ENDS_BYTES;
+export const CBOR_WIDE_KEYS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
+export const CBOR_WIDE_CELLS_AT: usize = CBOR_WIDE_KEYS_AT + CBOR_WIDE_KEYS_BYTES;
+export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
+
+/**
  * The read buffer for segments whose batches must be unpacked into the window, one at a time. Kafka's default batch
  * limit is 1 MiB plus 12 bytes.
  */
-export const PACKED_AT: usize = PART_ENDS_AT + PART_ENDS_BYTES;
+export const PACKED_AT: usize = CBOR_WIDE_CELLS_AT + CBOR_WIDE_CELLS_BYTES;
 export const PACKED_BYTES: usize = 1088 * KIB;
 
 /**
