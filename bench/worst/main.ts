@@ -16,6 +16,7 @@ import { regex, theKernel } from '../programs.js';
 import { AVRO_CASES } from './avro.js';
 import { CBOR_CASES } from './cbor.js';
 import { JSON_CASES } from './json.js';
+import { PROTOBUF_CASES } from './protobuf.js';
 import type { WorstCase } from './worst-case.js';
 
 const CASES: Record<string, readonly WorstCase[]> = {
@@ -24,7 +25,7 @@ const CASES: Record<string, readonly WorstCase[]> = {
   cbor: CBOR_CASES,
   avro: AVRO_CASES,
 
-  protobuf: [],
+  protobuf: PROTOBUF_CASES,
 };
 
 const { values: options, positionals } = parseArgs({

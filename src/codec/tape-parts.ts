@@ -33,10 +33,13 @@ export class TapeParts {
   /** Appends the value that was last chosen in the kernel to `tape`. */
   lay(tape: ValueTape): void {
     const { layPart, part, ends } = this;
-    for (let count = layPart(tape.count); count > 0; count = layPart(tape.count)) {
+    for (;;) {
+      const count = layPart(tape.count);
+      // Containers may also end after the last cell.
+      for (let at = 1; at <= ends[0]!; at++) tape.past[ends[at * 2 - 1]!] = ends[at * 2]!;
+      if (count === 0) return;
       tape.reserve(count);
       append(tape, part, count);
-      for (let at = 1; at <= ends[0]!; at++) tape.past[ends[at * 2 - 1]!] = ends[at * 2]!;
       // The kernel writes keys only for members, so old ones would make the column look used.
       part.keyKinds.fill(SLOT_MISSING, 0, count);
     }
@@ -64,6 +67,11 @@ function append(tape: ValueTape, part: ValueTape, count: number): void {
     copy(tape.keyKinds, part.keyKinds);
     copy(tape.keyStarts, part.keyStarts);
     copy(tape.keyEnds, part.keyEnds);
+  }
+  // A link to shared members has no kind.
+  if (has(slots.kinds, SLOT_MISSING)) {
+    copy(tape.slots.starts, slots.starts);
+    copy(tape.keyKinds, part.keyKinds);
   }
   tape.count += count;
 }

@@ -44,8 +44,9 @@ export interface KernelExports {
   readonly AVRO_SLOTS_BYTES: KernelPlace;
   readonly PROTOBUF_IMAGE_AT: KernelPlace;
   readonly PROTOBUF_IMAGE_BYTES: KernelPlace;
-  readonly PROTOBUF_SPANS: KernelPlace;
-  readonly PROTOBUF_SPANS_AT: KernelPlace;
+  readonly PROTOBUF_GROUPS_BYTES: KernelPlace;
+  readonly PROTOBUF_KEY_AT: KernelPlace;
+  readonly PROTOBUF_KEY_BYTES: KernelPlace;
   readonly PROTOBUF_SLOTS_AT: KernelPlace;
   readonly PROTOBUF_SLOTS_BYTES: KernelPlace;
   readonly TAPE_AT: KernelPlace;
@@ -116,9 +117,19 @@ export interface KernelExports {
   layCborPart(base: number): number;
   /**
    * Walks the Protobuf payload at `start`…`end` of the window with a schema from PROTOBUF_IMAGE. Returns a reason,
-   * ASKS_WALKER, or 0 after filling PROTOBUF_SLOTS.
+   * or 0 after filling PROTOBUF_SLOTS.
    */
   walkProtobuf(start: number, end: number, schema: number): number;
+  /**
+   * Writes the value at a place of PROTOBUF_IMAGE to the tape, from cell `first`. Returns the next free cell, or its
+   * complement if `layProtobufPart` must write the rest. Values of one `turn` share the cells of their defaults.
+   */
+  layProtobuf(place: number, turn: number, first: number): number;
+  /** Like `layProtobuf`, but leaves all of the value to `layProtobufPart`. */
+  beginProtobufValue(place: number, turn: number): void;
+  readonly layProtobufPart: (base: number) => number;
+  /** Writes the integer or boolean map key at address `key` as text to PROTOBUF_KEY, and returns its length. */
+  printProtobufKey(type: number, key: number): number;
   /** Returns which of the needles in NEEDLES occur in a row's payload: bit `i` for needle `i`. */
   findNeedles(row: number): number;
   /** Returns 1 if the XxHash3-64 of `length` bytes at memory address `at` is `high` × 2^32 + `low`, otherwise 0. */

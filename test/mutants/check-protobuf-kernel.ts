@@ -1,7 +1,7 @@
 /**
  * What a mutant of the Protobuf walker over the kernel has to survive, in one process without a test runner: random payloads
- * of random schemas, whole, cut and changed, against the decoder; elements in more runs than the kernel notes; and which
- * of all those payloads the kernel reads itself. Prints `agree` or fails.
+ * of random schemas, whole, cut and changed, against the decoder; scattered elements; varints, texts and
+ * nesting at their limits. Prints `agree` or fails.
  */
 import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
 import { compileProtobuf } from '../../src/codec/protobuf/schema.js';
@@ -49,7 +49,7 @@ function payloads(random: Seeded, schemas: number, chanceRequired: number): void
   }
 }
 
-/** Elements of two fields in turn, so that each stands alone, fewer and more than the kernel notes. */
+/** Elements of two fields in turn, so that each stands alone. */
 function runs(): void {
   const trial = new ProtobufTrial([kind], [['list'], ['texts'], ['texts', 1030]], LIMITS);
   for (const count of [3, 1024, 1025, 2000]) {

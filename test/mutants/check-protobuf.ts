@@ -4,10 +4,9 @@
  * entries replace each other, and the kinds of wide integers. Prints `agree` or fails.
  */
 import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import { ProtobufWalker } from '../../src/codec/protobuf/walker.js';
 import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/slots.js';
 import { ProtobufBytes } from '../support/random-protobuf-bytes.js';
-import { ProtobufTrial, runProtobufTrials } from '../support/random-protobuf-trial.js';
+import { CopyingWalker, ProtobufTrial, runProtobufTrials } from '../support/random-protobuf-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const write = new ProtobufBytes();
@@ -96,7 +95,7 @@ function maps(): void {
 /** What a value does not tell: integers beyond ±(2^53−1) are wide. */
 function wideIntegers(): void {
   const schema = compileProtoText('syntax = "proto3"; message M { sfixed64 a = 1; }', 'M');
-  const walker = new ProtobufWalker([['a']], LIMITS, [schema]);
+  const walker = new CopyingWalker([['a']], LIMITS, [schema]);
   for (const [value, kind] of [
     [2n ** 53n - 1n, SLOT_INTEGER],
     [2n ** 53n, SLOT_INTEGER_WIDE],

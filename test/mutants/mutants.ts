@@ -259,28 +259,28 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a declared Protobuf field has its own wire type',
       file: 'workers/kernel/protobuf.ts',
-      from: 'number == 0 || isDeclared(plan, base, number)',
+      from: 'number == 0 || isDeclared(message, number)',
       to: 'number == 0',
     },
     {
       rule: 'required Protobuf fields are checked',
       file: 'workers/kernel/protobuf.ts',
-      from: 'reason == NO_REASON && (isUnsure || asksWalker)',
-      to: 'reason == NO_REASON && asksWalker',
+      from: 'if (seen != message.requiredBits) hasDoubt = true;',
+      to: '',
     },
     {
       rule: 'a Protobuf message that occurs twice is merged',
-      file: 'workers/kernel/protobuf-extraction.ts',
-      from: 'if (state != 0 && load<u32>(state, 52) == 0) setUp(state);',
-      to: 'if (state != 0) setUp(state);',
+      file: 'workers/kernel/protobuf-places.ts',
+      from: 'place.born > place.parent.born',
+      to: 'place.shape != SINGULAR && place.born > place.parent.born',
     },
   ],
   'check-protobuf': [
     {
       rule: 'a path finds a negative 64-bit key of a Protobuf map',
-      file: 'src/codec/protobuf/key-text.ts',
-      from: '(~value.high[0]! + (low === 0 ? 1 : 0)) >>> 0',
-      to: '~value.high[0]! >>> 0',
+      file: 'src/codec/protobuf/kernel-places.ts',
+      from: 'BigInt.asIntN(64, bits)',
+      to: 'BigInt.asIntN(32, bits)',
     },
   ],
 };

@@ -1,14 +1,14 @@
 /**
- * Compares both Protobuf walkers (TypeScript and kernel) with the plain decoder. They must give the same reason, and
+ * Compares the kernel's Protobuf walker and the adapter with the plain decoder. They must give the same reason, and
  * the same value at every requested path, including array elements.
  *
  * A trial reuses its walkers for several schemas, so state left over from one payload or schema shows up in the next.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { Adapter } from '../../src/codec/adapter.js';
 import { protobufDecoder } from '../../src/codec/protobuf/decode.js';
 import { ProtobufKernelWalker } from '../../src/codec/protobuf/kernel-walker.js';
 import { compileProtobuf, type ProtobufSchema } from '../../src/codec/protobuf/schema.js';
-import { ProtobufWalker } from '../../src/codec/protobuf/walker.js';
 import type { Decoded, PayloadDecoder, Value } from '../../src/codec/value.js';
 import type { DecoderLimits, SchemaWalker } from '../../src/codec/walker.js';
 import type { Path } from '../../src/core/path.js';
@@ -22,7 +22,7 @@ import { MISSING, slotValue, valueAt } from './slot-value.js';
 import { placeAmid, SURROUNDINGS } from './surroundings.js';
 import { compareLaid } from './tape-comparison.js';
 
-/** Between what a payload stands for the portable walker: nothing, or bytes that would go on with anything. */
+/** What surrounds a payload for the adapter: nothing, or bytes that would go on with anything. */
 const FILLERS = [0x00, 0x80, 0x0a, 0xff];
 const AROUND_BYTES = 12;
 
@@ -30,16 +30,15 @@ const AROUND_BYTES = 12;
 const kernel = newKernel();
 /** Where payloads stand in the window, so that words meet in each of their bytes; with room for what stands around. */
 const PLACES = 23;
-const BEHIND_BYTES = 64;
 const placeIn = (turn: number) => 192 + (turn % PLACES);
 
 export class ProtobufTrial {
   readonly paths: readonly Path[];
   readonly limits: DecoderLimits;
   private readonly decoders: readonly PayloadDecoder[];
-  private readonly portable: ProtobufWalker;
+  private readonly adapter: Adapter;
   private readonly overKernel: ProtobufKernelWalker;
-  /** One for all walkers, as a worker has. */
+  /** The kernel writes to its own tape directly, and to this one in parts. */
   private readonly tape = new ValueTape();
   private turn = 0;
 
@@ -48,29 +47,23 @@ export class ProtobufTrial {
     this.paths = paths;
     this.limits = limits;
     this.decoders = schemas.map(protobufDecoder);
-    this.portable = new ProtobufWalker(paths, limits, schemas);
+    this.adapter = new Adapter(paths, limits, this.decoders);
     this.overKernel = new ProtobufKernelWalker(kernel, paths, limits, schemas);
   }
 
   /** The walkers say what the decoder says; throws an `Error` that shows the payload otherwise. */
   check(payload: Uint8Array, schema = 0): Reason {
     const decoded = this.decoders[schema]!(payload, this.limits);
-    this.tape.clear();
     const turn = this.turn++;
     const start = this.turn % AROUND_BYTES;
     const bytes = new Uint8Array(start + payload.length + (this.turn % 2 === 0 ? AROUND_BYTES : 0));
     bytes.fill(FILLERS[turn % FILLERS.length]!).set(payload, start);
-    this.compare(this.portable, bytes, start, payload, schema, decoded);
+    this.compare(this.adapter, bytes, start, payload, schema, decoded);
     const place = placeIn(turn);
-    if (place + payload.length + BEHIND_BYTES <= kernel.window.length) {
-      const before = SURROUNDINGS[turn % SURROUNDINGS.length]!;
-      const after = SURROUNDINGS[(turn * 7) % SURROUNDINGS.length]!;
-      placeAmid(kernel.window, payload, place, before, after);
-      this.compare(this.overKernel, kernel.window, place, payload, schema, decoded);
-      if (decoded.ok) this.compareContainers(payload, place - start);
-    } else {
-      this.compare(this.overKernel, bytes, start, payload, schema, decoded);
-    }
+    const before = SURROUNDINGS[turn % SURROUNDINGS.length]!;
+    const after = SURROUNDINGS[(turn * 7) % SURROUNDINGS.length]!;
+    placeAmid(kernel.window, payload, place, before, after);
+    this.compare(this.overKernel, kernel.window, place, payload, schema, decoded);
     return decoded.ok ? NO_REASON : decoded.reason;
   }
 
@@ -82,7 +75,7 @@ export class ProtobufTrial {
     schema: number,
     decoded: Decoded,
   ): void {
-    const name = walker === this.portable ? 'walker' : 'kernel';
+    const name = walker === this.adapter ? 'adapter' : 'kernel';
     walker.chooseSchema(schema);
     const reason = walker.walk(bytes, start, start + payload.length);
     const wanted = decoded.ok ? NO_REASON : decoded.reason;
@@ -92,28 +85,17 @@ export class ProtobufTrial {
     if (!decoded.ok) return;
     for (const [slot, path] of this.paths.entries()) {
       const value = valueAt(decoded.value, path);
-      if (isValue(walker, walker.slots, slot, bytes, value) && hasElements(walker, slot, bytes, value)) continue;
+      if (isValue(walker, walker.slots, slot, bytes, value)) continue;
       const what = `another value at ${JSON.stringify(path)}, kind ${walker.slots.kinds[slot]}`;
       throw this.difference(payload, `${name} has ${what}`);
     }
     try {
-      compareLaid(walker, this.paths, this.tape, bytes, decoded.value);
+      for (const tape of walker === this.adapter ? [this.tape] : [this.tape, kernelTape()]) {
+        tape.clear();
+        compareLaid(walker, this.paths, tape, bytes, decoded.value);
+      }
     } catch (thrown) {
       throw this.difference(payload, `${name}: ${(thrown as Error).message}`);
-    }
-  }
-
-  /** Arrays and objects begin and end at the same bytes for both walkers, `distance` apart. */
-  private compareContainers(payload: Uint8Array, distance: number): void {
-    const { slots } = this.portable;
-    const given = this.overKernel.slots;
-    for (let slot = 0; slot < slots.count; slot++) {
-      if (slots.kinds[slot] !== SLOT_ARRAY && slots.kinds[slot] !== SLOT_OBJECT) continue;
-      const starts = given.starts[slot]! - slots.starts[slot]!;
-      const ends = given.ends[slot]! - slots.ends[slot]!;
-      if (starts !== distance || ends !== distance) {
-        throw this.difference(payload, `kernel has other bytes in slot ${slot}`);
-      }
     }
   }
 
@@ -137,14 +119,23 @@ function isValue(
   return isDeepStrictEqual(slotValue(walker, slots, slot, bytes), value);
 }
 
-function hasElements(walker: SchemaWalker, slot: number, bytes: Uint8Array, value: Value | typeof MISSING): boolean {
-  if (!Array.isArray(value)) return true;
-  const { elements, slots } = walker;
-  elements.open(bytes, slots.starts[slot]!, slots.ends[slot]!, null, slot);
-  for (const element of value) {
-    if (!elements.next() || !isValue(walker, elements.slots, 0, bytes, element)) return false;
+/** The kernel's walker, for tests that have their payloads outside the window. */
+export class CopyingWalker extends ProtobufKernelWalker {
+  constructor(paths: readonly Path[], limits: DecoderLimits, schemas: readonly ProtobufSchema[]) {
+    super(kernel, paths, limits, schemas);
   }
-  return !elements.next() && !elements.next();
+
+  override walk(bytes: Uint8Array, start: number, end: number): Reason {
+    kernel.window.set(bytes);
+    return super.walk(kernel.window, start, end);
+  }
+}
+
+/** Returns the kernel's tape, empty and in the kernel's memory. */
+export function kernelTape(): ValueTape {
+  kernel.tape.clear();
+  kernel.tape.beginFor({}, 0);
+  return kernel.tape;
 }
 
 const PAYLOADS = 12;

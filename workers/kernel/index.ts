@@ -45,9 +45,10 @@ export {
   PATH_SLOTS_BYTES,
   PROTOBUF_IMAGE_AT,
   PROTOBUF_IMAGE_BYTES,
-  PROTOBUF_SPANS,
-  PROTOBUF_SPANS_AT,
-  PROTOBUF_SPANS_BYTES,
+  PROTOBUF_GROUPS_AT,
+  PROTOBUF_GROUPS_BYTES,
+  PROTOBUF_KEY_AT,
+  PROTOBUF_KEY_BYTES,
   PROTOBUF_SLOTS_AT,
   PROTOBUF_SLOTS_BYTES,
   TAPE_AT,
@@ -72,5 +73,7 @@ export { writeKafkaRecords } from './kafka-records';
 export { unpackLz4 } from './lz4';
 export { findNeedles } from './needles';
 export { walkProtobuf } from './protobuf';
+export { printProtobufKey } from './protobuf-maps';
+export { beginProtobufValue, layProtobuf, layProtobufPart } from './protobuf-tape';
 export { unpackSnappy } from './snappy';
 export { hasXxh3 } from './xxh3';

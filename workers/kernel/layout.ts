@@ -68,16 +68,23 @@ export const AVRO_IMAGE_BYTES: usize = 20 * 1024 * KIB;
 export const AVRO_SLOTS_AT: usize = AVRO_IMAGE_AT + AVRO_IMAGE_BYTES;
 export const AVRO_SLOTS_BYTES: usize = 512 * KIB;
 export const PROTOBUF_IMAGE_AT: usize = AVRO_SLOTS_AT + AVRO_SLOTS_BYTES;
-export const PROTOBUF_IMAGE_BYTES: usize = 512 * KIB;
+export const PROTOBUF_IMAGE_BYTES: usize = 32 * 1024 * KIB;
 export const PROTOBUF_SLOTS_AT: usize = PROTOBUF_IMAGE_AT + PROTOBUF_IMAGE_BYTES;
 export const PROTOBUF_SLOTS_BYTES: usize = 64 * KIB;
-/** The spans of repeated fields: their maximum count, and space for their columns and for as many lists. */
-export const PROTOBUF_SPANS: i32 = 2048;
-export const PROTOBUF_SPANS_AT: usize = PROTOBUF_SLOTS_AT + PROTOBUF_SLOTS_BYTES;
-export const PROTOBUF_SPANS_BYTES: usize = 32 * KIB;
+/** The text of an integer or boolean map key, which has at most 20 characters. */
+export const PROTOBUF_KEY_AT: usize = PROTOBUF_SLOTS_AT + PROTOBUF_SLOTS_BYTES;
+export const PROTOBUF_KEY_BYTES: usize = 64;
+/** The stack of groups, and a link for every two bytes of a payload: see `protobuf-chains.ts`. */
+export const PROTOBUF_GROUPS_AT: usize = PROTOBUF_KEY_AT + PROTOBUF_KEY_BYTES;
+export const PROTOBUF_GROUPS_BYTES: usize = 8 * 1024 * KIB;
+export const PROTOBUF_LINKS_AT: usize = PROTOBUF_GROUPS_AT + PROTOBUF_GROUPS_BYTES;
+export const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
+/** Hash tables for the keys of maps: see `protobuf-merged.ts`. */
+export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
+export const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
 /** The strings that the needle gate searches for (see `needles.ts`). */
-export const NEEDLES_AT: usize = PROTOBUF_SPANS_AT + PROTOBUF_SPANS_BYTES;
+export const NEEDLES_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const NEEDLES_BYTES: usize = 4 * KIB;
 
 /**

@@ -1,6 +1,7 @@
-/** Stores single Protobuf values in slots. The walk has already validated their bytes. */
+/** Stores single Protobuf values in slots or tape cells. The walk has already validated their bytes. */
 import { WINDOW_AT } from './layout';
-import { afterVarint, varintAt } from './protobuf-wire';
+import { Field } from './protobuf-image';
+import { afterVarint, lengthAt, varintAt } from './protobuf-wire';
 import {
   putKind,
   putNumber,
@@ -12,19 +13,20 @@ import {
   SLOT_INTEGER,
   SLOT_INTEGER_WIDE,
   SLOT_NEGATIVE_WIDE,
+  SLOT_OBJECT,
   SLOT_STRING,
   SLOT_TRUE,
 } from './slots';
 
-// Types of values: `src/codec/protobuf/capture.ts`.
-export const RAW_BYTE: i32 = 0;
+// Types of values: `src/codec/protobuf/kernel-codes.ts`.
+const RAW_BYTE: i32 = 0;
 const DOUBLE: i32 = 1;
 const FLOAT: i32 = 2;
 const UINT64: i32 = 4;
 const INT32: i32 = 5;
 const FIXED64: i32 = 6;
 const FIXED32: i32 = 7;
-const BOOL: i32 = 8;
+export const BOOL: i32 = 8;
 export const STRING: i32 = 9;
 export const MESSAGE: i32 = 11;
 export const BYTES: i32 = 12;
@@ -36,76 +38,59 @@ const SINT64: i32 = 18;
 
 const SAFE_MAX: i64 = 9007199254740991;
 
-/** Fills `slot` with the scalar at `from`…`past`, which excludes its tag. */
-export function capture(type: i32, from: usize, past: usize, slot: i32): void {
+/** Fills `slot` with the value at `from`, or with the default if that is 0. A container gets only its kind. */
+export function capture(field: Field, from: usize, slot: i32): void {
+  const type = field.type;
+  if (type == STRING) {
+    const start: usize = from == 0 ? 0 : afterVarint(from) - WINDOW_AT;
+    putKind(slot, SLOT_STRING);
+    putRange(slot, start, from == 0 ? 0 : start + <usize>lengthAt(from));
+  } else if (type == MESSAGE) putKind(slot, SLOT_OBJECT);
+  else if (type == BYTES) putKind(slot, SLOT_ARRAY);
+  else if (type == DOUBLE) putDouble(slot, from == 0 ? 0 : load<f64>(from));
+  else if (type == FLOAT) putDouble(slot, from == 0 ? 0 : <f64>load<f32>(from));
+  else {
+    const value = from == 0 ? <u64>field.defaultNumber : inline.always(integerAt(type, from));
+    if (type == BOOL) putKind(slot, value == 0 ? SLOT_FALSE : SLOT_TRUE);
+    else if (isUnsigned(type)) putUnsigned(slot, value);
+    else inline.always(putSigned(slot, <i64>value));
+  }
+}
+
+/** Returns the integer or boolean at `from`, extended to 64 bits. */
+export function integerAt(type: i32, from: usize): u64 {
   switch (type) {
-    case STRING:
-    case BYTES:
-      putKind(slot, type == STRING ? SLOT_STRING : SLOT_ARRAY);
-      putRange(slot, afterVarint(from) - WINDOW_AT, past - WINDOW_AT);
-      return;
-    case DOUBLE:
-      putDouble(slot, load<f64>(from));
-      return;
-    case FLOAT:
-      putDouble(slot, <f64>load<f32>(from));
-      return;
-    case FIXED32:
-      putSmall(slot, <f64>load<u32>(from));
-      return;
-    case SFIXED32:
-      putSmall(slot, <f64>load<i32>(from));
-      return;
-    case FIXED64:
-      putUnsigned(slot, load<u64>(from));
-      return;
-    case SFIXED64:
-      putSigned(slot, load<i64>(from));
-      return;
     case RAW_BYTE:
-      putSmall(slot, <f64>load<u8>(from));
-      return;
-    default:
-      putVarint(type, varintAt(from), slot);
-  }
-}
-
-function putVarint(type: i32, value: u64, slot: i32): void {
-  const low = <u32>value;
-  switch (type) {
+      return <u64>load<u8>(from);
+    case FIXED32:
+      return <u64>load<u32>(from);
+    case SFIXED32:
+      return <i64>load<i32>(from);
+    case FIXED64:
+    case SFIXED64:
+      return load<u64>(from);
     case INT32:
-      putSmall(slot, <f64>(<i32>low));
-      return;
+      return inline.always(<i64>(<i32>varintAt(from)));
     case UINT32:
-      putSmall(slot, <f64>low);
-      return;
+      return <u64>(<u32>varintAt(from));
     case SINT32:
-      putSmall(slot, <f64>((<i32>(low >> 1)) ^ -(<i32>(low & 1))));
-      return;
-    case BOOL:
-      putKind(slot, value == 0 ? SLOT_FALSE : SLOT_TRUE);
-      return;
-    case UINT64:
-      putUnsigned(slot, value);
-      return;
+      return unzigzag(<u64>(<u32>varintAt(from)));
     case SINT64:
-      putSigned(slot, (<i64>(value >> 1)) ^ -(<i64>(value & 1)));
-      return;
+      return unzigzag(varintAt(from));
+    case BOOL:
+      return u64(varintAt(from) != 0);
     default:
-      putSigned(slot, <i64>value);
+      return varintAt(from);
   }
 }
 
-/** Fills `slot` with a type's default. `number` is the default of an enum, and empty strings point to `origin`. */
-export function captureDefault(type: i32, number: i32, origin: usize, slot: i32): void {
-  putNumber(slot, <f64>number);
-  putRange(slot, origin - WINDOW_AT, origin - WINDOW_AT);
-  let kind = SLOT_INTEGER;
-  if (type == DOUBLE || type == FLOAT) kind = SLOT_DOUBLE;
-  else if (type == BOOL) kind = SLOT_FALSE;
-  else if (type == STRING) kind = SLOT_STRING;
-  else if (type == BYTES) kind = SLOT_ARRAY;
-  putKind(slot, kind);
+/** True if the top bit of what `integerAt` returns is not a sign. */
+export function isUnsigned(type: i32): bool {
+  return type == UINT64 || type == FIXED64;
+}
+
+function unzigzag(value: u64): u64 {
+  return (value >> 1) ^ (0 - (value & 1));
 }
 
 /** Returns the end of the packed element that starts at `from`. */
@@ -119,7 +104,7 @@ function putDouble(slot: i32, value: f64): void {
   putKind(slot, SLOT_DOUBLE);
   putNumber(slot, value);
 }
-function putSmall(slot: i32, value: f64): void {
+export function putSmall(slot: i32, value: f64): void {
   putKind(slot, SLOT_INTEGER);
   putNumber(slot, value);
 }

@@ -1,107 +1,157 @@
 /**
- * Reads a Protobuf walker's image at `PROTOBUF_IMAGE_AT`: a plan for each schema, and the tree of wanted paths. The
- * host builds it in `src/codec/protobuf/kernel-image.ts`.
+ * The records of a Protobuf walker's image, which `src/codec/protobuf/kernel-image.ts` builds.
  *
- * It consists of 32-bit words. References are absolute addresses, and 0 means none:
- *
- *     largest payload | deepest level | slots | plans at, an address for each schema
- *
- *     plan:  root base | its state |
- *            long numbers at | long codes at | states by node at
- *     block of a state, by its base, the words before it first:
- *            wanted state | needed bits | long from | long dense | long end | acts at end | 128 codes
- *     row:   base of a message or want; required bit or packed operation
- *     state: node | first slot below | slots below | kinds at | numbers at | states end | lists at | lists end |
- *            is map | type of keys | type of values | default of values | base | is present
- *     want:  node | slot | type | list | oneof | base | state to set up where it is not present | unused
- *     list:  node of the first wanted element | that of the next one | elements | last span | its number
- *     oneof: want set last | wants at | wants end
- *     node:  slot | first slot below | its end | first index child | next one along | index | buckets at | buckets less one
- *            | next in bucket | key at | key length | its number
- *
- * `src/codec/protobuf/plan.ts` explains the terms and codes. A walk modifies only `is present`, `want set last` and the
- * middle three words of a list.
+ * The image has a `Message` for each message type. A message on a wanted path has one of its own, in which the wanted
+ * fields are `Place`s. The host writes the members that are `readonly`; the others start as zero unless it says so.
  */
 import { PROTOBUF_IMAGE_AT } from './layout';
-import { areEqual } from './paths';
 
-/** No slot, no span. */
-export const NONE: i32 = -1;
+// Shapes of a field, and parts of a code: `src/codec/protobuf/kernel-codes.ts`.
+export const SINGULAR: u32 = 0;
+export const REPEATED: u32 = 1;
+export const MAP: u32 = 2;
+export const MAP_VALUE: u32 = 3;
+export const OP_MASK: u32 = 15;
+export const IS_WANTED: u32 = 1 << 4;
+export const IS_REQUIRED: u32 = 1 << 5;
+const FIELD_SHIFT: u32 = 6;
 
-/** The sizes of a state and a list, which are stored in arrays. */
-export const STATE_BYTES: usize = 56;
-export const LIST_BYTES: usize = 20;
-
-export function payloadBytesMax(): i32 {
-  return load<i32>(PROTOBUF_IMAGE_AT);
-}
-export function depthMax(): u32 {
-  return load<u32>(PROTOBUF_IMAGE_AT, 4);
-}
-export function slotCount(): usize {
-  return load<u32>(PROTOBUF_IMAGE_AT, 8);
-}
-/** The plan of a schema. */
-export function planOf(schema: i32): usize {
-  return load<u32>(<usize>load<u32>(PROTOBUF_IMAGE_AT, 12) + ((<usize>schema) << 2));
-}
-export function rootOf(plan: usize): usize {
-  return load<u32>(plan);
-}
-export function rootStateOf(plan: usize): usize {
-  return load<u32>(plan, 4);
-}
-
+/** Field numbers below this have one-byte tags. */
 const SHORT_NUMBERS: u32 = 16;
 
-/** The code of a tag of several bytes, or 0. */
-export function longCode(plan: usize, base: usize, tag: u32): u32 {
-  const number = tag >> 3;
-  if (number < SHORT_NUMBERS) return load<u32>(base + ((<usize>tag) << 2));
-  const place = longPlace(plan, base, number);
-  return place == NONE ? 0 : load<u32>(<usize>load<u32>(plan, 12) + ((<usize>place) << 5) + ((<usize>(tag & 7)) << 2));
+@unmanaged
+export class Header {
+  readonly payloadBytesMax: i32;
+  readonly depthMax: u32;
+  readonly slotCount: usize;
+  /** An array with the root `Place` of each schema. */
+  readonly roots: usize;
+  /** Random bits for hashing map keys. */
+  readonly seed: u64;
+}
+
+/**
+ * A message's table of fields. It is followed by rows of eight *codes*, one for each wire type. A code says how to
+ * validate the value and where its `Field` is. It is 0 if the field is undeclared or has another wire type.
+ */
+@unmanaged
+export class Message {
+  /** The bits of all required fields, and the number of those fields. */
+  readonly requiredBits: u32;
+  readonly requiredCount: u32;
+  /** Each field number below this has the row of that number. The rows of the sparse numbers follow. */
+  readonly denseCount: u32;
+  readonly sparseCount: u32;
+  /** The sparse numbers, in ascending order. */
+  readonly sparseNumbers: usize;
+  readonly defaults: Defaults;
+  /** Only for a map entry. */
+  readonly key: Field;
+  readonly value: Field;
+}
+
+/** The fields of a message type that have a default. */
+@unmanaged
+export class Defaults {
+  /** The start and end of an array of `Field`s. */
+  readonly start: usize;
+  readonly end: usize;
+  /** The cell of the object with these defaults, which is valid in that turn of the tape. */
+  turn: f64;
+  cell: i32;
+}
+
+@unmanaged
+export class Field {
+  /** The table of a message or map entry, from the host. The walk changes it for the value of a wanted map. */
+  message: Message;
+  /** Not 0 if the field is required. */
+  readonly requiredBit: u32;
+  /** The operation that validates one value. */
+  readonly op: u32;
+  readonly type: i32;
+  readonly shape: u32;
+  readonly defaultNumber: i32;
+  /** The name's range in the host's table of names. */
+  readonly nameStart: i32;
+  readonly nameEnd: i32;
+  /** A word in which `gather` keeps the field's group. The members of a oneof share one. */
+  readonly groupAt: usize;
+}
+
+/** A step of a wanted path: a field, an element, a byte, or the value of a map key. */
+@unmanaged
+export class Place extends Field {
+  /** −1 if no path ends here. */
+  readonly slot: i32;
+  readonly parent: Place;
+  readonly child: Place | null;
+  readonly sibling: Place | null;
+  /** The index of an element or byte. Siblings are in ascending order. */
+  readonly index: u32;
+  readonly hasDefault: u32;
+  /** For a member of a oneof: a word that holds the member that was set last. */
+  readonly chosenAt: usize;
+  /** For a map: a sorted array of `WantedKey`s, and the table for the values of all other keys. */
+  readonly keys: usize;
+  readonly keyCount: u32;
+  readonly otherValues: Message;
+  /** The chain of the occurrences that count. */
+  first: usize;
+  last: usize;
+  /** For a repeated field: the number of elements so far, and the next one that is wanted. */
+  count: u32;
+  awaited: Place | null;
+  /** When the chain began: see `protobuf-places.ts`. */
+  born: u64;
+}
+
+@unmanaged
+export class WantedKey {
+  /** As `keyNumber` returns it. */
+  readonly number: u64;
+  readonly text: usize;
+  readonly place: Place;
+}
+
+export function header(): Header {
+  return changetype<Header>(PROTOBUF_IMAGE_AT);
+}
+
+export function fieldOf(code: u32): Field {
+  return changetype<Field>(PROTOBUF_IMAGE_AT + <usize>(code >> FIELD_SHIFT));
+}
+
+/** Returns the code of a tag below 128. */
+export function shortCode(message: Message, tag: u32): u32 {
+  return load<u32>(changetype<usize>(message) + ((<usize>tag) << 2), offsetof<Message>());
+}
+
+/** Returns the code of any tag. */
+export function codeOf(message: Message, tag: u32): u32 {
+  if (tag >> 3 < SHORT_NUMBERS) return shortCode(message, tag);
+  const row = rowOf(message, tag >> 3);
+  return row == 0 ? 0 : load<u32>(row + ((<usize>(tag & 7)) << 2));
 }
 
 /** True if a message has a field of this number, of whatever wire type. */
-export function isDeclared(plan: usize, base: usize, number: u32): bool {
-  let codes = base + ((<usize>number) << 5);
-  if (number >= SHORT_NUMBERS) {
-    const place = longPlace(plan, base, number);
-    if (place == NONE) return false;
-    codes = <usize>load<u32>(plan, 12) + ((<usize>place) << 5);
-  }
-  return v128.any_true(v128.or(v128.load(codes), v128.load(codes, 16)));
+export function isDeclared(message: Message, number: u32): bool {
+  const row = rowOf(message, number);
+  return row != 0 && v128.any_true(v128.or(v128.load(row), v128.load(row, 16)));
 }
 
-function longPlace(plan: usize, base: usize, number: u32): i32 {
-  const from = load<i32>(base - 16);
-  const dense = load<u32>(base - 12);
-  if (number < dense) return from + <i32>(number - SHORT_NUMBERS);
-  const numbers = <usize>load<u32>(plan, 8);
-  let low = from + <i32>(dense - SHORT_NUMBERS);
-  let high = load<i32>(base - 8);
+/** Returns the address of a field number's codes, or 0. */
+function rowOf(message: Message, number: u32): usize {
+  const rows = changetype<usize>(message) + offsetof<Message>();
+  if (number < message.denseCount) return rows + ((<usize>number) << 5);
+  let low: u32 = 0;
+  let high = message.sparseCount;
   while (low < high) {
     const middle = (low + high) >> 1;
-    const found = load<u32>(numbers + ((<usize>middle) << 2));
-    if (found == number) return middle;
+    const found = load<u32>(message.sparseNumbers + ((<usize>middle) << 2));
+    if (found == number) return rows + ((<usize>(message.denseCount + middle)) << 5);
     if (found < number) low = middle + 1;
     else high = middle;
-  }
-  return NONE;
-}
-
-/** Returns the state of an element or map value that is a message. */
-export function stateOfNode(plan: usize, node: usize): usize {
-  return load<u32>(<usize>load<u32>(plan, 16) + ((<usize>load<u32>(node, 44)) << 2));
-}
-
-/** The child of `node` under the key of `length` bytes at `key`, or 0. May read up to 7 bytes past the key. */
-export function childByKey(node: usize, key: usize, length: usize): usize {
-  let hash: u32 = 0;
-  if (length != 0) hash = <u32>length + <u32>load<u8>(key) * 3 + <u32>load<u8>(key + length - 1) * 5;
-  let child = <usize>load<u32>(<usize>load<u32>(node, 24) + ((<usize>(hash & load<u32>(node, 28))) << 2));
-  for (; child != 0; child = load<u32>(child, 32)) {
-    if (load<u32>(child, 40) == <u32>length && areEqual(load<u32>(child, 36), key, length)) return child;
   }
   return 0;
 }

@@ -5,7 +5,7 @@
  * Up to 16 bytes past a limit may be loaded, but they never affect the result.
  */
 
-// Operations: `src/codec/protobuf/plan.ts`.
+// Operations: `src/codec/protobuf/kernel-codes.ts`.
 export const OP_STRING: u32 = 1;
 export const OP_DOUBLE: u32 = 2;
 export const OP_MESSAGE: u32 = 3;
@@ -48,7 +48,7 @@ export function varintAt(from: usize): u64 {
 
 /** Reads a validated varint as a length, capped at a value that exceeds every payload. */
 export function lengthAt(from: usize): u32 {
-  const value = varintAt(from);
+  const value = inline.always(varintAt(from));
   return value > <u64>LENGTH_MAX ? LENGTH_MAX : <u32>value;
 }
 
@@ -85,7 +85,7 @@ export function skipUnknown(wireType: u32, from: usize, limit: usize): usize {
 /** Returns the end of a validated field's value. */
 export function skipField(wireType: u32, from: usize): usize {
   if (wireType == 0) return afterVarint(from);
-  if (wireType == 2) return afterVarint(from) + <usize>lengthAt(from);
+  if (wireType == 2) return inline.always(afterVarint(from) + <usize>lengthAt(from));
   return wireType == 1 ? from + 8 : from + 4;
 }
 

@@ -1,34 +1,28 @@
 /**
  * The kernel's Protobuf walker. It reads a message once, validates all of it, and fills the slots of the wanted paths
- * (docs/contract/laser-filter.md §5). It uses the same plan as `src/codec/protobuf/walker.ts`.
+ * (docs/contract/laser-filter.md §5).
  *
  * A value is skipped first and checked against the limit at the next field. Fewer than 64 bytes past the payload may
  * therefore be loaded, but the payload is then reported as malformed whatever they contain.
  *
  * Invariants: it reports the first fault in reading order. The depth limit bounds the stack.
  */
-import { ASKS_WALKER } from './json';
 import { PROTOBUF_SLOTS_AT, WINDOW_AT } from './layout';
+import { beginChains, ROOT } from './protobuf-chains';
 import {
-  asksWalker,
-  beginPayload,
-  enter,
-  finishEntry,
-  take,
-  takePacked,
-  valueEnd,
-  valueStart,
-} from './protobuf-extraction';
-import {
-  depthMax,
+  codeOf,
+  fieldOf,
+  header,
+  IS_REQUIRED,
+  IS_WANTED,
   isDeclared,
-  longCode,
-  payloadBytesMax,
-  planOf,
-  rootOf,
-  rootStateOf,
-  slotCount,
+  Message,
+  OP_MASK,
+  Place,
+  shortCode,
 } from './protobuf-image';
+import { isSoundPayload } from './protobuf-merged';
+import { begin, fillBelow, noteMessage, notePacked, noteScalar } from './protobuf-places';
 import {
   isFinite32,
   isFinite64,
@@ -46,7 +40,7 @@ import {
   skipVarint,
   varintAt,
 } from './protobuf-wire';
-import { openRow } from './slots';
+import { openRow, putKind, SLOT_OBJECT } from './slots';
 import { isText } from './texts';
 
 // Reasons: `src/core/verdict.ts`.
@@ -55,60 +49,49 @@ const MALFORMED: i32 = 6;
 const TOO_LARGE: i32 = 7;
 const TOO_DEEP: i32 = 8;
 
-// Parts of a code: `src/codec/protobuf/plan.ts`.
-const OP_MASK: u32 = 15;
-const IS_WANTED: u32 = 1 << 4;
-const IS_REQUIRED: u32 = 1 << 5;
-const ROW_SHIFT: u32 = 8;
-
-/** A stack entry: the parent's base, end and required fields seen, where to resume, and the nested message's start. */
-const LEVEL_BYTES: usize = 20;
+/** A stack entry: the parent's table, its end, and the bits of its required fields so far. */
+const LEVEL_BYTES: usize = 12;
 const STACK_AT: usize = memory.data(<i32>LEVEL_BYTES * 128);
 
 /** True if some piece of a message lacked a required field. Another piece may still supply it. */
-let isUnsure: bool = false;
+let hasDoubt: bool = false;
 
 /**
- * Walks the payload at `start`…`end` of the window with the schema at that index. Returns a reason, ASKS_WALKER, or
- * NO_REASON after filling the slots.
+ * Walks the payload at `start`…`end` of the window with the schema at that index. Returns a reason, or NO_REASON after
+ * filling the slots.
  */
 export function walkProtobuf(start: i32, end: i32, schema: i32): i32 {
-  if (end - start > payloadBytesMax()) return TOO_LARGE;
-  const plan = planOf(schema);
+  if (end - start > header().payloadBytesMax) return TOO_LARGE;
+  const root = load<Place>(header().roots + ((<usize>schema) << 2));
   const from = WINDOW_AT + <usize>start;
   const limit = WINDOW_AT + <usize>end;
-  openRow(PROTOBUF_SLOTS_AT, 1, slotCount(), 0);
-  beginPayload(plan, rootStateOf(plan), from, limit);
-  isUnsure = false;
-  const reason = run(plan, from, limit);
-  return reason == NO_REASON && (isUnsure || asksWalker) ? ASKS_WALKER : reason;
+  beginChains(from, limit);
+  begin(root, ROOT);
+  hasDoubt = false;
+  const reason = run(root.message, from, limit);
+  if (reason != NO_REASON) return reason;
+  if (hasDoubt && !isSoundPayload(root)) return MALFORMED;
+  openRow(PROTOBUF_SLOTS_AT, 1, header().slotCount, 0);
+  if (root.slot >= 0) putKind(root.slot, SLOT_OBJECT);
+  fillBelow(root);
+  return NO_REASON;
 }
 
-function run(plan: usize, start: usize, end: usize): i32 {
-  const top = STACK_AT + <usize>depthMax() * LEVEL_BYTES;
+function run(root: Message, start: usize, end: usize): i32 {
+  const top = STACK_AT + <usize>header().depthMax * LEVEL_BYTES;
   let level = STACK_AT;
-  let base = rootOf(plan);
+  let message = root;
   let seen: u32 = 0;
   let limit = end;
   let p = start;
   while (p <= limit) {
     if (p == limit) {
-      if (load<u32>(base - 4) != 0) {
-        const inner = endMessage(base, seen, level, limit);
-        if (inner != 0) {
-          base = inner;
-          seen = 0;
-          p = valueStart;
-          limit = valueEnd;
-          continue;
-        }
-      }
+      if (seen != message.requiredBits) hasDoubt = true;
       if (level == STACK_AT) return NO_REASON;
       level -= LEVEL_BYTES;
-      base = load<u32>(level);
+      message = load<Message>(level);
       limit = load<u32>(level, 4);
       seen = load<u32>(level, 8);
-      p = load<u32>(level, 12);
       continue;
     }
     const tagAt = p;
@@ -116,14 +99,14 @@ function run(plan: usize, start: usize, end: usize): i32 {
     let code: u32;
     if (tag < 0x80) {
       p++;
-      code = load<u32>(base + ((<usize>tag) << 2));
+      code = shortCode(message, tag);
     } else {
       p = skipVarint(p, limit);
       if (p == 0) return MALFORMED;
       const whole = varintAt(tagAt);
       if (whole >> 32 != 0) return MALFORMED;
       tag = <u32>whole;
-      code = longCode(plan, base, tag);
+      code = codeOf(message, tag);
     }
     const from = p;
     const op = code & OP_MASK;
@@ -146,23 +129,19 @@ function run(plan: usize, start: usize, end: usize): i32 {
         } else if (!isText(p, length)) return MALFORMED;
       } else if (op == OP_MESSAGE) {
         if (level == top) return TOO_DEEP;
-        const row = rowOf(code);
-        if ((code & IS_REQUIRED) != 0) seen |= load<u32>(row, 4);
-        store<u32>(level, <u32>base);
+        const field = fieldOf(code);
+        store<Message>(level, message);
         store<u32>(level, <u32>limit, 4);
-        store<u32>(level, seen, 8);
-        store<u32>(level, <u32>past, 12);
-        store<u32>(level, <u32>p, 16);
+        store<u32>(level, seen | field.requiredBit, 8);
         level += LEVEL_BYTES;
-        base = load<u32>(row);
-        if ((code & IS_WANTED) != 0) base = enter(base, tagAt, p, past);
+        message = (code & IS_WANTED) == 0 ? field.message : noteMessage(changetype<Place>(field), from);
         seen = 0;
         limit = past;
         continue;
       } else if (op == OP_PACKED) {
-        const row = rowOf(code);
-        if (!isPacked(load<u32>(row, 4), p, past)) return MALFORMED;
-        if ((code & IS_WANTED) != 0) takePacked(load<u32>(row), tagAt, p, past);
+        const field = fieldOf(code);
+        if (!isPacked(field.op, p, past)) return MALFORMED;
+        if ((code & IS_WANTED) != 0) notePacked(changetype<Place>(field), from, past);
         p = past;
         continue;
       }
@@ -175,7 +154,7 @@ function run(plan: usize, start: usize, end: usize): i32 {
       if (p == 0) return MALFORMED;
     } else if (op == 0) {
       const number = tag >> 3;
-      if (number == 0 || isDeclared(plan, base, number)) return MALFORMED;
+      if (number == 0 || isDeclared(message, number)) return MALFORMED;
       p = skipUnknown(tag & 7, p, limit);
       if (p == 0) return MALFORMED;
       continue;
@@ -186,22 +165,10 @@ function run(plan: usize, start: usize, end: usize): i32 {
       p += 4;
     }
     if ((code & (IS_WANTED | IS_REQUIRED)) != 0) {
-      const row = rowOf(code);
-      if ((code & IS_REQUIRED) != 0) seen |= load<u32>(row, 4);
-      if ((code & IS_WANTED) != 0) take(load<u32>(row), tagAt, from, p);
+      const field = fieldOf(code);
+      seen |= field.requiredBit;
+      if ((code & IS_WANTED) != 0) noteScalar(changetype<Place>(field), from);
     }
   }
   return MALFORMED;
-}
-
-/** Returns the address of a code's row, which the code stores in units of eight bytes. */
-function rowOf(code: u32): usize {
-  return (<usize>(code >> ROW_SHIFT)) << 3;
-}
-
-/** Finishes a message with required fields, or a map entry. Returns the base for walking the map value, or 0. */
-function endMessage(base: usize, seen: u32, level: usize, limit: usize): usize {
-  if (seen != load<u32>(base - 20)) isUnsure = true;
-  const state = <usize>load<u32>(base - 24);
-  return state != 0 && load<u32>(state, 32) != 0 ? finishEntry(state, load<u32>(level - LEVEL_BYTES, 16), limit) : 0;
 }

@@ -1,8 +1,8 @@
-/** Protobuf values on tapes: everything in an array or object, as the obvious decoder has it, over walker and kernel. */
+/** Protobuf values on tapes: everything in an array or object, as the obvious decoder has it, over kernel and adapter. */
 import { describe, expect, it } from 'vitest';
+import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';
 import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
 import { compileProtobuf } from '../../../src/codec/protobuf/schema.js';
-import { ProtobufWalker } from '../../../src/codec/protobuf/walker.js';
 import { comparePaths, type Path } from '../../../src/core/path.js';
 import { ValueTape } from '../../../src/core/value-tape.js';
 import { NO_REASON } from '../../../src/core/verdict.js';
@@ -11,7 +11,7 @@ import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { fittingProtobufPaths, randomDescriptorSet, randomPayload } from '../../support/random-protobuf.js';
 import { ProtobufBytes } from '../../support/random-protobuf-bytes.js';
 import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../../support/random-protobuf-messages.js';
-import { ProtobufTrial } from '../../support/random-protobuf-trial.js';
+import { CopyingWalker, kernelTape, ProtobufTrial } from '../../support/random-protobuf-trial.js';
 import { Seeded } from '../../support/seeded.js';
 import { valueOfTape } from '../../support/tape-value.js';
 
@@ -23,7 +23,7 @@ const write = new ProtobufBytes();
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
 
 /** A tape with the root of `bytes`. */
-function laid(walker: ProtobufWalker, bytes: Uint8Array): ValueTape {
+function laid(walker: CopyingWalker, bytes: Uint8Array): ValueTape {
   const tape = new ValueTape();
   expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
   walker.lay(tape, bytes, 0);
@@ -74,6 +74,30 @@ describe('a value on a tape', () => {
     for (const payload of payloads) expect(trial.check(bytesOf(payload)), payload).toBe(NO_REASON);
   });
 
+  it("is the same at whichever cell the kernel's tape runs out", () => {
+    const schema = compileProtoText(
+      'syntax = "proto3"; message M { repeated M many = 1; bytes raw = 2; repeated int32 l = 3; map<int32, M> map = 4; }',
+      'M',
+    );
+    const walker = new CopyingWalker([[]], LIMITS, [schema]);
+    const bytes = bytesOf('0a02 0a00 1202 0708 1a02 0102 1803 1a00 2206 0805 1202 1801 0a00');
+    const { count } = laid(walker, bytes);
+    for (let left = 0; left <= count + 2; left++) {
+      const tape = kernelTape();
+      const first = tape.past.length - left;
+      tape.count = first;
+      walker.lay(tape, bytes, 0);
+      const value = valueOfTape(tape, first, bytes, walker);
+      expect({ ok: true, value }).toEqual(protobufDecoder(schema)(bytes, LIMITS));
+    }
+  });
+
+  it('keeps its defaults in parts that have nothing but empty messages', () => {
+    const schema = compileProtoText('syntax = "proto3"; message M { repeated M many = 1; }', 'M');
+    const trial = new ProtobufTrial([schema], [[]], LIMITS);
+    for (const unit of ['0a02 0a00', '0a00']) expect(trial.check(bytesOf(unit.repeat(9000)))).toBe(NO_REASON);
+  });
+
   it('may nest as deep as payloads do', () => {
     const schema = compileProtoText(
       'syntax = "proto3"; message M { M one = 1; repeated M many = 2; int32 x = 3; }',
@@ -91,7 +115,7 @@ describe('defaults', () => {
   const names = Array.from({ length: 500 }, (_, index) => `f${index}`);
   const fields = names.map((name, index) => `int32 ${name} = ${index + 2};`);
   const schema = compileProtoText(`syntax = "proto3"; message M { repeated M m = 1; ${fields.join('')} }`, 'M');
-  const walker = new ProtobufWalker([[]], LIMITS, [schema]);
+  const walker = new CopyingWalker([[]], LIMITS, [schema]);
 
   it('take no cells of their own in every message: a tape has few more than the payload has bytes', () => {
     const bytes = new Uint8Array(1 << 20);
@@ -118,15 +142,15 @@ describe('defaults', () => {
 });
 
 describe('memory', () => {
-  it('is not taken by laying, once the tape has grown and the names are known', () => {
+  it('is not taken by laying', () => {
     const random = new Seeded(3);
     const schema = compileProtoText(EVERY_KIND, EVERY_KIND_MESSAGE);
-    const walker = new ProtobufWalker([[], ['kinds'], ['many']], LIMITS, [schema]);
+    const walker = new CopyingWalker([[], ['kinds'], ['many']], LIMITS, [schema]);
     const payloads = Array.from({ length: 200 }, () => randomPayload(random, schema.root, { ...STYLE, levelsMax: 1 }));
     const valid = payloads.filter((payload) => walker.walk(payload, 0, payload.length) === NO_REASON);
     expect(valid.length).toBeGreaterThan(20);
     const bytes = write.joined(valid);
-    const tape = new ValueTape();
+    const tape = kernelTape();
     let cells = 0;
     const run = () => {
       for (let round = 0; round < 20; round++) {

@@ -1,9 +1,8 @@
 /** The Protobuf walker as an interface: slots of schemas that it goes between, elements, memory, and bounds. */
 import { describe, expect, it } from 'vitest';
 import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import { ProtobufWalker } from '../../../src/codec/protobuf/walker.js';
 import { PROTOBUF_PLAN_WORDS_MAX } from '../../../src/core/limits.js';
-import type { Path } from '../../../src/core/path.js';
+import { comparePaths, type Path } from '../../../src/core/path.js';
 import {
   SLOT_ARRAY,
   SLOT_INTEGER,
@@ -16,8 +15,9 @@ import {
 import { MALFORMED, NO_REASON } from '../../../src/core/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { ProtobufBytes } from '../../support/random-protobuf-bytes.js';
-import { ProtobufTrial } from '../../support/random-protobuf-trial.js';
+import { CopyingWalker, kernelTape, ProtobufTrial } from '../../support/random-protobuf-trial.js';
 import { problemFrom } from '../../support/refused.js';
+import { valueOfTape } from '../../support/tape-value.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const write = new ProtobufBytes();
@@ -27,10 +27,16 @@ function bytesOf(hex: string): Uint8Array {
 }
 
 /** Kinds of the slots after a walk of the whole of `bytes`. */
-function kinds(walker: ProtobufWalker, hex: string): number[] {
+function kinds(walker: CopyingWalker, hex: string): number[] {
   const bytes = bytesOf(hex);
   expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
   return [...walker.slots.kinds];
+}
+
+function laid(walker: CopyingWalker, bytes: Uint8Array, slot: number): unknown {
+  const tape = kernelTape();
+  walker.lay(tape, bytes, slot);
+  return valueOfTape(tape, 0, bytes, walker);
 }
 
 describe('a walker of several schemas', () => {
@@ -43,7 +49,7 @@ describe('a walker of several schemas', () => {
   const paths: Path[] = [['a'], ['l'], ['l', 0], ['l', 'a'], ['m', 'k']];
 
   it('reads each payload by the schema that was chosen last', () => {
-    const walker = new ProtobufWalker(paths, LIMITS, [plain, other, needy]);
+    const walker = new CopyingWalker(paths, LIMITS, [plain, other, needy]);
     expect(kinds(walker, '0a0178 120105')).toEqual([SLOT_STRING, SLOT_ARRAY, SLOT_INTEGER, SLOT_MISSING, SLOT_MISSING]);
     walker.chooseSchema(1);
     expect(kinds(walker, '4805 1205 0a016b 1001 1a02 4807')).toEqual([
@@ -80,7 +86,7 @@ describe('a walker of several schemas', () => {
   });
 
   it('may be made of none, while no payload is walked', () => {
-    expect(new ProtobufWalker(paths, LIMITS, []).slots.count).toBe(paths.length);
+    expect(new CopyingWalker(paths, LIMITS, []).slots.count).toBe(paths.length);
   });
 });
 
@@ -89,7 +95,7 @@ describe('wide integers', () => {
     'syntax = "proto3"; message M { int64 s = 1; uint64 u = 2; sint64 z = 3; sfixed64 f = 4; fixed64 g = 5; }',
     'M',
   );
-  const walker = new ProtobufWalker([['f'], ['g'], ['s'], ['u'], ['z']], LIMITS, [schema]);
+  const walker = new CopyingWalker([['f'], ['g'], ['s'], ['u'], ['z']], LIMITS, [schema]);
 
   it.each([
     [2n ** 53n - 1n, SLOT_INTEGER],
@@ -130,25 +136,27 @@ describe('elements', () => {
     'M',
   );
 
-  it('can be gone over again and given up, of one array after another', () => {
-    const walker = new ProtobufWalker([['b'], ['l'], ['m', 'l']], LIMITS, [schema]);
+  it('can be laid again, of one array after another', () => {
+    const walker = new CopyingWalker([['b'], ['l'], ['m', 'l']], LIMITS, [schema]);
     const bytes = bytesOf('0801 1202 0708 0802 1a03 0a0109 2001 0a02 0304');
     walker.walk(bytes, 0, bytes.length);
-    const { elements, slots } = walker;
-    const read = (slot: number, most = 100): number[] => {
-      elements.open(bytes, slots.starts[slot]!, slots.ends[slot]!, elements.seek(3), slot);
-      const values: number[] = [];
-      while (values.length < most && elements.next()) values.push(elements.slots.numbers[0]!);
-      return values;
-    };
     for (let round = 0; round < 2; round++) {
-      expect(read(1, 2)).toEqual([1, 2]);
-      expect(read(0)).toEqual([7, 8]);
-      expect(read(2)).toEqual([9]);
-      expect(read(1)).toEqual([1, 2, 3, 4]);
+      expect(laid(walker, bytes, 0)).toEqual([7n, 8n]);
+      expect(laid(walker, bytes, 2)).toEqual([9n]);
+      expect(laid(walker, bytes, 1)).toEqual([1n, 2n, 3n, 4n]);
     }
-    expect(elements.seek(3)).toMatchObject({ value: 3 });
-    expect(elements.seek(3).isNearest(bytes, 0, 1)).toBe(false);
+  });
+
+  it('and defaults are laid rightly after another walker has used the kernel', () => {
+    const walker = new CopyingWalker([['b'], ['l'], ['m']], LIMITS, [schema]);
+    const sibling = new CopyingWalker([['m'], ['x']], LIMITS, [schema]);
+    const bytes = bytesOf('0801 1a00 0802');
+    walker.walk(bytes, 0, bytes.length);
+    const values = [0, 1, 2].map((slot) => {
+      sibling.walk(bytes, 0, bytes.length);
+      return laid(walker, bytes, slot);
+    });
+    expect(values).toEqual([[], [1n, 2n], new Map(Object.entries({ l: [], b: [], x: 0n }))]);
   });
 
   it('are found in a hundred thousand runs', () => {
@@ -179,7 +187,7 @@ describe('memory', () => {
   ];
 
   it('does not grow by a record, valid, broken, merged or lacking what is required', () => {
-    const walker = new ProtobufWalker(paths, LIMITS, [schema]);
+    const walker = new CopyingWalker(paths, LIMITS, [schema]);
     const payloads = [
       '0801 1202 0801 1202 0802 1a07 0a016b 12020805 2206 0801 2a020304 3a0178',
       '2200 2202 0801 0801 1a05 0a016b 1200 1a07 0a016b 12020805 3200 3a00',
@@ -189,14 +197,14 @@ describe('memory', () => {
     ].map(bytesOf);
     const bytes = write.joined(payloads);
     const ends = payloads.map((_, index) => payloads.slice(0, index + 1).reduce((sum, { length }) => sum + length, 0));
-    const { elements } = walker;
+    const tape = kernelTape();
     const growth = heapGrowth(() => {
       for (let round = 0; round < 1_000; round++) {
         for (let index = 0; index < payloads.length; index++) {
           const end = ends[index]!;
           if (walker.walk(bytes, end - payloads[index]!.length, end) !== NO_REASON) continue;
-          elements.open(bytes, 0, 0, null, 1);
-          while (elements.next());
+          tape.clear();
+          walker.lay(tape, bytes, 1);
         }
       }
     });
@@ -204,7 +212,7 @@ describe('memory', () => {
   });
 
   it('is never taken ahead of the bytes that back a length or a count', () => {
-    const walker = new ProtobufWalker(paths, LIMITS, [schema]);
+    const walker = new CopyingWalker(paths, LIMITS, [schema]);
     // Five bytes that promise millions of packed elements, a text, a message, an entry.
     const payloads = ['2a80e1eb17', '3a80e1eb17', '2280e1eb17', '1a80e1eb17', '1280e1eb17'].map(bytesOf);
     const before = process.memoryUsage();
@@ -214,7 +222,7 @@ describe('memory', () => {
   });
 
   it('follows the messages of the largest payload, also where all of them lack something', () => {
-    const walker = new ProtobufWalker(paths, LIMITS, [schema]);
+    const walker = new CopyingWalker(paths, LIMITS, [schema]);
     const bytes = new Uint8Array(1 << 20);
     // `one` again and again, each but the last empty, then what is required in it and in the root.
     for (let at = 0; at < bytes.length; at += 2) bytes[at] = 0x22;
@@ -240,14 +248,43 @@ describe('memory', () => {
   });
 });
 
+describe('map keys', () => {
+  it.each(['int32', 'uint32', 'sint32', 'int64', 'uint64', 'sint64', 'bool'])(
+    'of type %s have one spelling',
+    (type) => {
+      const schema = compileProtoText(`message M { map<${type}, int32> m = 1; }`, 'M');
+      const numbers = [0n, 1n, 2n ** 31n, 2n ** 32n - 1n, 2n ** 32n, 2n ** 63n, 2n ** 64n - 1n];
+      const keys = [
+        '',
+        '01',
+        '+1',
+        'true',
+        'false',
+        ...[...numbers, 2n ** 64n].flatMap((key) => [`${key}`, `-${key}`]),
+      ];
+      const trial = new ProtobufTrial([schema], [['m'], ...keys.map((key) => ['m', key])].sort(comparePaths), LIMITS);
+      for (const number of numbers) {
+        const entry = write.joined([bytesOf('1005 08'), write.varint(number)]);
+        expect(trial.check(write.joined([bytesOf('0a'), write.sized(entry)]))).toBe(NO_REASON);
+      }
+    },
+  );
+});
+
 describe('plans', () => {
+  it('with more paths than the kernel has slots give the same values', () => {
+    const schema = compileProtoText('message M { repeated int32 l = 1; }', 'M');
+    const paths = Array.from({ length: 3000 }, (_, index): Path => ['l', index]);
+    expect(new ProtobufTrial([schema], [['l'], ...paths], LIMITS).check(bytesOf('0801 0802'))).toBe(NO_REASON);
+  });
+
   it('are bounded: paths through messages of many fields are refused together with their schema', () => {
     const fields = Array.from({ length: 3000 }, (_, index) => `M f${index} = ${index + 1};`);
     const schema = compileProtoText(`syntax = "proto3"; message M { ${fields.join('')} }`, 'M');
     const few: Path[] = [['f0', 'f1', 'f2']];
-    expect(new ProtobufWalker(few, LIMITS, [schema]).walk(new Uint8Array(0), 0, 0)).toBe(NO_REASON);
+    expect(new CopyingWalker(few, LIMITS, [schema]).walk(new Uint8Array(0), 0, 0)).toBe(NO_REASON);
     const many: Path[] = Array.from({ length: 200 }, (_, index) => ['f0', `f${1000 + index}`, 'f2']);
-    const problem = problemFrom(() => new ProtobufWalker(many, LIMITS, [schema]));
+    const problem = problemFrom(() => new CopyingWalker(many, LIMITS, [schema]));
     expect(problem).toMatchObject({ code: 'invalid_request', limit: PROTOBUF_PLAN_WORDS_MAX });
   });
 
@@ -257,8 +294,8 @@ describe('plans', () => {
       'M0',
     );
     const schemas = Array.from({ length: 10 }, () => schema);
-    expect(new ProtobufWalker([], LIMITS, schemas).walk(new Uint8Array(0), 0, 0)).toBe(NO_REASON);
-    const problem = problemFrom(() => new ProtobufWalker([], LIMITS, [...schemas, schema]));
+    expect(new CopyingWalker([], LIMITS, schemas).walk(new Uint8Array(0), 0, 0)).toBe(NO_REASON);
+    const problem = problemFrom(() => new CopyingWalker([], LIMITS, [...schemas, schema]));
     expect(problem).toMatchObject({ code: 'invalid_request', limit: PROTOBUF_PLAN_WORDS_MAX });
   });
 
