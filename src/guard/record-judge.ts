@@ -88,6 +88,7 @@ export class RecordJudge {
     bytes.set(block, payload.length);
     program.begin(bytes, 0, payload.length, payload.length, end, marksOf(record));
     const delivered = this.deliveredAs(program.evaluate(0));
+    this.kernel?.tape.release();
     if (delivered === null) return 'was delivered, but the filter does not select it';
     if (delivered === unevaluated) return undefined;
     if (delivered === undefined) return `matches the filter, but the page says it was not evaluated (${unevaluated})`;

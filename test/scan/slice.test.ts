@@ -35,6 +35,13 @@ function withPolicy(policy: string, more: object = {}): object {
   return { filters: [{ id: 'f', filter: filterText({ fault_policy: policy }) }], ...more };
 }
 
+test('a slice leaves no very large tape behind', () => {
+  const { tape } = runner.compiler;
+  tape.reserve(2 ** 22);
+  pageOf(requestOf([segmentOf([YES])], withPolicy('stop')));
+  expect(tape.hasGrown).toBe(false);
+});
+
 describe('a broken record at every place of a page', () => {
   const SIZE = 6;
   for (let at = 0; at < SIZE; at += 1) {

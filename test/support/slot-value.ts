@@ -67,8 +67,10 @@ export function textAt(
   return text(walker.unescaped.subarray(0, length));
 }
 
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
 function text(bytes: Uint8Array): string {
-  return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+  return utf8.decode(bytes);
 }
 
 /** What stands at `path` in `value`. */

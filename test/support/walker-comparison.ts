@@ -11,6 +11,7 @@ import { SLOT_ARRAY } from '../../src/core/slots.js';
 import { ValueTape } from '../../src/core/value-tape.js';
 import { NO_REASON, REASON_NAMES, type Reason } from '../../src/core/verdict.js';
 import { type MISSING, slotValue, valueAt } from './slot-value.js';
+import { compareLaid } from './tape-comparison.js';
 import { valueOfTape } from './tape-value.js';
 
 /** Paths that random documents have, and the root, in order. */
@@ -57,28 +58,36 @@ export function compareWithDecoded(
   start: number,
   end: number,
   decoded: Decoded,
+  tape: ValueTape = emptyTape(),
 ): Reason {
   const reason = walker.walk(bytes, start, end);
   const wanted = decoded.ok ? NO_REASON : decoded.reason;
   if (reason !== wanted) throw new Error(`walker ${REASON_NAMES[reason]}, decoder ${REASON_NAMES[wanted]}`);
   if (!decoded.ok) return reason;
   for (const [slot, path] of paths.entries()) {
+    if (walker.slots.kinds[walker.slots.base + slot]! >= SLOT_ARRAY) continue;
     // Object.is inside: −0 is told from 0, an integer from a double by its type.
     const value = valueAt(decoded.value, path);
-    if (!isDeepStrictEqual(wholeValue(walker, slot, bytes), value)) {
+    if (!isDeepStrictEqual(slotValue(walker, walker.slots, slot, bytes), value)) {
       throw new Error(`another value at ${JSON.stringify(path)}`);
     }
   }
+  compareLaid(walker, paths, tape, bytes, decoded.value);
   return reason;
 }
 
-const tape = new ValueTape();
+const spareTape = new ValueTape();
+
+function emptyTape(): ValueTape {
+  spareTape.clear();
+  return spareTape;
+}
 
 /** Returns the value in `slot`. An array or object is read from a tape. */
 export function wholeValue(walker: PayloadWalker, slot: number, bytes: Uint8Array): Value | typeof MISSING {
   const { slots } = walker;
   if (slots.kinds[slots.base + slot]! < SLOT_ARRAY) return slotValue(walker, slots, slot, bytes);
-  tape.clear();
+  const tape = emptyTape();
   walker.lay(tape, bytes, slot);
   return valueOfTape(tape, 0, bytes, walker);
 }

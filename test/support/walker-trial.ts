@@ -10,7 +10,6 @@ import type { DecoderLimits, PayloadWalker } from '../../src/codec/walker.js';
 import type { Path } from '../../src/core/path.js';
 import { NO_REASON, type Reason } from '../../src/core/verdict.js';
 import { placeAmid, SURROUNDINGS } from './surroundings.js';
-import { compareLaid } from './tape-comparison.js';
 import { compareWithDecoded, spellBytes } from './walker-comparison.js';
 import type { WalkerEngine } from './walker-engine.js';
 import { WALKER_ENGINES } from './walker-engines.js';
@@ -82,10 +81,9 @@ export class WalkerTrial {
       const { walker, bytes, start } = runner;
       beginWatched(runner.engine.name, payload);
       try {
-        compareWithDecoded(walker, paths, bytes, start, start + payload.length, decoded);
         // As programs begin each record, so that a tape that has grown comes back to where the kernel lays.
         runner.engine.tape.beginFor(this, this.checks++);
-        if (decoded.ok) compareLaid(walker, paths, runner.engine.tape, bytes, decoded.value);
+        compareWithDecoded(walker, paths, bytes, start, start + payload.length, decoded, runner.engine.tape);
       } catch (thrown) {
         throw this.disagreement(runner, thrown);
       }
