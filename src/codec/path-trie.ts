@@ -2,8 +2,8 @@
  * The wanted paths of a walker, as a tree stored in flat arrays. Inside an object or array, the walker looks up each
  * key or index and gets a node number. The node says which slot to fill and which children are wanted.
  *
- * Keys are UTF-8 bytes and are compared with the payload in place. Each node has a small hash table (by length, first
- * byte and last byte), so hundreds of children cost no more than two.
+ * Keys are UTF-8 bytes and are compared with the payload in place. Each node has a small hash table of its keys, so
+ * hundreds of children cost no more than two.
  *
  * Invariants: node 0 is the root. The paths are sorted by `comparePaths` and distinct, so the slots below a node form
  * one range, `below[node]`…`belowEnd[node]`, which can be cleared at once when a key is repeated.
@@ -12,8 +12,6 @@ import { comparePaths, type Path } from '../core/path.js';
 
 /** No node, no slot. */
 export const NONE = -1;
-
-const EMPTY_KEY_BYTE = 0x22;
 
 interface BuildNode {
   readonly id: number;
@@ -34,8 +32,6 @@ export class PathTrie {
   readonly firstIndex: Int32Array;
   readonly nextIndex: Int32Array;
   readonly indexAt: Float64Array;
-  /** A bit set of the first bytes and lengths of each node's keys, for `isMarked`. */
-  readonly keyMarks: Int32Array;
   /** Each node's hash table: its start in `table`, its size minus one, and the chain of children in each bucket. */
   readonly tableStart: Int32Array;
   readonly tableMask: Int32Array;
@@ -56,7 +52,6 @@ export class PathTrie {
     this.firstIndex = new Int32Array(count).fill(NONE);
     this.nextIndex = new Int32Array(count).fill(NONE);
     this.indexAt = new Float64Array(count);
-    this.keyMarks = new Int32Array(count);
     this.tableStart = new Int32Array(count);
     this.tableMask = new Int32Array(count);
     this.nextInBucket = new Int32Array(count).fill(NONE);
@@ -79,7 +74,6 @@ export class PathTrie {
         const bytes = encoder.encode(key);
         this.keyStart[child.id] = keyBytes.length;
         this.keyLength[child.id] = bytes.length;
-        this.keyMarks[node.id]! |= 1 << markOf(bytes[0] ?? EMPTY_KEY_BYTE, bytes.length);
         keyBytes.push(...bytes);
       }
       let before = NONE;
@@ -133,21 +127,19 @@ export class PathTrie {
   }
 
   private bucketOf(node: number, bytes: Uint8Array, start: number, end: number): number {
-    const hash = start < end ? end - start + bytes[start]! * 3 + bytes[end - 1]! * 5 : 0;
-    return this.tableStart[node]! + (hash & this.tableMask[node]!);
+    return this.tableStart[node]! + (hashOf(bytes, start, end) & this.tableMask[node]!);
   }
 }
 
-/**
- * A quick test that saves the table lookup for most unwanted keys. False means that no wanted key has this first byte
- * and length; true means that one might. For the empty key, pass its closing quote as the first byte.
- */
-export function isMarked(marks: number, firstByte: number, length: number): boolean {
-  return ((marks >>> markOf(firstByte, length)) & 1) !== 0;
-}
-
-function markOf(firstByte: number, length: number): number {
-  return (firstByte + length * 7) & 31;
+/** Hashes all bytes of a key, as `workers/kernel/paths.ts` does. Keys such as `a17_on` may differ only in the middle. */
+function hashOf(bytes: Uint8Array, start: number, end: number): number {
+  let hash = 0;
+  for (let word = start; word <= end; word += 4) {
+    for (let at = word; at < Math.min(word + 4, end); at++) hash ^= bytes[at]! << ((at - word) * 8);
+    hash = Math.imul(hash, 0x9e3779b1);
+    hash ^= hash >>> 16;
+  }
+  return hash;
 }
 
 function buildTree(paths: readonly Path[]): BuildNode[] {

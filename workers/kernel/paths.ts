@@ -69,9 +69,7 @@ export function isMarked(marks: u64, end: usize): bool {
 
 /** The child of `node` under the key of `length` bytes at `key`, or NONE. May read up to 7 bytes past the key. */
 export function childByKey(node: usize, key: usize, length: usize): i32 {
-  let hash: u32 = 0;
-  if (length != 0) hash = <u32>length + <u32>load<u8>(key) * 3 + <u32>load<u8>(key + length - 1) * 5;
-  const bucket = load<u32>(node, 32) + (hash & load<u32>(node, 36));
+  const bucket = load<u32>(node, 32) + (hashOf(key, length) & load<u32>(node, 36));
   let child = load<i32>(PATH_IMAGE_AT + load<u32>(PATH_IMAGE_AT, 16) + ((<usize>bucket) << 2));
   while (child != NONE) {
     const at = nodeAt(child);
@@ -82,6 +80,19 @@ export function childByKey(node: usize, key: usize, length: usize): i32 {
     child = load<i32>(at, 40);
   }
   return NONE;
+}
+
+/** Hashes a key four bytes at a time. Must match `src/codec/path-trie.ts`. May read up to 4 bytes past the key. */
+function hashOf(key: usize, length: usize): u32 {
+  let hash: u32 = 0;
+  let at: usize = 0;
+  for (; at + 4 <= length; at += 4) hash = mix(hash ^ load<u32>(key + at));
+  return mix(hash ^ (load<u32>(key + at) & ((1 << ((<u32>(length - at)) << 3)) - 1)));
+}
+
+function mix(word: u32): u32 {
+  const product = word * 0x9e3779b1;
+  return product ^ (product >> 16);
 }
 
 /** True if the two keys of `length` bytes are the same. May read up to 7 bytes past both. */
