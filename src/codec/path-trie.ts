@@ -41,11 +41,9 @@ export class PathTrie {
   readonly keyStart: Int32Array;
   readonly keyLength: Int32Array;
   readonly keyBytes: Uint8Array;
-  private readonly hashOf: typeof hashOfKey;
 
   /** Throws a plain `Error` if the paths are not strictly ascending, which is a programming error. */
-  constructor(paths: readonly Path[], hashOf: typeof hashOfKey = hashOfEnds) {
-    this.hashOf = hashOf;
+  constructor(paths: readonly Path[]) {
     const nodes = buildTree(paths);
     const count = nodes.length;
     this.slotOf = new Int32Array(count);
@@ -129,17 +127,12 @@ export class PathTrie {
   }
 
   private bucketOf(node: number, bytes: Uint8Array, start: number, end: number): number {
-    return this.tableStart[node]! + (this.hashOf(bytes, start, end) & this.tableMask[node]!);
+    return this.tableStart[node]! + (hashOf(bytes, start, end) & this.tableMask[node]!);
   }
 }
 
-/** Hashes a key by its length, first byte and last byte, as `workers/kernel/protobuf-image.ts` does. */
-function hashOfEnds(bytes: Uint8Array, start: number, end: number): number {
-  return start < end ? end - start + bytes[start]! * 3 + bytes[end - 1]! * 5 : 0;
-}
-
 /** Hashes all bytes of a key, as `workers/kernel/paths.ts` does. Keys such as `a17_on` may differ only in the middle. */
-export function hashOfKey(bytes: Uint8Array, start: number, end: number): number {
+function hashOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0;
   for (let word = start; word <= end; word += 4) {
     for (let at = word; at < Math.min(word + 4, end); at++) hash ^= bytes[at]! << ((at - word) * 8);

@@ -14,7 +14,7 @@ import type { ValueTape } from '../../core/value-tape.js';
 import { Adapter } from '../adapter.js';
 import { pathImage } from '../kernel-paths.js';
 import { KernelWalker } from '../kernel-walker.js';
-import { hashOfKey, PathTrie } from '../path-trie.js';
+import { PathTrie } from '../path-trie.js';
 import type { DecoderLimits, NeedleGate } from '../walker.js';
 import { decodeJson } from './decode.js';
 import { KernelNeedles } from './kernel-needles.js';
@@ -48,7 +48,7 @@ export class JsonKernelWalker extends KernelWalker {
     const count = paths.length;
     const rowsThatFit = Math.floor(exports.PATH_SLOTS_BYTES.value / (SLOT_BYTES * Math.max(count, 1)));
     const rows = Math.min(ROWS_AHEAD_MAX, rowsThatFit);
-    const image = pathImage(new PathTrie(paths, hashOfKey), limits, count, rows);
+    const image = pathImage(new PathTrie(paths), limits, count, rows);
     const fits = rows > 0 && image.length <= exports.PATH_IMAGE_BYTES.value;
     const slots = new Slots(count, fits ? { buffer, at: exports.PATH_SLOTS_AT.value, rows } : undefined);
     super(kernel, new Adapter(paths, limits, [decodeJson], slots));
