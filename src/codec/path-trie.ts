@@ -113,19 +113,6 @@ export class PathTrie {
     return NONE;
   }
 
-  /** True if the path of `slot` ends at `node` or goes through it. False for NONE. */
-  leadsTo(node: number, slot: number): boolean {
-    if (node === NONE) return false;
-    return this.slotOf[node] === slot || (this.below[node]! <= slot && slot < this.belowEnd[node]!);
-  }
-
-  /** Returns the array-element child of `node` that leads to `slot`, or NONE if the path continues with a key. */
-  indexTowards(node: number, slot: number): number {
-    let child = this.firstIndex[node]!;
-    while (child !== NONE && !this.leadsTo(child, slot)) child = this.nextIndex[child]!;
-    return child;
-  }
-
   private bucketOf(node: number, bytes: Uint8Array, start: number, end: number): number {
     return this.tableStart[node]! + (hashOf(bytes, start, end) & this.tableMask[node]!);
   }

@@ -79,8 +79,6 @@ export interface KernelExports {
   readHeader(first: number, count: number, slot: number): void;
   /** Returned instead of a reason: the payload is valid but contains none of the needles. Its slots aren't filled. */
   readonly BARREN: KernelPlace;
-  /** Returned instead of a reason: the TypeScript walker must read this payload. */
-  readonly ASKS_WALKER: KernelPlace;
   /**
    * Walks the JSON payloads of `count` rows, starting at `first`, for the paths in PATH_IMAGE. Sets `payloadReasons`
    * and fills rows 0, 1, … of PATH_SLOTS.

@@ -66,7 +66,7 @@ export { beginCborValue, layCbor, layCborPart } from './cbor-tape';
 export { foldCrc32c } from './crc32c';
 export { readFrames } from './frames';
 export { readHeader, readHeaders } from './headers';
-export { ASKS_WALKER, BARREN, walkJson } from './json';
+export { BARREN, walkJson } from './json';
 export { beginJsonValue, layJson, layJsonPart } from './json-tape';
 export { unescapeJson } from './json-unescape';
 export { writeKafkaRecords } from './kafka-records';

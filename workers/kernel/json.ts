@@ -16,8 +16,6 @@ const TOO_DEEP: u8 = 8;
 
 /** Returned instead of a reason: the payload is valid but contains no needle, so its slots were not filled. */
 export const BARREN: i32 = 253;
-/** Returned instead of a reason: the kernel can't decide, so the portable walker must read this payload. */
-export const ASKS_WALKER: i32 = 255;
 
 // Columns of the frame table: `src/core/kernel.ts`.
 const PAYLOAD_STARTS: usize = FRAMES_AT + <usize>FRAME_ROWS * 20;
