@@ -10,7 +10,6 @@ import { PROTOBUF_IMAGE_AT } from './layout';
 export const SINGULAR: u32 = 0;
 export const REPEATED: u32 = 1;
 export const MAP: u32 = 2;
-export const MAP_VALUE: u32 = 3;
 export const OP_MASK: u32 = 15;
 export const IS_WANTED: u32 = 1 << 4;
 export const IS_REQUIRED: u32 = 1 << 5;

@@ -1,6 +1,7 @@
 /** Reads the entries of Protobuf maps, and compares, hashes and prints their keys. A key is given as an occurrence. */
 import { PROTOBUF_KEY_AT } from './layout';
 import { BOOL, integerAt, isUnsigned, STRING } from './protobuf-capture';
+import { link } from './protobuf-chains';
 import { header, Message, Place, shortCode, WantedKey } from './protobuf-image';
 import { afterVarint, lengthAt, skipUnknown, skipVarint, varintAt } from './protobuf-wire';
 
@@ -30,7 +31,8 @@ export function readEntry(entry: Message, from: usize): void {
     if (tag >> 3 == 1) {
       entryKey = value;
     } else {
-      valueFirst = value;
+      if (valueFirst == 0) valueFirst = value;
+      else link(valueLast, value);
       valueLast = value;
     }
   }

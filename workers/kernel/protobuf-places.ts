@@ -7,7 +7,7 @@
  */
 import { BYTES, capture, elementEnd } from './protobuf-capture';
 import { link, PACKED } from './protobuf-chains';
-import { MAP, MAP_VALUE, Message, Place, REPEATED, SINGULAR } from './protobuf-image';
+import { MAP, Message, Place, REPEATED, SINGULAR } from './protobuf-image';
 import { entryKey, placeOfKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, SLOT_ARRAY, SLOT_OBJECT } from './slots';
@@ -68,11 +68,6 @@ export function notePacked(list: Place, from: usize, past: usize): void {
 
 /** Notes a message or map entry that the walk is about to enter. Returns the table to walk it with. */
 export function noteMessage(place: Place, from: usize): Message {
-  if (place.shape == MAP_VALUE) {
-    const value = place.awaited;
-    if (value != null) begin(value, from);
-    return place.message;
-  }
   if (place.chosenAt != 0) choose(place);
   extend(place, from);
   if (place.shape == REPEATED) {
@@ -86,7 +81,6 @@ function noteEntry(map: Place, from: usize): void {
   readEntry(map.message, from);
   const value = placeOfKey(map, entryKey);
   map.message.value.message = value == null ? map.otherValues : value.message;
-  changetype<Place>(map.message.value).awaited = value;
   if (value == null) return;
   begin(value, valueFirst);
   value.last = valueLast;

@@ -89,7 +89,7 @@ export function skipField(wireType: u32, from: usize): usize {
   return wireType == 1 ? from + 8 : from + 4;
 }
 
-/** True if `from`…`end` holds whole packed elements for `op`, and all floats among them are finite. */
+/** True if `from`…`end` holds whole packed elements for `op`. */
 export function isPacked(op: u32, from: usize, end: usize): bool {
   let p = from;
   if (op == OP_VARINT) {
@@ -99,12 +99,13 @@ export function isPacked(op: u32, from: usize, end: usize): bool {
     }
     return true;
   }
-  if (op == OP_DOUBLE || op == OP_FIXED64) {
-    if (((end - from) & 7) != 0) return false;
-    if (op == OP_DOUBLE) for (; p < end; p += 8) if (!isFinite64(p)) return false;
-    return true;
-  }
-  if (((end - from) & 3) != 0) return false;
+  return ((end - from) & (op == OP_DOUBLE || op == OP_FIXED64 ? 7 : 3)) == 0;
+}
+
+/** True unless the packed elements at `from`…`end` have a float that is not finite. */
+export function areFinite(op: u32, from: usize, end: usize): bool {
+  let p = from;
+  if (op == OP_DOUBLE) for (; p < end; p += 8) if (!isFinite64(p)) return false;
   if (op == OP_FLOAT) for (; p < end; p += 4) if (!isFinite32(p)) return false;
   return true;
 }

@@ -5,7 +5,8 @@
  * A value is skipped first and checked against the limit at the next field. Fewer than 64 bytes past the payload may
  * therefore be loaded, but the payload is then reported as malformed whatever they contain.
  *
- * Invariants: it reports the first fault in reading order. The depth limit bounds the stack.
+ * Invariants: it reports the first fault in reading order, and those of the merged payload last.
+ * The depth limit bounds the stack.
  */
 import { PROTOBUF_SLOTS_AT, WINDOW_AT } from './layout';
 import { beginChains, ROOT } from './protobuf-chains';
@@ -24,6 +25,7 @@ import {
 import { isSoundPayload } from './protobuf-merged';
 import { begin, fillBelow, noteMessage, notePacked, noteScalar } from './protobuf-places';
 import {
+  areFinite,
   isFinite32,
   isFinite64,
   isPacked,
@@ -53,7 +55,7 @@ const TOO_DEEP: i32 = 8;
 const LEVEL_BYTES: usize = 12;
 const STACK_AT: usize = memory.data(<i32>LEVEL_BYTES * 128);
 
-/** True if some piece of a message lacked a required field. Another piece may still supply it. */
+/** True if a piece of a message lacked a required field, or a float was not finite. Other bytes may mend either. */
 let hasDoubt: bool = false;
 
 /**
@@ -141,13 +143,14 @@ function run(root: Message, start: usize, end: usize): i32 {
       } else if (op == OP_PACKED) {
         const field = fieldOf(code);
         if (!isPacked(field.op, p, past)) return MALFORMED;
+        if (!areFinite(field.op, p, past)) hasDoubt = true;
         if ((code & IS_WANTED) != 0) notePacked(changetype<Place>(field), from, past);
         p = past;
         continue;
       }
       p = past;
     } else if (op == OP_DOUBLE) {
-      if (!isFinite64(p)) return MALFORMED;
+      if (!isFinite64(p)) hasDoubt = true;
       p += 8;
     } else if (op == OP_VARINT) {
       p = skipVarint(p, limit);
@@ -161,7 +164,7 @@ function run(root: Message, start: usize, end: usize): i32 {
     } else if (op == OP_FIXED64) {
       p += 8;
     } else {
-      if (op == OP_FLOAT && !isFinite32(p)) return MALFORMED;
+      if (op == OP_FLOAT && !isFinite32(p)) hasDoubt = true;
       p += 4;
     }
     if ((code & (IS_WANTED | IS_REQUIRED)) != 0) {

@@ -4,7 +4,7 @@
  *
  * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares only the schema with
  * them. It first reads the whole payload, merging messages that occur more than once. Only then does it check required
- * fields and fill in defaults.
+ * fields and floats, and fill in defaults.
  *
  * Invariants: the depth limit bounds recursion. Faults are returned, never thrown.
  */
@@ -136,7 +136,7 @@ class Reader {
     }
   }
 
-  /** Reads a map entry. Its last key and last value win, and values are not merged. */
+  /** Reads a map entry. Its last key and last scalar value win, and message values merge. */
   private readEntry(map: Map<string, Part>, entry: ProtobufMessage, end: number, depth: number): void {
     if (depth > this.maxDepth) throw new Fault(TOO_DEEP);
     const keyField = entry.byNumber.get(1)!;
@@ -150,7 +150,8 @@ class Reader {
         key = this.scalar(keyField, end);
       } else if (number === 2) {
         this.expect(wireType, WIRE_TYPES[valueField.type]);
-        value = this.element(valueField, end, depth);
+        if (value instanceof Message) this.readMessage(value, this.lengthEnd(end), depth + 1);
+        else value = this.scalar(valueField, end);
       } else {
         this.skip(wireType, end);
       }
@@ -240,9 +241,9 @@ class Reader {
     const { view } = this;
     switch (field.type) {
       case 'double':
-        return finite(view.getFloat64(this.take(8, end), true));
+        return view.getFloat64(this.take(8, end), true);
       case 'float':
-        return finite(view.getFloat32(this.take(4, end), true));
+        return view.getFloat32(this.take(4, end), true);
       case 'int64':
         return BigInt.asIntN(64, this.varint(end));
       case 'uint64':
@@ -319,7 +320,7 @@ function defaultOf(field: ProtobufField): Part {
   }
 }
 
-/** Converts a fully read message to a `Value`. Fails if a required field is not set. */
+/** Converts a fully read message to a `Value`. Fails if a required field is not set, or a float is not finite. */
 function finish({ type, parts }: Message): Value {
   const fields = new Map<string, Value>();
   for (const field of type.fields) {
@@ -335,5 +336,5 @@ function finishPart(part: Part): Value {
   if (part instanceof Message) return finish(part);
   if (Array.isArray(part)) return part.map(finishPart);
   if (part instanceof Map) return new Map(Array.from(part, ([key, value]) => [key, finishPart(value)]));
-  return part;
+  return typeof part === 'number' ? finite(part) : part;
 }

@@ -18,8 +18,6 @@ export const IS_REQUIRED = 1 << 5;
 export const FIELD_SHIFT = 6;
 
 export const SHAPES: Readonly<Record<FieldShape, number>> = { singular: 0, repeated: 1, map: 2 };
-/** The shape of a wanted map's message value, which replaces an earlier one in its entry. */
-export const MAP_VALUE = 3;
 
 const WIRE_VARINT = 0;
 const WIRE_64 = 1;

@@ -6,7 +6,7 @@
  */
 import type { Path } from '../../core/path.js';
 import type { ImageWords } from './image-words.js';
-import { MAP_VALUE, RAW_BYTE, SHAPES, TYPES } from './kernel-codes.js';
+import { RAW_BYTE, SHAPES, TYPES } from './kernel-codes.js';
 import { type FieldRecord, fieldWords, type MessageTables, type OwnField } from './kernel-tables.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 
@@ -129,9 +129,9 @@ export class Places {
   private addEntryTable(entry: ProtobufMessage): number {
     const { image, tables } = this;
     const value = entry.byNumber.get(2)!;
-    const record = { ...tables.recordOf(entry, value), shape: MAP_VALUE };
-    const address = image.add(fieldWords(tables.plain(value.message), record), PLACE_WORDS);
-    return tables.add(entry, new Map([[value, { address, isWanted: value.message !== null }]]));
+    const record = tables.recordOf(entry, value);
+    const address = image.add(fieldWords(tables.plain(value.message), record));
+    return tables.add(entry, new Map([[value, { address, isWanted: false }]]));
   }
 
   /** Adds the wanted values of a map. Returns the members `keys`, `keyCount` and `otherValues` of its place. */

@@ -338,6 +338,12 @@ describe('maps', () => {
     expect(read(schema, hex)).toEqual({ ...empty, ...value });
   });
 
+  it('merge a message value that comes twice in one entry, but not across entries', () => {
+    const both = { ...empty, s: { '': 0n }, t: { '0': false } };
+    expect(read(schema, '1a 0a 12020a00 0801 12023a00')).toEqual({ ...empty, b: { true: both } });
+    expect(read(schema, '1a 04 12020a00 1a 04 12023a00')).toEqual({ ...empty, b: { false: { ...both, s: {} } } });
+  });
+
   it.each([
     ['a key of another wire type', '0a 02 0801'],
     ['a value of another wire type', '0a 03 120161'],
@@ -365,10 +371,10 @@ describe('maps', () => {
     }
   });
 
-  it('keep the last value of an entry without merging it with the one before', () => {
+  it('keep what is in the first of two message values of an entry', () => {
     expect(read(schema, '1a 0b 1205 0a030a0161 1202 0a00')).toEqual({
       ...empty,
-      b: { false: { ...empty, s: { '': 0n } } },
+      b: { false: { ...empty, s: { a: 0n, '': 0n } } },
     });
   });
 });
@@ -418,12 +424,12 @@ describe('required fields', () => {
     expect(sound('08 01 2a 00 2a 02 0801')).toBe(true);
   });
 
-  it('do not matter in an entry that a later one of its key replaces, or a value that is replaced in its entry', () => {
+  it('do not matter in an entry that a later one of its key replaces, and may be in any piece of a value', () => {
     expect(sound('08 01 22 05 0a0161 1200 22 07 0a0161 12020801')).toBe(true);
     expect(sound('08 01 22 07 0a0161 12020801 22 05 0a0161 1200')).toBe(false);
     expect(sound('08 01 22 05 0a0161 1200 22 07 0a0162 12020801')).toBe(false);
     expect(sound('08 01 22 09 0a0161 1200 12020801')).toBe(true);
-    expect(sound('08 01 22 09 0a0161 12020801 1200')).toBe(false);
+    expect(sound('08 01 22 09 0a0161 12020801 1200')).toBe(true);
   });
 
   it('are missing in a value that is not there, which is an empty message', () => {
@@ -457,5 +463,30 @@ describe('required fields', () => {
     const text = 'edition = "2023"; message M { int32 a = 1 [features.field_presence = LEGACY_REQUIRED]; }';
     expect(read(compileProtoText(text, 'M'), '')).toBe(malformed);
     expect(read(compileProtoText(text, 'M'), '0800')).toEqual({ a: 0n });
+  });
+});
+
+describe('a NaN', () => {
+  const schema = compileProtoText(
+    `message M {
+      optional float f = 1; repeated float l = 2; map<bool, float> m = 3; oneof o { M in = 4; double d = 5; }
+    }`,
+    'M',
+  );
+
+  it.each([
+    ['a later value', '0d 0000c07f', '0d 0000803f'],
+    ['a later piece of its message', '22 05 0d0000c07f', '22 05 0d0000803f'],
+    ['a later entry', '1a 05 150000c07f', '1a 02 0800'],
+    ['another member of its oneof', '29 000000000000f87f', '22 00'],
+    ['a member of the oneof around its list', '22 06 1204 0000c07f', '29 000000000000f03f'],
+  ])('is no fault if it is replaced by %s', (_, nan, other) => {
+    expect(read(schema, other)).not.toBe(malformed);
+    expect(read(schema, nan + other)).toEqual(read(schema, other));
+    expect(read(schema, other + nan)).toBe(malformed);
+  });
+
+  it('is judged after the depth', () => {
+    expect(read(schema, '0d 0000c07f 22 00', { ...LIMITS, maxDepth: 0 })).toBe(tooDeep);
   });
 });
