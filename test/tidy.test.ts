@@ -310,10 +310,10 @@ describe('a filter language', () => {
 });
 
 describe('the files', () => {
-  it('stay under 500 lines', () => {
+  it('have at most 400 lines, or 500 in tests and benchmarks', () => {
     const long = everything
       .map((file) => ({ path: file.path, lines: file.text.split('\n').length }))
-      .filter((file) => file.lines > 500);
+      .filter((file) => file.lines > (/^(src|workers)\//.test(file.path) ? 400 : 500));
     expect(long).toEqual([]);
   });
 

@@ -9,7 +9,7 @@ import { orbitDataset } from '../datasets/orbit.js';
 import { Random } from '../datasets/random.js';
 import { webhooksDataset } from '../datasets/webhooks.js';
 import { JsonKernelWalker } from '../../src/codec/json/kernel-walker.js';
-import { TapeParts } from '../../src/codec/json/tape-parts.js';
+import { TapeParts } from '../../src/codec/tape-parts.js';
 import type { Path } from '../../src/core/path.js';
 import { SLOT_ARRAY } from '../../src/core/slots.js';
 import { ValueTape } from '../../src/core/value-tape.js';
@@ -91,13 +91,14 @@ function laying(name: string, scale: number, make: () => Values): Case {
     sides: () => {
       const { window, exports } = theKernel();
       window.set(values().bytes);
-      const parts = new TapeParts(theKernel());
+      const parts = new TapeParts(theKernel(), exports.layJsonPart);
       const tape = new ValueTape();
       return [
         laySide('kernel', values(), passes(), (start) => exports.layJson(start, 0)),
-        laySide('in parts', values(), passes(), (start, end) => {
+        laySide('in parts', values(), passes(), (start) => {
           tape.clear();
-          parts.lay(tape, start, end);
+          exports.beginJsonValue(start);
+          parts.lay(tape);
           return tape.count;
         }),
       ];
@@ -105,14 +106,14 @@ function laying(name: string, scale: number, make: () => Values): Case {
   };
 }
 
-/** `lay` puts the value `start`…`end` of the window on an empty tape and returns how many cells it takes. */
-function laySide(name: string, { ranges }: Values, passes: number, lay: (start: number, end: number) => number): Side {
+/** `lay` puts the value at `start` of the window on an empty tape and returns how many cells it takes. */
+function laySide(name: string, { ranges }: Values, passes: number, lay: (start: number) => number): Side {
   return {
     name,
     run() {
       const checksum = new Checksum();
       for (let pass = 0; pass < passes; pass++) {
-        for (let at = 0; at < ranges.length; at += 2) checksum.add(lay(ranges[at]!, ranges[at + 1]!));
+        for (let at = 0; at < ranges.length; at += 2) checksum.add(lay(ranges[at]!));
       }
       return checksum.value;
     },

@@ -1,5 +1,5 @@
 /**
- * The kernel's walker by itself, without a program: against the portable one, and what it gains from walking rows ahead.
+ * The kernel's walker by itself, without a program: against the adapter, and what it gains from walking rows ahead.
  */
 import { type Case, Checksum, type Engine, once, type Side } from '../harness.js';
 import { type Payloads, payloadsOf } from '../payloads.js';
@@ -29,7 +29,7 @@ export function walkerCases(scale: number): Case[] {
   const size = () => ({ records: orbit().count, bytes: orbit().bytes.length });
   return [
     ...[['source.slot'], EIGHT_PATHS].map((paths): Case => ({
-      name: `orbit JSON, walked for ${paths.length === 1 ? 'one path' : `${paths.length} paths`}, against the portable walker`,
+      name: `orbit JSON, walked for ${paths.length === 1 ? 'one path' : `${paths.length} paths`}, against the adapter`,
       engine: 'kernel',
       size,
       ratio: 'speedup',

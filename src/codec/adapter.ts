@@ -22,7 +22,6 @@ import {
 } from '../core/slots.js';
 import type { ValueTape } from '../core/value-tape.js';
 import { NO_REASON, type Reason } from '../core/verdict.js';
-import { closeContainer, setKey } from './tape-cells.js';
 import type { PayloadDecoder, Value } from './value.js';
 import type { DecoderLimits, SchemaWalker } from './walker.js';
 
@@ -80,11 +79,12 @@ export class Adapter implements SchemaWalker {
     if (Array.isArray(value)) for (const element of value) this.layValue(tape, element);
     if (value instanceof Map) {
       for (const [key, member] of value) {
-        const text = this.texts.push(key) - 1;
-        setKey(tape, this.layValue(tape, member), SLOT_STRING_ESCAPED, text, text);
+        const at = this.layValue(tape, member);
+        tape.keyKinds[at] = SLOT_STRING_ESCAPED;
+        tape.keyStarts[at] = tape.keyEnds[at] = this.texts.push(key) - 1;
       }
     }
-    closeContainer(tape, cell);
+    tape.past[cell] = tape.count;
     return cell;
   }
 

@@ -1,7 +1,6 @@
 /**
  * The interface between filter programs and codecs. A walker validates a payload and extracts the values that the
- * filters need, without building the whole document. Each codec has two: a portable walker in TypeScript, and one that
- * uses the WebAssembly kernel.
+ * filters need. Each codec has one that uses the WebAssembly kernel. The adapter serves all codecs without it.
  */
 import type { Slots } from '../core/slots.js';
 import type { ValueTape } from '../core/value-tape.js';
@@ -13,33 +12,6 @@ export interface DecoderLimits {
   readonly maxPayloadBytes: number;
   /** Deepest nesting, 1…127. */
   readonly maxDepth: number;
-}
-
-/** A finite double to search arrays for. The cursor prepares it once per literal. */
-export interface SoughtNumber {
-  readonly value: number;
-  /** True if the number encoded at `start`…`end` rounds to `value`. Takes time linear in its length. */
-  isNearest(bytes: Uint8Array, start: number, end: number): boolean;
-}
-
-/**
- * Iterates over an array in a payload that has been walked, putting each element in turn into slot 0 of `slots`. A
- * walker has only one cursor, so opening it again abandons the previous iteration. Only `seek` allocates.
- */
-export interface ElementCursor {
-  readonly slots: Slots;
-  /** Prepares a search for elements that equal `value`, a finite double. */
-  seek(value: number): SoughtNumber;
-  /**
-   * Opens the SLOT_ARRAY in `slot`, which spans `start`…`end` of the walked buffer. The walker remembers per slot
-   * whatever those bytes don't reveal, such as the item type or where scattered parts are.
-   *
-   * A double that is slow to convert and is not `sought` appears as NaN, which equals nothing. This matters because one
-   * array may contain a hundred thousand of them.
-   */
-  open(bytes: Uint8Array, start: number, end: number, sought: SoughtNumber | null, slot: number): void;
-  /** Moves to the next element; false when there is none. */
-  next(): boolean;
 }
 
 /** Non-empty UTF-8 strings. A condition can only be true if the payload contains at least one of them. */
@@ -63,13 +35,11 @@ export interface NeedleGate {
  * Validates a whole payload and fills the slots of the wanted paths.
  *
  * A walker is created for one list of paths and reused for every record. Slot `i` belongs to path `i`; the list is
- * sorted by `comparePaths` and has no duplicates. A walker reads no byte outside `start`…`end`, allocates nothing and
- * never throws. After a fault, the contents of the slots are undefined.
+ * sorted by `comparePaths` and has no duplicates. Bytes outside `start`…`end` never matter. A walker never throws, and
+ * only the adapter allocates. After a fault, the contents of the slots are undefined.
  */
 export interface PayloadWalker {
   readonly slots: Slots;
-  /** An `ElementCursor`, in walkers that have one. The adapter has only the tape. */
-  readonly elements?: any;
   /** The output of `unescape`. Read this property after each call, because a longer string replaces the buffer. */
   readonly unescaped: Uint8Array;
   /**
@@ -80,7 +50,7 @@ export interface PayloadWalker {
   /** Returns NO_REASON, or else MALFORMED, TOO_LARGE or TOO_DEEP, with the precedence that the contract defines. */
   walk(bytes: Uint8Array, start: number, end: number): Reason;
   /**
-   * Decodes a SLOT_STRING_ESCAPED from a slot, an element or a tape cell into `unescaped`. Returns its length in bytes.
+   * Decodes a SLOT_STRING_ESCAPED from a slot or a tape cell into `unescaped`. Returns its length in bytes.
    */
   unescape(bytes: Uint8Array, start: number, end: number): number;
   /**

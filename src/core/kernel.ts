@@ -24,10 +24,6 @@ export interface KernelExports {
   readonly HEADER_IMAGE_BYTES: KernelPlace;
   readonly HEADER_SLOTS_AT: KernelPlace;
   readonly HEADER_SLOTS_BYTES: KernelPlace;
-  readonly JSON_PART_AT: KernelPlace;
-  readonly JSON_PART_CELLS: KernelPlace;
-  readonly JSON_ENDS_AT: KernelPlace;
-  readonly JSON_ENDS_BYTES: KernelPlace;
   readonly JSON_TEXT_AT: KernelPlace;
   readonly JSON_TEXT_BYTES: KernelPlace;
   readonly PATH_IMAGE_AT: KernelPlace;
@@ -91,7 +87,7 @@ export interface KernelExports {
   layJson(start: number, first: number): number;
   /** Chooses the valid JSON container at `start` of the window for `layJsonPart`. */
   beginJsonValue(start: number): void;
-  /** Writes its next cells to JSON_PART, to be copied to cell `base` of a tape. Returns how many, or 0 after the last. */
+  /** Writes its next cells to PART, to be copied to cell `base` of a tape. Returns how many, or 0 after the last. */
   layJsonPart(base: number): number;
   /** Unescapes the valid JSON string at `start`…`end` of the window into JSON_TEXT, and returns its length. */
   unescapeJson(start: number, end: number): number;

@@ -11,7 +11,7 @@ import { compileProgram } from '../../src/filter/engine/program.js';
 import { elementAt } from '../../src/filter/engine/values.js';
 import { loweredIn } from '../support/languages.js';
 import { beginRecord, DEFAULT_LIMITS, shown } from '../support/program.js';
-import { TYPESCRIPT_ENGINE } from '../support/walker-engine.js';
+import { ADAPTER_ENGINE } from '../support/walker-engine.js';
 
 const NO_HEADERS = new Uint8Array(0);
 const MEMBERS = 5000;
@@ -23,7 +23,7 @@ function verdictsOn(payload: string, filters: readonly (readonly [dialect: strin
   const lowered = filters.map(([dialect, filter]) =>
     loweredIn(dialect, JSON.stringify(filter), dialect === 'iii' ? { document: 'input' } : {}),
   );
-  const program = compileProgram(lowered, TYPESCRIPT_ENGINE.programInputs({ maxPayloadBytes: PAYLOAD_BYTES_MAX }));
+  const program = compileProgram(lowered, ADAPTER_ENGINE.programInputs({ maxPayloadBytes: PAYLOAD_BYTES_MAX }));
   beginRecord(program, new TextEncoder().encode(payload), NO_HEADERS);
   return lowered.map((_, i) => shown(program.evaluate(i)).verdict);
 }

@@ -49,7 +49,6 @@ function walkerOf(ids: readonly number[], walks: number[]): SchemaWalker {
   let chosen = -1;
   return {
     slots,
-    elements: { slots, seek: () => never(), open: () => never(), next: () => never() },
     unescaped: new Uint8Array(0),
     isBarren: false,
     unescape: () => never(),

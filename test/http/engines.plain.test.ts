@@ -1,5 +1,5 @@
 /**
- * The same questions to a service with the kernel and to one with the portable walkers: every reply is the same to the
+ * The same questions to a service with the kernel and to one with the adapter: every reply is the same to the
  * byte but for the id of its request, whatever the records are and however the segment is stored.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

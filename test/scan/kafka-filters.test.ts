@@ -10,7 +10,7 @@ import { requestOf } from '../support/scan-requests.js';
 
 const ENGINES = [
   { name: 'kernel', runner: newRunner({ kernel: newKernel() }) },
-  { name: 'TypeScript walkers', runner: newRunner({ kernel: undefined }) },
+  { name: 'adapter', runner: newRunner({ kernel: undefined }) },
 ];
 
 const header = (key: string, op: string, value: object) => ({ header: { key, op, value } });

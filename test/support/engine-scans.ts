@@ -1,4 +1,4 @@
-/** Runs scans of many batches on the kernel and on the TypeScript walkers, and checks that the pages are identical. */
+/** Runs scans of many batches on the kernel and on the adapter, and checks that the pages are identical. */
 import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
 import { newKernel } from './kernel.js';
 import { randomFilter } from './random-filter.js';

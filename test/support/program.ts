@@ -5,7 +5,7 @@ import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { compileProgram, type Program } from '../../src/filter/engine/program.js';
 import { cachedRegexEngine } from './regex-engine.js';
 import { compiledSchemas, NO_SOURCES } from './schemas.js';
-import { TYPESCRIPT_ENGINE, type WalkerEngine } from './walker-engine.js';
+import { ADAPTER_ENGINE, type WalkerEngine } from './walker-engine.js';
 
 export const DEFAULT_LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: DEPTH_MAX };
 
@@ -13,7 +13,7 @@ export const DEFAULT_LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: DE
 export function programOf(
   filterTexts: readonly string[],
   limits = DEFAULT_LIMITS,
-  engine: WalkerEngine = TYPESCRIPT_ENGINE,
+  engine: WalkerEngine = ADAPTER_ENGINE,
   sources = NO_SOURCES,
 ): Program {
   const filters = filterTexts.map((text) => compileLaser(text, { strict: false, regex: cachedRegexEngine }).lowered);

@@ -40,7 +40,7 @@ export interface StagedRecord {
 }
 
 /** The engine without a kernel. */
-export const TYPESCRIPT_ENGINE: WalkerEngine = {
+export const ADAPTER_ENGINE: WalkerEngine = {
   name: 'adapter',
   stage: new Uint8Array(PAYLOAD_BYTES_MAX),
   tape: new ValueTape(),

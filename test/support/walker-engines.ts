@@ -2,7 +2,7 @@
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { newKernel } from './kernel.js';
 import { cachedRegexEngine } from './regex-engine.js';
-import { TYPESCRIPT_ENGINE, type WalkerEngine } from './walker-engine.js';
+import { ADAPTER_ENGINE, type WalkerEngine } from './walker-engine.js';
 
 /** One instance for all, as a worker has: whoever comes next finds what the one before left. */
 const kernel = newKernel();
@@ -27,4 +27,4 @@ export const KERNEL_ENGINE: WalkerEngine = {
   },
 };
 
-export const WALKER_ENGINES: readonly WalkerEngine[] = [TYPESCRIPT_ENGINE, KERNEL_ENGINE];
+export const WALKER_ENGINES: readonly WalkerEngine[] = [ADAPTER_ENGINE, KERNEL_ENGINE];

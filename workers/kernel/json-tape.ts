@@ -9,7 +9,7 @@
  * are read and ignored. The walk has limited nesting to at most 127 levels.
  */
 import { putJsonNumber } from './json-numbers';
-import { JSON_ENDS_AT, JSON_PART_AT, JSON_PART_CELLS, TAPE_AT, TAPE_CELLS, WINDOW_AT } from './layout';
+import { PART_ENDS_AT, PART_AT, PART_CELLS, TAPE_AT, TAPE_CELLS, WINDOW_AT } from './layout';
 import {
   openCells,
   putKind,
@@ -54,12 +54,12 @@ export function beginJsonValue(start: usize): void {
 }
 
 /**
- * Writes the value's next cells to JSON_PART, for the host to copy to its tape at cell `base`. Returns how many, or 0
- * after the last. JSON_ENDS gets a count, and the cell and `past` of each container of an earlier part that ends here.
+ * Writes the value's next cells to PART, for the host to copy to its tape at cell `base`. Returns how many, or 0
+ * after the last. PART_ENDS gets a count, and the cell and `past` of each container of an earlier part that ends here.
  */
 export function layJsonPart(base: i32): i32 {
-  store<i32>(JSON_ENDS_AT, 0);
-  return nextAt == 0 ? 0 : layCells(JSON_PART_AT, <usize>JSON_PART_CELLS, 0, base);
+  store<i32>(PART_ENDS_AT, 0);
+  return nextAt == 0 ? 0 : layCells(PART_AT, <usize>PART_CELLS, 0, base);
 }
 
 /** Fills the `cells` cells at `table` from `first` on, and returns the next free one. Cell 0 is `base` on the tape. */
@@ -167,8 +167,8 @@ function putWord(column: usize, index: i32, word: i32): void {
 }
 
 function noteEnd(container: i32, past: i32): void {
-  const count = load<i32>(JSON_ENDS_AT) + 1;
-  store<i32>(JSON_ENDS_AT, count);
-  putWord(JSON_ENDS_AT, count * 2 - 1, container);
-  putWord(JSON_ENDS_AT, count * 2, past);
+  const count = load<i32>(PART_ENDS_AT) + 1;
+  store<i32>(PART_ENDS_AT, count);
+  putWord(PART_ENDS_AT, count * 2 - 1, container);
+  putWord(PART_ENDS_AT, count * 2, past);
 }

@@ -35,14 +35,8 @@ export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 /** Tables and scratch space of `json-decimals.ts`. */
 export const DECIMALS_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
 export const DECIMALS_BYTES: usize = 48 * KIB;
-/** One part of a JSON value that is too large for the tape, and the containers that end in it: see `json-tape.ts`. */
-export const JSON_PART_CELLS: i32 = 8 * 1024 - 360;
-export const JSON_PART_AT: usize = DECIMALS_AT + DECIMALS_BYTES;
-export const JSON_PART_BYTES: usize = 38 * 8 * KIB;
-export const JSON_ENDS_AT: usize = JSON_PART_AT + JSON_PART_BYTES;
-export const JSON_ENDS_BYTES: usize = 4 * KIB;
 /** The JSON string that was unescaped last. */
-export const JSON_TEXT_AT: usize = JSON_ENDS_AT + JSON_ENDS_BYTES;
+export const JSON_TEXT_AT: usize = DECIMALS_AT + DECIMALS_BYTES;
 export const JSON_TEXT_BYTES: usize = PAYLOAD_BYTES;
 
 /** The bitmaps of one JSON payload, with a row per 64 bytes, and notes on the rows that need more checks. */

@@ -15,10 +15,10 @@ import { Adapter } from '../adapter.js';
 import { pathImage } from '../kernel-paths.js';
 import { KernelWalker } from '../kernel-walker.js';
 import { PathTrie } from '../path-trie.js';
+import { TapeParts } from '../tape-parts.js';
 import type { DecoderLimits, NeedleGate } from '../walker.js';
 import { decodeJson } from './decode.js';
 import { KernelNeedles } from './kernel-needles.js';
-import { TapeParts } from './tape-parts.js';
 
 /** Most records and bytes per call. They bound the work that is wasted when a scan stops. */
 const ROWS_AHEAD_MAX = 32;
@@ -77,8 +77,14 @@ export class JsonKernelWalker extends KernelWalker {
     const { starts, ends, base } = this.slots;
     const start = starts[base + slot]!;
     const count = tape === kernel.tape && !tape.hasGrown ? kernel.exports.layJson(start, tape.count) : 0;
-    if (count > 0) tape.count = count;
-    else (this.parts ??= new TapeParts(kernel)).lay(tape, start, ends[base + slot]!);
+    if (count > 0) {
+      tape.count = count;
+      return;
+    }
+    // Each value takes a byte, and each but the outermost is followed by a comma or a bracket.
+    tape.reserve(Math.ceil((ends[base + slot]! - start) / 2));
+    kernel.exports.beginJsonValue(start);
+    (this.parts ??= new TapeParts(kernel, kernel.exports.layJsonPart)).lay(tape);
   }
 
   protected disown(): void {
