@@ -68,3 +68,9 @@ export const SENT_PARTITIONS_KEPT = 16_384;
  * stored offset that lies further beyond the files is wrong.
  */
 export const UNWRITTEN_RECORDS_MAX = 2 ** 32;
+
+/**
+ * How many bytes before a hinted line must be unchanged for a continuation to resume there. They span several lines, so
+ * adding or removing an earlier line shifts them. Hashing them takes a few µs per page.
+ */
+export const HINT_PROOF_BYTES = 4096;

@@ -15,7 +15,7 @@ import { identityOfStamp, identityOfTopic } from '../core/log-identity.js';
 import { isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import type { FrameFormat } from '../segment/formats.js';
 import type { Frame } from '../segment/frame.js';
-import { type ContinuationBinding, writeContinuation } from '../wire/continuation.js';
+import { type ContinuationBinding, writeContinuation, type ContinuationHint } from '../wire/continuation.js';
 import type { StopName } from '../core/stop-names.js';
 import type { PageFault } from '../wire/page.js';
 import type { ScanBudgets } from './budgets.js';
@@ -42,6 +42,8 @@ export interface SliceContext {
   frontier: number;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
   kept(bytes: number): void;
+  /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
+  proofOf(hint: ContinuationHint, offset: number): number | undefined;
   /** The current time in ms, for timing the encoding of pages. */
   nowMs(): number;
 }
@@ -236,6 +238,7 @@ export class FilterPager {
       ...(stoppedAt < 0 && last < 0 ? {} : { next_scan_offset: nextScanOffset }),
       ...(last < 0 || spec.diagnostic ? {} : { safe_ack_offset: last }),
     };
+    table.proveHint(index, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
     const continuation = continuationOf(spec, table, index, entry.binding, context.signingKey);
     const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, index);
     const skipped = table.pageSkipped(index);

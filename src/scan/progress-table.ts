@@ -49,7 +49,12 @@ const STAMP_OFFSET = 27;
 const STAMP_POSITION = 28;
 const STAMP_FINGERPRINT = 29;
 const STAMP_TIMESTAMP = 30;
-const COLUMNS = 31;
+/** The hint's proof, NO_PROOF, or MOVED if the hint has changed since the last page. */
+const HINT_PROOF = 31;
+const COLUMNS = 32;
+
+const NO_PROOF = -1;
+const MOVED = -2;
 
 /** The column in which a classified record is counted. */
 export const MATCHED = 1;
@@ -103,6 +108,7 @@ export class ProgressTable {
     cells[row + SHOWN_NEXT] = -1;
     cells[row + HINT_SEGMENT] = hint?.segment ?? -1;
     cells[row + HINT_POSITION] = hint?.position ?? 0;
+    cells[row + HINT_PROOF] = hint?.proof ?? NO_PROOF;
     cells[row + PAGE_LAST] = -1;
     if (stamp === undefined) cells[row + STAMP_OFFSET] = -1;
     else this.stampAt(filter, stamp.offset, stamp.position, stamp.fingerprint, stamp.timestamp);
@@ -205,11 +211,20 @@ export class ProgressTable {
   hintAt(filter: number, segment: number, position: number): void {
     this.cells[filter * COLUMNS + HINT_SEGMENT] = segment;
     this.cells[filter * COLUMNS + HINT_POSITION] = position;
+    this.cells[filter * COLUMNS + HINT_PROOF] = MOVED;
+  }
+
+  /** Gets a new proof for the hint, if it has moved. */
+  proveHint(filter: number, prove: (hint: ContinuationHint) => number | undefined): void {
+    const cell = filter * COLUMNS + HINT_PROOF;
+    if (this.cells[cell] === MOVED) this.cells[cell] = prove(this.hint(filter)) ?? NO_PROOF;
   }
 
   hint(filter: number): ContinuationHint {
     const row = filter * COLUMNS;
-    return { segment: this.cells[row + HINT_SEGMENT]!, position: this.cells[row + HINT_POSITION]! };
+    const hint = { segment: this.cells[row + HINT_SEGMENT]!, position: this.cells[row + HINT_POSITION]! };
+    const proof = this.cells[row + HINT_PROOF]!;
+    return proof < 0 ? hint : { ...hint, proof };
   }
 
   /** Notes the stamp of the last classified record. */

@@ -28,6 +28,7 @@ import { SliceControl } from './control.js';
 import { noCounters } from './counters.js';
 import { continuationOf, type SliceContext } from './filter-pager.js';
 import { ScanBudgets } from './budgets.js';
+import { needsProof, proofOf, provenMark } from './hint-proof.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
 import { pageBatches, SparePageBuffer } from './page.js';
 import { Roster } from './roster.js';
@@ -146,6 +147,7 @@ export class SliceRunner {
         bufferedBytes += bytes;
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
       },
+      proofOf: this.prover(task, scan, state.cursor.opened),
       nowMs: () => clock.nowMs(),
     };
     const program = watch?.program(scan, this.cursor) ?? scan.program;
@@ -224,7 +226,7 @@ export class SliceRunner {
 
   /**
    * Returns the position hinted at by the continuation with the lowest start, if the frame there is the last classified
-   * one or the next to read. Works only for formats whose frames carry their offset.
+   * one or the next to read.
    */
   private placeByHint(
     task: SliceTask,
@@ -238,6 +240,10 @@ export class SliceRunner {
     if (hint === undefined || segment === null) return undefined;
     const source = this.open(task, scan, hint.segment, segment);
     try {
+      if (needsProof(segment, hint.position)) {
+        const mark = provenMark(source, scan.spec.segments[hint.segment]!, hint, lowest);
+        return mark && { segment: hint.segment, mark };
+      }
       const { cursor } = this;
       cursor.readAheadBytes = 0;
       const mark = { position: hint.position, ordinal: -1, previousOffset: -1 };
@@ -246,6 +252,22 @@ export class SliceRunner {
     } finally {
       source.close();
     }
+  }
+
+  /** Makes the proofs of a slice. Each is made once, because many filters may stop at the same record. */
+  private prover(task: SliceTask, scan: CompiledScan, opened: ScanCursorState['opened']): SliceContext['proofOf'] {
+    const proofs = new Map<number, number>();
+    return ({ segment, position }, offset) => {
+      const before = opened[segment] ?? null;
+      if (before === null || !needsProof(before, position)) return undefined;
+      if (proofs.has(offset)) return proofs.get(offset);
+      const source = this.open(task, scan, segment, before);
+      try {
+        return proofs.set(offset, proofOf(source, scan.spec.segments[segment]!, position, offset)).get(offset);
+      } finally {
+        source.close();
+      }
+    };
   }
 
   private identify(task: SliceTask, scan: CompiledScan, index: number): OpenedSegment {

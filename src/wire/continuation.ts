@@ -27,8 +27,10 @@
  *     148      bytes of the identity, 1…128
  *     149–     the identity, and 0 to 2 zero bytes; then the HMAC-SHA256 over all of this
  *
+ * Version 4 is like version 3, but has the hint's proof (u48) in bytes 148–153 instead of an identity.
+ *
  * Names and options are only compared, never read back. So each is stored as the first 16 bytes of a SHA-256 over a
- * label and the text. However long the names are, a token has 208 or 240 characters, or 244 to 416 with an identity.
+ * label and the text. However long the names are, a token has 208 to 248 characters, or 244 to 416 with an identity.
  *
  * Nothing in a token is trusted until its signature is verified. A bad token is an error; it never restarts the scan.
  */
@@ -67,6 +69,8 @@ export type ContinuationStart =
 export interface ContinuationHint {
   readonly segment: number;
   readonly position: number;
+  /** Stands in for that check if frames carry no offset (`scan/hint-proof.ts`). */
+  readonly proof?: number;
 }
 
 const NAME_HASH_BYTES = 16;
@@ -74,7 +78,8 @@ const MAC_BYTES = 32;
 /** The signed length of versions 1 and 2. With the signature, each is a multiple of three (see `TOKEN_CHARACTERS`). */
 const SIGNED_BYTES_1 = 124;
 const SIGNED_BYTES_2 = 148;
-const NEWEST_VERSION = 3;
+const NEWEST_VERSION = 4;
+const PROOF_BYTES = 6;
 /** Bits of byte 111. */
 const HAS_HINT = 1;
 const HAS_GROUP = 2;
@@ -104,7 +109,7 @@ export function writeContinuation(
   { start, hint, logIdentity }: Continuation,
 ): string {
   const identity = Buffer.from(logIdentity ?? '');
-  const version = identity.length > 0 ? 3 : binding.resolved === undefined ? 1 : 2;
+  const version = identity.length > 0 ? 3 : hint?.proof !== undefined ? 4 : binding.resolved === undefined ? 1 : 2;
   const signedLength = signedBytesOf(version, identity.length);
   const bytes = Buffer.alloc(signedLength + MAC_BYTES);
   bytes[0] = version;
@@ -123,8 +128,9 @@ export function writeContinuation(
     bytes.writeBigUInt64LE(BigInt(hint.position), 116);
   }
   if (binding.resolved !== undefined) writeResolved(bytes, binding.resolved);
+  if (version >= 3 && binding.resolved !== undefined) bytes[111]! |= IS_RESOLVED;
+  if (version === 4) bytes.writeUIntLE(hint!.proof!, SIGNED_BYTES_2, PROOF_BYTES);
   if (version === 3) {
-    if (binding.resolved !== undefined) bytes[111]! |= IS_RESOLVED;
     bytes[IDENTITY_LENGTH_AT] = identity.length;
     identity.copy(bytes, IDENTITY_LENGTH_AT + 1);
   }
@@ -136,11 +142,12 @@ export function writeContinuation(
 const IDENTITY_LENGTH_AT = SIGNED_BYTES_2;
 
 /** Returns how many bytes of a token are signed, or undefined for an unknown version. */
-function signedBytesOf(version: 1 | 2 | 3, identityBytes: number): number;
+function signedBytesOf(version: 1 | 2 | 3 | 4, identityBytes: number): number;
 function signedBytesOf(version: number, identityBytes: number): number | undefined;
 function signedBytesOf(version: number, identityBytes: number): number | undefined {
   if (version === 1) return SIGNED_BYTES_1;
   if (version === 2) return SIGNED_BYTES_2;
+  if (version === 4) return SIGNED_BYTES_2 + PROOF_BYTES;
   return version === 3 ? SIGNED_BYTES_2 + Math.ceil((1 + identityBytes) / 3) * 3 : undefined;
 }
 
@@ -245,7 +252,8 @@ export function readContinuation(
 }
 
 function continuationIn(bytes: Buffer): Continuation {
-  const hint = { segment: bytes.readUInt32LE(112), position: Number(bytes.readBigUInt64LE(116)) };
+  const proof = bytes[0] === 4 ? { proof: bytes.readUIntLE(SIGNED_BYTES_2, PROOF_BYTES) } : {};
+  const hint = { segment: bytes.readUInt32LE(112), position: Number(bytes.readBigUInt64LE(116)), ...proof };
   return {
     start: startOf(bytes),
     ...((bytes[111]! & HAS_HINT) === 0 ? {} : { hint }),
