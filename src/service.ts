@@ -17,7 +17,7 @@ import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './catalog/schema-folder.js';
 import type { ApiKey } from './config/grant.js';
 import { isLoopback } from './config/load.js';
-import { PROCESS_CLOCK } from './core/clock.js';
+import { PROCESS_CLOCK, WALL_CLOCK } from './core/clock.js';
 import { slowEngineWarning } from './core/engine.js';
 import { refuse } from './core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from './core/service-limits.js';
@@ -116,6 +116,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     schemas: { schemas: schemas.map(listedSchema) },
     metrics,
     clock: PROCESS_CLOCK,
+    wallClock: WALL_CLOCK,
     log,
     ...(options.catalog === undefined ? {} : { catalog: options.catalog }),
     runner: () => runtime!.runner,

@@ -344,13 +344,13 @@ describe('the files', () => {
         why: 'the kernel allocates nothing: no objects, no growth',
       },
       {
-        pattern: /\bperformance\.now\b/,
+        pattern: /\b(performance|Date)\.now\b/,
         where: product.filter(({ path }) => path !== 'src/core/clock.ts'),
-        why: 'there is one clock, in core/clock.ts',
+        why: 'the clocks are in core/clock.ts',
       },
       { pattern: /catch\s*(\([^)]*\))?\s*\{\s*\}/, where: product, why: 'no error is swallowed' },
       {
-        pattern: /\bprocess\.|\bsetTimeout\b|\bsetInterval\b|\bDate\.now\b|\bMath\.random\b/,
+        pattern: /\bprocess\.|\bsetTimeout\b|\bsetInterval\b|\bMath\.random\b/,
         where: source.filter((file) => PURE.includes(folderOf(file.path))),
         why: 'pure folders are handed time and chance',
       },

@@ -5,6 +5,7 @@
  * Invariant: a mutation's writes, its outcome and the new position are committed together. A retry therefore finds
  * either the outcome or no trace of the first attempt.
  */
+import { WALL_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { adoptIdentity, readOffset, readOffsets, storeOffset } from './acknowledge.js';
 import type {
@@ -44,7 +45,7 @@ import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
 export function sqlCatalog(
   database: Database,
   settings: CatalogSettings = DEFAULT_SETTINGS,
-  nowMicros: () => number = () => Date.now() * 1000,
+  nowMicros: () => number = () => WALL_CLOCK.unixMs() * 1000,
 ): Catalog {
   return new SqlCatalog(database, settings, nowMicros);
 }

@@ -13,7 +13,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Config } from '../config/config.js';
 import { isGranted, SCOPES, type Caller, type Scope } from '../config/grant.js';
 import type { Action } from '../config/permission.js';
-import type { Clock } from '../core/clock.js';
+import type { WallClock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import type { KeyRing } from './key-ring.js';
 import { mayDoSomewhere } from './permit.js';
@@ -57,7 +57,7 @@ export class Guard {
   }
 
   /** Loads the keys that verify tokens. Throws `invalid_request` if they are invalid. */
-  static async open(auth: Config['auth'], keys: KeyRing, clock: Clock): Promise<Guard> {
+  static async open(auth: Config['auth'], keys: KeyRing, clock: WallClock): Promise<Guard> {
     const tokens = auth.jwt === undefined ? undefined : await TokenReader.open(auth.jwt, clock);
     return new Guard(isGuarded(auth), keys, tokens);
   }

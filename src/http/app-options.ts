@@ -3,7 +3,7 @@
  */
 import type { Catalog } from '../catalog/catalog.js';
 import type { Config } from '../config/config.js';
-import type { Clock } from '../core/clock.js';
+import type { Clock, WallClock } from '../core/clock.js';
 import type { EngineName } from '../core/engine.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
@@ -44,6 +44,7 @@ export interface AppOptions {
   readonly schemas: SchemaList;
   readonly metrics: Metrics;
   readonly clock: Clock;
+  readonly wallClock: WallClock;
   readonly log: Log;
   /** Stores saved filters and groups. Without a catalog, their routes answer `unsupported`. */
   readonly catalog?: Catalog;

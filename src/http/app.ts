@@ -39,7 +39,7 @@ const NOTHING_HERE: Problem = { code: 'not_found', detail: 'Unknown path. See /d
 /** Builds the server with all its routes. It is ready, but not listening yet. */
 export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   const { http, auth } = options.config;
-  const guard = await Guard.open(auth, options.keys, options.clock);
+  const guard = await Guard.open(auth, options.keys, options.wallClock);
   const connections = new Connections(http, options.clock, options.metrics, options.log);
   const waiting = new WeakMap<IncomingMessage, ServerResponse>();
   const paths = new KnownPaths();
@@ -71,7 +71,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   app.server.on('checkExpectation', app.routing);
   const traceOf = (request: FastifyRequest, raw: FastifyReply['raw']): RequestTrace => {
     const label = request.routeOptions.config?.label ?? 'other';
-    const trace = new RequestTrace(label, raw, options.clock, options.metrics, options.log);
+    const trace = new RequestTrace(label, raw, options.clock, options.wallClock, options.metrics, options.log);
     connections.note(request.raw, trace);
     return trace;
   };

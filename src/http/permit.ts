@@ -11,15 +11,15 @@ import { refuse } from '../core/error-codes.js';
 /** Throws `forbidden` unless one of `actions` is allowed on `resource`. */
 export type Permit = (actions: readonly Action[], resource: Resource) => void;
 
-/** Implements {@link Permit} at the time `nowMs`. `caller` is `undefined` if its key was revoked. */
+/** Implements {@link Permit} at the time of day `unixMs`. `caller` is `undefined` if its key was revoked. */
 export function permit(
   caller: Caller | undefined,
-  nowMs: number,
+  unixMs: number,
   actions: readonly Action[],
   resource: Resource,
 ): void {
   if (caller === undefined) refuse('forbidden', 'Your API key has been revoked. Use another key.');
-  if (caller.endsAtMs !== undefined && nowMs > caller.endsAtMs) {
+  if (caller.endsAtMs !== undefined && unixMs > caller.endsAtMs) {
     refuse('forbidden', 'Your token expired during the request. Get a new token and try again.');
   }
   if (actions.some((action) => mayDo(caller, action, resource))) return;

@@ -23,7 +23,7 @@ import type { Config } from '../config/config.js';
 import { HS256_BYTES_MIN } from '../config/keys.js';
 import { readPattern, SCOPES, type Caller, type GrantPattern } from '../config/grant.js';
 import { ACTIONS, type Permission, permissionOn } from '../config/permission.js';
-import type { Clock } from '../core/clock.js';
+import type { WallClock } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 
 /** The `auth.jwt_*` settings. */
@@ -50,16 +50,16 @@ interface VerifyingKey {
 export class TokenReader {
   private readonly config: TokenConfig;
   private readonly keys: readonly VerifyingKey[];
-  private readonly clock: Clock;
+  private readonly clock: WallClock;
 
-  private constructor(config: TokenConfig, keys: readonly VerifyingKey[], clock: Clock) {
+  private constructor(config: TokenConfig, keys: readonly VerifyingKey[], clock: WallClock) {
     this.config = config;
     this.keys = keys;
     this.clock = clock;
   }
 
   /** Loads the configured keys. Throws `invalid_request` with the name of the setting, never its value. */
-  static async open(config: TokenConfig, clock: Clock): Promise<TokenReader> {
+  static async open(config: TokenConfig, clock: WallClock): Promise<TokenReader> {
     return new TokenReader(config, await readKeys(config), clock);
   }
 
@@ -75,7 +75,7 @@ export class TokenReader {
       audience,
       clockTolerance: clockToleranceMs / 1000,
       requiredClaims: ['exp'],
-      currentDate: new Date(this.clock.nowMs()),
+      currentDate: new Date(this.clock.unixMs()),
     };
     for (const { kid, key } of this.keys) {
       try {

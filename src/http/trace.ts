@@ -8,7 +8,7 @@ import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { Caller } from '../config/grant.js';
-import type { Clock } from '../core/clock.js';
+import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
@@ -50,6 +50,7 @@ export class RequestTrace implements RequestAtWork {
     route: RouteLabel,
     reply: ServerResponse,
     clock: Clock,
+    wallClock: WallClock,
     metrics: Metrics,
     log: Pick<Log, 'debug' | 'info' | 'error'>,
   ) {
@@ -58,7 +59,7 @@ export class RequestTrace implements RequestAtWork {
     this.arrivedAtMs = clock.nowMs();
     this.permit = (actions, resource) => {
       if (this.caller === undefined) return;
-      permit(this.callerNow(), clock.nowMs(), actions, resource);
+      permit(this.callerNow(), wallClock.unixMs(), actions, resource);
     };
     const gone = new AbortController();
     this.gone = gone.signal;

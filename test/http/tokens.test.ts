@@ -11,7 +11,7 @@ import { TokenReader, type TokenConfig } from '../../src/http/tokens.js';
 import { Seeded } from '../support/seeded.js';
 
 const NOW_S = 1_800_000_000;
-const CLOCK = { nowMs: () => NOW_S * 1000 };
+const CLOCK = { unixMs: () => NOW_S * 1000 };
 const SECRET = 'a-secret-of-at-least-thirty-two-bytes';
 const INVALID = 'Invalid token. Check that it is signed with the key and algorithm that this service uses.';
 const CLAIMS = { iss: 'issuer', aud: 'winnow', exp: NOW_S + 60, sub: 'broker-1', scope: 'openid scan' };
