@@ -54,6 +54,8 @@ export default function runTask(task: WorkerTask): WorkerReply<unknown> {
         return diffSlice(runner, task);
       case 'list':
         return { ok: listPartition(stores, task, setup.continuationKeys, PROCESS_CLOCK, runner.cursor) };
+      case 'topic':
+        return { ok: stores.partitionIds(task.store, task.topic, '/store') };
       case 'schema':
         runner.compiler.shelf.check(task.id);
         return { ok: null };

@@ -133,17 +133,30 @@ export class PartitionLog {
   }
 }
 
-async function placeOf(
-  cluster: Cluster,
-  { topic, partition }: PartitionName,
-): Promise<{ readonly topicId: string; readonly leader: BrokerAddress }> {
-  const place = await cluster.ask(
+/** Returns how many partitions a topic has. They are numbered from 0. A topic that isn't there yet has none. */
+export function partitionCount(cluster: Cluster, topic: string, signal: AbortSignal): Promise<number> {
+  return cluster.settled(signal, async () => {
+    const { error, partitions } = await metadataOf(cluster, topic, 0);
+    if (error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic) return 0;
+    if (error !== KAFKA_ERRORS.none) throw faultOf(error);
+    return partitions;
+  });
+}
+
+function metadataOf(cluster: Cluster, topic: string, partition: number): Promise<ReturnType<typeof readMetadata>> {
+  return cluster.ask(
     undefined,
     METADATA,
     (version) => writeMetadata(topic, version),
     (reply) => readMetadata(reply, partition),
   );
-  const { error, topicId, partitions, leader } = place;
+}
+
+async function placeOf(
+  cluster: Cluster,
+  { topic, partition }: PartitionName,
+): Promise<{ readonly topicId: string; readonly leader: BrokerAddress }> {
+  const { error, topicId, partitions, leader } = await metadataOf(cluster, topic, partition);
   if (error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic) {
     refuse('not_found', `Broker ${cluster.name} has no topic ${topic}.`, { field: '/source/topic' });
   }

@@ -24,6 +24,7 @@ import { areOfTwoLogs } from '../core/log-identity.js';
 import type { Acknowledgment, GroupKey, GroupObject, LogFinding, StoredOffset } from './catalog.js';
 import type { Sql, SqlRow } from './database.js';
 import { checkIdentity, groupRow, refuseMissing } from './groups.js';
+import { checkHolder } from './members.js';
 import { checkLogIdentity } from './naming.js';
 import { type GroupRow, groupRowOf, integerOf, textOf } from './rows.js';
 
@@ -35,13 +36,14 @@ const SELECT_GROUP_AND_OFFSET = `SELECT g.*, o.stored_offset, o.log_identity FRO
 
 /** Stores an offset unless a higher one is already stored. Returns the resulting offset. */
 export async function storeOffset(sql: Sql, acknowledgment: Acknowledgment): Promise<number> {
-  const { partition_id, offset, generation, group_id, log_identity = null } = acknowledgment;
+  const { partition_id, offset, generation, group_id, member, log_identity = null } = acknowledgment;
   checkPartition(partition_id);
   checkRange('offset', offset, OFFSET_MAX);
   if (log_identity !== null) checkLogIdentity(log_identity);
   const { row, stored } = await readGroupAndOffset(sql, acknowledgment.group, partition_id);
   checkIdentity(row.group, { source_generation: generation, group_id });
   checkPolicy(row.group, acknowledgment);
+  if (member !== undefined) await checkHolder(sql, row.identity, member, partition_id);
   const known = stored?.log_identity ?? null;
   if (known !== null && log_identity !== null && areOfTwoLogs(known, log_identity)) {
     refuse(

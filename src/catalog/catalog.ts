@@ -13,6 +13,7 @@
  * - If a group's policy can't be determined, the read fails. It never falls back to "no filter".
  */
 import type { Problem } from '../core/error-codes.js';
+import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -200,6 +201,14 @@ export interface Acknowledgment {
   readonly digest?: string;
   /** Copied from the page. Older clients don't send it. */
   readonly log_identity?: string;
+  /** If given, this member must hold the partition. */
+  readonly member?: string;
+}
+
+export interface Heartbeat extends Required<Omit<HeartbeatRequest, 'store' | 'broker'>> {
+  readonly group: GroupKey;
+  /** All partitions of the topic. If they aren't known, the member keeps what it holds. */
+  readonly partitions: readonly number[] | undefined;
 }
 
 /** The log identity that a read found for a stored offset. */
@@ -241,6 +250,10 @@ export interface Catalog {
   policy(key: GroupKey, sourceGeneration: string): Promise<Policy>;
   /** Stores an offset durably. Never lowers it. `authorize` works as in `apply`. */
   acknowledge(acknowledgment: Acknowledgment, authorize: () => void): Promise<{ readonly offset: number }>;
+  /** Adds a member to its group or renews its lease, and returns its partitions. `authorize` works as in `apply`. */
+  heartbeat(heartbeat: Heartbeat, authorize: () => void): Promise<Assignment>;
+  /** Removes a member, if it is there, and frees its partitions. */
+  leave(key: GroupKey, member: string, authorize: () => void): Promise<void>;
   /** Returns the offsets by partition. A partition without an offset is left out, which doesn't mean 0. */
   offsets(key: GroupKey): Promise<ReadonlyMap<number, number>>;
   /** Returns one partition's offset, or null. Reads use this, because a group can have tens of thousands. */

@@ -14,8 +14,21 @@ import { FIRST_TABLES } from './tables.js';
 /** Adds the identity of the log that an offset belongs to. It is NULL until a read finds it (`acknowledge.ts`). */
 const LOG_IDENTITIES: readonly string[] = ['ALTER TABLE stored_offsets ADD COLUMN log_identity TEXT'];
 
+/** Adds the live members of groups (`members.ts`). "held" is a JSON list of partitions. Backups leave this out. */
+const SCHEMA_3: readonly string[] = [
+  `CREATE TABLE group_members (
+    identity BIGINT NOT NULL,
+    member TEXT NOT NULL,
+    sequence BIGINT NOT NULL,
+    stamp TEXT NOT NULL,
+    lease_ms BIGINT NOT NULL,
+    held TEXT NOT NULL,
+    PRIMARY KEY (identity, member)
+  )`,
+];
+
 /** Entry N migrates schema N to N + 1. The SQL must work in both databases. */
-export const MIGRATIONS: readonly (readonly string[])[] = [FIRST_TABLES, LOG_IDENTITIES];
+export const MIGRATIONS: readonly (readonly string[])[] = [FIRST_TABLES, LOG_IDENTITIES, SCHEMA_3];
 
 /**
  * Migrates a database to the current schema. Several processes can do this at once. Throws a non-retryable

@@ -5,8 +5,9 @@
  * Invariant: a mutation's writes, its outcome and the new position are committed together. A retry therefore finds
  * either the outcome or no trace of the first attempt.
  */
-import { WALL_CLOCK } from '../core/clock.js';
+import { WALL_CLOCK, type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
+import type { Assignment } from '../wire/members.js';
 import { adoptIdentity, readOffset, readOffsets, storeOffset } from './acknowledge.js';
 import type {
   Acknowledgment,
@@ -14,6 +15,7 @@ import type {
   FilterObject,
   GroupKey,
   GroupObject,
+  Heartbeat,
   ListQuery,
   LogFinding,
   Operation,
@@ -30,6 +32,7 @@ import * as filters from './filter-mutations.js';
 import * as bindings from './group-mutations.js';
 import { createGroup, groupRow, groupWithId } from './groups.js';
 import { listFilters, listRevisions } from './lists.js';
+import { Leases, removeMember } from './members.js';
 import { inKnownSchema } from './migrations.js';
 import { MutationGate } from './mutation-gate.js';
 import { type Asked, findOutcome, identifyOperation, OutcomeCache, readOutcome, saveOutcome } from './operations.js';
@@ -40,14 +43,15 @@ import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
 
 /**
  * Creates a catalog on a migrated database. Closing the catalog closes the database. `nowMicros` returns the wall-clock
- * time for stored timestamps.
+ * time for stored timestamps. `clock` times the leases, and must never jump.
  */
 export function sqlCatalog(
   database: Database,
   settings: CatalogSettings = DEFAULT_SETTINGS,
   nowMicros: () => number = () => WALL_CLOCK.unixMs() * 1000,
+  clock: Clock = PROCESS_CLOCK,
 ): Catalog {
-  return new SqlCatalog(database, settings, nowMicros);
+  return new SqlCatalog(database, settings, nowMicros, clock);
 }
 
 class SqlCatalog implements Catalog {
@@ -56,8 +60,10 @@ class SqlCatalog implements Catalog {
   readonly #nowMicros: () => number;
   readonly #gate = new MutationGate();
   readonly #outcomes: OutcomeCache;
+  readonly #leases: Leases;
 
-  constructor(database: Database, settings: CatalogSettings, nowMicros: () => number) {
+  constructor(database: Database, settings: CatalogSettings, nowMicros: () => number, clock: Clock) {
+    this.#leases = new Leases(clock);
     this.#database = database;
     this.#settings = settings;
     this.#nowMicros = nowMicros;
@@ -115,6 +121,20 @@ class SqlCatalog implements Catalog {
     return this.#write(async (sql) => {
       authorize();
       return { offset: await storeOffset(sql, acknowledgment) };
+    });
+  }
+
+  heartbeat(heartbeat: Heartbeat, authorize: () => void): Promise<Assignment> {
+    return this.#write(async (sql) => {
+      authorize();
+      return this.#leases.renew(sql, heartbeat);
+    });
+  }
+
+  leave(key: GroupKey, member: string, authorize: () => void): Promise<void> {
+    return this.#write(async (sql) => {
+      authorize();
+      await removeMember(sql, key, member);
     });
   }
 

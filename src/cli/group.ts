@@ -16,6 +16,7 @@ import { JSON_BODY_BYTES_MAX } from '../core/service-limits.js';
 import { checkSegmentFormat } from '../segment/formats.js';
 import { countOf, readWhole } from './command-output.js';
 import { type FilterArguments, filterOptions, refuseWithoutFilter } from './filter-options.js';
+import { skipCommand } from './group-skip.js';
 import { printPreview, shownOf, type ShownArguments, shownOptions } from './preview.js';
 import { type BoundsArguments, boundsOf, boundsOptions } from './range.js';
 import { type RecordArguments, recordOf, recordOptions } from './record-options.js';
@@ -140,6 +141,7 @@ export function register(program: Command): void {
     .action((...[s, t, g, options]: [...Names, ResetArguments]) =>
       withService('group reset', options, (access) => reset(access, [s, t, g], options)),
     );
+  skipCommand(command('skip', 'move a group past the one record that stops it'));
   command('ack', 'acknowledge a partition up to an offset; the stored offset never goes back')
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the last offset that is done')

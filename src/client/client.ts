@@ -23,6 +23,7 @@ export {
 export { ReaderBuilder, type Start } from './reader-builder.js';
 export { GroupReader, type Waiting } from './reader.js';
 export { Commit, Consumer, type CommitPolicy, type ConsumerOptions } from './consumer.js';
+export type { PartitionErrorHandler } from './stuck-partitions.js';
 export { WinnowRecord, type RecordHeader } from './record.js';
 export type { LocalGuard, PageJudge } from './local-guard.js';
 export type { PagePolicy, ScanPage } from './page.js';
@@ -34,6 +35,7 @@ export {
   FilterFaultError,
   FilterOversizedRecordError,
   NotOfThisReaderError,
+  PartitionLostError,
   PolicyChangedError,
   ReplyError,
   ServiceError,

@@ -6,13 +6,16 @@
  *
  * Invariant: no record is stored as done before the application has handled it.
  */
+import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/catalog-limits.js';
 import { isRetryable } from './connection.js';
-import { ClosedError } from './errors.js';
+import { ClosedError, WinnowError } from './errors.js';
 import type { LocalGuard } from './local-guard.js';
+import type { Membership } from './membership.js';
 import type { ScanPage } from './page.js';
 import { integer, type ReaderBuilder, refuseOption, type Start } from './reader-builder.js';
 import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
+import { type PartitionErrorHandler, StuckPartitions, warnOfPartition } from './stuck-partitions.js';
 import type { Timer } from './timer.js';
 
 /** When handled records are stored as done. All but `disabled` also store when the consumer is closed. */
@@ -37,19 +40,27 @@ export const Commit = {
 } as const satisfies Record<string, CommitPolicy | ((given: number) => CommitPolicy)>;
 
 export interface ConsumerOptions {
-  /** Partitions to read, at least one. */
-  readonly partitions: readonly number[];
-  /** Maximum number of records that the service examines, and so returns, for one batch. Default 100. */
+  /** Partitions to read, at least one. Without them, the consumer joins the group as a member and gets its share. */
+  readonly partitions?: readonly number[];
+  /** How long a member may be silent before its partitions move to others. Default 10,000. */
+  readonly leaseMs?: number;
+  /** Maximum number of records in one batch. Default 100. */
   readonly batchLength?: number;
+  /** Maximum number of records to examine for one batch. Default: `batchLength` if given, else the service's. */
+  readonly maxExamined?: number;
+  /** Called when a partition can't go on. The consumer reads the others and keeps trying it, unless this throws. */
+  readonly onPartitionError?: PartitionErrorHandler;
   /** A {@link Commit} policy, or the name of one without arguments, such as `'each'`. Default `polling`. */
   readonly commit?: CommitPolicy | 'polling' | 'each' | 'all' | 'disabled';
-  /** Default `next`. */
+  /** Default `next`. Any other start needs `partitions`. */
   readonly start?: Start | 'next' | 'first' | 'last';
   /** Checks every record against the filter again, in this process. */
   readonly localGuard?: LocalGuard;
 }
 
 const BATCH_LENGTH_DEFAULT = 100;
+/** How often a waiting consumer looks at its lease and at failures in the background. */
+const CHECK_MS = 100;
 
 /** Checks the `commit` option at run time, because an unknown policy would silently store nothing. */
 function policyOf(commit: NonNullable<ConsumerOptions['commit']>): CommitPolicy {
@@ -77,6 +88,16 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private readonly reader: GroupReader;
   private readonly timer: Timer;
   private readonly policy: CommitPolicy;
+  private readonly stuck: StuckPartitions;
+  private readonly leaseMs: number;
+  /** Undefined if the partitions were assigned by hand. */
+  private readonly join: (() => Membership) | undefined;
+  private membership: Membership | undefined;
+  /** The running loops, and how many of them belong to `run`. */
+  private loops = 0;
+  private runs = 0;
+  /** Aborts when the last loop of a closed consumer has ended. */
+  private readonly ended = new AbortController();
   /** Records that interrupted loops didn't handle. */
   private left: (readonly WinnowRecord[])[] = [];
   /** The highest offset given to `commit`, by partition. */
@@ -92,32 +113,37 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     const {
       partitions,
       batchLength = BATCH_LENGTH_DEFAULT,
+      maxExamined = options.batchLength,
+      onPartitionError = partitions === undefined ? warnOfPartition : undefined,
       commit = Commit.polling,
       start = { kind: 'next' },
     } = options;
-    for (const partitionId of partitions) reading.partition(partitionId);
     if (options.localGuard !== undefined) reading.localGuard(options.localGuard);
-    this.reader = reading.start(start).count(batchLength).maxExamined(batchLength).build();
+    reading.start(start).count(batchLength);
+    if (maxExamined !== undefined) reading.maxExamined(maxExamined);
+    this.leaseMs = integer('leaseMs', options.leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
+    if (partitions === undefined) {
+      ({ reader: this.reader, join: this.join } = reading.buildShared(this.leaseMs));
+    } else {
+      if (options.leaseMs !== undefined) refuseOption('leaseMs', 'left out when partitions are given', options.leaseMs);
+      for (const partitionId of partitions) reading.partition(partitionId);
+      this.reader = reading.build();
+    }
     this.timer = timer;
     this.policy = policyOf(commit);
+    this.stuck = new StuckPartitions(timer, onPartitionError);
   }
 
-  /** Every record, until the consumer is closed. */
+  /** Every record, until the consumer is closed. A member is in its group only while a loop runs. */
   async *[Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
-    for (let batch = await this.nextBatch(); batch !== undefined; batch = await this.nextBatch()) {
-      // `rejoin()` replaces this array. The rest of the batch is then read from the service again.
-      const { left } = this;
-      let handled = 0;
-      try {
-        for (const record of batch) {
-          yield record;
-          if (left !== this.left) break;
-          await this.handled(record, ++handled === batch.length);
-          if (this.isClosed) return;
-        }
-      } finally {
-        const rest = batch.slice(handled).filter((record) => !this.isCommitted(record));
-        if (rest.length > 0) left.push(rest);
+    if (this.isClosed) return;
+    if (this.loops++ === 0) this.membership = this.join?.();
+    try {
+      while (!this.isClosed) yield* this.handOut(await this.nextBatch());
+    } finally {
+      if (--this.loops === 0) {
+        if (this.isClosed) this.ended.abort();
+        await this.membership?.leave();
       }
     }
   }
@@ -135,9 +161,11 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     };
     if (signal?.aborted === true) stop();
     signal?.addEventListener('abort', stop, { once: true });
+    this.runs++;
     try {
       for await (const record of this) await handler(record);
     } finally {
+      this.runs--;
       signal?.removeEventListener('abort', stop);
     }
     await closed;
@@ -162,25 +190,62 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     this.isClosed = true;
     this.closing.abort();
     await this.interval;
-    await this.reader.close();
+    await this.reader.close().finally(() => this.leave());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  private async nextBatch(): Promise<readonly WinnowRecord[] | undefined> {
-    if (this.isClosed) return undefined;
+  /** Leaves the group on `close()`. If a record is in hand, its loop does that when it ends. */
+  private async leave(): Promise<void> {
+    const { membership } = this;
+    if (membership?.isHandling !== true) return membership?.leave();
+    // Unlike `run`, the owner of an iterator may never come back. It gets one lease to finish its record.
+    if (this.runs === 0) void this.timer.sleep(this.leaseMs, this.ended.signal).then(() => membership.leave());
+  }
+
+  /** Yields a batch for as long as its partition is ours. After a rejoin or a move, the rest is read again. */
+  private async *handOut(batch: readonly WinnowRecord[]): AsyncGenerator<WinnowRecord, void, void> {
+    const { reader, membership } = this;
+    let handled = 0;
+    try {
+      for (const record of batch) {
+        if (this.isClosed || !reader.holds(record)) return;
+        if (membership !== undefined && !(membership.hasLease && membership.begin(record))) {
+          return await this.timer.sleep(CHECK_MS, this.closing.signal);
+        }
+        try {
+          yield record;
+          if (reader.holds(record)) await this.handled(record, ++handled === batch.length);
+        } finally {
+          membership?.end(record);
+        }
+      }
+    } finally {
+      const rest = batch.slice(handled).filter((record) => reader.holds(record) && !this.isCommitted(record));
+      if (rest.length > 0) this.left.push(rest);
+    }
+  }
+
+  /** Returns no records if none came in time, so that a failure in the background is soon noticed. */
+  private async nextBatch(): Promise<readonly WinnowRecord[]> {
     this.throwFailure();
     if (this.policy.when === 'polling') await this.store();
     const left = this.left.shift();
     if (left !== undefined) return left;
     try {
-      const page: ScanPage | undefined = await this.reader.nextPage();
-      return page?.records;
+      const page: ScanPage | undefined = await this.reader.nextPage({ timeoutMs: CHECK_MS });
+      return page?.records ?? [];
     } catch (error) {
-      if (error instanceof ClosedError) return undefined;
-      throw error;
+      if (error instanceof ClosedError || isRetryable(error)) return [];
+      const { partitions } = this.reader;
+      const stuck = partitions.find(({ stuckAt }) => stuckAt === error);
+      if (stuck === undefined || !(error instanceof WinnowError)) throw error;
+      // A record can be skipped only after everything before it is stored.
+      await this.store();
+      await this.stuck.note(stuck, error, partitions);
+      return [];
     }
   }
 
@@ -220,7 +285,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   }
 
   private throwFailure(): void {
-    const { failure } = this;
+    const failure = this.failure ?? this.membership?.failure;
     this.failure = undefined;
     if (failure !== undefined) throw failure;
   }

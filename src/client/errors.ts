@@ -74,7 +74,7 @@ export class FilterFaultError extends FilterExecutionError {
   constructor(at: { reason: string; partitionId: number; offset: number }) {
     super(
       'conflict',
-      `Record ${at.offset} of partition ${at.partitionId} can't be evaluated: ${at.reason}. Reset the group past it, or use a filter with the fault policy pass or drop.`,
+      `Record ${at.offset} of partition ${at.partitionId} can't be evaluated: ${at.reason}. ${skipHint(at)}, or use a filter with the fault policy pass or drop.`,
       at,
     );
   }
@@ -88,9 +88,28 @@ export class FilterOversizedRecordError extends FilterExecutionError {
 
   constructor(at: { partitionId: number; offset: number; bytes: number | undefined }) {
     const size = at.bytes === undefined ? '' : ` (${at.bytes} bytes)`;
-    const message = `Record ${at.offset} of partition ${at.partitionId}${size} does not fit on a page. Read it with a larger maxReplyBytes.`;
+    const message = `Record ${at.offset} of partition ${at.partitionId}${size} does not fit on a page. ${skipHint(at)}, or read it with a larger maxReplyBytes.`;
     super('too_large', message, { ...at, reason: 'oversized_record' });
     this.bytes = at.bytes;
+  }
+}
+
+function skipHint({ partitionId, offset }: { partitionId: number; offset: number }): string {
+  return `Skip it with group.skip(${partitionId}, ${offset}) or "winnow group skip STREAM TOPIC GROUP --partition ${partitionId} --offset ${offset}"`;
+}
+
+/** This member no longer holds the partition. Its next holder gets every record that wasn't stored. */
+export class PartitionLostError extends WinnowError {
+  override readonly name = 'PartitionLostError';
+  readonly partitionId: number;
+
+  constructor(partitionId: number, options: ErrorOptions = {}) {
+    super(
+      'conflict',
+      `This member no longer holds partition ${partitionId}. Its next holder continues after the stored offset.`,
+      options,
+    );
+    this.partitionId = partitionId;
   }
 }
 

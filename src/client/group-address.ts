@@ -41,3 +41,8 @@ export function pathNamed({ stream, topic }: Pick<TopicAddress, 'stream' | 'topi
 export async function groupPath(connection: Connection, address: GroupAddress): Promise<string> {
   return pathNamed(address, await groupName(connection, address));
 }
+
+/** The reply of a group's route `offsets`. */
+export interface StoredOffsets {
+  readonly offsets: readonly { readonly partition_id: number; readonly offset: number }[];
+}

@@ -14,7 +14,7 @@ import {
 import type { Connection } from './connection.js';
 import { Consumer, type ConsumerOptions } from './consumer.js';
 import { WinnowError } from './errors.js';
-import { type GroupAddress, groupPath } from './group-address.js';
+import { type GroupAddress, groupPath, type StoredOffsets } from './group-address.js';
 import { GroupFilter } from './group-filter.js';
 import { ReaderBuilder } from './reader-builder.js';
 
@@ -82,8 +82,7 @@ export class ConsumerGroup {
   /** Returns the stored offsets by partition. A partition without one is left out, since 0 means record 0 is done. */
   async offsets(): Promise<ReadonlyMap<number, number>> {
     const path = `${await groupPath(this.connection, this.address)}/offsets`;
-    type Offsets = { readonly offsets: readonly { readonly partition_id: number; readonly offset: number }[] };
-    const { offsets } = await this.connection.askAgain<Offsets>({ path });
+    const { offsets } = await this.connection.askAgain<StoredOffsets>({ path });
     return new Map(offsets.map(({ partition_id, offset }) => [partition_id, offset]));
   }
 
@@ -100,6 +99,17 @@ export class ConsumerGroup {
     return change(this.connection, { method: 'POST', path, body }, options);
   }
 
+  /**
+   * Moves the group past one record, and returns the stored offset. Readers that are stopped at it go on by themselves.
+   * Throws `conflict` unless it is the group's next record. Repeating the call has no effect.
+   */
+  async skip(partitionId: number, offset: number): Promise<number> {
+    const { store, broker } = this.address;
+    const path = `${await groupPath(this.connection, this.address)}/offsets/skip`;
+    const body = { partition_id: partitionId, offset, store, broker };
+    return (await this.connection.askAgain<{ readonly offset: number }>({ method: 'POST', path, body })).offset;
+  }
+
   /** The group's filter. */
   filter(): GroupFilter {
     return new GroupFilter(this.connection, this.address);
@@ -110,8 +120,8 @@ export class ConsumerGroup {
     return new ReaderBuilder(this.connection, this.address);
   }
 
-  /** Reads and stores progress by itself. */
-  consumer(options: ConsumerOptions): Consumer {
+  /** Reads and stores progress by itself. Without `partitions`, it shares the topic with the group's other members. */
+  consumer(options: ConsumerOptions = {}): Consumer {
     return new Consumer(this.reader(), this.connection.timer, options);
   }
 }

@@ -10,14 +10,16 @@ import type { StartInput } from '../wire/scan-request.js';
 import { AckLedger } from './ack-ledger.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';
 import {
+  FilterExecutionError,
   FilterFaultError,
   FilterOversizedRecordError,
+  PartitionLostError,
   PolicyChangedError,
   ReplyError,
   ServiceError,
   WinnowError,
 } from './errors.js';
-import { type GroupAddress, groupName, pathNamed } from './group-address.js';
+import { type GroupAddress, groupName, pathNamed, type StoredOffsets } from './group-address.js';
 import { guardPage, type Judging, type LocalGuard } from './local-guard.js';
 import { pageOf, type PagePolicy, type ScanPage } from './page.js';
 
@@ -49,6 +51,12 @@ export class PartitionReading {
   trouble: WinnowError | undefined;
   /** True if the last page reached the end of the visible records. */
   isAtEnd = false;
+  /** The error that stops this partition but not the others, from when it is thrown until a read succeeds. */
+  stuckAt: WinnowError | undefined;
+  /** The member that holds the partition, unless it was assigned by hand. */
+  member: string | undefined;
+  /** True once that member no longer holds it. */
+  isLost = false;
   private readonly connection: Connection;
   private readonly group: GroupAddress;
   private readonly budgets: PageBudgets;
@@ -88,7 +96,9 @@ export class PartitionReading {
     this.blockedBy = undefined;
     try {
       if (blockedBy !== undefined) throw blockedBy;
+      await this.passSkipped(signal);
       const page = await this.nextPage(signal);
+      this.stuckAt = undefined;
       this.isAtEnd = page.stop === 'end_of_visible';
       this.trouble = undefined;
       this.failures = 0;
@@ -103,6 +113,7 @@ export class PartitionReading {
       return undefined;
     } catch (error) {
       if (!isRetryable(error)) {
+        if (isOfPartition(error)) this.stuckAt = error;
         this.rest(0);
         throw error;
       }
@@ -129,6 +140,19 @@ export class PartitionReading {
     if (done !== undefined) return { offset: done + 1 };
     // Prefer an offset: `last` may mean another record by now, and a continuation is valid for only one policy.
     return unfinished === undefined ? this.origin : { offset: unfinished };
+  }
+
+  /** Moves past the record that stops this partition, if the group has skipped it. */
+  private async passSkipped(signal: AbortSignal): Promise<void> {
+    const { stuckAt } = this;
+    if (!(stuckAt instanceof FilterExecutionError)) return;
+    const path = `${pathNamed(this.group, await this.name())}/offsets`;
+    const { offsets } = await this.connection.ask<StoredOffsets>({ path, signal });
+    const stored = offsets.find(({ partition_id }) => partition_id === this.partitionId)?.offset ?? -1;
+    // A reader that replays old records is always behind the stored offset. That is no skip.
+    if (this.origin === 'next' ? stored < stuckAt.offset : stored !== stuckAt.offset) return;
+    this.continuation = undefined;
+    this.nextOffset = stuckAt.offset + 1;
   }
 
   /** One page of the service, checked and entered in the ledger. */
@@ -210,16 +234,30 @@ export class PartitionReading {
       mode,
       digest,
       log_identity: this.ledger.logIdentity,
+      member: this.member,
     };
     const path = `${pathNamed(this.group, await this.name())}/acks`;
     // Retrying is safe, because the stored offset never goes back.
-    await asPolicyChange(this.connection.askAgain({ method: 'POST', path, body }));
+    const reply = this.connection.askAgain({ method: 'POST', path, body }).catch((cause: unknown) => {
+      if (!(cause instanceof ServiceError && cause.problem.field === '/member')) throw cause;
+      this.isLost = true;
+      throw new PartitionLostError(this.partitionId, { cause });
+    });
+    await asPolicyChange(reply);
     this.storedOffset = offset;
   }
 
   private rest(leastMs: number): void {
     this.restsUntilMs = this.connection.timer.nowMs() + Math.max(this.budgets.idleIntervalMs, leastMs);
   }
+}
+
+/** True for an error that says nothing about the group's other partitions. */
+function isOfPartition(error: unknown): error is WinnowError {
+  if (!(error instanceof WinnowError)) return false;
+  if (error instanceof FilterExecutionError) return true;
+  if (['source_corrupt', 'source_changed', 'too_large'].includes(error.code)) return true;
+  return error instanceof ServiceError && ['/store', '/partition_id'].includes(error.problem.field ?? '');
 }
 
 /** Returns the error that blocks the partition after this page, if any. */

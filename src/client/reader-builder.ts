@@ -6,6 +6,7 @@ import type { Connection } from './connection.js';
 import { WinnowError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
 import type { LocalGuard } from './local-guard.js';
+import { Membership } from './membership.js';
 import type { GroupStart } from './partition-reading.js';
 import { GroupReader, type ReaderPlan } from './reader.js';
 import { wireText } from './wire-text.js';
@@ -99,6 +100,15 @@ export class ReaderBuilder {
       );
     }
     return new GroupReader(connection, group, { ...plan, partitions });
+  }
+
+  /** @internal Creates a reader without partitions, and a function that joins the group to get some. */
+  buildShared(leaseMs: number): { readonly reader: GroupReader; readonly join: () => Membership } {
+    const { connection, group, plan } = this;
+    // Any other start would apply again each time that a partition moves.
+    if (plan.start !== 'next') refuseOption('start', "'next' unless partitions are given", plan.start);
+    const reader = new GroupReader(connection, group, { ...plan, partitions: [] });
+    return { reader, join: () => new Membership(connection, group, reader, leaseMs) };
   }
 
   private with(more: Partial<typeof this.plan>): this {

@@ -8,10 +8,10 @@
  * from another reader, or from before `rejoin()`, can't be acknowledged.
  */
 import type { Connection } from './connection.js';
-import { ClosedError, NotOfThisReaderError } from './errors.js';
+import { ClosedError, NotOfThisReaderError, PartitionLostError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
 import type { ScanPage } from './page.js';
-import { type GroupStart, type PageBudgets, PartitionReading } from './partition-reading.js';
+import { type GroupStart, type JoinedPolicy, type PageBudgets, PartitionReading } from './partition-reading.js';
 import type { WinnowRecord } from './record.js';
 
 export interface ReaderPlan extends PageBudgets {
@@ -26,18 +26,14 @@ export interface Waiting {
   readonly timeoutMs?: number;
 }
 
-/** The state that `rejoin()` replaces. */
-interface Session {
-  readonly partitions: readonly PartitionReading[];
-}
-
 export class GroupReader implements AsyncIterable<WinnowRecord> {
   private readonly connection: Connection;
   private readonly group: GroupAddress;
   private readonly plan: ReaderPlan;
-  private session: Session;
-  /** The session that returned each record or page. */
-  private readonly origins = new WeakMap<object, Session>();
+  private readonly readings = new Map<number, PartitionReading>();
+  private joined: JoinedPolicy = {};
+  /** The reading that returned each record or page. */
+  private readonly origins = new WeakMap<object, PartitionReading>();
   /** Concurrent reads are queued after this promise. */
   private lastRead: Promise<unknown> = Promise.resolve();
   /** The partition that is asked first. */
@@ -51,7 +47,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     this.connection = connection;
     this.group = group;
     this.plan = plan;
-    this.session = this.join(() => plan.start);
+    for (const partitionId of plan.partitions) this.open(partitionId, plan.start);
   }
 
   /**
@@ -59,7 +55,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * end and stop. A timeout only means that no match was found yet.
    */
   get isAtEnd(): boolean {
-    return this.begun === undefined && this.session.partitions.every((partition) => partition.isAtEnd);
+    return this.begun === undefined && this.partitions.every((partition) => partition.isAtEnd);
   }
 
   /**
@@ -85,7 +81,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       if (page === undefined) return undefined;
       const next = this.begun?.next ?? 0;
       // Drop the rest of a page that was read before a rejoin. Acknowledging this record will be refused.
-      const isOver = next + 1 === page.records.length || this.origins.get(page) !== this.session;
+      const isOver = next + 1 === page.records.length || !this.holds(page);
       this.begun = isOver ? undefined : { page, next: next + 1 };
       return page.records[next];
     });
@@ -129,9 +125,12 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Stores what is done, of one partition or of all. */
   async store(partitionId?: number): Promise<void> {
-    const { partitions } = this.session;
-    const wanted = partitions.filter((one) => partitionId === undefined || one.partitionId === partitionId);
-    await Promise.all(wanted.map((partition) => partition.store()));
+    if (partitionId !== undefined) return this.readings.get(partitionId)?.store();
+    const held = this.partitions.filter(({ isLost }) => !isLost);
+    // Wait for all of them, so that a failure in one partition doesn't cost the progress of the others.
+    for (const result of await Promise.allSettled(held.map((partition) => partition.store()))) {
+      if (result.status === 'rejected' && !(result.reason instanceof PartitionLostError)) throw result.reason;
+    }
   }
 
   /**
@@ -139,9 +138,11 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * be acknowledged, and unfinished ones are delivered again.
    */
   rejoin(): void {
-    const before = new Map(this.session.partitions.map((partition) => [partition.partitionId, partition.restart()]));
+    this.joined = {};
     this.begun = undefined;
-    this.session = this.join((partitionId) => before.get(partitionId)!);
+    for (const before of this.partitions) {
+      this.open(before.partitionId, before.restart(), before.member).isLost = before.isLost;
+    }
     this.wake();
   }
 
@@ -158,14 +159,36 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return this.close();
   }
 
-  private join(startOf: (partitionId: number) => GroupStart): Session {
-    const joined = {};
-    const { connection, group, plan } = this;
-    return {
-      partitions: plan.partitions.map(
-        (partitionId) => new PartitionReading(partitionId, startOf(partitionId), connection, group, plan, joined),
-      ),
-    };
+  /** @internal The partitions that are being read. */
+  get partitions(): PartitionReading[] {
+    return [...this.readings.values()];
+  }
+
+  /** @internal Starts to read a partition. */
+  open(partitionId: number, start: GroupStart, member?: string): PartitionReading {
+    const partition = new PartitionReading(partitionId, start, this.connection, this.group, this.plan, this.joined);
+    partition.member = member;
+    this.readings.set(partitionId, partition);
+    this.wake();
+    return partition;
+  }
+
+  /** @internal Stops reading a partition. The caller can still store what is done. */
+  drop(partitionId: number): PartitionReading {
+    const partition = this.readings.get(partitionId)!;
+    this.readings.delete(partitionId);
+    partition.isLost = true;
+    return partition;
+  }
+
+  /** @internal True if the record or page can still be acknowledged. */
+  holds(handedOut: WinnowRecord | ScanPage): boolean {
+    const partition = this.origins.get(handedOut);
+    return partition !== undefined && this.isCurrent(partition);
+  }
+
+  private isCurrent(partition: PartitionReading): boolean {
+    return !partition.isLost && this.readings.get(partition.partitionId) === partition;
   }
 
   private inTurn<T>(read: () => Promise<T> | T): Promise<T> {
@@ -183,7 +206,10 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     this.begun = undefined;
     if (begun === undefined) return undefined;
     const { page, next } = begun;
-    return this.owned({ ...page, records: page.records.slice(next), offsets: page.offsets.slice(next) });
+    return this.owned(
+      { ...page, records: page.records.slice(next), offsets: page.offsets.slice(next) },
+      this.origins.get(page)!,
+    );
   }
 
   /** Asks partitions in turn until one has a record; waits while all of them rest or are full. */
@@ -194,7 +220,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       if (page !== undefined) return page;
       this.closing.signal.throwIfAborted();
       const nowMs = timer.nowMs();
-      const ready = this.session.partitions.filter((partition) => !this.isFull(partition));
+      const ready = this.partitions.filter((partition) => this.isReadable(partition));
       if (nowMs >= endAtMs) {
         const trouble = ready.find((partition) => partition.trouble !== undefined)?.trouble;
         if (trouble !== undefined) throw trouble;
@@ -209,34 +235,38 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Reads the ready partitions round-robin until one has a record. */
   private async readRound(): Promise<ScanPage | undefined> {
-    const { session } = this;
-    const { partitions } = session;
+    const { partitions } = this;
     for (let asked = 0; asked < partitions.length; asked++) {
       const partition = partitions[this.turn % partitions.length]!;
       this.turn = (this.turn + 1) % partitions.length;
-      if (this.isFull(partition) || partition.restsUntilMs > this.connection.timer.nowMs()) continue;
-      const page = await partition.read(this.closing.signal);
-      // `rejoin()` was called during the read, so the page is stale.
-      if (session !== this.session) return undefined;
-      if (page !== undefined) return this.owned(page);
+      if (!this.isReadable(partition) || partition.restsUntilMs > this.connection.timer.nowMs()) continue;
+      try {
+        const page = await partition.read(this.closing.signal);
+        // The page is stale if the reader rejoined or lost the partition during the read.
+        if (page !== undefined && this.isCurrent(partition)) return this.owned(page, partition);
+      } catch (error) {
+        if (!partition.isLost) throw error;
+      }
     }
     return undefined;
   }
 
-  private isFull(partition: PartitionReading): boolean {
-    return partition.ledger.openPages >= this.plan.maxUnackedPages;
+  private isReadable(partition: PartitionReading): boolean {
+    return this.isCurrent(partition) && partition.ledger.openPages < this.plan.maxUnackedPages;
   }
 
-  private owned(page: ScanPage): ScanPage {
-    this.origins.set(page, this.session);
-    for (const record of page.records) this.origins.set(record, this.session);
+  private owned(page: ScanPage, partition: PartitionReading): ScanPage {
+    this.origins.set(page, partition);
+    for (const record of page.records) this.origins.set(record, partition);
     return page;
   }
 
-  /** Returns the partition of a record or page. Throws unless it came from the current session. */
+  /** Returns the partition of a record or page. Throws unless it can still be acknowledged. */
   private partitionOf(handedOut: WinnowRecord | ScanPage): PartitionReading {
-    if (this.origins.get(handedOut) !== this.session) throw new NotOfThisReaderError();
-    return this.session.partitions.find(({ partitionId }) => partitionId === handedOut.partitionId)!;
+    const partition = this.origins.get(handedOut);
+    if (partition?.isLost === true) throw new PartitionLostError(partition.partitionId);
+    if (partition === undefined || !this.isCurrent(partition)) throw new NotOfThisReaderError();
+    return partition;
   }
 
   private wake(): void {

@@ -32,3 +32,25 @@ export const LIST_PAGE_MAX = 200;
  * The most partitions for which a group stores offsets. Any id is accepted, hence the limit; real topics have fewer.
  */
 export const OFFSETS_PER_GROUP_MAX = 65_536;
+
+/** The most members of a group. Each heartbeat reads them all, so the catalog's work grows with the square. */
+export const MEMBERS_MAX = 128;
+
+/** The most partitions that members share. A heartbeat lists those of its member, which takes up to 44 KiB. */
+export const SHARED_PARTITIONS_MAX = 4096;
+
+/** A shorter lease would end during an ordinary pause. A longer one leaves a dead member's partitions idle too long. */
+export const LEASE_MS_MIN = 1000;
+export const LEASE_MS_DEFAULT = 10_000;
+export const LEASE_MS_MAX = 300_000;
+
+/** A member can miss several heartbeats and keep its lease. Even with a long lease, it hears of changes in a second. */
+export const HEARTBEATS_PER_LEASE = 8;
+export const HEARTBEAT_MS_MAX = 1000;
+
+/** The members whose leases a replica times. That is more than a catalog can take heartbeats from. */
+export const MEMBERS_WATCHED = 65_536;
+
+/** How long a list of a topic's partitions is reused, and for how many topics: one for each group of a full catalog. */
+export const TOPIC_LISTING_MS = 1000;
+export const TOPICS_LISTED = 4096;

@@ -26,6 +26,7 @@ import { registerDocumentPage } from './openapi-page.js';
 import { problemOfError, replyWithProblem } from './problem-reply.js';
 import { registerCatalogRoutes } from './routes-catalog.js';
 import { registerFilterRoutes } from './routes-filters.js';
+import { registerConsumerRoutes } from './routes-consumers.js';
 import { registerGroupRoutes } from './routes-groups.js';
 import { registerOperationRoutes } from './routes-operations.js';
 import { registerScanRoute } from './routes-scan.js';
@@ -119,6 +120,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   registerFilterRoutes(app, options);
   registerCatalogRoutes(app, options);
   registerGroupRoutes(app, options);
+  registerConsumerRoutes(app, options);
   registerOperationRoutes(app, options);
   await registerDocumentPage(app, NOTHING_HERE);
   await app.ready();

@@ -40,3 +40,6 @@ export const RESET_OFFSET_EXAMPLES = [
   { partition_id: 0, to: 'earliest', operation_id: '1013' },
   { partition_id: 0, to: { offset: 1 }, operation_id: '1014' },
 ];
+export const SKIP_EXAMPLES = [{ partition_id: 0, offset: 1 }];
+export const HEARTBEAT_EXAMPLES = [{ member: 'c41f9a', sequence: 0, held: [] }];
+export const LEAVE_EXAMPLES = [{ member: 'c41f9a' }];

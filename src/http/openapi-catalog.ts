@@ -28,7 +28,9 @@ import {
   OffsetsSchema,
   RemoveGroupFilterRequestSchema,
   ResetOffsetRequestSchema,
+  SkipRequestSchema,
 } from '../wire/groups.js';
+import { AssignmentSchema, HeartbeatRequestSchema, LeaveReplySchema, LeaveRequestSchema } from '../wire/members.js';
 import * as examples from './catalog-examples.js';
 import { BODY_TYPES, type NamedSchema, objectReply, PROBLEMS, ref, SHARD_HEADER, tagged } from './openapi.js';
 import * as replies from './openapi-replies.js';
@@ -61,6 +63,11 @@ export const CATALOG_SCHEMAS: readonly NamedSchema[] = [
   { ...GroupPreviewRequestSchema, examples: examples.GROUP_PREVIEW_EXAMPLES },
   { ...AcknowledgeRequestSchema, examples: examples.ACKNOWLEDGE_EXAMPLES },
   { ...ResetOffsetRequestSchema, examples: examples.RESET_OFFSET_EXAMPLES },
+  { ...SkipRequestSchema, examples: examples.SKIP_EXAMPLES },
+  { ...HeartbeatRequestSchema, examples: examples.HEARTBEAT_EXAMPLES },
+  { ...LeaveRequestSchema, examples: examples.LEAVE_EXAMPLES },
+  AssignmentSchema,
+  LeaveReplySchema,
 ];
 
 const MATCH_HEADER = {
@@ -260,5 +267,25 @@ export const offsetRouteSchemas = tagged('Offsets', {
     'Acknowledge records up to an offset',
     AcknowledgeRequestSchema,
     objectReply('The offset that is stored now.', AcknowledgeReplySchema, { offset: 1 }),
+  ),
+  skipRecord: ask(
+    'Move a group past its next record',
+    SkipRequestSchema,
+    objectReply('The offset that is stored now.', AcknowledgeReplySchema, { offset: 1 }),
+  ),
+  heartbeat: ask(
+    'Join a group or renew a lease',
+    HeartbeatRequestSchema,
+    objectReply("The member's partitions.", AssignmentSchema, {
+      partitions: [],
+      lost: [],
+      heartbeat_ms: 1000,
+      partition_count: 0,
+    }),
+  ),
+  leaveGroup: ask(
+    'Leave a group',
+    LeaveRequestSchema,
+    objectReply('The member that left.', LeaveReplySchema, { member: 'c41f9a' }),
   ),
 });

@@ -53,7 +53,7 @@ function targetOf(to: ResetOffsetRequest['to']): ResetTarget {
  * Chooses where to read the log: the place in the request, else the broker or store named like the stream, else the
  * only store.
  */
-function logOf(
+export function logOf(
   { store, broker }: Pick<ResetOffsetRequest, 'store' | 'broker'>,
   stream: string,
   { stores, brokers }: AppOptions['config'],
@@ -73,8 +73,7 @@ function onlyStore(stores: AppOptions['config']['stores']): string {
   return refuse(
     'invalid_request',
     names.length === 0
-      ? 'This service has no store in which to look up that position. Set "broker", or reset to an explicit ' +
-          'offset.'
+      ? 'This service has no store in which to find the topic. Set "broker". A reset to an explicit offset needs neither.'
       : 'This service has several stores. Set "store" to the one that contains the partition.',
     { field: '/store' },
   );

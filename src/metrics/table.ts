@@ -26,6 +26,7 @@ export const ROUTE_LABELS = [
   'group_filter',
   'offsets',
   'acks',
+  'members',
   'operations',
   'capabilities',
   'livez',

@@ -21,6 +21,17 @@ export async function openBrokerLog(
   needsEnd: boolean,
   gone: AbortSignal,
 ): Promise<BrokerLog> {
+  const cluster = clusterNamed(clusters, broker);
+  const log = await PartitionLog.open(cluster, { topic, partition, isCommitted: isolation !== 'uncommitted' }, gone);
+  const state = {
+    ...(log.topicId === '' ? {} : { topicId: log.topicId }),
+    ...(needsEnd ? { end: await log.highWatermark(gone) } : {}),
+  };
+  return { reading: new LogReading(log), state };
+}
+
+/** Throws `not_found` for a broker that isn't configured. */
+export function clusterNamed(clusters: ReadonlyMap<string, Cluster> | undefined, broker: string): Cluster {
   const cluster = clusters?.get(broker);
   if (cluster === undefined) {
     return refuse(
@@ -29,10 +40,5 @@ export async function openBrokerLog(
       { field: '/broker', given: broker },
     );
   }
-  const log = await PartitionLog.open(cluster, { topic, partition, isCommitted: isolation !== 'uncommitted' }, gone);
-  const state = {
-    ...(log.topicId === '' ? {} : { topicId: log.topicId }),
-    ...(needsEnd ? { end: await log.highWatermark(gone) } : {}),
-  };
-  return { reading: new LogReading(log), state };
+  return cluster;
 }

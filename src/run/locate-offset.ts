@@ -8,10 +8,9 @@ import { refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../core/limits.js';
 import type { Page } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
-import { refuseClientGone } from './gate-wait.js';
 import type { Asker } from './order.js';
 import type { Runner } from './runner.js';
-import type { ScanSink } from './sink.js';
+import { scanPage } from './scan-page.js';
 
 export interface WantedPlace {
   readonly group: GroupKey;
@@ -30,7 +29,7 @@ const UNFILTERED = new Map([[0, { policy: { group: { group_id: 0, policy_generat
 export async function locateOffset(
   runner: Pick<Runner, 'admit' | 'prepare' | 'scan'>,
   { group: { stream, topic, group }, partitionId, log, to }: WantedPlace,
-  { shard, arrivedAtMs, requestId }: Asker,
+  asker: Asker,
   gone: AbortSignal,
 ): Promise<StoredOffset | null> {
   const request: ScanRequest = {
@@ -45,16 +44,7 @@ export async function locateOffset(
     // Records before the time are skipped without being counted, so only the deadline limits the search.
     deadline_ms: DEADLINE_MS_MAX,
   };
-  const slot = await runner.admit(shard, arrivedAtMs, gone);
-  if (slot === null) return refuseClientGone();
-  try {
-    const order = { slot, request, requestId, encoding: 'json', framed: false, resolved: UNFILTERED } as const;
-    const pages = new PageText();
-    await runner.scan(await runner.prepare(order, gone), pages, gone);
-    return storedBefore(to, JSON.parse(pages.text) as Page);
-  } finally {
-    slot.release();
-  }
+  return storedBefore(to, await scanPage(runner, { request, resolved: UNFILTERED }, asker, gone));
 }
 
 function storedBefore(to: WantedPlace['to'], page: Page): StoredOffset | null {
@@ -69,24 +59,4 @@ function storedBefore(to: WantedPlace['to'], page: Page): StoredOffset | null {
   if (to !== 'latest' && 'offset' in to) return { offset: to.offset - 1, log_identity: page.log_identity ?? null };
   const last = next === undefined ? frontier : to === 'latest' ? next - 1 : next - examined - 1;
   return last < 0 ? null : { offset: last, log_identity: page.log_identity ?? null };
-}
-
-/** Keeps a single page. */
-class PageText implements ScanSink {
-  readonly isDrained = true;
-  text = '';
-
-  page(body: Uint8Array): void {
-    this.text = Buffer.from(body).toString();
-  }
-
-  drained(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  // A single page has no frames around it.
-  begin(): void {}
-  progress(): void {}
-  end(): void {}
-  error(): void {}
 }

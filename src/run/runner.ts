@@ -32,6 +32,7 @@ import type {
   PreviewFound,
   SliceBounds,
   TestTask,
+  TopicTask,
   ValidateTask,
 } from '../scan/task.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
@@ -49,6 +50,7 @@ import { runScan, type ScanOutcome } from './scan-run.js';
 import { SentIdentities } from './sent-identities.js';
 import type { ScanSink } from './sink.js';
 import { type ScanMeans, type ScanSignals, sharedCopyOf } from './slice-driver.js';
+import { TopicPartitions } from './topic-partitions.js';
 import { runWatch, type WatchTaskOf } from './watch-run.js';
 
 export interface RunnerOptions {
@@ -69,10 +71,11 @@ export interface RunnerOptions {
 }
 
 /** The tasks that take a single turn. */
-type OneTask = ValidateTask | DefineTask | TestTask | ListTask;
+type OneTask = ValidateTask | DefineTask | TestTask | ListTask | TopicTask;
 
 export class Runner {
   readonly sent = new SentIdentities();
+  readonly topics: TopicPartitions;
   private readonly options: RunnerOptions;
   /** The running scans, keyed by the controller that cancels each. */
   private readonly running = new Map<AbortController, Promise<unknown>>();
@@ -83,6 +86,9 @@ export class Runner {
   constructor(options: RunnerOptions) {
     this.options = options;
     this.partitions = new PartitionList(options.clock);
+    this.topics = new TopicPartitions(options, this.stopped, (task, shard) =>
+      this.onTurn(task, shard, this.waitEndsAtMs({ arrivedAtMs: options.clock.nowMs() }), this.stopped),
+    );
     // Every request body that is still arriving adds a listener.
     setMaxListeners(0, this.stopping.signal);
   }
@@ -370,7 +376,7 @@ export class Runner {
   }
 
   private async answer<T>(task: OneTask): Promise<T> {
-    const reply = await this.options.pool.run<T>(task, task.kind === 'list' ? 0 : schemaCompileMs(task.schemas));
+    const reply = await this.options.pool.run<T>(task, 'store' in task ? 0 : schemaCompileMs(task.schemas));
     if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
     return reply.ok;
   }

@@ -15,6 +15,11 @@ import type { SegmentSpec } from './spec.js';
 
 /** Returns the partition that a request names. Throws `invalid_request` if a name can't be a folder name. */
 export function partitionName({ source, partition_id: partition }: ScanRequest): PartitionName {
+  return { ...topicName(source), partition };
+}
+
+/** Throws `invalid_request` unless the stream and the topic can be folders. */
+export function topicName(source: ScanRequest['source']): Omit<PartitionName, 'partition'> {
   for (const name of ['stream', 'topic'] as const) {
     const text = source[name];
     if (text !== '.' && text !== '..' && !/[/\\\0]|\p{Surrogate}/u.test(text)) continue;
@@ -26,7 +31,7 @@ export function partitionName({ source, partition_id: partition }: ScanRequest):
       },
     );
   }
-  return { stream: source.stream, topic: source.topic, partition };
+  return { stream: source.stream, topic: source.topic };
 }
 
 /**

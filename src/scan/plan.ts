@@ -152,11 +152,8 @@ function givenSegments(request: ScanRequest): { segments: SegmentSpec[]; inline:
   return { segments: [planLog(broker, request.source)], inline: [] };
 }
 
-/**
- * Plans a broker's log as one segment that arrives in pieces. Permissions are granted by stream, so the stream must
- * have the broker's name; any other is `not_found`.
- */
-function planLog(broker: string, { stream }: ScanRequest['source']): SegmentSpec {
+/** Permissions are granted by stream, so the stream must have the broker's name. Any other is `not_found`. */
+export function checkBrokerStream(broker: string, stream: string): void {
   if (stream !== broker) {
     refuse(
       'not_found',
@@ -167,6 +164,11 @@ function planLog(broker: string, { stream }: ScanRequest['source']): SegmentSpec
       },
     );
   }
+}
+
+/** Plans a broker's log as one segment that arrives in pieces. */
+function planLog(broker: string, { stream }: ScanRequest['source']): SegmentSpec {
+  checkBrokerStream(broker, stream);
   return {
     format: checkSegmentFormat('kafka', '/broker'),
     place: { broker },

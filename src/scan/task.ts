@@ -300,7 +300,15 @@ export interface ListTask {
 
 export type ListReply = PartitionListing;
 
-export type WorkerTask = SliceTask | ValidateTask | DefineTask | TestTask | WatchTask | SchemaTask | ListTask;
+/** Finds the ids of a topic's partitions in a store. */
+export interface TopicTask {
+  readonly kind: 'topic';
+  readonly store: string;
+  readonly topic: Omit<PartitionName, 'partition'>;
+}
+
+export type WorkerTask =
+  SliceTask | ValidateTask | DefineTask | TestTask | WatchTask | SchemaTask | ListTask | TopicTask;
 
 /** A task returns a value or a problem. Exceptions don't cross threads. */
 export type WorkerReply<T> = { readonly ok: T } | { readonly problem: Problem };

@@ -15,6 +15,8 @@ export interface PartitionName {
   readonly partition: number;
 }
 
+export type TopicName = Omit<PartitionName, 'partition'>;
+
 /** Which records of a log with transactions are visible. */
 export type Isolation = 'committed' | 'uncommitted';
 

@@ -12,7 +12,7 @@
  * files, nor the folders `TOPIC-PARTITION.ID-delete`, `-future` and `-stray`.
  */
 import { lstatSync, opendirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits.js';
 import type { RecordStamp } from '../core/log-identity.js';
@@ -27,12 +27,13 @@ import type {
   PartitionName,
   PartitionSeen,
   SegmentFile,
+  TopicName,
   WantedRecords,
 } from './listed-partition.js';
 import { searchStamps } from './record-stamps.js';
 import { fileNameOf, offsetsNamed } from './segment-name.js';
 import { isFolder, recognisedLayout } from './store-layout.js';
-import { attempt, fileSeen, folderUnder } from './stored-file.js';
+import { attempt, fileSeen, folderUnder, isNotFound } from './stored-file.js';
 
 /** A store whose folder exists, with links resolved. */
 export interface OpenStore extends StoreRoot {
@@ -136,6 +137,33 @@ function layoutOf({ folder, layout }: OpenStore, partition: PartitionName): Stor
   if (layout !== undefined) return layout;
   const own = join(folder, partition.stream, partition.topic, String(partition.partition));
   return isFolder(own) ? 'winnow' : recognisedLayout(folder);
+}
+
+/** Returns the ids of a topic's partitions, ascending. A topic that isn't there yet has none. */
+export function listTopicFolder(store: OpenStore, topic: TopicName, field: string): number[] {
+  const layouts = new Set<StoreLayout>(
+    store.layout === undefined ? ['winnow', attempt(field, () => recognisedLayout(store.folder))] : [store.layout],
+  );
+  for (const layout of layouts) {
+    // In every layout, the path of a partition ends with its id.
+    const first = folderOf(store, layout, { ...topic, partition: 0 });
+    const prefix = basename(first).slice(0, -1);
+    const ids = namesUnder(store, dirname(first), field)
+      .filter((name) => name.startsWith(prefix) && /^(0|[1-9]\d*)$/.test(name.slice(prefix.length)))
+      .map((name) => Number(name.slice(prefix.length)))
+      .filter((id) => id <= 0xffff_ffff);
+    if (ids.length > 0) return ids.toSorted((a, b) => a - b);
+  }
+  return [];
+}
+
+function namesUnder(store: OpenStore, folder: string, field: string): string[] {
+  try {
+    return namesIn(folder === '.' ? store.folder : folderUnder(store.folder, folder, field), field);
+  } catch (thrown) {
+    if (isNotFound(thrown)) return [];
+    throw thrown;
+  }
 }
 
 /** Where the partition is, relative to the store. */

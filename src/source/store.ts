@@ -7,8 +7,8 @@ import { isAbsolute } from 'node:path';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { STORE_PATH_BYTES_MAX } from '../core/limits.js';
 import type { StoreRoot } from '../core/store-root.js';
-import type { PartitionListing, PartitionName } from './listed-partition.js';
-import { listPartitionFolder, type ListingOrder } from './partition-folder.js';
+import type { PartitionListing, PartitionName, TopicName } from './listed-partition.js';
+import { listPartitionFolder, type ListingOrder, listTopicFolder } from './partition-folder.js';
 import type { OpenedBefore, SegmentSource } from './segment-source.js';
 import { openUnder, realRootOf, type StoredSource } from './stored-file.js';
 
@@ -59,6 +59,12 @@ export class Stores {
       order,
       field,
     );
+  }
+
+  /** Returns the ids of a topic's partitions, ascending. Refuses an unknown store with `not_found`. */
+  partitionIds(store: string, topic: TopicName, field: string): number[] {
+    const root = this.#rootOf(store, field);
+    return listTopicFolder({ ...root, name: store, folder: realRootOf(root.folder, field) }, topic, field);
   }
 
   /**

@@ -17,10 +17,14 @@ import { TestRequestSchema } from './filter-request.js';
 import { PreviewRequestSchema } from './preview.js';
 import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
 
-const PartitionId = Type.Integer({ minimum: 0, maximum: 0xffffffff });
-const Generation = Type.String({
+export const PartitionId = Type.Integer({ minimum: 0, maximum: 0xffffffff });
+export const Generation = Type.String({
   maxLength: 128,
   description: 'The same value as `source.generation` in a scan. Empty by default.',
+});
+export const MemberId = Type.String({
+  pattern: '^[A-Za-z0-9._-]{1,64}$',
+  description: 'An id that the member chooses at random when it joins.',
 });
 const Digest = Type.String({ pattern: '^[0-9a-fA-F]{64}$' });
 
@@ -105,6 +109,7 @@ export const AcknowledgeRequestSchema = Type.Object(
       'Copy this from the `policy` of the page. Diagnostic pages cannot be acknowledged.',
     ),
     digest: Type.Optional(Digest),
+    member: Type.Optional(MemberId),
     log_identity: Type.Optional(
       Type.String({
         maxLength: LOG_IDENTITY_BYTES_MAX,
@@ -176,6 +181,23 @@ export const ResetOffsetRequestSchema = Type.Object(
     ...OPERATION_MEMBER,
   },
   { ...CLOSED, $id: 'ResetOffsetRequest' },
+);
+
+/** Says where a topic's partitions are. */
+export const LOG_MEMBERS = {
+  store: Type.Optional(
+    Type.String({
+      minLength: 1,
+      maxLength: 255,
+      description: 'The store that has the topic. Defaults to the store named like the stream, or else the only store.',
+    }),
+  ),
+  broker: ResetOffsetRequestSchema.properties.broker,
+};
+
+export const SkipRequestSchema = Type.Object(
+  { partition_id: PartitionId, offset: Uint53, ...LOG_MEMBERS },
+  { ...CLOSED, $id: 'SkipRequest', description: 'Names the next record that the group would receive or stop at.' },
 );
 
 export const GroupFilterSchema = Type.Object(

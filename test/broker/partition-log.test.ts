@@ -3,7 +3,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../../src/broker/cluster.js';
-import { PartitionLog } from '../../src/broker/partition-log.js';
+import { partitionCount, PartitionLog } from '../../src/broker/partition-log.js';
 import { METADATA, writeMetadata } from '../../src/broker/requests.js';
 import { BROKER_PIECE_BYTES } from '../../src/core/broker-limits.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
@@ -35,6 +35,12 @@ function clusterAt(url: string): Cluster {
 function open(topic: string, isCommitted = true, partition = 0): Promise<PartitionLog> {
   return PartitionLog.open(cluster, { topic, partition, isCommitted }, signal);
 }
+
+it('a topic has no partitions until it is created', async () => {
+  expect(await partitionCount(cluster, 'later', signal)).toBe(0);
+  await client.createTopic('later');
+  await expect.poll(() => partitionCount(cluster, 'later', signal), { timeout: 10_000 }).toBe(1);
+});
 
 describe('a partition', () => {
   it('begins and ends where the official client says', async () => {

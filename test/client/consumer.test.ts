@@ -74,6 +74,23 @@ describe('a consumer', () => {
     expect(service.bodies.get('/v1/scan')).toMatchObject({ count: 17, max_examined: 17 });
   });
 
+  it.each([
+    [{}, undefined],
+    [{ batchLength: 5, maxExamined: 900 }, 900],
+  ])('with %j limits the records examined to %s', async (options, limit) => {
+    const { service, timer, group } = stagedGroup('m');
+    const consumer = group.consumer({ partitions, ...options });
+    await timer.until(consumer[Symbol.asyncIterator]().next());
+    expect(service.bodies.get('/v1/scan')!['max_examined']).toBe(limit);
+  });
+
+  it('throws for a stuck partition even if another one stays busy', async () => {
+    const { service, timer, group } = stagedGroup('f', 'm'.repeat(100));
+    const run = group.consumer({ partitions: [0, 1], batchLength: 1 }).run(() => timer.sleep(1000));
+    await expect(timer.until(run)).rejects.toMatchObject({ partitionId: 0, offset: 0 });
+    expect(service.stored.get(1)).toBe(29);
+  });
+
   it('gives a record again that its handler failed on, and stores only what is before', async () => {
     const { service, timer, group } = stagedGroup('mmmm');
     const consumer = group.consumer({ partitions });

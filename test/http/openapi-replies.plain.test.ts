@@ -35,7 +35,7 @@ beforeAll(async () => {
   );
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
-  service = await serviceWith({ WINNOW_SCHEMAS_FOLDER: folder }, { catalog });
+  service = await serviceWith({ WINNOW_SCHEMAS_FOLDER: folder, WINNOW_STORES_DATA: folder }, { catalog });
   document = (await send('GET', '/openapi.json')) as typeof document;
 });
 afterAll(async () => {
@@ -80,6 +80,7 @@ it('every route answers its first example request with its example reply', async
   await check('createFilter', 'getOperation', 'listFilters', 'getFilter', 'listRevisions', 'setRevisionState');
   await check('createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
   await check('testGroupFilter', 'previewGroupFilter', 'acknowledge', 'getOffsets');
+  await check('heartbeat', 'leaveGroup', 'skipRecord');
   await check('reviseGroupFilter', 'changeFilter', 'reviseFilter', 'dropFilter');
   await send('PUT', '/v1/groups/orbit/changes/archive', {});
   await send('PUT', '/v1/groups/orbit/changes/archive/filter', { filter: EXAMPLE_FILTER });

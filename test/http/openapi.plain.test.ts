@@ -39,7 +39,7 @@ let document: OpenApi;
 beforeAll(async () => {
   const opened = await newCatalog();
   remove = opened.remove;
-  service = await serviceWith({}, { catalog: opened.catalog });
+  service = await serviceWith({ WINNOW_STORES_DATA: import.meta.dirname }, { catalog: opened.catalog });
   await saveWhatExamplesSpeakOf(service);
   document = JSON.parse((await ask(service, { method: 'GET', path: '/openapi.json' })).text) as OpenApi;
 });
@@ -81,6 +81,9 @@ it('has every route of the contract that is built', () => {
       '/v1/groups/{stream}/{topic}/{group}/filter/test',
       '/v1/groups/{stream}/{topic}/{group}/offsets',
       '/v1/groups/{stream}/{topic}/{group}/offsets/reset',
+      '/v1/groups/{stream}/{topic}/{group}/offsets/skip',
+      '/v1/groups/{stream}/{topic}/{group}/members/heartbeat',
+      '/v1/groups/{stream}/{topic}/{group}/members/leave',
       '/v1/operations/{operation}',
       '/v1/filters/diff',
       '/v1/filters/preview',

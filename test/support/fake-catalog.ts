@@ -136,6 +136,12 @@ export class FakeCatalog implements Catalog {
   acknowledge(): Promise<{ readonly offset: number }> {
     return unasked();
   }
+  heartbeat(): Promise<never> {
+    return unasked();
+  }
+  leave(): Promise<void> {
+    return unasked();
+  }
   adoptIdentity(): Promise<void> {
     return unasked();
   }

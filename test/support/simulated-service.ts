@@ -67,6 +67,9 @@ export class SimulatedService {
   private answer(path: string, body: Record<string, unknown>): Response {
     if (path === '/v1/scan') return this.scan(body as unknown as ScanBody);
     if (path.endsWith('/acks')) return this.acknowledge(body as unknown as AckBody);
+    if (path.endsWith('/offsets')) {
+      return reply(200, { offsets: [...this.stored].map(([partition_id, offset]) => ({ partition_id, offset })) });
+    }
     return problem(404, 'not_found');
   }
 

@@ -1,0 +1,156 @@
+/**
+ * One stay of a consumer in its group (docs/contract/catalog.md §4). It sends heartbeats beside the handler, and opens
+ * and drops the reader's partitions as the service says.
+ *
+ * Invariants:
+ * - A partition is released only after its record in hand is handled and its progress is stored.
+ * - No record is handed out after the lease may have ended. The lease counts from when its heartbeat was sent, so it
+ *   ends here before it ends in the service.
+ */
+import { HEARTBEATS_PER_LEASE } from '../core/catalog-limits.js';
+import type { Assignment } from '../wire/members.js';
+import { newOperationId } from './change.js';
+import { backOffMs, type Connection, isRetryable } from './connection.js';
+import { PartitionLostError } from './errors.js';
+import { type GroupAddress, groupPath } from './group-address.js';
+import type { PartitionReading } from './partition-reading.js';
+import type { GroupReader } from './reader.js';
+import type { WinnowRecord } from './record.js';
+
+export class Membership {
+  /** An error that retrying can't mend. The consumer throws it. */
+  failure: unknown;
+  private readonly connection: Connection;
+  private readonly group: GroupAddress;
+  private readonly reader: GroupReader;
+  private readonly leaseMs: number;
+  private readonly member = newOperationId();
+  /** A `wanted` partition must go once its record in hand is handled. A promise means that it is being stored. */
+  private readonly held = new Map<number, 'reading' | 'wanted' | Promise<void>>();
+  private readonly inHand = new Set<WinnowRecord>();
+  private readonly beating: Promise<void>;
+  private waking = new AbortController();
+  private path: string | undefined;
+  private leaseEndsAtMs = Number.NEGATIVE_INFINITY;
+  private partitionCount: number | undefined;
+  private leaving: Promise<void> | undefined;
+
+  constructor(connection: Connection, group: GroupAddress, reader: GroupReader, leaseMs: number) {
+    this.connection = connection;
+    this.group = group;
+    this.reader = reader;
+    this.leaseMs = leaseMs;
+    this.beating = this.beat().catch((error: unknown) => void (this.failure ??= error));
+  }
+
+  get hasLease(): boolean {
+    return this.connection.timer.nowMs() < this.leaseEndsAtMs;
+  }
+
+  get isHandling(): boolean {
+    return this.inHand.size > 0;
+  }
+
+  /** Keeps the record's partition until {@link end}. Returns false if the partition is on its way to another member. */
+  begin(record: WinnowRecord): boolean {
+    if (this.held.get(record.partitionId) !== 'reading') return false;
+    this.inHand.add(record);
+    return true;
+  }
+
+  end(record: WinnowRecord): void {
+    this.inHand.delete(record);
+    if (this.held.get(record.partitionId) === 'wanted') this.releaseIfIdle(record.partitionId);
+  }
+
+  /** Stores what is done and frees all partitions. Never throws: if the service is away, the lease frees them. */
+  leave(): Promise<void> {
+    return (this.leaving ??= this.releaseAll());
+  }
+
+  private async releaseAll(): Promise<void> {
+    this.inHand.clear();
+    for (const partitionId of this.held.keys()) this.releaseIfIdle(partitionId);
+    this.waking.abort();
+    // A heartbeat that arrived after the leave would join the group again.
+    await this.beating;
+    await Promise.all([...this.held.values()].filter((state) => typeof state !== 'string'));
+    if (this.path !== undefined) await this.send('leave', {}).catch(() => undefined);
+  }
+
+  private async beat(): Promise<void> {
+    const { timer } = this.connection;
+    const { generation, store, broker } = this.group;
+    let failures = 0;
+    for (let sequence = 0; this.leaving === undefined; sequence++) {
+      this.waking = new AbortController();
+      const sentAtMs = timer.nowMs();
+      const body = { sequence, held: [...this.held.keys()], lease_ms: this.leaseMs, generation, store, broker };
+      let waitMs: number;
+      try {
+        const assignment = await this.send<Assignment>('heartbeat', body);
+        if (this.leaving !== undefined) return;
+        this.follow(assignment);
+        this.leaseEndsAtMs = sentAtMs + this.leaseMs;
+        failures = 0;
+        waitMs = assignment.heartbeat_ms;
+      } catch (error) {
+        if (!isRetryable(error)) throw error;
+        this.connection.noteRetry(error);
+        waitMs = this.hasLease ? this.leaseMs / HEARTBEATS_PER_LEASE : backOffMs(++failures, error);
+      }
+      await timer.sleep(waitMs, this.waking.signal);
+    }
+  }
+
+  private follow({ partitions, lost, partition_count }: Assignment): void {
+    for (const partitionId of lost) {
+      if (typeof this.held.get(partitionId) !== 'string') continue;
+      this.reader.drop(partitionId);
+      this.forget(partitionId);
+    }
+    const assigned = new Set(partitions);
+    for (const partitionId of this.held.keys()) if (!assigned.has(partitionId)) this.releaseIfIdle(partitionId);
+    for (const partitionId of assigned) {
+      if (this.held.has(partitionId)) continue;
+      this.held.set(partitionId, 'reading');
+      this.reader.open(partitionId, 'next', this.member);
+    }
+    if (partition_count === 0 && this.partitionCount !== 0) {
+      console.warn(`winnow: Topic ${this.group.stream}/${this.group.topic} has no partitions yet. Waiting for one.`);
+    }
+    this.partitionCount = partition_count;
+  }
+
+  private releaseIfIdle(partitionId: number): void {
+    if (typeof this.held.get(partitionId) !== 'string') return;
+    const isBusy = [...this.inHand].some((record) => record.partitionId === partitionId);
+    this.held.set(partitionId, isBusy ? 'wanted' : this.release(this.reader.drop(partitionId)));
+  }
+
+  private async release(partition: PartitionReading): Promise<void> {
+    for (;;) {
+      try {
+        await partition.store();
+      } catch (error) {
+        if (isRetryable(error) && this.leaving === undefined) continue;
+        if (!(error instanceof PartitionLostError)) this.failure ??= error;
+      }
+      return this.forget(partition.partitionId);
+    }
+  }
+
+  /** Tells the service at once that the partition is free. */
+  private forget(partitionId: number): void {
+    this.held.delete(partitionId);
+    this.waking.abort();
+  }
+
+  private async send<T>(route: 'heartbeat' | 'leave', body: object): Promise<T> {
+    this.path ??= await groupPath(this.connection, this.group);
+    const path = `${this.path}/members/${route}`;
+    // Give up on a silent connection while the lease still has time for another attempt.
+    const silenceMs = this.leaseMs / 2;
+    return this.connection.ask<T>({ method: 'POST', path, body: { member: this.member, ...body }, silenceMs });
+  }
+}

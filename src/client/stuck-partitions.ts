@@ -1,0 +1,47 @@
+/**
+ * Decides what a consumer does when one of its partitions can't go on (docs/contract/catalog.md §7).
+ *
+ * Invariant: the other partitions are read in the meantime, and the application hears of the error.
+ */
+import type { Clock } from '../core/clock.js';
+import type { WinnowError } from './errors.js';
+import type { PartitionReading } from './partition-reading.js';
+
+export type PartitionErrorHandler = (error: WinnowError, partitionId: number) => Promise<void> | void;
+
+/** The longest that an error waits for the other partitions. Busy ones may never reach their end. */
+const DEFERRED_MS_MAX = 30_000;
+
+/** The default of members. If they threw, the partition would move on and end one member after another. */
+export function warnOfPartition(error: WinnowError, partitionId: number): void {
+  console.warn(`winnow: Partition ${partitionId} is stuck, and the others go on. ${error.message}`);
+}
+
+export class StuckPartitions {
+  private readonly clock: Clock;
+  private readonly handler: PartitionErrorHandler | undefined;
+  /** The error that each partition is stuck at, with its progress and the time when it first came. */
+  private readonly known = new WeakMap<PartitionReading, { readonly what: string; readonly sinceMs: number }>();
+
+  constructor(clock: Clock, handler: PartitionErrorHandler | undefined) {
+    this.clock = clock;
+    this.handler = handler;
+  }
+
+  /**
+   * Takes each failed read of a stuck partition. The handler hears of an error once. Without a handler, the error is
+   * thrown when no partition has more to read.
+   */
+  async note(stuck: PartitionReading, error: WinnowError, all: readonly PartitionReading[]): Promise<void> {
+    const what = `${stuck.ledger.done} ${error.message}`;
+    if (this.known.get(stuck)?.what !== what) {
+      await this.handler?.(error, stuck.partitionId);
+      this.known.set(stuck, { what, sinceMs: this.clock.nowMs() });
+    }
+    if (this.handler !== undefined) return;
+    const hasWork = all.some(({ isAtEnd, stuckAt }) => !isAtEnd && stuckAt === undefined);
+    if (hasWork && this.clock.nowMs() < this.known.get(stuck)!.sinceMs + DEFERRED_MS_MAX) return;
+    for (const partition of all) this.known.delete(partition);
+    throw error;
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Finds the partitions of a topic in a store or on a broker.
+ *
+ * Every member of every group asks with each heartbeat, so they share one listing for a short time.
+ */
+import type { Cluster } from '../broker/cluster.js';
+import { partitionCount } from '../broker/partition-log.js';
+import { TOPIC_LISTING_MS, TOPICS_LISTED } from '../core/catalog-limits.js';
+import type { Clock } from '../core/clock.js';
+import { refuse } from '../core/error-codes.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import { topicName } from '../scan/plan-partition.js';
+import { checkBrokerStream } from '../scan/plan.js';
+import type { TopicTask } from '../scan/task.js';
+import { clusterNamed } from './broker-log.js';
+
+export interface WantedTopic {
+  readonly stream: string;
+  readonly topic: string;
+  readonly log: { readonly store: string } | { readonly broker: string };
+}
+
+interface Listing {
+  readonly ids: Promise<readonly number[]>;
+  /** Infinite while the listing runs. */
+  staleAtMs: number;
+  /** The result of the last listing that succeeded. */
+  known: readonly number[] | undefined;
+}
+
+interface Means {
+  readonly clock: Clock;
+  readonly brokers?: ReadonlyMap<string, Cluster>;
+}
+
+type AskWorker = (task: TopicTask, shard: string) => Promise<number[]>;
+
+export class TopicPartitions {
+  readonly #means: Means;
+  readonly #stopped: AbortSignal;
+  readonly #askWorker: AskWorker;
+  readonly #listings = new RecentlyUsed<Listing>(TOPICS_LISTED, Infinity);
+
+  constructor(means: Means, stopped: AbortSignal, askWorker: AskWorker) {
+    this.#means = means;
+    this.#stopped = stopped;
+    this.#askWorker = askWorker;
+  }
+
+  /** Returns the partition ids, ascending. Throws if the store or broker is unknown or fails. */
+  list(wanted: WantedTopic, shard: string): Promise<readonly number[]> {
+    return this.#listing(wanted, shard).ids;
+  }
+
+  /** Returns the last result without waiting, and starts a new listing if that one is old. */
+  known(wanted: WantedTopic, shard: string): readonly number[] | undefined {
+    return this.#listing(wanted, shard).known;
+  }
+
+  #listing(wanted: WantedTopic, shard: string): Listing {
+    const { clock } = this.#means;
+    const key = JSON.stringify([wanted.stream, wanted.topic, wanted.log]);
+    const last = this.#listings.get(key);
+    if (last !== undefined && clock.nowMs() < last.staleAtMs) return last;
+    const found = this.#find(wanted, shard).catch((thrown: unknown) => {
+      if (this.#stopped.aborted) refuse('unavailable', 'The service is shutting down. Try again.');
+      throw thrown;
+    });
+    const listing: Listing = { ids: found, staleAtMs: Infinity, known: last?.known };
+    const end = (ids: Listing['known']): void => {
+      listing.known = ids;
+      listing.staleAtMs = clock.nowMs() + TOPIC_LISTING_MS;
+    };
+    listing.ids.then(end, () => end(listing.known));
+    this.#listings.set(key, listing, 0);
+    return listing;
+  }
+
+  async #find({ log, ...source }: WantedTopic, shard: string): Promise<number[]> {
+    if ('store' in log) return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source) }, shard);
+    checkBrokerStream(log.broker, source.stream);
+    const cluster = clusterNamed(this.#means.brokers, log.broker);
+    const length = await partitionCount(cluster, source.topic, this.#stopped);
+    return Array.from({ length }, (_, id) => id);
+  }
+}
