@@ -16,8 +16,8 @@ import { listedSchema } from './catalog/listed-schema.js';
 import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './catalog/schema-folder.js';
 import type { ApiKey } from './config/grant.js';
-import { isLoopback } from './config/load.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from './core/clock.js';
+import { isLoopback } from './core/loopback.js';
 import { slowEngineWarning } from './core/engine.js';
 import { refuse } from './core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from './core/service-limits.js';
@@ -84,7 +84,7 @@ const LOOP_DELAY_PERIOD_MS = 20;
  */
 export async function startService(config: Config, options: ServiceOptions): Promise<Service> {
   if (options.catalog !== undefined) return startWithCatalog(config, options);
-  const catalog = await openCatalog(config.catalog);
+  const catalog = await openCatalog({ ...config.catalog, warn: (message) => options.log.warn({}, message) });
   if (catalog === undefined) return startWithCatalog(config, options);
   try {
     const service = await startWithCatalog(config, { ...options, catalog });

@@ -7,17 +7,19 @@
  *
  * Invariants:
  * - A backup is a consistent snapshot.
- * - A restore is atomic. It needs an undamaged backup and a catalog that was never used.
+ * - A restore is atomic. It needs an undamaged backup and a catalog that was never used, and begins a new epoch.
  * - A catalog with an older schema is backed up and checked without migrating it, so that this can be done before an
  *   upgrade. Its rows fit the current tables (see `migrations.ts`).
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
+import { WALL_CLOCK } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { findDamage } from './check.js';
 import type { Database, Sql, SqlRow, SqlValue } from './database.js';
-import { migrate, MIGRATIONS, schemaVersion } from './migrations.js';
+import { beginEpoch, type NewEpoch } from './epochs.js';
+import { EPOCHS_SCHEMA, migrate, MIGRATIONS, schemaVersion } from './migrations.js';
 import { type CatalogPlace, openDatabase } from './open-catalog.js';
 
 const FORMAT = 'winnow-catalog';
@@ -30,6 +32,7 @@ const TABLES: Readonly<Record<string, readonly string[]>> = {
   group_identities: ['identity'],
   stored_offsets: ['identity', 'partition_id'],
   operations: ['operation_id'],
+  catalog_epochs: ['epoch'],
 };
 
 /** Rows per query. Kept small because a revision can have tens of kilobytes. */
@@ -68,6 +71,7 @@ export async function restoreCatalog(place: CatalogPlace, file: string): Promise
     return await database.write(async (sql) => {
       await refuseUsed(sql);
       await sql.run('DELETE FROM catalog_state');
+      await sql.run('DELETE FROM catalog_epochs');
       const rows = await readBackup(sql, input.readLines());
       const damage = await findDamage(sql);
       if (damage.length > 0)
@@ -75,6 +79,7 @@ export async function restoreCatalog(place: CatalogPlace, file: string): Promise
           'invalid_request',
           `The backup contains a damaged catalog: ${damage.join('; ')}. Use an earlier backup.`,
         );
+      await beginEpoch(sql, WALL_CLOCK.unixMs() * 1000);
       return rows;
     });
   } finally {
@@ -83,14 +88,22 @@ export async function restoreCatalog(place: CatalogPlace, file: string): Promise
   }
 }
 
+/** Begins an epoch by hand, for a catalog that went back in a way that leaves no trace, such as a disk snapshot. */
+export function beginCatalogEpoch(place: CatalogPlace): Promise<NewEpoch> {
+  return withCatalog(place, async (database) => {
+    await migrate(database);
+    return database.write((sql) => beginEpoch(sql, WALL_CLOCK.unixMs() * 1000));
+  });
+}
+
 /** Returns a description of each kind of damage in the catalog. Changes nothing. */
 export async function checkCatalog(place: CatalogPlace): Promise<readonly string[]> {
-  return withCatalog(place, (database) =>
+  return withCatalog(place, (database, schema) =>
     database.read(async (sql) => {
       // PostgreSQL has its own tools for its files.
       const pages = place.url === '' ? await sql.rows('PRAGMA integrity_check') : [];
       const torn = pages.map((row) => String(Object.values(row)[0])).filter((text) => text !== 'ok');
-      return torn.length > 0 ? torn : findDamage(sql);
+      return torn.length > 0 ? torn : findDamage(sql, schema);
     }),
   );
 }
@@ -138,6 +151,7 @@ async function writeBackup(sql: Sql, schema: number, write: (text: string) => Pr
   };
   await writeLines([{ format: FORMAT, schema }]);
   for (const [table, key] of Object.entries(TABLES)) {
+    if (table === 'catalog_epochs' && schema < EPOCHS_SCHEMA) continue;
     for await (const rows of pagesOf(sql, table, key)) {
       await writeLines(rows.map((row) => [table, row]));
       count += rows.length;
@@ -168,9 +182,9 @@ async function* pagesOf(sql: Sql, table: string, key: readonly string[]): AsyncG
 
 async function refuseUsed(sql: Sql): Promise<void> {
   const [state] = await sql.rows(
-    'SELECT catalog_position, (SELECT count(*) FROM operations) AS asked FROM catalog_state',
+    'SELECT catalog_position - epoch AS changes, (SELECT count(*) FROM operations) AS asked FROM catalog_state',
   );
-  if (state!['catalog_position'] !== 0 || state!['asked'] !== 0) {
+  if (state!['changes'] !== 0 || state!['asked'] !== 0) {
     refuse('conflict', 'The catalog is in use. Restore into a new file or an empty database.');
   }
 }

@@ -7,7 +7,7 @@
  * position.
  *
  * Invariants:
- * - A confirmed change is never lost.
+ * - A confirmed change is never lost, unless the database itself goes back (`epochs.ts`).
  * - Ids are never reused, and a dropped filter's name stays reserved as long as its tombstone is kept.
  * - Generations and positions only increase.
  * - If a group's policy can't be determined, the read fails. It never falls back to "no filter".
@@ -225,8 +225,10 @@ export interface LogFinding {
  * `capacity_exhausted` as in the contract, or the retryable `catalog_unavailable` if the database fails.
  */
 export interface Catalog {
-  /** Returns the number of changes applied so far. This is cheap, and is used to validate cached policies. */
+  /** Returns a number that grows with every change and epoch. This is cheap, and validates cached policies. */
   position(): Promise<number>;
+  /** True if an epoch skipped this position: the change that was given it was lost in a restore or failover. */
+  hasLost(position: number): Promise<boolean>;
   /**
    * Applies an operation at most once. `authorize` runs inside the transaction and throws to refuse.
    *

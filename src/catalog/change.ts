@@ -4,6 +4,8 @@
  * Invariant: a mutation does all its checks before its first write. A refusal then needs no rollback, and the same
  * transaction can store it as the outcome.
  */
+import { randomInt } from 'node:crypto';
+import { ID_GAP_MAX, ID_GAP_MIN } from '../core/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
 import type { Sql, SqlRow } from './database.js';
 import { integerOf } from './rows.js';
@@ -19,6 +21,8 @@ const COUNTERS = [
   'tombstones',
   'group_identities',
   'revision_bytes',
+  'epoch',
+  'id_floor',
 ] as const;
 
 export type Counters = Record<(typeof COUNTERS)[number], number>;
@@ -67,6 +71,32 @@ export class Change {
     );
   }
 
+  /** The policy generation after `current`. It is above those of all earlier epochs, lost or not. */
+  nextGeneration(current: number): number {
+    return Math.max(current, this.counters.epoch) + 1;
+  }
+
+  /** The id that the next filter gets. */
+  nextFilterId(): number {
+    this.#skipLostIds();
+    return this.counters.last_filter_id + 1;
+  }
+
+  /** The number of a filter's next revision. Only a filter from an earlier epoch can have lost revisions. */
+  nextRevision({ id, revision }: { readonly id: number; readonly revision: number }): number {
+    this.#skipLostIds();
+    const floor = this.counters.id_floor;
+    return (id <= floor ? Math.max(revision, floor) : revision) + 1;
+  }
+
+  /** Filter ids and revisions have only 32 bits, so an epoch skips some only when it first needs one. */
+  #skipLostIds(): void {
+    const { counters } = this;
+    if (counters.epoch === 0 || counters.id_floor !== 0) return;
+    counters.last_filter_id += randomGap();
+    counters.id_floor = counters.last_filter_id;
+  }
+
   async save(): Promise<void> {
     if (this.#isMade) await this.sql.run(SAVE_COUNTERS, ...COUNTERS.map((name) => this.counters[name]));
   }
@@ -77,14 +107,27 @@ export async function beginChange(sql: Sql, limits: CatalogLimits, nowMicros: nu
   return new Change(sql, limits, nowMicros, countersOf(await readState(sql)));
 }
 
-/** How many changes were applied. */
+/** How many numbers to skip. It is random, because two restores of one backup know nothing of each other. */
+export function randomGap(): number {
+  return randomInt(ID_GAP_MIN, ID_GAP_MAX);
+}
+
+/** The first position of the current epoch. */
+export async function readEpoch(sql: Sql): Promise<number> {
+  return integerOf(await readState(sql), 'epoch');
+}
+
 export async function readPosition(sql: Sql): Promise<number> {
   return integerOf(await readState(sql), 'catalog_position');
 }
 
 async function readState(sql: Sql): Promise<SqlRow> {
   const [row] = await sql.rows('SELECT * FROM catalog_state');
-  return row ?? refuse('catalog_unavailable', 'The catalog is damaged: its counters are missing. Restore a backup.');
+  return row ?? refuseWithoutCounters();
+}
+
+export function refuseWithoutCounters(): never {
+  refuse('catalog_unavailable', 'The catalog is damaged: its counters are missing. Restore a backup.');
 }
 
 function countersOf(row: SqlRow): Counters {

@@ -3,8 +3,9 @@
  * entry describes one kind of damage and has a query that counts it. In a healthy catalog, all counts are 0.
  */
 import type { Sql } from './database.js';
+import { EPOCHS_SCHEMA, MIGRATIONS } from './migrations.js';
 
-const FAULTS: readonly (readonly [string, string])[] = [
+const faultsIn = (schema: number): readonly (readonly [string, string])[] => [
   ['the counters are missing', 'SELECT 1 - count(*) AS n FROM catalog_state'],
   [
     'filters with an id above the id counter (ids would be reused)',
@@ -40,7 +41,8 @@ const FAULTS: readonly (readonly [string, string])[] = [
   [
     'filters with missing revisions',
     `SELECT count(*) AS n FROM filters f WHERE state <> 'dropped' AND
-      revision <> (SELECT count(*) FROM filter_revisions r WHERE r.filter_id = f.id AND r.revision <= f.revision)`,
+      revision - ${schema < EPOCHS_SCHEMA ? 0 : 'revisions_skipped'} <>
+      (SELECT count(*) FROM filter_revisions r WHERE r.filter_id = f.id AND r.revision <= f.revision)`,
   ],
   [
     'revisions without a filter',
@@ -68,9 +70,9 @@ const FAULTS: readonly (readonly [string, string])[] = [
 ];
 
 /** Returns a description and a count for each kind of damage found. */
-export async function findDamage(sql: Sql): Promise<readonly string[]> {
+export async function findDamage(sql: Sql, schema = MIGRATIONS.length): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const [fault, query] of FAULTS) {
+  for (const [fault, query] of faultsIn(schema)) {
     const [row] = await sql.rows(query);
     // Some queries return no row if `catalog_state` is empty.
     const count = row?.['n'] ?? 0;

@@ -18,8 +18,17 @@ export interface Sql {
   run(statement: string, ...values: readonly SqlValue[]): Promise<number>;
 }
 
+/** What a database knows about the catalog outside its tables, where a restore doesn't put it back (`epochs.ts`). */
+export interface Witness {
+  /** Returns a text that is the same for all processes, and differs for a copy of the catalog. */
+  home(sql: Sql): Promise<string>;
+  /** Keeps the highest position, for a database that can be replaced without getting another home. */
+  readonly marks?: { highest(): number; add(position: number): void };
+}
+
 /** `work` must await only its own statements, because other work waits for it and may share its transaction. */
 export interface Database {
+  readonly witness: Witness;
   /** Runs `work` on a consistent, read-only snapshot. */
   read<T>(work: (sql: Sql) => Promise<T>): Promise<T>;
   /** Runs `work` atomically. If it throws, its changes are rolled back and the error is rethrown. */

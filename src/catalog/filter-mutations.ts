@@ -10,7 +10,7 @@ import type { Change } from './change.js';
 import type { Sql } from './database.js';
 import { checkDescription, checkFilterName } from './naming.js';
 import { checkBytes, type Encoded, encodeDefinition, insertRevision, readRevision } from './revisions.js';
-import { filterOf } from './rows.js';
+import { filterOf, integerOf } from './rows.js';
 
 /** Ids are u32 (docs/contract/catalog.md §1). */
 const FILTER_ID_MAX = 2 ** 32 - 1;
@@ -38,16 +38,11 @@ export async function createFilter(
   const { counters } = change;
   change.limit('definitions', counters.definitions + 1, 'filters');
   checkBytes(change, encoded);
-  if (counters.last_filter_id === FILTER_ID_MAX) {
-    refuse(
-      'capacity_exhausted',
-      'The catalog has run out of filter ids. Revise an existing filter, or start a new catalog.',
-      { limit: FILTER_ID_MAX, retryable: false },
-    );
-  }
+  const id = change.nextFilterId();
+  checkId(id);
   const changedAt = change.make();
   counters.definitions += 1;
-  const id = (counters.last_filter_id += 1);
+  counters.last_filter_id = id;
   const { name, description, owner } = about;
   await change.sql.run(
     'INSERT INTO filters (id, name, description, state, owner_stream, owner_topic, owner_group, created_at_micros, ' +
@@ -75,6 +70,14 @@ export async function createFilter(
   };
 }
 
+function checkId(id: number): void {
+  if (id <= FILTER_ID_MAX) return;
+  refuse('capacity_exhausted', 'The catalog has run out of filter ids. Start a new catalog.', {
+    limit: FILTER_ID_MAX,
+    retryable: false,
+  });
+}
+
 export async function revise(
   change: Change,
   asked: { readonly filter_id: number; readonly expected_revision: number; readonly definition: Definition },
@@ -97,12 +100,17 @@ export async function revise(
 /** Adds a revision. Throws if the filter is archived or a limit is exceeded. */
 export async function addRevision(change: Change, filter: FilterObject, encoded: Encoded): Promise<Revision> {
   refuseArchived(filter);
-  const revision = filter.revision + 1;
-  change.limit('revisions_per_filter', revision, 'revisions of one filter');
+  const revision = change.nextRevision(filter);
+  checkId(revision);
+  const [row] = await change.sql.rows('SELECT revisions_skipped FROM filters WHERE id = ?', filter.id);
+  const count = filter.revision - integerOf(row!, 'revisions_skipped') + 1;
+  change.limit('revisions_per_filter', count, 'revisions of one filter');
   checkBytes(change, encoded);
   await change.sql.run(
-    'UPDATE filters SET revision = ?, revision_bytes = revision_bytes + ?, changed_at = ? WHERE id = ?',
+    'UPDATE filters SET revision = ?, revisions_skipped = ?, revision_bytes = revision_bytes + ?, changed_at = ? ' +
+      'WHERE id = ?',
     revision,
+    revision - count,
     encoded.bytes,
     change.make(),
     filter.id,
@@ -162,7 +170,11 @@ export async function dropFilter(change: Change, filter: FilterObject): Promise<
   const changedAt = change.make();
   await sql.run(
     'UPDATE group_identities SET filter_id = NULL, revision = NULL, digest = NULL, bound_at_micros = NULL, ' +
-      'policy_generation = policy_generation + 1, changed_at = ? WHERE filter_id = ?',
+      // As `Change.nextGeneration`.
+      'policy_generation = CASE WHEN policy_generation > ? THEN policy_generation ELSE ? END + 1, ' +
+      'changed_at = ? WHERE filter_id = ?',
+    counters.epoch,
+    counters.epoch,
     changedAt,
     filter.id,
   );

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - A group identity uses only one selection in its lifetime, so a stored offset never covers two different filters.
- * - Every change of the binding increases the policy generation by one.
+ * - Every change of the binding increases the policy generation.
  * - A filter that a group owns is never bound to another group.
  */
 import { refuse } from '../core/error-codes.js';
@@ -145,10 +145,10 @@ async function saveOwn(change: Change, group: GroupObject, encoded: Encoded): Pr
 }
 
 /** Generates a name for a group's own filter. The group's name may contain characters that filter names don't allow. */
-async function freeName({ sql, counters }: Change): Promise<string> {
-  const name = `group-filter-${counters.last_filter_id + 1}`;
+async function freeName(change: Change): Promise<string> {
+  const name = `group-filter-${change.nextFilterId()}`;
   let free = name;
-  for (let more = 2; await isNameTaken(sql, free); more++) free = `${name}-${more}`;
+  for (let more = 2; await isNameTaken(change.sql, free); more++) free = `${name}-${more}`;
   return free;
 }
 
@@ -185,22 +185,24 @@ function refuseUnbound(): never {
 }
 
 async function setBinding(change: Change, { group, identity }: GroupRow, to: Bindable): Promise<GroupObject> {
+  const generation = change.nextGeneration(group.policy_generation);
   const changedAt = change.make();
   await change.sql.run(
     'UPDATE group_identities SET filter_id = ?, revision = ?, digest = ?, bound_at_micros = ?, ran_selection = ?, ' +
-      'ran_digest = ?, policy_generation = policy_generation + 1, changed_at = ? WHERE identity = ?',
+      'ran_digest = ?, policy_generation = ?, changed_at = ? WHERE identity = ?',
     to.filterId,
     to.revision,
     to.digest,
     change.nowMicros,
     to.selection,
     to.digest,
+    generation,
     changedAt,
     identity,
   );
   return {
     ...group,
-    policy_generation: group.policy_generation + 1,
+    policy_generation: generation,
     binding: {
       filter_id: to.filterId,
       revision: to.revision,
@@ -212,13 +214,15 @@ async function setBinding(change: Change, { group, identity }: GroupRow, to: Bin
 }
 
 async function clearBinding(change: Change, { group, identity }: GroupRow): Promise<GroupObject> {
+  const generation = change.nextGeneration(group.policy_generation);
   const changedAt = change.make();
   await change.sql.run(
     'UPDATE group_identities SET filter_id = NULL, revision = NULL, digest = NULL, bound_at_micros = NULL, ' +
-      'policy_generation = policy_generation + 1, changed_at = ? WHERE identity = ?',
+      'policy_generation = ?, changed_at = ? WHERE identity = ?',
+    generation,
     changedAt,
     identity,
   );
   const { binding: _released, ...unbound } = group;
-  return { ...unbound, policy_generation: group.policy_generation + 1, changed_at: changedAt };
+  return { ...unbound, policy_generation: generation, changed_at: changedAt };
 }

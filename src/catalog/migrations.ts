@@ -14,8 +14,8 @@ import { FIRST_TABLES } from './tables.js';
 /** Adds the identity of the log that an offset belongs to. It is NULL until a read finds it (`acknowledge.ts`). */
 const LOG_IDENTITIES: readonly string[] = ['ALTER TABLE stored_offsets ADD COLUMN log_identity TEXT'];
 
-/** Adds the live members of groups (`members.ts`). "held" is a JSON list of partitions. Backups leave this out. */
 const SCHEMA_3: readonly string[] = [
+  // The live members of groups (`members.ts`). "held" is a JSON list of partitions. Backups leave this out.
   `CREATE TABLE group_members (
     identity BIGINT NOT NULL,
     member TEXT NOT NULL,
@@ -25,10 +25,20 @@ const SCHEMA_3: readonly string[] = [
     held TEXT NOT NULL,
     PRIMARY KEY (identity, member)
   )`,
+  // Epochs (`epochs.ts`), and the numbers that they skip (`change.ts`). Backups leave "catalog_home" out.
+  'CREATE TABLE catalog_epochs (epoch BIGINT PRIMARY KEY, kept_position BIGINT NOT NULL)',
+  'CREATE TABLE catalog_home (one SMALLINT PRIMARY KEY, home TEXT)',
+  'INSERT INTO catalog_home VALUES (1, NULL)',
+  'ALTER TABLE catalog_state ADD COLUMN epoch BIGINT NOT NULL DEFAULT 0',
+  'ALTER TABLE catalog_state ADD COLUMN id_floor BIGINT NOT NULL DEFAULT 0',
+  'ALTER TABLE filters ADD COLUMN revisions_skipped BIGINT NOT NULL DEFAULT 0',
 ];
 
 /** Entry N migrates schema N to N + 1. The SQL must work in both databases. */
 export const MIGRATIONS: readonly (readonly string[])[] = [FIRST_TABLES, LOG_IDENTITIES, SCHEMA_3];
+
+/** The first schema that has epochs. */
+export const EPOCHS_SCHEMA = 3;
 
 /**
  * Migrates a database to the current schema. Several processes can do this at once. Throws a non-retryable

@@ -14,6 +14,8 @@ import { sqlCatalog } from './sql-catalog.js';
 export interface CatalogPlace {
   readonly file: string;
   readonly url: string;
+  /** Receives what an operator should know, such as that the connection is not encrypted. */
+  readonly warn?: (message: string) => void;
 }
 
 /**
@@ -25,16 +27,19 @@ export async function openCatalog(settings: CatalogPlace & CatalogSettings): Pro
   if (database === undefined) return undefined;
   try {
     await migrate(database);
+    const catalog = sqlCatalog(database, settings);
+    // The first question begins an epoch if one is needed.
+    await catalog.position();
+    return catalog;
   } catch (thrown) {
     await database.close();
     throw thrown;
   }
-  return sqlCatalog(database, settings);
 }
 
 /** Opens the database without changing its tables. */
-export async function openDatabase({ file, url }: CatalogPlace): Promise<Database | undefined> {
-  if (url !== '') return withDriver(POSTGRES, async () => (await import('./postgres.js')).openPostgres(url));
+export async function openDatabase({ file, url, warn }: CatalogPlace): Promise<Database | undefined> {
+  if (url !== '') return withDriver(POSTGRES, async () => (await import('./postgres.js')).openPostgres(url, warn));
   if (file !== '') return withDriver(SQLITE, async () => (await import('./sqlite.js')).openSqlite(file));
   return undefined;
 }

@@ -68,10 +68,14 @@ export class OutcomeCache {
     this.#outcomesMax = outcomesMax;
   }
 
-  /** As {@link findOutcome}. */
-  find(asked: Asked): Outcome | undefined {
+  has(asked: Asked): boolean {
+    return this.#outcomes.has(asked.operationId);
+  }
+
+  /** As {@link findOutcome}. Ignores an outcome from before the current `epoch`, because its change may be lost. */
+  find(asked: Asked, epoch: number): Outcome | undefined {
     const known = this.#outcomes.get(asked.operationId);
-    if (known === undefined) return undefined;
+    if (known === undefined || known.outcome.catalog_position < epoch) return undefined;
     refuseOther(asked, known.asked);
     this.keep(asked, known.outcome);
     return known.outcome;

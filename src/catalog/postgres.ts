@@ -5,27 +5,22 @@
  * - Every writer first takes the same advisory lock, so writers run one at a time and see all earlier commits.
  * - A commit is on disk when it returns, regardless of the server's default.
  * - Every wait has a timeout.
+ * - Behind a pooler, nothing outlives a transaction: no setting, lock or prepared statement.
  * - Messages never repeat the URL, which may contain a password.
  *
  * A commit that gets no answer may still have succeeded. Callers retry with the same operation id.
  */
-import pg from 'pg';
+import type pg from 'pg';
 import { Refusal, refuse } from '../core/error-codes.js';
-import type { Database, Sql, SqlRow, SqlValue } from './database.js';
+import type { Database, Sql, SqlRow, SqlValue, Witness } from './database.js';
+import { refusalOf, unavailable } from './postgres-faults.js';
+import { PostgresPool, type Session } from './postgres-pool.js';
+import { planPostgres, type PostgresPlan } from './postgres-url.js';
+import { textOf } from './rows.js';
 import { refuseClosed, withStatements, WriteQueue, type Writer } from './write-queue.js';
 
 /** Read connections per process, plus one for writing. All replicas share the server's limit (100 by default). */
 const READERS_MAX = 7;
-
-/**
- * Timeouts, in this order: connecting, waiting for the write lock, running a statement, idling inside a transaction (so
- * that a frozen replica loses the lock), and waiting for any answer from the server.
- */
-const CONNECT_MS_MAX = 5_000;
-const LOCK_MS_MAX = 5_000;
-const STATEMENT_MS_MAX = 10_000;
-const PAUSE_MS_MAX = 10_000;
-const ANSWER_MS_MAX = 15_000;
 
 /** How long a transaction keeps accepting more writes. It blocks other replicas meanwhile, but not this thread. */
 const SHARED_MS_MAX = 20;
@@ -37,35 +32,61 @@ const PREPARED_MAX = 256;
 const WRITER_LOCK = '8243124417193746123';
 
 /** Takes the lock before any read. With READ COMMITTED, later statements then see every earlier writer's changes. */
-const BEGIN_WRITE = `BEGIN ISOLATION LEVEL READ COMMITTED;
+const beginWrite = (limits: string): string => `BEGIN ISOLATION LEVEL READ COMMITTED; ${limits};
+  SET LOCAL client_min_messages = warning;
   SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off';
-  SELECT pg_advisory_xact_lock(${WRITER_LOCK})`;
+  SELECT pg_advisory_xact_lock(${WRITER_LOCK}), current_setting('synchronous_standby_names') AS standbys`;
 
-const BEGIN_READ = 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY';
+const beginRead = (limits: string): string => `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${limits}`;
 
-/** Opens a catalog at `postgres://USER:PASSWORD@HOST:PORT/DATABASE`. It connects when it is first used. */
-export function openPostgres(url: string): Database {
-  if (!/^postgres(ql)?:\/\//.test(url)) refuse('catalog_unavailable', 'catalog.url must start with postgres://.');
-  return new PostgresDatabase(url);
+/**
+ * A commit waits for the standbys only if it wrote something. Without this, a retry that finds the outcome of an
+ * unconfirmed commit would answer "applied" at once.
+ */
+const WRITE_SOMETHING = 'UPDATE catalog_schema SET version = version WHERE txid_current_if_assigned() IS NULL';
+
+/**
+ * A promoted standby and a server with restored files have another start time. A restored dump or a copied database has
+ * other object ids. The timeline would spare us an epoch after a plain restart, but it misses restored files.
+ */
+const SELECT_HOME = `SELECT concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), oid,
+  'catalog_state'::regclass::oid) AS home FROM pg_database WHERE datname = current_database()`;
+
+/**
+ * Opens a catalog at `postgres://USER:PASSWORD@HOST:PORT/DATABASE`. It connects when it is first used. `warn` is told
+ * once if a connection to another machine is unprotected.
+ */
+export function openPostgres(url: string, warn?: (message: string) => void): Database {
+  const warned = new Set<string>();
+  return new PostgresDatabase(planPostgres(url), (message) => {
+    if (!warned.has(message)) warn?.(message);
+    warned.add(message);
+  });
 }
 
 class PostgresDatabase implements Database {
-  readonly #readers: pg.Pool;
-  readonly #writers: pg.Pool;
+  readonly witness: Witness = { home: async (sql) => textOf((await sql.rows(SELECT_HOME))[0]!, 'home') };
+  readonly #readers: PostgresPool;
+  readonly #writers: PostgresPool;
+  readonly #beginRead: string;
   readonly #queue: WriteQueue;
   readonly #names = new StatementNames();
   #closed: Promise<unknown> | undefined;
 
-  constructor(url: string) {
-    this.#readers = openPool(url, READERS_MAX);
-    this.#writers = openPool(url, 1);
-    this.#queue = new WriteQueue(new PostgresWriter(this.#writers, this.#names), SHARED_MS_MAX);
+  constructor(plan: PostgresPlan, warn: (message: string) => void) {
+    const limits = Object.entries(plan.limitsMs)
+      .map(([name, ms]) => `SET LOCAL ${name} = ${ms}`)
+      .join('; ');
+    this.#readers = new PostgresPool(plan, READERS_MAX, warn);
+    this.#writers = new PostgresPool(plan, 1, warn);
+    this.#beginRead = beginRead(limits);
+    this.#queue = new WriteQueue(new PostgresWriter(this.#writers, this.#names, beginWrite(limits)), SHARED_MS_MAX);
   }
 
   async read<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
     if (this.#closed !== undefined) refuseClosed();
-    const reader = new PostgresConnection(await connect(this.#readers), this.#names);
-    reader.send(BEGIN_READ);
+    const reader = new PostgresConnection(await this.#readers.connect(), this.#names);
+    reader.send(this.#beginRead);
     try {
       return await withStatements(reader, work);
     } finally {
@@ -88,12 +109,14 @@ class PostgresDatabase implements Database {
 class PostgresConnection implements Sql {
   readonly #client: pg.PoolClient;
   readonly #names: StatementNames;
+  readonly #isDirect: boolean;
   /** The first error from `send`. */
   #failure: unknown;
   #isBroken = false;
 
-  constructor(client: pg.PoolClient, names: StatementNames) {
+  constructor({ client, isDirect }: Session, names: StatementNames) {
     this.#client = client;
+    this.#isDirect = isDirect;
     this.#names = names;
   }
 
@@ -105,10 +128,10 @@ class PostgresConnection implements Sql {
     return (await this.#query(statement, values)).rowCount ?? 0;
   }
 
-  /** Runs a statement without parameters as it is. */
+  /** Runs statements without parameters as they are, and returns the result of the last. */
   async execute(statement: string): Promise<pg.QueryResult> {
     try {
-      return await this.#client.query(statement);
+      return [await this.#client.query(statement)].flat().at(-1)!;
     } catch (thrown) {
       throw this.#refusalOf(thrown);
     }
@@ -122,9 +145,17 @@ class PostgresConnection implements Sql {
   }
 
   async commit(): Promise<void> {
+    // If the wait for a standby is cancelled, COMMIT succeeds with only a warning. A failover may then lose the change.
+    let hasWarned = false;
+    const onNotice = (): void => void (hasWarned = true);
+    this.#client.on('notice', onNotice);
+    const { command } = await this.execute('COMMIT').finally(() => this.#client.off('notice', onNotice));
     // If a statement failed, PostgreSQL answers COMMIT with the tag ROLLBACK instead of an error.
-    if ((await this.execute('COMMIT')).command !== 'COMMIT') {
-      throw this.#failure ?? unavailable('a transaction could not be finished');
+    if (command !== 'COMMIT') throw this.#failure ?? unavailable('a transaction could not be finished');
+    if (hasWarned) {
+      throw unavailable(
+        'PostgreSQL committed with a warning, so the change may not last; check its standbys and try again',
+      );
     }
   }
 
@@ -136,7 +167,8 @@ class PostgresConnection implements Sql {
 
   async #query(statement: string, values: readonly SqlValue[]): Promise<pg.QueryResult> {
     try {
-      return await this.#client.query({ ...this.#names.find(statement), values: [...values] });
+      const named = this.#names.find(statement);
+      return await this.#client.query({ ...(this.#isDirect ? named : { text: named.text }), values: [...values] });
     } catch (thrown) {
       throw this.#refusalOf(this.#failure ?? thrown);
     }
@@ -150,19 +182,25 @@ class PostgresConnection implements Sql {
 }
 
 class PostgresWriter implements Writer {
-  readonly #pool: pg.Pool;
+  readonly #pool: PostgresPool;
   readonly #names: StatementNames;
+  readonly #begin: string;
   #connection: PostgresConnection | undefined;
+  #hasStandbys = false;
 
-  constructor(pool: pg.Pool, names: StatementNames) {
+  constructor(pool: PostgresPool, names: StatementNames, begin: string) {
     this.#pool = pool;
     this.#names = names;
+    this.#begin = begin;
   }
 
   async begin(): Promise<void> {
-    this.#connection = new PostgresConnection(await connect(this.#pool), this.#names);
+    const session = await this.#pool.connect();
+    this.#connection = new PostgresConnection(session, this.#names);
     try {
-      await this.#connection.execute(BEGIN_WRITE);
+      checkEncoding(session.encoding);
+      const { rows } = await this.#connection.execute(this.#begin);
+      this.#hasStandbys = textOf(rows[0] as SqlRow, 'standbys') !== '';
     } catch (thrown) {
       await this.rollback();
       throw thrown;
@@ -178,6 +216,7 @@ class PostgresWriter implements Writer {
   }
 
   async commit(): Promise<void> {
+    if (this.#hasStandbys) this.#connection!.send(WRITE_SOMETHING);
     await this.#connection!.commit();
     await this.#end(true);
   }
@@ -205,6 +244,17 @@ class PostgresWriter implements Writer {
   }
 }
 
+/** Only writers check this, so that a catalog in another encoding can still be backed up. A start always writes. */
+function checkEncoding(encoding: string): void {
+  if (encoding === 'UTF8') return;
+  refuse(
+    'catalog_unavailable',
+    `The catalog's database has the encoding ${encoding}, but it needs UTF8. Create one with "createdb -E UTF8 -T ` +
+      'template0". To move a catalog there, use "winnow catalog backup" and "winnow catalog restore".',
+    { retryable: false },
+  );
+}
+
 /** Translates statements for PostgreSQL and names them, so that the server keeps them prepared. */
 class StatementNames {
   readonly #known = new Map<string, { readonly text: string; readonly name: string }>();
@@ -226,76 +276,4 @@ function translate(statement: string): string {
   let count = 0;
   const numbered = statement.replaceAll(/'[^']*'|\?/g, (found) => (found === '?' ? `$${++count}` : found));
   return /^\s*(CREATE|ALTER) TABLE/i.test(statement) ? numbered.replaceAll(/\bTEXT\b/g, 'TEXT COLLATE "C"') : numbered;
-}
-
-function openPool(url: string, max: number): pg.Pool {
-  const pool = new pg.Pool({
-    connectionString: url,
-    max,
-    application_name: 'winnow',
-    pipeline: true,
-    keepAlive: true,
-    connectionTimeoutMillis: CONNECT_MS_MAX,
-    lock_timeout: LOCK_MS_MAX,
-    statement_timeout: STATEMENT_MS_MAX,
-    idle_in_transaction_session_timeout: PAUSE_MS_MAX,
-    query_timeout: ANSWER_MS_MAX,
-    types: { getTypeParser: (type: number) => PARSERS[type] ?? ((text: string) => text) },
-  });
-  // An unhandled error event would end the process. A lost connection fails its next statement or is replaced.
-  const ignore = (): void => {};
-  pool.on('error', ignore);
-  pool.on('connect', (client) => client.on('error', ignore));
-  return pool;
-}
-
-async function connect(pool: pg.Pool): Promise<pg.PoolClient> {
-  try {
-    return await pool.connect();
-  } catch (thrown) {
-    throw refusalOf(thrown);
-  }
-}
-
-/** Parsers by type OID. They return booleans and integers in the same form as SQLite. */
-const PARSERS: Readonly<Record<number, (text: string) => SqlValue>> = {
-  16: (text) => (text === 't' ? 1 : 0),
-  20: exactInteger,
-  21: Number,
-  23: Number,
-  // Sums of BIGINT.
-  1700: (text) => (/^-?[0-9]+$/.test(text) ? exactInteger(text) : Number(text)),
-  701: Number,
-};
-
-function exactInteger(text: string): number | bigint {
-  const number = Number(text);
-  return Number.isSafeInteger(number) ? number : BigInt(text);
-}
-
-/** Error messages by SQLSTATE. */
-const FAULTS: readonly (readonly [RegExp, string])[] = [
-  [/^55P03/, 'another replica has kept the write lock for too long; try again'],
-  [/^57014/, 'a statement took too long; try again'],
-  [/^(28|42501)/, 'PostgreSQL refuses the user; check the credentials in catalog.url and the privileges of the user'],
-  [/^3D000/, 'PostgreSQL has no such database; create it or correct catalog.url'],
-  [/^25006/, 'the PostgreSQL server is read-only; connect to the primary'],
-  [/^53/, 'PostgreSQL has run out of disk space, memory or connections'],
-  [/^X/, 'PostgreSQL does not answer; check that it is running at the address in catalog.url'],
-];
-
-/** Errors caused by our statements or data. All others come from the server or the network. */
-const OURS = /^(22|23|42(?!501))/;
-
-function refusalOf(thrown: unknown): unknown {
-  if (thrown instanceof Refusal) return thrown;
-  const state = thrown instanceof pg.DatabaseError ? (thrown.code ?? '') : 'X';
-  if (OURS.test(state)) return thrown;
-  return unavailable(
-    FAULTS.find(([code]) => code.test(state))?.[1] ?? `PostgreSQL failed with SQLSTATE ${state}; check its log`,
-  );
-}
-
-function unavailable(why: string): Refusal {
-  return new Refusal({ code: 'catalog_unavailable', detail: `The catalog is not available: ${why}.` });
 }

@@ -24,16 +24,18 @@ export async function resetOffset(
   const { row, stored } = await readGroupAndOffset(change.sql, key, partition_id);
   if (stored === null && next !== null) checkPartitionCount(row);
 
+  const generation = change.nextGeneration(row.group.policy_generation);
   const changedAt = change.make();
   await writeOffset(change.sql, row, partition_id, stored, next);
   await change.sql.run(
-    'UPDATE group_identities SET policy_generation = policy_generation + 1, changed_at = ? WHERE identity = ?',
+    'UPDATE group_identities SET policy_generation = ?, changed_at = ? WHERE identity = ?',
+    generation,
     changedAt,
     row.identity,
   );
   return {
     ...row.group,
-    policy_generation: row.group.policy_generation + 1,
+    policy_generation: generation,
     changed_at: changedAt,
     reset: {
       partition_id,

@@ -18,6 +18,8 @@ export interface CatalogSettings {
   readonly limits: CatalogLimits;
   /** Outcomes kept in memory; 0 keeps none. */
   readonly outcomes_cached: number;
+  /** Called when this process begins an epoch. */
+  readonly warn?: (message: string) => void;
 }
 
 export const DEFAULT_SETTINGS: CatalogSettings = { limits: CATALOG_LIMITS, outcomes_cached: OUTCOMES_CACHED };

@@ -25,15 +25,15 @@ import type {
   Revision,
   StoredOffset,
 } from './catalog.js';
-import { beginChange, type Change, readPosition } from './change.js';
+import { beginChange, type Change, readEpoch, readPosition } from './change.js';
 import { checkUnchanged } from './condition.js';
 import type { Database, Sql } from './database.js';
+import { EpochGuard, hasLost } from './epochs.js';
 import * as filters from './filter-mutations.js';
 import * as bindings from './group-mutations.js';
 import { createGroup, groupRow, groupWithId } from './groups.js';
 import { listFilters, listRevisions } from './lists.js';
 import { Leases, removeMember } from './members.js';
-import { inKnownSchema } from './migrations.js';
 import { MutationGate } from './mutation-gate.js';
 import { type Asked, findOutcome, identifyOperation, OutcomeCache, readOutcome, saveOutcome } from './operations.js';
 import { readPolicy } from './policy.js';
@@ -56,6 +56,7 @@ export function sqlCatalog(
 
 class SqlCatalog implements Catalog {
   readonly #database: Database;
+  readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
   readonly #nowMicros: () => number;
   readonly #gate = new MutationGate();
@@ -65,6 +66,12 @@ class SqlCatalog implements Catalog {
   constructor(database: Database, settings: CatalogSettings, nowMicros: () => number, clock: Clock) {
     this.#leases = new Leases(clock);
     this.#database = database;
+    this.#epochs = new EpochGuard(database, nowMicros, ({ epoch, kept_position }) =>
+      settings.warn?.(
+        `the catalog's database was restarted, moved or restored, so epoch ${epoch} begins: ` +
+          `if changes were made after position ${kept_position}, make them again`,
+      ),
+    );
     this.#settings = settings;
     this.#nowMicros = nowMicros;
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
@@ -74,19 +81,25 @@ class SqlCatalog implements Catalog {
     return this.#read(readPosition);
   }
 
+  hasLost(position: number): Promise<boolean> {
+    return this.#read((sql) => hasLost(sql, position));
+  }
+
   async apply(operation: Operation, authorize: () => void): Promise<Outcome> {
     const asked = identifyOperation(operation);
-    const known = this.#outcomes.find(asked);
+    const known = this.#outcomes.has(asked) ? this.#outcomes.find(asked, await this.#read(readEpoch)) : undefined;
     if (known !== undefined) return known;
     const outcome = await this.#gate.run(asked.caller, () =>
       this.#write((sql) => this.#applyOnce(sql, asked, operation, authorize)),
     );
+    this.#epochs.note(outcome.catalog_position);
     this.#outcomes.keep(asked, outcome);
     return outcome;
   }
 
   outcome(operationId: string, caller: string): Promise<Outcome> {
-    return this.#read((sql) => readOutcome(sql, operationId, caller));
+    // A read could see an outcome whose commit no standby has confirmed. A write waits for that.
+    return this.#write((sql) => readOutcome(sql, operationId, caller));
   }
 
   listFilters(query: ListQuery): Promise<readonly FilterObject[]> {
@@ -155,11 +168,11 @@ class SqlCatalog implements Catalog {
   }
 
   #read<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
-    return this.#database.read((sql) => inKnownSchema(sql, work));
+    return this.#epochs.run('read', work);
   }
 
   #write<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
-    return this.#database.write((sql) => inKnownSchema(sql, work));
+    return this.#epochs.run('write', work);
   }
 
   async #applyOnce(sql: Sql, asked: Asked, operation: Operation, authorize: () => void): Promise<Outcome> {

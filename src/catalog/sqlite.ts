@@ -10,11 +10,12 @@
  * - Integers are exact.
  * - If the file is deleted or replaced, all calls fail, because a restart wouldn't find that data.
  */
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import Connection from 'better-sqlite3';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
-import type { Database, Sql, SqlRow, SqlValue } from './database.js';
+import type { Database, Sql, SqlRow, SqlValue, Witness } from './database.js';
+import { sqliteWitness } from './sqlite-witness.js';
 import { refuseClosed, withStatements, WriteQueue, type Writer } from './write-queue.js';
 
 /** How long to wait for another process to unlock the file. */
@@ -53,6 +54,7 @@ export function openSqlite(path: string): Database {
 }
 
 class SqliteDatabase implements Database {
+  readonly witness: Witness;
   readonly #path: string;
   readonly #writer: SqliteConnection;
   readonly #queue: WriteQueue;
@@ -63,7 +65,9 @@ class SqliteDatabase implements Database {
 
   constructor(path: string) {
     this.#path = path;
+    const isNew = !existsSync(path);
     this.#writer = new SqliteConnection(path, 'IMMEDIATE');
+    this.witness = sqliteWitness(path, isNew);
     this.#queue = new WriteQueue(this.#writer, SHARED_MS_MAX);
   }
 

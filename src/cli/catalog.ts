@@ -1,5 +1,5 @@
 /**
- * `winnow catalog backup | restore | check` maintains the configured catalog, even while services use it
+ * `winnow catalog backup | restore | check | new-epoch` maintains the configured catalog, even while services use it
  * (docs/contract/catalog.md §6).
  *
  * Exit codes: 0 success, 1 `check` found damage, 2 the command was refused or the catalog is unreachable.
@@ -33,6 +33,9 @@ export function register(program: Command): void {
   configured('check', 'check the catalog for damage').action(async (options: ConfigArguments) =>
     run('check', options, check),
   );
+  configured('new-epoch', 'tell the catalog that it went back, for example with a disk snapshot').action(
+    async (options: ConfigArguments) => run('new-epoch', options, newEpoch),
+  );
 }
 
 async function run(
@@ -42,7 +45,8 @@ async function run(
 ): Promise<void> {
   process.exitCode = await guarded(`catalog ${name}`, STANDARD_OUTPUT, async () => {
     const { loadConfig } = await import('../config/load.js');
-    return work(loadConfig(config === undefined ? '' : readText(config), process.env).catalog);
+    const { catalog } = loadConfig(config === undefined ? '' : readText(config), process.env);
+    return work({ ...catalog, warn: (message) => STANDARD_OUTPUT.error(`warning: ${message}`) });
   });
 }
 
@@ -64,4 +68,11 @@ async function check(place: CatalogPlace): Promise<number> {
   for (const line of damage) STANDARD_OUTPUT.out(line);
   if (damage.length === 0) STANDARD_OUTPUT.out('the catalog is sound');
   return damage.length === 0 ? EXIT_DONE : EXIT_DAMAGED;
+}
+
+async function newEpoch(place: CatalogPlace): Promise<number> {
+  const { beginCatalogEpoch } = await import('../catalog/backup.js');
+  const { epoch, kept_position } = await beginCatalogEpoch(place);
+  STANDARD_OUTPUT.out(`epoch ${epoch} begins after position ${kept_position}`);
+  return EXIT_DONE;
 }

@@ -5,6 +5,7 @@
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
 import type { Ask, Connection } from './connection.js';
+import { pathNamed } from './group-address.js';
 import { wireText } from './wire-text.js';
 
 type Result = NonNullable<OutcomeReply['result']>;
@@ -52,8 +53,14 @@ export async function change<R extends Result>(
     body: body ?? {},
     headers: { 'idempotency-key': operationId },
   });
-  connection.catalogPosition = Math.max(connection.catalogPosition, outcome.catalog_position);
-  return outcome.result as R;
+  const { result, catalog_position: position } = outcome;
+  if (result !== undefined && 'identity' in result) {
+    const { boundAt } = connection;
+    const group = pathNamed(result, result.group);
+    if (result.binding !== undefined) boundAt.set(group, Math.max(boundAt.get(group) ?? 0, position));
+    else if (ask.method === 'DELETE') boundAt.delete(group);
+  }
+  return result as R;
 }
 
 /** A random number of 128 bits that is not 0. */

@@ -48,8 +48,11 @@ const SILENCE_MS_MAX = 30_000;
 
 export class Connection {
   readonly timer: Timer;
-  /** The highest catalog position that this client has seen. Its group reads ask for at least this position. */
-  catalogPosition = 0;
+  /**
+   * By a group's path, the catalog position at which this client last saw it get or keep a filter. Its reads ask for
+   * that position, so the service refuses to read it unfiltered if a restore has lost the filter.
+   */
+  readonly boundAt = new Map<string, number>();
   private readonly base: string;
   private readonly headers: Readonly<Record<string, string>>;
   private readonly options: WinnowOptions;

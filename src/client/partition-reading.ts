@@ -199,7 +199,6 @@ export class PartitionReading {
     const { stream, topic, generation, store, broker, isolation } = this.group;
     const group = await this.name();
     const { count, maxExamined, maxReplyBytes } = this.budgets;
-    const position = this.connection.catalogPosition;
     const body = {
       v: 1,
       source: { stream, topic, generation },
@@ -212,7 +211,7 @@ export class PartitionReading {
       count,
       max_examined: maxExamined,
       max_reply_bytes: maxReplyBytes,
-      min_catalog_position: position === 0 ? undefined : position,
+      min_catalog_position: this.connection.boundAt.get(pathNamed(this.group, group)),
     };
     return asPolicyChange(this.connection.ask<Page>({ method: 'POST', path: '/v1/scan', body, signal }));
   }

@@ -11,6 +11,7 @@ import { TomlError, parse } from 'smol-toml';
 import type { EngineChoice } from '../core/engine.js';
 import { Refusal } from '../core/error-codes.js';
 import type { Problem } from '../core/error-codes.js';
+import { isLoopback } from '../core/loopback.js';
 import type { StoreRoot } from '../core/store-root.js';
 import { type BrokerSettings, readBrokerUrl } from './broker-url.js';
 import type { Config } from './config.js';
@@ -185,11 +186,6 @@ function checkCatalog(values: ReadonlyMap<string, Scalar>, faults: string[]): vo
     faults.push('catalog.url: expected postgres://USER:PASSWORD@HOST:PORT/DATABASE');
   if (values.get('catalog.file') !== '')
     faults.push('catalog.url: cannot be combined with catalog.file, so remove one of them');
-}
-
-/** True for addresses that only this machine reaches. */
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);
 }
 
 function readStores(stores: ReadonlyMap<string, unknown>, faults: string[]): Config['stores'] {

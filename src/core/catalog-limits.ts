@@ -21,9 +21,29 @@ export const CATALOG_LIMITS = {
 /** Outcomes of operations that are kept in memory, by default; 0 keeps none (docs/contract/catalog.md §2). */
 export const OUTCOMES_CACHED = 256;
 
+/**
+ * How many filter ids a new epoch skips. The least is 16 times a full default catalog, so it passes the ids that were
+ * lost. The most leaves room in 32 bits for about 8,000 epochs that save a filter.
+ */
+export const ID_GAP_MIN = 2 ** 14;
+export const ID_GAP_MAX = 2 ** 20;
+
 /** The most concurrent catalog mutations, in total and per caller (docs/contract/catalog.md §2). */
 export const MUTATIONS_MAX = 32;
 export const MUTATIONS_PER_CALLER_MAX = 8;
+
+/**
+ * PostgreSQL's time limits unless `catalog.url` sets them. Transactions take milliseconds, so only trouble reaches
+ * these. The last one takes the write lock from a frozen replica.
+ */
+export const POSTGRES_LIMITS_MS = {
+  lock_timeout: 5_000,
+  statement_timeout: 10_000,
+  idle_in_transaction_session_timeout: 10_000,
+} as const;
+
+/** The longest time limit that PostgreSQL and Node's timers accept. */
+export const POSTGRES_LIMIT_MS_MAX = 2 ** 31 - 1;
 
 /** Most items on a page of a list of the catalog (docs/contract/catalog.md §2). */
 export const LIST_PAGE_MAX = 200;

@@ -35,6 +35,7 @@ import {
 import { ReviseRequestSchema } from '../wire/catalog.js';
 import { granted } from './access.js';
 import type { AppOptions } from './app-options.js';
+import { ID_GAP_MIN } from '../core/catalog-limits.js';
 import { applyChange, catalogOf, firstOutcome, sendOutcome } from './catalog-change.js';
 import { groupOf, numberOf, operationIdOf, queryOf, topicOf } from './catalog-request.js';
 import { etagOf } from './etag.js';
@@ -348,7 +349,9 @@ export function registerGroupRoutes(app: FastifyInstance, options: AppOptions): 
 function isRevisionTo(outcome: Outcome, expectedRevision: number, { digest, options }: Definition): boolean {
   if (outcome.status === 'rejected' || !('options' in outcome.result)) return false;
   const { result } = outcome;
-  return result.revision === expectedRevision + 1 && result.digest === digest && result.options === options;
+  // A new epoch skips revision numbers.
+  const isNext = result.revision === expectedRevision + 1 || result.revision > Math.max(expectedRevision, ID_GAP_MIN);
+  return isNext && result.digest === digest && result.options === options;
 }
 
 type Removal = { readonly expected_digest?: string; readonly expected_identity?: GroupObject['identity'] };

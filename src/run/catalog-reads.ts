@@ -51,6 +51,22 @@ export class CatalogReads {
     }
   }
 
+  /**
+   * Refuses if the change at `position` was lost. Call this before a group is read unfiltered, because that change, or
+   * one before it, may have given the group its filter.
+   */
+  async checkKept(position: number, group: string): Promise<void> {
+    const field = '/min_catalog_position';
+    if (position === 0 || !(await this.lookUp(field, (catalog) => catalog.hasLost(position)))) return;
+    refuse(
+      'catalog_unavailable',
+      `The catalog lost the change at position ${position} in a restore or failover, and the group ${group} has no ` +
+        'filter now. Configure its filter again. To read it unfiltered, restart the client or leave out ' +
+        '`min_catalog_position`.',
+      { field, limit: position, retry_after_s: RETRY_AFTER_S },
+    );
+  }
+
   /** Throws nothing but refusals. */
   private async ask<T>(kind: 'confirmation' | 'lookup', msMax: number, question: () => Promise<T>): Promise<T> {
     const { metrics, onFault } = this.options;

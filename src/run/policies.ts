@@ -77,6 +77,7 @@ export class Policies {
     if (least !== undefined) checkPosition(await confirmed(), Number(least));
     // Thousands of entries may name the same group. Look it up once.
     const known = new Map<string, ResolvedEntry>();
+    let unfiltered: string | undefined;
     let turnEndsAtMs = this.clock.nowMs() + TURN_MS_MAX;
     for (const [index, entry] of request.filters.entries()) {
       const name = catalogNameOf(entry, `/filters/${index}`);
@@ -97,7 +98,10 @@ export class Policies {
         known.set(asked, answer);
       }
       resolved.set(index, answer);
+      // A continuation is valid only under the policy that it was issued for, so it can't widen.
+      if (answer.definition === null && !isContinued(request, entry)) unfiltered ??= entry.group;
     }
+    if (unfiltered !== undefined) await this.reads.checkKept(Number(least ?? 0), unfiltered);
     return resolved;
   }
 
@@ -207,9 +211,12 @@ export class Policies {
  * A read needs its group's offset to start after it, or to check it against the log. A continuation has its own check.
  */
 function needsStoredOffset(request: ScanRequest, entry: FilterEntryInput): boolean {
+  return startInputOf(request, entry) === 'next' || (request.segments === undefined && !isContinued(request, entry));
+}
+
+function isContinued(request: ScanRequest, entry: FilterEntryInput): boolean {
   const start = startInputOf(request, entry);
-  const isContinued = typeof start === 'object' && 'continue' in start;
-  return start === 'next' || (request.segments === undefined && !isContinued);
+  return typeof start === 'object' && 'continue' in start;
 }
 
 /** The offsets that the groups of a request have stored. */

@@ -32,6 +32,13 @@ async function worked(place: CatalogPlace): Promise<string> {
   return file;
 }
 
+/** The text of a backup, without what a new epoch changes. */
+function withoutEpoch(file: string): string {
+  return readFileSync(file, 'utf8')
+    .replaceAll(/^(\["catalog_epochs"|\{"rows").*\n/gm, '')
+    .replaceAll(/"(catalog_position|last_group_id|epoch)":\d+/g, '');
+}
+
 let used: CatalogPlace;
 let backup: string;
 beforeAll(async () => {
@@ -64,7 +71,7 @@ describe.each([
       expect(await checkCatalog(target)).toEqual([]);
       const again = newFile();
       await backupCatalog(target, again);
-      expect(readFileSync(again, 'utf8')).toBe(readFileSync(source, 'utf8'));
+      expect(withoutEpoch(again)).toBe(withoutEpoch(source));
     }
   });
 

@@ -13,10 +13,12 @@ import { Seeded } from '../support/seeded.js';
 /** Every statement of both kinds of transactions, with values it was run with. */
 class Overheard implements Database {
   readonly statements = new Map<string, readonly SqlValue[]>();
+  readonly witness: Database['witness'];
   readonly #database: Database;
 
   constructor(database: Database) {
     this.#database = database;
+    this.witness = database.witness;
   }
 
   read<T>(work: (sql: Sql) => Promise<T>): Promise<T> {

@@ -34,6 +34,9 @@ it('backs up a catalog that is in use, restores it elsewhere and finds it sound'
   const config = ['--config', configOf(join(folder, 'restored.db'))];
   expect((await winnow(['catalog', 'restore', backup, ...config])).out).toBe(`3 rows restored from ${backup}\n`);
   expect((await winnow(['catalog', 'check', ...config])).out).toBe('the catalog is sound\n');
+  expect((await winnow(['catalog', 'new-epoch', '--config', configOf(used)])).out).toMatch(
+    /^epoch \d{16} begins after position 1\n$/,
+  );
   const again = await winnow(['catalog', 'restore', backup, ...config]);
   expect([again.code, again.error]).toEqual([
     2,

@@ -27,6 +27,7 @@ const PROGRAMS = {
     dnf: 'postgresql-server',
     macos: 'brew install postgresql@17 && brew link --force postgresql@17',
   },
+  pgbouncer: { what: 'PgBouncer', apt: 'pgbouncer', dnf: 'pgbouncer', macos: 'brew install pgbouncer' },
   jdk: {
     what: `a JDK of version ${JAVA_VERSION_MIN} or later (the first java on PATH)`,
     apt: 'default-jdk-headless',

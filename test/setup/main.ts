@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findOnPath, findPostgres, hasJdk, outputOf } from '../support/installed.js';
+import { findOnPath, findPgBouncer, findPostgres, hasJdk, outputOf } from '../support/installed.js';
 import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder } from '../support/kafka-broker.js';
 import { installPrograms, type Machine, type Program, SetupError } from './install-programs.js';
 
@@ -19,6 +19,7 @@ const machine: Machine = {
   missingPrograms() {
     const missing: Program[] = [];
     if (findPostgres() === undefined) missing.push('postgres');
+    if (findPgBouncer() === undefined) missing.push('pgbouncer');
     if (!hasJdk()) missing.push('jdk');
     if (!existsSync(KAFKA_FETCHED) && !machine.hasCommand('mvn')) missing.push('maven');
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');

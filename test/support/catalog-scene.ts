@@ -48,9 +48,10 @@ type ResultOf<M extends Mutation> = M['kind'] extends 'revise' | 'set_revision_e
 
 export class CatalogScene {
   readonly catalog: Catalog;
-  #operations = 0;
+  #operations: number;
 
-  constructor(catalog: Catalog) {
+  constructor(catalog: Catalog, lastOperationId = 0) {
+    this.#operations = lastOperationId;
     this.catalog = catalog;
   }
 

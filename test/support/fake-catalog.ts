@@ -76,6 +76,11 @@ export class FakeCatalog implements Catalog {
     return this.at;
   }
 
+  async hasLost(): Promise<boolean> {
+    await this.note('hasLost');
+    return false;
+  }
+
   async policy(key: GroupKey, sourceGeneration: string): Promise<Policy> {
     await this.note('policy');
     const { policy } = this.known(key);

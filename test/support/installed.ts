@@ -36,6 +36,11 @@ export function findPostgres(): string | undefined {
   return folders.find((folder) => folder !== undefined && programs.every((name) => existsSync(join(folder, name))));
 }
 
+/** Debian keeps PgBouncer in a folder that only root has on `PATH`. */
+export function findPgBouncer(): string | undefined {
+  return findOnPath('pgbouncer') ?? ['/usr/sbin/pgbouncer'].find((path) => existsSync(path));
+}
+
 /** True if the `java` on `PATH` is new enough and has a compiler: tests run Java programs from their source. */
 export function hasJdk(): boolean {
   const compiler = /^jdk\.compiler@(\d+)/m.exec(outputOf('java', '--list-modules') ?? '');
