@@ -2,7 +2,6 @@
  * Addresses a consumer group by its source, its name or id, and the store or broker that has its partitions
  * (docs/contract/catalog.md §1, §3).
  */
-import type { GroupObject } from './change.js';
 import type { Connection } from './connection.js';
 
 export interface TopicAddress {
@@ -29,7 +28,7 @@ export interface GroupAddress extends TopicAddress {
 export async function groupName(connection: Connection, { stream, topic, group }: GroupAddress): Promise<string> {
   if (typeof group === 'string') return group;
   const path = `/v1/groups/${[stream, topic].map(encodeURIComponent).join('/')}/by-id/${group}`;
-  return (await connection.askAgain<GroupObject>({ path })).group;
+  return (await connection.askAgain<{ readonly group: string }>({ path })).group;
 }
 
 /** The path of the routes of a group, by its name. */

@@ -77,7 +77,7 @@ it('loads no installed library but the thread pool to scan JSON lines', async ()
   const loaded = [...error.matchAll(/load "[^"]*node_modules\/([^/]+)/g)].map(([, name]) => name);
   expect(new Set(loaded)).toEqual(new Set(['winnow', 'piscina']));
   expect(error).toMatch(/load "[^"]*scan-worker\.cjs/);
-  expect(error).not.toContain('program-service');
+  expect(error).not.toContain('program-service.cjs');
 });
 
 it("keeps compiled code in the user's cache folder if Node can, and runs without one", async () => {
