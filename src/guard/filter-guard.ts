@@ -55,6 +55,12 @@ export class FilterGuard {
 
   /** Throws a `Refusal` with `invalid_request` if a schema doesn't compile. */
   constructor(regex: RegexEngine, { filter, schemas = [] }: GuardOptions, kernel?: Kernel) {
+    if (filter !== undefined && filter.filter === undefined) {
+      refuse(
+        'invalid_request',
+        'The guard\'s "filter" option has the wrong shape. Write { filter: { filter: textOrObject } }.',
+      );
+    }
     this.regex = regex;
     this.kernel = kernel;
     this.given = filter;

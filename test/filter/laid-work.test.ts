@@ -101,12 +101,12 @@ describe('the work for one record', () => {
     expect(lay).toHaveBeenCalledTimes(1);
   });
 
-  it('keeps a cell for each byte of the payload before it asks the tape for room', () => {
-    // This tape is always full, as it is after a million cells.
-    vi.spyOn(ValueTape.prototype, 'makeRoom').mockImplementation(ValueTape.prototype.clear);
+  it('tells the tape how large the payload is, so that it keeps a cell for each byte', () => {
+    const makeRoom = vi.spyOn(ValueTape.prototype, 'makeRoom');
     const lay = vi.spyOn(Adapter.prototype, 'lay');
     const filters = ['a', 'b', 'a', 'b'].map((key) => ['iii', { [`input.${key}`]: { $any: { $eq: 2 } } }] as const);
     expect(verdictsOn('{"a":[0,1],"b":[1,2]}', filters)).toEqual(['rejected', 'selected', 'rejected', 'selected']);
+    expect(makeRoom.mock.calls).toEqual([[21], [21]]);
     expect(lay).toHaveBeenCalledTimes(2);
   });
 

@@ -275,3 +275,9 @@ describe('a page of a Kafka log', () => {
     expect(faultOf({ isTombstone: false })).toMatch(/cannot be evaluated \(malformed\)/);
   });
 });
+
+it('says how to wrap a filter that is given bare', () => {
+  expect(() => new FilterGuard(cachedRegexEngine, { filter: laser('json').filter as GuardedFilter })).toThrow(
+    '{ filter: { filter:',
+  );
+});
