@@ -92,7 +92,7 @@ export class Policies {
         }
         answer =
           'revision' in name
-            ? await this.ofRevision(name.revision, `/filters/${index}/revision`, confirmed)
+            ? await this.ofRevision(name.revision, `/filters/${index}/revision`, confirmed, checkOwner)
             : await this.ofGroup(name.group, needsOffset, request, `/filters/${index}/group`, confirmed);
         if ('revision' in name) checkOwner(answer.owner);
         known.set(asked, answer);
@@ -137,8 +137,11 @@ export class Policies {
     revision: ResolvedRevision,
     field: string,
     confirmed: () => Promise<number | null>,
+    checkOwner: CheckOwner,
   ): Promise<ResolvedEntry> {
-    return this.answer(JSON.stringify(revision), confirmed, () => this.revision(revision, field, confirmed));
+    return this.answer(JSON.stringify(revision), confirmed, () =>
+      this.revision(revision, field, confirmed, checkOwner),
+    );
   }
 
   /** The policy of a group, with its stored offset if that is needed. */
@@ -189,10 +192,13 @@ export class Policies {
     { filter_id: id, revision: number }: ResolvedRevision,
     field: string,
     confirmed: () => Promise<number | null>,
+    checkOwner: CheckOwner,
   ): Promise<Answer> {
     // Take the position first. If the catalog changes during the lookup, the cached answer then fails confirmation.
     const position = this.cache.isOn ? await confirmed() : null;
     const { state, owner } = await this.reads.lookUp(field, (catalog) => catalog.filter(id));
+    // The refusals below tell the filter's state, which only its owner's readers may know.
+    checkOwner(owner);
     if (state === 'dropped') refuse('not_found', `Filter ${id} was dropped. Use another filter.`, { field });
     if (state === 'archived') {
       refuse(

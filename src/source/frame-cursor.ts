@@ -248,7 +248,7 @@ export class FrameCursor {
 
   /** How many rows the caller may skip with `takeRows`. They are visible frames with ascending offsets. */
   get rowsAhead(): number {
-    return this.rows.ahead(this.#options.lastOffset);
+    return this.rows.ahead(this.#options);
   }
 
   /** Advances by `count` rows (1 to `rowsAhead`). The last of them becomes the current frame. */

@@ -1,6 +1,7 @@
 /** The frames that the kernel has parsed ahead of the cursor, as rows of its frame table. */
 import type { FrameTable, Kernel } from '../core/kernel.js';
 import type { Frame, FrameReader } from '../segment/frame.js';
+import type { CursorOptions } from './cursor-place.js';
 
 export class FrameRows {
   /** Null without a kernel. There are never any rows then. */
@@ -37,7 +38,8 @@ export class FrameRows {
   }
 
   /** How many rows from `next` on are at or below `lastOffset`. 0 until the first row has been returned. */
-  ahead(lastOffset: number): number {
+  ahead({ lastOffset }: CursorOptions): number {
+    // PERF: passed on its own, so large a number would be allocated on the heap in every call.
     if (this.next === 0) return 0;
     const { offsets } = this.table!;
     let end = this.count;
