@@ -6,6 +6,7 @@
  * - Only the configured algorithm is accepted, and all keys are checked against it at startup. A token's header can't
  *   choose how the token is verified.
  * - Keys come only from the configuration. Keys and key URLs inside a token are ignored.
+ * - A key of a JWK set that is meant for encryption or for another algorithm verifies nothing.
  * - A token without `exp` is refused.
  * - A token allows only what its claims grant.
  */
@@ -29,7 +30,7 @@ import { Refusal, refuse } from '../core/error-codes.js';
 /** The `auth.jwt_*` settings. */
 export type TokenConfig = NonNullable<Config['auth']['jwt']>;
 
-/** The most keys in a JWK set. This is plenty for rotation, and each key may be tried for every token. */
+/** The most usable keys in a JWK set. This is plenty for rotation, and each key may be tried for every token. */
 const KEYS_MAX = 16;
 
 /** Shortest RSA modulus in bits that the algorithm allows. */
@@ -180,20 +181,42 @@ async function readKeys({ algorithm, key: text }: TokenConfig): Promise<Verifyin
 
 async function readJwks(text: string, algorithm: TokenConfig['algorithm']): Promise<VerifyingKey[]> {
   const keys: VerifyingKey[] = [];
+  let firstMisfit: string | undefined;
   for (const [place, jwk] of jwksIn(text).entries()) {
-    if (jwk['kty'] !== KINDS[algorithm])
-      refuseKey(`key ${place} must have "kty": "${KINDS[algorithm]}" for ${algorithm}`);
     if (jwk['kty'] !== 'oct' && 'd' in jwk) refuseKey(`key ${place} is a private key: configure only the public key`);
+    const lack = lackOf(jwk, algorithm);
+    if (lack !== undefined) {
+      firstMisfit ??= `key ${place} must have ${lack}`;
+      continue;
+    }
+    if (keys.length === KEYS_MAX) refuseKey(`expected 1 to ${KEYS_MAX} keys for ${algorithm}, given more`);
     const { kid } = jwk;
     try {
-      const key = fitting((await importJWK({ ...jwk, alg: algorithm })) as CryptoKey | Uint8Array);
+      // Web Crypto refuses a public key whose `key_ops` also lists "sign".
+      const key = fitting((await importJWK({ ...jwk, alg: algorithm, key_ops: ['verify'] })) as CryptoKey | Uint8Array);
       keys.push({ kid: typeof kid === 'string' ? kid : undefined, key });
     } catch (thrown) {
       if (thrown instanceof Refusal) throw thrown;
       refuseKey(`key ${place} is not a valid ${algorithm} key`);
     }
   }
+  if (keys.length === 0) {
+    refuseKey(`expected 1 to ${KEYS_MAX} keys for ${algorithm}, given none: ${firstMisfit ?? 'the set is empty'}`);
+  }
   return keys;
+}
+
+/**
+ * Returns what a key would need to verify this algorithm's signatures, or `undefined` if it can (RFC 7517 §4). Identity
+ * providers publish all their keys in one set, so keys for other purposes are normal.
+ */
+function lackOf(jwk: Record<string, unknown>, algorithm: TokenConfig['algorithm']): string | undefined {
+  const { kty, crv, use = 'sig', key_ops = ['verify'], alg = algorithm } = jwk;
+  if (kty !== KINDS[algorithm]) return `"kty": "${KINDS[algorithm]}"`;
+  if (algorithm === 'ES256' && crv !== 'P-256') return '"crv": "P-256"';
+  if (use !== 'sig') return '"use": "sig"';
+  if (!Array.isArray(key_ops) || !key_ops.includes('verify')) return '"verify" in "key_ops"';
+  return alg === algorithm ? undefined : `"alg": "${algorithm}"`;
 }
 
 function jwksIn(text: string): Record<string, unknown>[] {
@@ -208,8 +231,6 @@ function jwksIn(text: string): Record<string, unknown>[] {
   if (!Array.isArray(keys) || !keys.every((key) => typeof key === 'object' && key !== null)) {
     return refuseKey('a JWK set must have the form {"keys": [ … ]}');
   }
-  if (keys.length < 1 || keys.length > KEYS_MAX)
-    return refuseKey(`expected 1 to ${KEYS_MAX} keys, given ${keys.length}`);
   return keys as Record<string, unknown>[];
 }
 

@@ -180,6 +180,33 @@ describe('confusions', () => {
 describe('a key set', () => {
   const jwks = async (...keys: object[]): Promise<string> => JSON.stringify({ keys: await Promise.all(keys) });
 
+  it('may hold keys of other kinds and curves, which do not count towards its limit', async () => {
+    const others = [generateKeyPairSync('ed25519'), generateKeyPairSync('ec', { namedCurve: 'P-384' })];
+    const known = [...others, rsa, ec].map(({ publicKey }) => exportJWK(publicKey));
+    const set = await jwks(...Array.from({ length: 16 }, () => ({ kty: 'future' })), ...known);
+    for (const [algorithm, { privateKey }] of [
+      ['RS256', rsa],
+      ['ES256', ec],
+    ] as const) {
+      const reader = await open(algorithm, set);
+      expect((await reader.callerOf(await sign(algorithm, privateKey))).name).toBe('broker-1');
+    }
+    const tooMany = await jwks(...Array.from({ length: 17 }, () => exportJWK(rsa.publicKey)));
+    expect(await startRefusal(open('RS256', tooMany))).toContain('1 to 16');
+  });
+
+  it.each([{ use: 'enc' }, { key_ops: ['encrypt'] }, { alg: 'RSA-OAEP' }, { alg: 'PS256' }])(
+    'verifies nothing with a key that has %j',
+    async (purpose) => {
+      const other = { ...(await exportJWK(otherRsa.publicKey)), ...purpose };
+      const own = { ...(await exportJWK(rsa.publicKey)), use: 'sig', key_ops: ['sign', 'verify'], alg: 'RS256' };
+      const reader = await open('RS256', await jwks(other, own));
+      expect((await reader.callerOf(await sign('RS256', rsa.privateKey))).name).toBe('broker-1');
+      expect(await refusalOf(reader, await sign('RS256', otherRsa.privateKey))).toBe(INVALID);
+      expect(await startRefusal(open('RS256', await jwks(other)))).toContain(`"${Object.keys(purpose)[0]}"`);
+    },
+  );
+
   it('takes every key of it, picked by name where both sides name one', async () => {
     const [first, second] = [await exportJWK(rsa.publicKey), await exportJWK(otherRsa.publicKey)];
     const reader = await open('RS256', await jwks({ ...first, kid: 'new' }, { ...second, kid: 'old' }));
