@@ -8,6 +8,7 @@
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
 import type { ProblemDocument } from '../wire/problem.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
+import { retryAfterMsOf } from './retry-after.js';
 import { SYSTEM_TIMER, type Timer } from './timer.js';
 import { wireText } from './wire-text.js';
 
@@ -206,17 +207,19 @@ export function isRetryable(error: unknown): error is WinnowError {
 
 /** Returns the wait before the next attempt. It doubles each time, and is at least what the service asks for. */
 export function backOffMs(attempts: number, error: WinnowError): number {
-  const asked = error instanceof ServiceError ? (error.retryAfterMs ?? 0) : 0;
+  const asked = error instanceof ServiceError || error instanceof ConnectionError ? (error.retryAfterMs ?? 0) : 0;
   return Math.max(asked, Math.min(BACK_OFF_MS * 2 ** (attempts - 1), BACK_OFF_MS_MAX));
 }
 
 function refusalOf(response: Response, text: string): WinnowError {
-  const seconds = Number(response.headers.get('retry-after') ?? Number.NaN);
+  const retryAfterMs = retryAfterMsOf(response.headers);
   const problem = problemIn(text);
-  if (problem !== undefined) return new ServiceError(problem, Number.isFinite(seconds) ? seconds * 1000 : undefined);
+  if (problem !== undefined) return new ServiceError(problem, retryAfterMs);
   // The reply comes from a proxy, not from Winnow. The statuses below mean "try later".
   const message = `Got HTTP status ${response.status} without a Winnow error document. Check the address and any proxy in between.`;
-  return [408, 429, 502, 503, 504].includes(response.status) ? new ConnectionError(message) : new ReplyError(message);
+  return [408, 429, 502, 503, 504].includes(response.status)
+    ? new ConnectionError(message, {}, retryAfterMs)
+    : new ReplyError(message);
 }
 
 function problemIn(text: string): ProblemDocument | undefined {

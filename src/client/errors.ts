@@ -37,9 +37,12 @@ export class ServiceError extends WinnowError {
 /** The service was unreachable, didn't answer in time, or its reply was cut off. The outcome is unknown. */
 export class ConnectionError extends WinnowError {
   override readonly name = 'ConnectionError';
+  /** How long a proxy asks the client to wait before the next attempt. */
+  readonly retryAfterMs: number | undefined;
 
-  constructor(message: string, options: ErrorOptions = {}) {
+  constructor(message: string, options: ErrorOptions = {}, retryAfterMs?: number) {
     super('unavailable', message, { ...options, retryable: true });
+    this.retryAfterMs = retryAfterMs;
   }
 }
 

@@ -6,7 +6,7 @@
  * - No input is silently ignored. For example, an unknown query parameter is an error.
  * - An impossible name or id in the path is refused without a catalog lookup.
  */
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import type { GroupKey, ListQuery } from '../catalog/catalog.js';
 import { LIST_PAGE_MAX } from '../core/catalog-limits.js';
@@ -26,6 +26,10 @@ const ID_MAX = 0xffffffff;
 
 const OPERATION_IDS = 1n << 128n;
 const OPERATION_ID_PATTERN = /^[1-9][0-9]{0,38}$/;
+const UUID_PATTERN = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+
+/** A string of a structured header (RFC 8941 §3.3.3) that isn't empty: printable ASCII, with `"` and `\` escaped. */
+const QUOTED_PATTERN = /^"((?:[ !#-[\]-~]|\\["\\])+)"$/;
 
 /** Returns the group in a path `…/:stream/:topic/:group`. Checks the names like {@link topicOf}. */
 export function groupOf(request: FastifyRequest): GroupKey {
@@ -85,23 +89,42 @@ export function operationOf(request: FastifyRequest): string {
  * both are given and differ.
  */
 export function operationIdOf(request: FastifyRequest, inBody: string | number | undefined): string {
-  const inHeader = request.headers['idempotency-key'];
+  const key = request.headers['idempotency-key'];
+  const inHeader = typeof key === 'string' ? idOfKey(key) : undefined;
   const field = '/operation_id';
   const wanted = 'a whole number from 1 to 2^128-1 in decimal digits, such as "1001"';
-  if (inHeader !== undefined && !(typeof inHeader === 'string' && isOperationId(inHeader))) {
-    refuse('invalid_request', `The Idempotency-Key header must be ${wanted}.`);
+  if (key !== undefined && inHeader === undefined) {
+    refuse('invalid_request', `The Idempotency-Key header must be a UUID, a text in double quotes, or ${wanted}.`);
   }
-  if (inBody === undefined) return inHeader === undefined ? newOperationId() : String(inHeader);
+  if (inBody === undefined) return inHeader ?? newOperationId();
   const id = String(inBody);
   if (!isOperationId(id)) refuse('invalid_request', `${field} must be ${wanted}.`, { field });
   if (inHeader !== undefined && inHeader !== id) {
     refuse(
       'invalid_request',
-      `${field} is ${id}, but the Idempotency-Key header is ${inHeader}. Send only one of them.`,
+      `${field} is ${id}, but the Idempotency-Key header means ${inHeader}. Send only one of them.`,
       { field, given: id },
     );
   }
   return id;
+}
+
+/**
+ * Returns the operation id that an `Idempotency-Key` stands for. A number or a UUID is its own id, with or without
+ * quotes. Any other quoted text is hashed. Outcomes are stored under these ids, so the mapping must never change.
+ */
+function idOfKey(key: string): string | undefined {
+  const quoted = QUOTED_PATTERN.exec(key)?.[1];
+  const text = quoted ?? key;
+  if (isOperationId(text)) return text;
+  if (UUID_PATTERN.test(text)) return idOfHex(text.replaceAll('-', ''));
+  return quoted === undefined ? undefined : idOfHex(createHash('sha256').update(quoted).digest('hex').slice(0, 32));
+}
+
+/** Returns 32 hex digits as an operation id, or `undefined` for zero. */
+function idOfHex(hex: string): string | undefined {
+  const id = BigInt(`0x${hex}`);
+  return id === 0n ? undefined : String(id);
 }
 
 function isOperationId(text: string): boolean {
@@ -109,8 +132,7 @@ function isOperationId(text: string): boolean {
 }
 
 function newOperationId(): string {
-  const id = BigInt(`0x${randomBytes(16).toString('hex')}`);
-  return id === 0n ? newOperationId() : String(id);
+  return idOfHex(randomBytes(16).toString('hex')) ?? newOperationId();
 }
 
 /** Returns the query parameters. Throws `invalid_request` for an unknown or repeated one. */

@@ -77,7 +77,10 @@ const CHANGE_HEADERS = {
   type: 'object',
   properties: {
     ...SHARD_HEADER.properties,
-    'idempotency-key': { type: 'string', description: 'An alternative to `operation_id` in the body.' },
+    'idempotency-key': {
+      type: 'string',
+      description: 'An alternative to `operation_id` in the body: that number, a UUID, or a text in double quotes.',
+    },
     ...MATCH_HEADER,
   },
 };

@@ -172,7 +172,7 @@ describe('a call', () => {
     );
     expect(await winnow.capabilities()).toEqual({ engine: 'kernel' });
     expect(seen).toEqual(Array.from({ length: 3 }, () => ['Bearer k', 'broker-1']).flat());
-    expect(waits).toEqual([3000, 400]);
+    expect(waits).toEqual([3000, 3000]);
   });
 
   it('ends where the service stays silent', async () => {

@@ -266,6 +266,9 @@ describe('a change', () => {
 
   it.each<[string, Record<string, string>, unknown]>([
     ['0', { 'idempotency-key': '0' }, undefined],
+    ['an empty text', { 'idempotency-key': '""' }, undefined],
+    ['two texts', { 'idempotency-key': '"a", "b"' }, undefined],
+    ['the nil UUID', { 'idempotency-key': '00000000-0000-0000-0000-000000000000' }, undefined],
     ['a text', { 'idempotency-key': 'abc' }, undefined],
     ['more than 128 bits', { 'idempotency-key': String(2n ** 128n) }, undefined],
     ['more than 128 bits in the body', {}, String(2n ** 128n)],
@@ -276,6 +279,22 @@ describe('a change', () => {
     const { status, json } = await call('POST', '/v1/filters', body, headers);
     expect([status, json.code]).toEqual([400, 'invalid_request']);
     expect((await call('GET', '/v1/filters?name_contains=never')).json.filters).toEqual([]);
+  });
+});
+
+describe('an Idempotency-Key', () => {
+  const uuid = '8e03978e-40d5-43e8-bc93-6894a57f9324';
+  it.each([
+    ['"4711"', '4711', 4711n],
+    [uuid, `"${uuid.toUpperCase()}"`, 0x8e03978e40d543e8bc936894a57f9324n],
+    // The first half of the SHA-256 of "abc".
+    ['"abc"', '"abc"', 0xba7816bf8f01cfea414140de5dae2223n],
+  ])('%s names the same operation as %s', async (key, again, id) => {
+    const body = { name: `key-${id}`, filter: filterOn('a') };
+    const { json } = await call('POST', '/v1/filters', body, { 'idempotency-key': key });
+    expect(json).toMatchObject({ status: 'applied', operation_id: String(id) });
+    expect((await call('POST', '/v1/filters', body, { 'idempotency-key': again })).json).toEqual(json);
+    expect((await call('GET', `/v1/operations/${id}`)).json).toEqual(json);
   });
 });
 
