@@ -6,7 +6,6 @@
  * runs one slice. Only then does the socket open.
  */
 import { randomBytes } from 'node:crypto';
-import { availableParallelism } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Config } from './config/config.js';
 import { CODEC_NAMES } from './core/codecs.js';
@@ -27,9 +26,11 @@ import { DIALECTS } from './filter/dialect/dialects.js';
 import { isGuarded } from './http/access.js';
 import { buildApp } from './http/app.js';
 import { KeyRing } from './http/key-ring.js';
+import { Listener } from './http/listen.js';
 import { faultPlace, type Log } from './http/log.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { engineOf, loadModules } from './pool/modules.js';
+import { usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
 import { Policies } from './run/policies.js';
 import { type Runtime, startRuntime } from './runtime.js';
@@ -98,7 +99,7 @@ export async function startService(config: Config, options: ServiceOptions): Pro
 /** Starts a service with `options.catalog`, or with no catalog if that is absent. */
 async function startWithCatalog(config: Config, options: ServiceOptions): Promise<Service> {
   const { log } = options;
-  const workers = config.pool.workers === 0 ? availableParallelism() : config.pool.workers;
+  const workers = config.pool.workers === 0 ? usableProcessors() : config.pool.workers;
   const { folder } = config.schemas;
   const schemas = folder === '' ? [] : readSchemaFolder(folder);
   const modules = await loadModules(config.pool.engine, options.modulesUrl);
@@ -157,14 +158,15 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
       'no API keys are configured: anyone who can reach this address can scan and read every store',
     );
   }
+  const listener = new Listener(app, log);
   const stop = async (graceMs: number): Promise<void> => {
-    await stopService(app, runtime, graceMs);
+    await stopService(app, listener, runtime, graceMs);
     await runtime.close();
     metrics.close();
     loopDelays.disable();
   };
   try {
-    const address = await app.listen({ host: config.http.host, port: config.http.port });
+    const address = await listener.open(config.http);
     let closed: Promise<void> | undefined;
     const graceMs = options.graceMs ?? SHUTDOWN_GRACE_MS - GRACE_MARGIN_MS;
     const renewKeys = (renewed: readonly ApiKey[]): void => {
@@ -213,11 +215,15 @@ function continuationKeys(config: Config, log: Log): readonly Uint8Array[] {
   return [randomBytes(32)];
 }
 
-async function stopService(app: App, { runner, pool }: Runtime, graceMs: number): Promise<void> {
-  const { server } = app;
+async function stopService(
+  { server }: App,
+  listener: Listener,
+  { runner, pool }: Runtime,
+  graceMs: number,
+): Promise<void> {
   // Stop accepting connections, and tell the running scans to end.
   const drained = runner.drain();
-  const closed = app.close();
+  const closed = listener.close();
   const idle = setInterval(() => server.closeIdleConnections(), IDLE_CHECK_MS);
   let grace: NodeJS.Timeout | undefined;
   const isOver = new Promise<void>((resolve) => {

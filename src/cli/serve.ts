@@ -27,6 +27,8 @@ export function register(program: Command): void {
 }
 
 async function serve(file: string | undefined): Promise<void> {
+  // This comes first, because the signal ends a process that doesn't listen for it.
+  const startRenewing = queueRenewals();
   // Loaded here, so that the other commands do not pay for the network and the router.
   const [{ loadConfig }, { faultPlace, openLog }, { startService }, { default: closeWithGrace }] = await Promise.all([
     import('../config/load.js'),
@@ -55,12 +57,12 @@ async function serve(file: string | undefined): Promise<void> {
     .on('error', (fault) => log.error({ fault: faultPlace(fault) }, 'standard output is lost'));
   try {
     const service = await startService(config, { log });
-    process.on(RENEW_SIGNAL, () => {
-      // A configuration that is refused changes nothing: the keys stay as they are.
-      const renewed = load().then((read) => service.renewKeys(read.auth.keys));
-      renewed.catch((thrown: unknown) =>
-        log.error({ fault: messageOf(thrown) }, 'the keys of callers stay as they were'),
-      );
+    startRenewing(async () => {
+      try {
+        service.renewKeys((await load()).auth.keys);
+      } catch (thrown) {
+        log.error({ fault: messageOf(thrown) }, 'the keys of callers stay as they were');
+      }
     });
     closeWithGrace({ delay: SHUTDOWN_GRACE_MS, logger: false, skip: [RENEW_SIGNAL] }, async ({ err, signal }) => {
       if (err !== undefined) log.error({ fault: faultPlace(err) }, 'fatal fault');
@@ -72,6 +74,27 @@ async function serve(file: string | undefined): Promise<void> {
   } catch (thrown) {
     await notStarted(log, thrown);
   }
+}
+
+/** Reloads the keys. It must not reject. */
+type Renew = () => Promise<void>;
+
+/**
+ * Listens for the reload signal. Signals wait until the returned function is told how to reload. Reloads run one at a
+ * time, so that a slow read of an old file can't bring back a key that a newer file removed.
+ */
+function queueRenewals(): (renew: Renew) => void {
+  let start!: (renew: Renew) => void;
+  let queue = new Promise<Renew>((resolve) => {
+    start = resolve;
+  });
+  process.on(RENEW_SIGNAL, () => {
+    queue = queue.then(async (renew) => {
+      await renew();
+      return renew;
+    });
+  });
+  return start;
 }
 
 async function notStarted(log: Log & { flush(): Promise<void> }, thrown: unknown): Promise<void> {

@@ -29,6 +29,7 @@ export class Connections {
   private readonly atWork = new WeakMap<Socket, Set<RequestTrace>>();
   /** When a connection was opened, or its last reply ended. */
   private readonly idleSinceMs = new WeakMap<Socket, number>();
+  private open = 0;
   private dropped = 0;
   private dropsLoggedAtMs = -Infinity;
 
@@ -54,9 +55,17 @@ export class Connections {
 
   /** Applies the connection limit and starts tracking connections. */
   watch(server: Server): void {
-    server.maxConnections = this.config.connectionsMax;
-    server.on('connection', (socket) => this.idleSinceMs.set(socket, this.clock.nowMs()));
-    server.on('drop', () => this.noteDrop());
+    // `server.maxConnections` would miss the connections that `listen.ts` hands over from other addresses.
+    server.on('connection', (socket) => {
+      if (this.open >= this.config.connectionsMax) {
+        socket.destroy();
+        this.noteDrop();
+        return;
+      }
+      this.open += 1;
+      socket.once('close', () => (this.open -= 1));
+      this.idleSinceMs.set(socket, this.clock.nowMs());
+    });
   }
 
   /** Tracks a request on its connection until its reply closes. */
