@@ -67,6 +67,8 @@ describe('a partition', () => {
       await client.produce({ topic, records: [{ value: 'a' }, { value: 'b' }], transaction: 'same' });
       await client.endTransaction('same', end);
     }
+    // The broker writes a transaction's marker after it has answered.
+    await expect.poll(async () => (await open(topic)).end(signal), { timeout: 30_000 }).toBe(9);
     const { aborted, nextOffset } = await (await open(topic)).read(0, BROKER_PIECE_BYTES, signal);
     expect(nextOffset).toBe(9);
     expect(aborted).toMatchObject([

@@ -3,6 +3,8 @@
  * missing refuses.
  */
 import { describe, expect, it } from 'vitest';
+import { refuse } from '../../src/core/error-codes.js';
+import type { ScanRequest } from '../../src/wire/scan-request.js';
 import { refusal, revisionOf } from '../support/fake-catalog.js';
 import { GroupReads } from '../support/group-reads.js';
 import { filterText } from '../support/scan-requests.js';
@@ -296,4 +298,11 @@ describe('kept policies', () => {
     await reads.page(read);
     expect(reads.counts).toMatchObject({ 'confirmation failed': 1, 'lookup ok': 2, 'filtered catalog': 2 });
   });
+});
+
+it.each(['active', 'archived', 'dropped'] as const)("a stranger can't tell that a filter is %s", async (state) => {
+  const reads = new GroupReads();
+  reads.catalog.save({ ...REVISION, enabled: false }, state);
+  const request = { filters: [{ id: 'f', revision: { filter_id: 7, revision: 3 } }] } as ScanRequest;
+  await expect(reads.policies.resolve(request, () => refuse('forbidden', 'not yours'))).rejects.toThrow('not yours');
 });
