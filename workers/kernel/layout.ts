@@ -64,13 +64,16 @@ export const AVRO_SLOTS_BYTES: usize = 512 * KIB;
 export const PROTOBUF_IMAGE_AT: usize = AVRO_SLOTS_AT + AVRO_SLOTS_BYTES;
 export const PROTOBUF_IMAGE_BYTES: usize = 32 * 1024 * KIB;
 export const PROTOBUF_SLOTS_AT: usize = PROTOBUF_IMAGE_AT + PROTOBUF_IMAGE_BYTES;
-export const PROTOBUF_SLOTS_BYTES: usize = 64 * KIB;
+export const PROTOBUF_SLOTS_BYTES: usize = 512 * KIB;
 /** The text of an integer or boolean map key, which has at most 20 characters. */
 export const PROTOBUF_KEY_AT: usize = PROTOBUF_SLOTS_AT + PROTOBUF_SLOTS_BYTES;
 export const PROTOBUF_KEY_BYTES: usize = 64;
-/** The stack of groups, and a link for every two bytes of a payload: see `protobuf-chains.ts`. */
+/**
+ * The stack of groups, and a link for every two bytes of a payload: see `protobuf-chains.ts`. The stack has room for a
+ * payload of 1 MiB with any schema, and for any payload if no message has more than 4,096 fields.
+ */
 export const PROTOBUF_GROUPS_AT: usize = PROTOBUF_KEY_AT + PROTOBUF_KEY_BYTES;
-export const PROTOBUF_GROUPS_BYTES: usize = 8 * 1024 * KIB;
+export const PROTOBUF_GROUPS_BYTES: usize = 8 * 1024 * KIB + 16 * KIB;
 export const PROTOBUF_LINKS_AT: usize = PROTOBUF_GROUPS_AT + PROTOBUF_GROUPS_BYTES;
 export const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 /** Hash tables for the keys of maps: see `protobuf-merged.ts`. */

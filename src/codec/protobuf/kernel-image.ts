@@ -55,10 +55,14 @@ export function protobufImage(
     tables.finish();
     bySchema.push(places.bySlot);
     if (image.bytes.length > regions.PROTOBUF_IMAGE_BYTES.value) return null;
-    if ((depthMax + 1) * (tables.widest + SPARE_GROUPS) * GROUP_BYTES > regions.PROTOBUF_GROUPS_BYTES.value)
-      return null;
+    if (stackBytes(depthMax + 1, tables.widest, limits) > regions.PROTOBUF_GROUPS_BYTES.value) return null;
   }
   return { bytes: image.bytes.slice(), names, places: bySchema };
+}
+
+/** Returns the largest size of the stack of groups. Only written fields have one, and each takes two bytes or more. */
+function stackBytes(levels: number, widest: number, { maxPayloadBytes }: DecoderLimits): number {
+  return (Math.min(levels * widest, maxPayloadBytes / 2) + levels * SPARE_GROUPS) * GROUP_BYTES;
 }
 
 function newBudget(): (words: number) => void {

@@ -147,7 +147,9 @@ export class MessageTables {
     const implicit = sorted.filter(({ presence }) => presence === 'implicit');
     const list = image.add(implicit.map((field) => fields.get(field)!.address));
     const defaults = image.add([list, list + implicit.length * 4], DEFAULTS_WORDS);
-    const bits = required <= REQUIRED_BITS ? 2 ** required - 1 : NEVER_COMPLETE;
+    // A member of a oneof can be replaced after its bit was set.
+    const mayLoseOne = sorted.some(({ presence, oneof }) => presence === 'required' && oneof >= 0);
+    const bits = required <= REQUIRED_BITS && !mayLoseOne ? 2 ** required - 1 : NEVER_COMPLETE;
     const head = [bits, required, dense, sparse.length, image.add(sparse), defaults];
     this.widest = Math.max(this.widest, sorted.length);
     return { head, rowCount: dense + sparse.length, fields };

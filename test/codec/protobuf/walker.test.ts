@@ -1,7 +1,15 @@
 /** The Protobuf walker as an interface: slots of schemas that it goes between, elements, memory, and bounds. */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { FieldDescriptorProto_Label, FieldDescriptorProto_Type, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
 import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import { PROTOBUF_PLAN_WORDS_MAX } from '../../../src/core/limits.js';
+import { compileProtobuf } from '../../../src/codec/protobuf/schema.js';
+import {
+  FILTERS_PER_SCAN_MAX,
+  PAYLOAD_BYTES_CEILING,
+  PAYLOAD_BYTES_MAX,
+  PROTOBUF_PLAN_WORDS_MAX,
+} from '../../../src/core/limits.js';
 import { comparePaths, type Path } from '../../../src/core/path.js';
 import {
   SLOT_ARRAY,
@@ -271,11 +279,42 @@ describe('map keys', () => {
   );
 });
 
+describe('a required member of a oneof', () => {
+  it('is missing once another member has replaced it', () => {
+    const field = { type: FieldDescriptorProto_Type.INT32, oneofIndex: 0 };
+    const fields = [
+      { ...field, name: 'a', number: 1, label: FieldDescriptorProto_Label.REQUIRED },
+      { ...field, name: 'b', number: 2 },
+    ];
+    const file = { name: 'm.proto', messageType: [{ name: 'M', oneofDecl: [{ name: 'o' }], field: fields }] };
+    const set = toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: [file] }));
+    const trial = new ProtobufTrial([compileProtobuf(set, 'M')], [['a']], LIMITS);
+    expect(trial.check(bytesOf('1001 0801'))).toBe(NO_REASON);
+    expect(trial.check(bytesOf('0801 1001'))).toBe(MALFORMED);
+  });
+});
+
 describe('plans', () => {
+  const elementPaths = (length: number) => Array.from({ length }, (_, index): Path => ['l', index]);
+  const isOnKernel = ({ slots }: CopyingWalker) => slots.kinds.buffer === kernelTape().past.buffer;
+
   it('with more paths than the kernel has slots give the same values', () => {
     const schema = compileProtoText('message M { repeated int32 l = 1; }', 'M');
-    const paths = Array.from({ length: 3000 }, (_, index): Path => ['l', index]);
+    const paths = elementPaths(21_000);
+    expect(isOnKernel(new CopyingWalker(paths, LIMITS, [schema]))).toBe(false);
     expect(new ProtobufTrial([schema], [['l'], ...paths], LIMITS).check(bytesOf('0801 0802'))).toBe(NO_REASON);
+  });
+
+  it('stay on the kernel if each filter of the largest scan has five paths of its own', () => {
+    const schema = compileProtoText('message M { repeated int32 l = 1; }', 'M');
+    expect(isOnKernel(new CopyingWalker(elementPaths(5 * FILTERS_PER_SCAN_MAX), LIMITS, [schema]))).toBe(true);
+  });
+
+  it('stay on the kernel with messages of any width, unless a payload could set all fields at every level', () => {
+    const fields = Array.from({ length: 4200 }, (_, index) => `int32 f${index} = ${index + 1};`);
+    const schema = compileProtoText(`syntax = "proto3"; message M { M m = 5000; ${fields.join('')} }`, 'M');
+    const walkerFor = (maxPayloadBytes: number) => new CopyingWalker([], { maxPayloadBytes, maxDepth: 127 }, [schema]);
+    expect([PAYLOAD_BYTES_MAX, PAYLOAD_BYTES_CEILING].map(walkerFor).map(isOnKernel)).toEqual([true, false]);
   });
 
   it('are bounded: paths through messages of many fields are refused together with their schema', () => {
