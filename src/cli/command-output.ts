@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { problemOf, refuse, type Problem } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits.js';
+import { readToEnd } from './read-to-end.js';
 
 /** Exit code of a command that failed, as in grep. */
 export const EXIT_TROUBLE = 2;
@@ -24,7 +25,7 @@ export const STANDARD_OUTPUT: CommandOutput = {
 /** Reads a file, or standard input for `-`. Refuses with `not_found` and the operating system's reason. */
 export function readWhole(file: string): Buffer {
   try {
-    return readFileSync(file === '-' ? 0 : file);
+    return file === '-' ? readToEnd(0) : readFileSync(file);
   } catch (thrown) {
     const isMissing = (thrown as NodeJS.ErrnoException).code === 'ENOENT';
     return refuse(
