@@ -153,10 +153,10 @@ export interface Operation {
   readonly caller: string;
   readonly mutation: Mutation;
   /**
-   * Rejects the mutation with `conflict` unless its filter or group has this `changed_at`. It isn't compared on a
-   * retry, because the first attempt has already changed the value.
+   * Rejects the mutation with `conflict` unless the `changed_at` of its filter or group is one of these. It isn't
+   * compared on a retry, because the first attempt has already changed the value.
    */
-  readonly if_changed_at?: number;
+  readonly if_changed_at?: readonly number[];
   /**
    * For a reset to `latest` or a timestamp: the offset to store, as found in the log, or null to start at the first
    * record. A reset to an explicit offset uses only the log identity. It isn't compared on a retry, because the log may

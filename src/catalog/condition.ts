@@ -9,19 +9,23 @@ import { findGroupRow } from './groups.js';
 import { integerOf } from './rows.js';
 
 /**
- * Throws `conflict` unless the mutation's group or filter was last changed at `changedAt`. A missing object is left for
- * the mutation to report, unless the mutation would create it.
+ * Throws `conflict` unless the mutation's group or filter was last changed at one of `positions`. A missing object is
+ * left for the mutation to report, unless the mutation would create it.
  */
-export async function checkUnchanged(sql: Sql, mutation: Mutation, changedAt: number | undefined): Promise<void> {
-  if (changedAt === undefined) return;
+export async function checkUnchanged(
+  sql: Sql,
+  mutation: Mutation,
+  positions: readonly number[] | undefined,
+): Promise<void> {
+  if (positions === undefined) return;
   const given = await lastChange(sql, mutation);
   const isMaking = mutation.kind === 'register' || mutation.kind === 'create_group';
-  if (given === changedAt || (given === undefined && !isMaking)) return;
+  if (given === undefined ? !isMaking : positions.includes(given)) return;
   refuse(
     'conflict',
     'If-Match does not match: the object has changed or does not exist. Fetch it again and use its new ETag.',
     {
-      limit: changedAt,
+      limit: positions[0] ?? 0,
       given: given ?? 0,
     },
   );

@@ -12,7 +12,7 @@ import type { Action, Resource } from '../config/permission.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import type { AppOptions } from './app-options.js';
 import { operationIdOf } from './catalog-request.js';
-import { etagOf, wantedPosition } from './etag.js';
+import { etagOf, tagReply, wantedPositions } from './etag.js';
 import { sendObject } from './routes-filters.js';
 
 /** A requested change and the permission that it requires. */
@@ -54,13 +54,13 @@ export async function applyChange(
   const operation_id = operationIdOf(request, inBody);
   try {
     const wanted = await mutation();
-    const position = wantedPosition(request, 'group' in wanted);
+    const positions = wantedPositions(request, 'group' in wanted);
     const isNew = locate !== undefined && (await firstOutcome(request, catalog, operation_id)) === undefined;
     const operation = {
       operation_id,
       caller: callerOf(request),
       mutation: wanted,
-      ...(position === undefined ? {} : { if_changed_at: position }),
+      ...(positions === undefined ? {} : { if_changed_at: positions }),
       ...(isNew ? { located: await locate() } : {}),
     };
     const outcome = await catalog.apply(operation, () => request.trace.permit(actions, resource));
@@ -79,7 +79,7 @@ export function sendOutcome(request: FastifyRequest, reply: FastifyReply, outcom
     // A rejection is final for this operation id. Trying again requires a new id.
     throw new Refusal({ ...problem, retryable: false, operation_id, catalog_position });
   }
-  if ('changed_at' in outcome.result) reply.header('etag', etagOf(outcome.result.changed_at));
+  if ('changed_at' in outcome.result) tagReply(request, reply, etagOf(outcome.result.changed_at));
   return sendObject(request, reply, outcome);
 }
 

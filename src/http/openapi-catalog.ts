@@ -71,7 +71,7 @@ export const CATALOG_SCHEMAS: readonly NamedSchema[] = [
 ];
 
 const MATCH_HEADER = {
-  'if-match': { type: 'string', description: 'Fail with `conflict` unless the object still has this ETag.' },
+  'if-match': { type: 'string', description: 'Fail with `conflict` unless the object still has one of these ETags.' },
 };
 const CHANGE_HEADERS = {
   type: 'object',

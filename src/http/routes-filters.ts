@@ -87,6 +87,7 @@ export function takeBody(request: FastifyRequest): unknown {
 export function sendObject(request: FastifyRequest, reply: FastifyReply, body: object): FastifyReply {
   const type = objectReplyType(new Accept(request.headers.accept));
   if (type === undefined) throw new Refusal(notAcceptable(OBJECT_FORMS));
+  reply.header('vary', 'Accept');
   return reply.type(type).send(type === JSON_TYPE ? jsonText(body) : Buffer.from(encodeMsgpack(body)));
 }
 

@@ -78,7 +78,7 @@ it('a change on a condition is refused once the object was changed', async () =>
   const scene = await openScene();
   const { id, changed_at } = await scene.register('paid');
   const describe = (description: string) => ({ kind: 'describe', filter_id: id, description }) as const;
-  const seen = { if_changed_at: changed_at };
+  const seen = { if_changed_at: [changed_at] };
   expect(await scene.apply(describe('first'), seen)).toMatchObject({ status: 'applied' });
   expect(await scene.rejected(describe('second'), seen)).toMatchObject({ code: 'conflict', given: changed_at + 1 });
 });

@@ -299,6 +299,28 @@ describe('an Idempotency-Key', () => {
 });
 
 describe('an ETag', () => {
+  it('differs between JSON and MessagePack, and either allows a change', async () => {
+    const path = `/v1/filters/${(await registered('two-forms')).id}`;
+    const packed = (held: string): Promise<Reply> =>
+      ask(service, { method: 'GET', path, headers: { accept: 'application/msgpack', 'if-none-match': held } });
+    const first = await packed((await call('GET', path)).headers.etag!);
+    expect(first).toMatchObject({ status: 200, headers: { vary: 'Accept' } });
+    const etag = first.headers.etag!;
+    expect(await packed(etag)).toMatchObject({ status: 304, headers: { etag, vary: 'Accept' } });
+    expect((await call('GET', path, undefined, { 'if-none-match': etag })).status).toBe(200);
+    expect((await call('PATCH', path, { description: 'a' }, { 'if-match': etag })).status).toBe(200);
+    expect((await call('PATCH', path, { description: 'b' }, { 'if-match': etag })).status).toBe(409);
+    expect((await call('GET', '/v1/filters')).headers.vary).toBe('Accept');
+  });
+
+  it('allows a change from any place in a list, unless it is weak', async () => {
+    const { id, changed_at } = await registered('tag-list');
+    const change = async (tags: string): Promise<number> =>
+      (await call('PATCH', `/v1/filters/${id}`, { description: 'new' }, { 'if-match': tags })).status;
+    expect(await change(`"0", W/"${changed_at}", "a,*,b"`)).toBe(409);
+    expect(await change(`"0", "a,b",, "${changed_at}" ,"999999"`)).toBe(200);
+  });
+
   it('spares a reader what it holds', async () => {
     const { id, changed_at } = await registered('held');
     const headers = { 'if-none-match': `"0", W/"${changed_at}"` };
