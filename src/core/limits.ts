@@ -23,12 +23,17 @@ export const DEPTH_MAX = 64;
 export const DEPTH_CEILING = 127;
 
 /**
- * The longest text that a `regex` is matched against. A match runs in WebAssembly and can't be interrupted. At 0.1–1
- * GB/s, an ordinary match of 64 KiB takes well under a millisecond. Linear time isn't always fast, though:
- * `[ab]*a[ab]{3600}c` keeps thousands of states alive on a text of a and b, and takes two seconds. `slice.kill_after`
- * ends such a match.
+ * The most work of one `regex` match, which can't be interrupted: bytes of text times the pattern's steps per byte.
+ * Most matches take a few nanoseconds a byte. If a text keeps every state alive, a step takes about 15 ns, so this is
+ * one second, half of `slice.kill_after`. A pattern of up to 64 steps reads 1 MiB.
  */
-export const REGEX_SUBJECT_BYTES_MAX = 64 * KIB;
+export const REGEX_WORK_MAX = 64 * MIB;
+
+/**
+ * Every `regex` reads this much text, whatever its size. `[ab]*a[ab]{3600}c` then takes two seconds on a text of a and
+ * b, and `slice.kill_after` ends the match.
+ */
+export const REGEX_SUBJECT_BYTES_FLOOR = 64 * KIB;
 
 /**
  * Canonical text of a `laser` filter in bytes (docs/contract/laser-filter.md §1), measured on the canonical form, not
@@ -296,7 +301,7 @@ export const BYTES_BETWEEN_CHECKS = 256 * KIB;
 /**
  * Filter evaluations between two checks of the clock, even within one record. A simple test takes well under a
  * microsecond; closing a page or running a regex over 64 KiB takes about 100. So 64 evaluations take under 7 ms, and
- * 4,096 filters can't stretch a 10 ms slice to the 2 s at which it is killed.
+ * 4,096 filters can't stretch a 10 ms slice to the 2 s at which it is killed. On a larger record, each one is checked.
  */
 export const EVALUATIONS_BETWEEN_CHECKS = 64;
 

@@ -56,3 +56,9 @@ export const REGEX_PROGRAM_COSTS = {
     },
   ],
 } as const;
+
+/**
+ * The steps that a search may take per byte of text, which REGEX_WORK_MAX bounds. A character, class, anchor or choice
+ * is one step. A class has many states, but only one of them is alive at a time. These parts measured slower.
+ */
+export const REGEX_STEPS = { search: 4, wordBoundary: 3 } as const;

@@ -9,8 +9,8 @@
  *
  * The costs are in `REGEX_PROGRAM_COSTS`. Time is linear in the pattern, and the nesting limit bounds the recursion.
  */
-import { REGEX_PROGRAM_COSTS } from '../core/regex-costs.js';
-import type { RefuseAt } from '../core/text-place.js';
+import { REGEX_PROGRAM_COSTS, REGEX_STEPS } from '../core/regex-costs.js';
+import { type RefuseAt, refuseIn } from '../core/text-place.js';
 import { matchAt, PatternClasses, refuseDeeper } from './pattern-classes.js';
 
 const { state, alternate } = REGEX_PROGRAM_COSTS;
@@ -18,6 +18,8 @@ const { state, alternate } = REGEX_PROGRAM_COSTS;
 /** The size of a piece of a pattern. A piece that matches only the empty text is built once, however often repeated. */
 interface Piece {
   readonly bytes: number;
+  /** The most work per byte of text (see `REGEX_STEPS`). */
+  readonly steps: number;
   readonly isEmptyWidth: boolean;
 }
 
@@ -26,7 +28,13 @@ interface Piece {
  * UTF-16 index into the pattern for syntax that is not portable or nests too deeply.
  */
 export function regexProgramBytes(pattern: string, caseInsensitive: boolean, refuseAt: RefuseAt): number {
-  return Math.min(new PatternWalk(pattern, caseInsensitive, refuseAt).whole(), Number.MAX_SAFE_INTEGER);
+  return Math.min(new PatternWalk(pattern, caseInsensitive, refuseAt).whole().bytes, Number.MAX_SAFE_INTEGER);
+}
+
+/** Returns the most steps that a search takes per byte of text. The pattern must have been validated. */
+export function regexSteps(pattern: string): number {
+  // Ignoring case turns a character into a class, which is one step too.
+  return REGEX_STEPS.search + new PatternWalk(pattern, false, refuseIn(pattern)).whole().steps;
 }
 
 class PatternWalk {
@@ -42,42 +50,47 @@ class PatternWalk {
     this.classes = new PatternClasses(pattern, caseInsensitive, refuseAt);
   }
 
-  whole(): number {
-    let { bytes } = this.alternation();
+  whole(): Piece {
+    const first = this.alternation();
+    let { bytes } = first;
     // Skip an unmatched `)`, which the engine will refuse, and check the rest for syntax that is not portable.
     while (this.at < this.pattern.length) {
       this.at += 1;
       bytes += this.alternation().bytes;
     }
-    return bytes;
+    return { ...first, bytes };
   }
 
   /** Reads alternatives up to a closing parenthesis or the end. */
   private alternation(): Piece {
     let arms = 0;
     let bytes = 0;
+    let steps = 0;
     let isEmptyWidth = true;
     do {
       if (arms > 0) this.at += 1;
       const arm = this.concatenation();
       arms += 1;
       bytes += arm.bytes;
+      steps += arm.steps;
       isEmptyWidth &&= arm.isEmptyWidth;
     } while (this.pattern[this.at] === '|');
     if (arms > 1) bytes += 2 * state + alternate * arms;
-    return { bytes, isEmptyWidth };
+    return { bytes, steps: arms > 1 ? steps + 1 : steps, isEmptyWidth };
   }
 
   private concatenation(): Piece {
     let bytes = 0;
+    let steps = 0;
     let isEmptyWidth = true;
     while (this.at < this.pattern.length && this.pattern[this.at] !== '|' && this.pattern[this.at] !== ')') {
       let piece = this.atom();
       for (let next = this.repetition(piece); next !== undefined; next = this.repetition(piece)) piece = next;
       bytes += piece.bytes;
+      steps += piece.steps;
       isEmptyWidth &&= piece.isEmptyWidth;
     }
-    return { bytes, isEmptyWidth };
+    return { bytes, steps, isEmptyWidth };
   }
 
   /** Applies the repetition at the current position to `piece`. Returns undefined if there is none. */
@@ -108,29 +121,30 @@ class PatternWalk {
       case '[': {
         const { end, bytes } = this.classes.bracket(start, this.depth);
         this.at = end;
-        return { bytes, isEmptyWidth: false };
+        return { bytes, steps: 1, isEmptyWidth: false };
       }
       case '^':
       case '$':
         this.at += 1;
-        return { bytes: state, isEmptyWidth: true };
+        return { bytes: state, steps: 1, isEmptyWidth: true };
       case '.':
         this.at += 1;
-        return { bytes: this.classes.anyButNewline, isEmptyWidth: false };
+        return { bytes: this.classes.anyButNewline, steps: 1, isEmptyWidth: false };
       case '\\': {
         const assertion = matchAt(/\\(?:[AzB<>]|b(?:\{(?:start|end)(?:-half)?\})?)/y, this.pattern, start);
         if (assertion !== null) {
           this.at += assertion[0].length;
-          return { bytes: state, isEmptyWidth: true };
+          const steps = /[Az]/.test(assertion[0]) ? 1 : REGEX_STEPS.wordBoundary;
+          return { bytes: state, steps, isEmptyWidth: true };
         }
         const { end, bytes } = this.classes.escape(start);
         this.at = end;
-        return { bytes, isEmptyWidth: false };
+        return { bytes, steps: 1, isEmptyWidth: false };
       }
       default: {
         const point = this.pattern.codePointAt(start)!;
         this.at += point > 0xffff ? 2 : 1;
-        return { bytes: this.classes.literal(point), isEmptyWidth: false };
+        return { bytes: this.classes.literal(point), steps: 1, isEmptyWidth: false };
       }
     }
   }
@@ -151,7 +165,7 @@ class PatternWalk {
     const inner = this.alternation();
     if (this.pattern[this.at] === ')') this.at += 1;
     this.depth -= 1;
-    return isPlain ? inner : { bytes: inner.bytes + 2 * state, isEmptyWidth: inner.isEmptyWidth };
+    return isPlain ? inner : { ...inner, bytes: inner.bytes + 2 * state, steps: inner.steps + 2 };
   }
 }
 
@@ -162,5 +176,6 @@ function repeated(piece: Piece, leastWanted: number, mostWanted: number): Piece 
   let bytes = least * piece.bytes;
   if (most === Infinity) bytes += (least === 0 ? piece.bytes : 0) + choice;
   else if (most > least) bytes += (most - least) * (piece.bytes + choice) + state;
-  return { bytes, isEmptyWidth: piece.isEmptyWidth || most === 0 };
+  const steps = most === Infinity ? Math.max(least, 1) * piece.steps + 1 : most * piece.steps + (most - least);
+  return { bytes, steps, isEmptyWidth: piece.isEmptyWidth || most === 0 };
 }

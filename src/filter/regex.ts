@@ -10,6 +10,8 @@ export interface CompiledRegex {
 }
 
 export interface RegexEngine {
+  /** One bound on the text for all patterns. If absent, each has its own (`pattern-bound.ts`). */
+  readonly subjectBytesMax?: number;
   /** Compiles a pattern, or throws an `invalid_request` refusal that quotes the engine's error message. */
   compile(pattern: string, caseInsensitive: boolean): CompiledRegex;
 }

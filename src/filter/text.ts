@@ -8,15 +8,15 @@
  * The subject must be valid UTF-8. For a given pattern, every kind takes time linear in the subject; `text-search.ts`
  * and `text-glob.ts` give the exact bounds. Matching allocates nothing except that lowercased copy.
  */
-import { REGEX_SUBJECT_BYTES_MAX } from '../core/limits.js';
 import type { TextKind } from './ir.js';
 import type { CompiledRegex, RegexEngine } from './regex.js';
+import { subjectBytesMaxOf } from './pattern-bound.js';
 import { Glob } from './text-glob.js';
 import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 
 export const TEXT_NO = 0;
 export const TEXT_YES = 1;
-/** The subject of a `regex` is longer than REGEX_SUBJECT_BYTES_MAX. The record becomes a `too_large` fault. */
+/** The subject of a `regex` is longer than its pattern allows. The record becomes a `too_large` fault. */
 export const TEXT_TOO_LARGE = 2;
 
 export type TextAnswer = 0 | 1 | 2;
@@ -36,7 +36,12 @@ export function compileText(
   caseInsensitive: boolean,
   regex: RegexEngine,
 ): TextMatcher {
-  if (kind === 'regex') return new BoundedRegex(regex.compile(pattern, caseInsensitive));
+  if (kind === 'regex') {
+    return new BoundedRegex(
+      regex.compile(pattern, caseInsensitive),
+      regex.subjectBytesMax ?? subjectBytesMaxOf(pattern),
+    );
+  }
   if (kind === 'glob') {
     const glob = new Glob(pattern, caseInsensitive);
     return caseInsensitive ? new Lowered(glob) : new Plain(glob);
@@ -91,13 +96,15 @@ class Lowered implements TextMatcher {
 
 class BoundedRegex implements TextMatcher {
   readonly #regex: CompiledRegex;
+  readonly #bytesMax: number;
 
-  constructor(regex: CompiledRegex) {
+  constructor(regex: CompiledRegex, bytesMax: number) {
     this.#regex = regex;
+    this.#bytesMax = bytesMax;
   }
 
   match(bytes: Uint8Array, start: number, end: number): TextAnswer {
-    if (end - start > REGEX_SUBJECT_BYTES_MAX) return TEXT_TOO_LARGE;
+    if (end - start > this.#bytesMax) return TEXT_TOO_LARGE;
     return this.#regex.search(bytes, start, end) ? TEXT_YES : TEXT_NO;
   }
 }

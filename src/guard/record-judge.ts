@@ -9,12 +9,13 @@
 import type { WriterSchema } from '../codec/codecs.js';
 import type { HeaderValue } from '../core/header-value.js';
 import type { Kernel } from '../core/kernel.js';
-import { DEPTH_CEILING, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_MAX, PAYLOAD_BYTES_CEILING } from '../core/limits.js';
+import { DEPTH_CEILING, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
 import { FAULT, isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/regex.js';
+import { commonSubjectBytesMax } from '../filter/pattern-bound.js';
 import { programInputs } from '../scan/program-inputs.js';
 import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../segment/header-encode.js';
 import { RECORD_KEY_HEADER } from '../segment/kafka/stored-record.js';
@@ -44,16 +45,19 @@ export class RecordJudge {
   private readonly filter: LoweredFilter;
   private readonly schemas: ReadonlyMap<number, WriterSchema>;
   private readonly regex: RegexEngine;
+  /** Stops every pattern at the floor, as a service of 0.1.0 does. */
+  private readonly floorRegex: RegexEngine;
   private readonly kernel: Kernel | undefined;
-  /** The limits of the last page. Pages from one service share their limits, so the program can be reused. */
+  /** The limits of the last page. Pages from one service share their limits, so programs can be reused. */
   private limits: Required<EvaluationLimits> | undefined;
-  private program: Program | undefined;
+  private readonly programs = new Map<RegexEngine, Program>();
 
   /** `schemas` must include every schema that the filter refers to. */
   constructor(filter: LoweredFilter, schemas: ReadonlyMap<number, WriterSchema>, regex: RegexEngine, kernel?: Kernel) {
     this.filter = filter;
     this.schemas = schemas;
     this.regex = regex;
+    this.floorRegex = { compile: regex.compile.bind(regex), subjectBytesMax: REGEX_SUBJECT_BYTES_FLOOR };
     this.kernel = kernel;
   }
 
@@ -63,16 +67,21 @@ export class RecordJudge {
     const {
       max_payload_bytes: maxPayloadBytes = PAYLOAD_BYTES_MAX,
       max_depth: maxDepth = this.filter.depthMax,
-      regex_subject_bytes_max: subjectBytesMax = REGEX_SUBJECT_BYTES_MAX,
+      regex_subject_bytes_max: subjectBytesMax = REGEX_SUBJECT_BYTES_FLOOR,
     } = evaluationLimits ?? {};
     const isWithinCeilings = maxDepth >= 0 && maxDepth <= DEPTH_CEILING && maxPayloadBytes <= PAYLOAD_BYTES_CEILING;
-    if (subjectBytesMax !== REGEX_SUBJECT_BYTES_MAX || !isWithinCeilings) {
+    const isFloor = subjectBytesMax === REGEX_SUBJECT_BYTES_FLOOR;
+    const isKnownBound = isFloor || subjectBytesMax === commonSubjectBytesMax(this.filter.root);
+    if (!isKnownBound || !isWithinCeilings) {
       return 'the service used evaluation limits that this guard does not support; use the same version of Winnow for both';
     }
-    const program = this.programFor(limitsFor(this.filter, { maxPayloadBytes, maxDepth }));
+    const limits = limitsFor(this.filter, { maxPayloadBytes, maxDepth });
     for (const record of records) {
-      const fault = this.recordFault(program, record);
-      if (fault !== undefined) return `record ${record.offset} ${fault}`;
+      const fault = this.recordFault(this.programFor(limits, this.regex), record);
+      if (fault === undefined) continue;
+      const mayBeOverFloor = isFloor && record.unevaluated === 'too_large';
+      if (mayBeOverFloor && this.recordFault(this.programFor(limits, this.floorRegex), record) === undefined) continue;
+      return `record ${record.offset} ${fault}`;
     }
     return undefined;
   }
@@ -105,15 +114,18 @@ export class RecordJudge {
     return isPassed ? REASON_NAMES[reason] : null;
   }
 
-  private programFor(limits: Required<EvaluationLimits>): Program {
-    const { limits: known, program } = this;
+  private programFor(limits: Required<EvaluationLimits>, regex: RegexEngine): Program {
+    const { limits: known, programs } = this;
     const isSame = known?.maxPayloadBytes === limits.maxPayloadBytes && known.maxDepth === limits.maxDepth;
-    if (program !== undefined && isSame) return program;
+    if (!isSame) programs.clear();
     this.limits = limits;
-    this.program = compileProgram([this.filter], programInputs(this.regex, limits, this.kernel), {
-      schemas: this.schemas,
-    });
-    return this.program;
+    const program =
+      programs.get(regex) ??
+      compileProgram([this.filter], programInputs(regex, limits, this.kernel), {
+        schemas: this.schemas,
+      });
+    programs.set(regex, program);
+    return program;
   }
 }
 

@@ -8,7 +8,7 @@ import {
   DEPTH_MAX,
   FILTERS_PER_SCAN_MAX,
   PAYLOAD_BYTES_MAX,
-  REGEX_SUBJECT_BYTES_MAX,
+  REGEX_SUBJECT_BYTES_FLOOR,
   SEGMENTS_PER_SCAN_MAX,
 } from '../core/limits.js';
 import { refuse } from '../core/error-codes.js';
@@ -88,7 +88,7 @@ function capabilitiesOf({ config, engine, dialects }: AppOptions): Capabilities 
     limits: {
       max_payload_bytes: PAYLOAD_BYTES_MAX,
       max_depth: DEPTH_MAX,
-      regex_subject_bytes_max: REGEX_SUBJECT_BYTES_MAX,
+      regex_subject_bytes_max: REGEX_SUBJECT_BYTES_FLOOR,
       filters_per_scan: FILTERS_PER_SCAN_MAX,
       segments_per_scan: SEGMENTS_PER_SCAN_MAX,
       json_body_max: config.http.jsonBodyBytesMax,

@@ -8,7 +8,12 @@
  */
 import type { Clock } from '../core/clock.js';
 import type { FrameTable } from '../core/kernel.js';
-import { BYTES_BETWEEN_CHECKS, EVALUATIONS_BETWEEN_CHECKS, RECORDS_BETWEEN_CHECKS } from '../core/limits.js';
+import {
+  BYTES_BETWEEN_CHECKS,
+  EVALUATIONS_BETWEEN_CHECKS,
+  RECORDS_BETWEEN_CHECKS,
+  REGEX_SUBJECT_BYTES_FLOOR,
+} from '../core/limits.js';
 import { CONTROL_CANCEL, type SliceBounds } from './task.js';
 
 /** Go on. */
@@ -93,6 +98,11 @@ export class SliceControl {
     if (this.evaluationsLeft > 0) return;
     this.evaluationsLeft = EVALUATIONS_BETWEEN_CHECKS;
     if (this.clock.nowMs() - this.startedAtMs >= this.timeMaxMs) this.endSlice();
+  }
+
+  /** Counts one evaluation of a record. A regex may take long over a large record, so the time is checked at once. */
+  evaluatedOn(frameBytes: number): void {
+    this.evaluated(frameBytes > REGEX_SUBJECT_BYTES_FLOOR ? EVALUATIONS_BETWEEN_CHECKS : 1);
   }
 
   /** Notes that the pass advanced without reading a record. The cost is unknown, so a full check follows. */

@@ -5,7 +5,8 @@
  * frame with its `frame` member (and, in NDJSON, its newline).
  */
 import type { LoweredFilter } from '../filter/ir.js';
-import { REGEX_SUBJECT_BYTES_MAX } from '../core/limits.js';
+import { REGEX_SUBJECT_BYTES_FLOOR } from '../core/limits.js';
+import { commonSubjectBytesMax } from '../filter/pattern-bound.js';
 import { type FrameFormat, REPLY_FORMATS } from '../segment/formats.js';
 import { encodeMsgpack } from '../wire/msgpack.js';
 import type { StopName } from '../core/stop-names.js';
@@ -30,12 +31,27 @@ export interface PageEnding {
 }
 
 /** Returns the evaluation limits, which a page reports if it has unevaluated records. */
-function evaluationLimits({ payloadBytesMax, depthMax }: LoweredFilter): Page['evaluation_limits'] {
+function evaluationLimits(
+  { payloadBytesMax, depthMax, root }: LoweredFilter,
+  page: OpenPage,
+): Page['evaluation_limits'] {
   return {
     max_payload_bytes: payloadBytesMax,
     max_depth: depthMax,
-    regex_subject_bytes_max: REGEX_SUBJECT_BYTES_MAX,
+    regex_subject_bytes_max: hasOnlyShortRecords(page) ? REGEX_SUBJECT_BYTES_FLOOR : commonSubjectBytesMax(root),
   };
+}
+
+/**
+ * True if the page's records are too short to reach any regex bound. Such a page reports the floor, which gives the
+ * same verdicts and is the only value that the guard of 0.1.0 accepts.
+ */
+function hasOnlyShortRecords(page: OpenPage): boolean {
+  if (page.form !== 'records') return false;
+  for (let at = 0; at < page.recordCount; at += 1) {
+    if (page.position(at + 1) - page.position(at) > REGEX_SUBJECT_BYTES_FLOOR) return false;
+  }
+  return true;
 }
 
 /** Encodes a page of a filter, with the page's own counts. The result owns its memory and may be transferred. */
@@ -58,7 +74,7 @@ export function encodePage(
     ...counts,
     ...end,
     unevaluated: page.unevaluated,
-    ...(page.unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered) } : {}),
+    ...(page.unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, page) } : {}),
     ...deliveredOf(spec, frameFormat, page),
     continuation,
   };

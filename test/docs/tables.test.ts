@@ -78,7 +78,7 @@ describe('the documentation', () => {
     expect(figures('`in` items')).toEqual([limits.IN_ITEMS_MAX]);
     expect(figures('text literal')).toEqual([limits.PATTERN_BYTES_MAX]);
     expect(figures('compiled patterns')).toEqual([limits.COMPILED_PATTERNS_MAX]);
-    expect(figures('text under a `regex`')).toEqual([limits.REGEX_SUBJECT_BYTES_MAX]);
+    expect(figures('text under a `regex`')).toEqual([limits.REGEX_WORK_MAX, limits.REGEX_SUBJECT_BYTES_FLOOR]);
     expect(figures('payload of a record')).toEqual([limits.PAYLOAD_BYTES_MAX, limits.DEPTH_MAX]);
   });
 

@@ -159,7 +159,7 @@ describe('records that cannot be judged', () => {
   test('a regex over its bound faults the record, unless a sibling decides first', () => {
     const long = { payload: JSON.stringify({ a: 1, s: 'y'.repeat(65_537) }) };
     const limits = { maxPayloadBytes: 100_000, maxDepth: 3 };
-    const search = { text: { field: 's', kind: 'regex', pattern: 'x' } };
+    const search = { text: { field: 's', kind: 'regex', pattern: 'x{1024}' } };
     const judge = (expr: object): string => {
       const oracle = oracleOf(JSON.stringify({ v: 1, evaluator_version: 1, expr, codec: 'json' }));
       const outcome = oracle.evaluate(givenRecord([], utf8(long.payload)), limits);

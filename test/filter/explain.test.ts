@@ -100,7 +100,7 @@ test('labels say what each node asks', () => {
 });
 
 test('a text over the regex bound leaves its leaf and parents without a truth, and only them', () => {
-  const long = { text: { field: 'a', kind: 'regex', pattern: 'x' } };
+  const long = { text: { field: 'a', kind: 'regex', pattern: 'x{1024}' } };
   const expr = { any: [{ present: 'a' }, { all: [long, { present: 'b' }] }] };
   const payload = new TextEncoder().encode(JSON.stringify({ a: 'y'.repeat(65_537) }));
   const explanation = explain(oracleOf(filterOf(expr)), givenRecord([], payload), LIMITS);

@@ -3,7 +3,7 @@
  * called barren, one by one.
  */
 import { describe, expect, it } from 'vitest';
-import { REGEX_SUBJECT_BYTES_MAX } from '../../src/core/limits.js';
+import { REGEX_SUBJECT_BYTES_FLOOR } from '../../src/core/limits.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { GatedProgram, type GatedRecord, runGateDifferential } from '../support/gate-differential.js';
@@ -100,8 +100,8 @@ describe('a payload without the text that a filter needs', () => {
   });
 
   it('is still looked into where a regex may find its text too long', () => {
-    const bounded = lowered({ all: [{ text: { field: 's', kind: 'regex', pattern: 'x' } }, eq('a', 'safe')] });
-    const long = 'x'.repeat(REGEX_SUBJECT_BYTES_MAX + 1);
+    const bounded = lowered({ all: [{ text: { field: 's', kind: 'regex', pattern: 'x|z{1024}' } }, eq('a', 'safe')] });
+    const long = 'x'.repeat(REGEX_SUBJECT_BYTES_FLOOR + 1);
     expect(judge(bounded, record(`{"s":"${long}"}`))).toEqual({ verdict: 'fault too_large', isBarren: false });
     expect(judge(bounded, record('{"s":"x"}'))).toEqual({ verdict: 'rejected', isBarren: true });
   });

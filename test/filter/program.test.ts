@@ -1,6 +1,6 @@
 /** The program's own promises: one walk for many filters, lazy reading, the order of checks. */
 import { describe, expect, it } from 'vitest';
-import { DEPTH_MAX, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_MAX } from '../../src/core/limits.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_FLOOR } from '../../src/core/limits.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import type { LoweredFilter, CompareLeaf, Predicate } from '../../src/filter/ir.js';
 import { compileProgram, type Program } from '../../src/filter/engine/program.js';
@@ -159,11 +159,11 @@ describe('values that are not written as they are read', () => {
 });
 
 describe('a text over the bound of regex', () => {
-  const regex = { text: { field: 'a', kind: 'regex', pattern: 'x$' } };
+  const regex = { text: { field: 'a', kind: 'regex', pattern: 'x$|z{1024}' } };
 
   it('is a fault too_large, measured after unescaping', () => {
     const program = programOf([document(regex, { fault_policy: 'drop' })]);
-    const fits = `${'y'.repeat(REGEX_SUBJECT_BYTES_MAX - 1)}x`;
+    const fits = `${'y'.repeat(REGEX_SUBJECT_BYTES_FLOOR - 1)}x`;
     expect(evaluate(program, JSON.stringify({ a: fits }))).toEqual(['selected']);
     expect(evaluate(program, JSON.stringify({ a: `${fits}x` }))).toEqual(['fault too_large']);
     expect(evaluate(program, `{"a":"\\u0079${fits.slice(1)}"}`)).toEqual(['selected']);
@@ -171,7 +171,7 @@ describe('a text over the bound of regex', () => {
   });
 
   it('ends the evaluation wherever the leaf stands', () => {
-    const long = JSON.stringify({ a: 'y'.repeat(REGEX_SUBJECT_BYTES_MAX + 1), b: 'x' });
+    const long = JSON.stringify({ a: 'y'.repeat(REGEX_SUBJECT_BYTES_FLOOR + 1), b: 'x' });
     for (const expr of [{ not: regex }, { any: [regex, eq('b', 'x')] }, { all: [regex, eq('b', 'z')] }]) {
       expect(evaluate(programOf([document(expr)]), long)).toEqual(['fault too_large']);
     }

@@ -1,7 +1,7 @@
 /** Text matchers against obvious string code: literals, globs, case, bounds. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { REGEX_SUBJECT_BYTES_MAX } from '../../src/core/limits.js';
+import { REGEX_SUBJECT_BYTES_FLOOR } from '../../src/core/limits.js';
 import type { TextKind } from '../../src/filter/ir.js';
 import { rustRegexEngine } from '../../src/filter/rust-regex.js';
 import { compileText, literalMatcher, TEXT_NO, TEXT_TOO_LARGE, TEXT_YES } from '../../src/filter/text.js';
@@ -187,8 +187,8 @@ test('hostile globs and literals take linear time', () => {
 });
 
 test('a subject of regex is bounded, one of any other kind is not', () => {
-  const bytes = new Uint8Array(REGEX_SUBJECT_BYTES_MAX + 1).fill(0x61);
-  const compiled = compileText('regex', 'a$', false, regex);
+  const bytes = new Uint8Array(REGEX_SUBJECT_BYTES_FLOOR + 1).fill(0x61);
+  const compiled = compileText('regex', 'a$|z{1024}', false, regex);
   expect(compiled.match(bytes, 1, bytes.length)).toBe(TEXT_YES);
   expect(compiled.match(bytes, 0, bytes.length)).toBe(TEXT_TOO_LARGE);
   expect(literalMatcher('suffix', 'aa').match(bytes, 0, bytes.length)).toBe(TEXT_YES);

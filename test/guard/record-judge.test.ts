@@ -281,3 +281,35 @@ it('says how to wrap a filter that is given bare', () => {
     '{ filter: { filter:',
   );
 });
+
+describe('long texts under a regex', () => {
+  const bound = 128 * 1024;
+  const filter = laser('json', { expr: { text: { field: 's', kind: 'regex', pattern: 'x{508}' } } });
+  const textOf = (length: number): string => JSON.stringify({ s: 'x'.repeat(508).padEnd(length, 'y') });
+  const pageOver = (...payloads: string[]): ScanPage =>
+    pageBy(filter, encodeIggySegment(payloads.map((payload, offset) => ({ offset, payload: Buffer.from(payload) }))));
+  const page = pageOver(textOf(bound), textOf(bound + 1));
+
+  it('are tested up to the bound that the page reports, and the guard agrees', async () => {
+    expect(page.records.map(({ unevaluated }) => unevaluated)).toEqual([undefined, 'too_large']);
+    expect(page.evaluationLimits!.regex_subject_bytes_max).toBe(bound);
+    expect((await guardOf({ filter }).judgeOf(page.policy, NOT_ASKED)).faultOf(page)).toBeUndefined();
+  });
+
+  it('may be too large from 64 KiB on only if the page says so, as one of 0.1.0 does', async () => {
+    const judge = await guardOf({ filter }).judgeOf(page.policy, NOT_ASKED);
+    const records = [{ ...page.records[0]!, unevaluated: 'too_large' }];
+    const evaluationLimits = { ...page.evaluationLimits!, regex_subject_bytes_max: 65_536 };
+    expect(judge.faultOf({ records, evaluationLimits })).toBeUndefined();
+    expect(judge.faultOf({ ...page, records })).toMatch(/matches the filter, but/);
+    const short = [{ ...records[0]!, payload: Buffer.from(textOf(65_536)) }];
+    expect(judge.faultOf({ records: short, evaluationLimits })).toMatch(/matches the filter, but/);
+  });
+
+  it('leave other pages with the bound that the guard of 0.1.0 demands', () => {
+    const broken = encodeIggySegment([{ offset: 0, payload: Buffer.from(textOf(bound).slice(0, -1)) }]);
+    for (const { evaluationLimits } of [pageOver('{'), pageBy(OVER_JSON.filter, broken)]) {
+      expect(evaluationLimits!.regex_subject_bytes_max).toBe(65_536);
+    }
+  });
+});

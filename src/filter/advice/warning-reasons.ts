@@ -20,7 +20,7 @@ export const WARNING_REASONS = {
   number_against_text: 'a number compared with text, or digits compared as text',
   header_key_case: 'a header key that differs only by case from another one or from a reserved one',
   not_over_missing:
-    'a negated test of a field or header that may be missing: unknown stays unknown and is not selected',
+    '`not` or `ne` on a field or header that may be missing or null: unknown stays unknown and is not selected',
   duplicate_child: 'a condition that appears twice in one group',
   redundant_group: 'a group of one, a group within a group of its own kind, or a double negation',
   in_single_item: 'an `in` with one item, which is the same as `eq`',
@@ -40,6 +40,7 @@ export const WARNING_REASONS = {
   schema_not_followed: 'a path that is not checked because its JSON Schema uses an unsupported construct',
   type_never_compares: 'a literal or test for a type that the schemas do not allow at that path',
   smaller_payloads: 'so many conditions on array elements that the filter gets a lower payload size limit',
+  shorter_texts: 'a regex so large that it cannot test the longest text of a payload',
   heavy: 'an expensive test: a regex, or a match that ignores case',
   heavy_first: 'a heavy text match that runs before cheaper tests of the same `all`',
 } as const;

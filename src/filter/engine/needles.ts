@@ -8,15 +8,15 @@
  * record is rejected, unless a fault comes first or a mismatch is delivered:
  *
  * - A filter with `mismatch_policy: pass` has no legs, because an undecided leaf may deliver the record.
- * - In a valid payload only a `regex` can fault, on text longer than REGEX_SUBJECT_BYTES_MAX. The gate only applies to
- *   payloads that are too small to contain such text.
+ * - In a valid payload only a `regex` can fault, and never on text within REGEX_SUBJECT_BYTES_FLOOR. The gate only
+ *   applies to payloads that are too small to contain longer text.
  * - The caller must check the header block, the content type and the validity of the payload.
  *
  * Needles contain no character that has a short JSON escape, apart from the quotes around the text. A needle therefore
  * appears in the payload byte for byte unless `\u` escapes are used. The search has to allow for those.
  */
 import type { NeedleGate, Needles } from '../../codec/walker.js';
-import { REGEX_SUBJECT_BYTES_MAX } from '../../core/limits.js';
+import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits.js';
 import { type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
 import { mayMatchUndecided } from './equality.js';
 
@@ -24,7 +24,7 @@ import { mayMatchUndecided } from './equality.js';
 export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | null {
   const choices = filters.filter(({ root }) => readsPayload(root)).map(legsOf);
   if (choices.length === 0 || choices.some((legs) => legs.length === 0)) return null;
-  return { payloadBytesMax: REGEX_SUBJECT_BYTES_MAX, choices };
+  return { payloadBytesMax: REGEX_SUBJECT_BYTES_FLOOR, choices };
 }
 
 function legsOf({ mismatchPolicy, root }: LoweredFilter): Needles[] {

@@ -82,3 +82,7 @@ export interface LaserFilter {
   /** The location of `schema_refs`, or of the document if that member is omitted. */
   readonly schemaRefsSpot: Spot;
 }
+
+export function isLeaf(node: LaserNode): node is LeafNode {
+  return node.node !== 'all' && node.node !== 'any' && node.node !== 'not';
+}

@@ -6,8 +6,10 @@
  * filter that is merely unusual gets no warning.
  */
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/header-value.js';
+import { PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { RegexEngine } from '../../regex.js';
+import { subjectBytesMaxOf } from '../../pattern-bound.js';
 import { compileText, TEXT_YES } from '../../text.js';
 import { scalarOf } from './lower.js';
 import { shown } from '../filter-reader.js';
@@ -108,6 +110,11 @@ function isEqual(a: ScalarLiteral, b: ScalarLiteral): boolean {
   return left.value == right.value;
 }
 
+/** Says from which length on a regex can't test a text. */
+export function longTextHint(pattern: string): string {
+  return `A text longer than ${subjectBytesMaxOf(pattern)} bytes is a \`too_large\` fault.`;
+}
+
 function warnOfPattern(
   node: LeafNode & { readonly node: 'text' | 'header_text' },
   regex: RegexEngine,
@@ -117,6 +124,12 @@ function warnOfPattern(
   const { kind, pattern, caseInsensitive } = match;
   const say = (reason: FilterWarning['reason'], hint: string): void =>
     warn({ pointer: match.patternSpot.pointer, reason, hint });
+  if (kind === 'regex' && subjectBytesMaxOf(pattern) < PAYLOAD_BYTES_MAX) {
+    say(
+      'shorter_texts',
+      `This regex is large. ${longTextHint(pattern)} Shorten the pattern or lower its repeat counts.`,
+    );
+  }
   if (matchesAnyText(match)) {
     const instead = node.node === 'text' ? ' To test whether the field exists, use `present`.' : '';
     say('matches_any_text', `Every text matches this ${kind} pattern.${instead}`);

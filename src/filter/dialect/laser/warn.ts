@@ -3,7 +3,7 @@
  * reasons are listed in `warning-reasons.ts`.
  *
  * The walk tracks two things about each node: which leaves of the enclosing `all` groups must match too, and which
- * missing fields a sibling in an `any` already handles. Pointers are relative to the filter document. The filter's node
+ * missing fields a sibling already handles. Pointers are relative to the filter document. The filter's node
  * count bounds the number of warnings, and they never change what it selects.
  */
 import type { FilterWarning } from '../compiled-filter.js';
@@ -16,15 +16,14 @@ import {
   KIND_NUMBER,
   KIND_TEXT,
   kindsMatched,
-  matchesMissing,
 } from '../../advice/leaf-overlap.js';
-import { sourceText } from '../../advice/labels.js';
 import type { RegexEngine } from '../../regex.js';
 import { nodeText } from './canonical.js';
 import { lowerLeaf, lowerNode } from './lower.js';
 import { shown } from '../filter-reader.js';
-import type { LaserFilter, LaserNode, LeafNode } from './tree.js';
-import { RESERVED_KEYS, warnOfLeaf } from './warn-leaf.js';
+import { isLeaf, type LaserFilter, type LaserNode, type LeafNode } from './tree.js';
+import { longTextHint, RESERVED_KEYS, warnOfLeaf } from './warn-leaf.js';
+import { missingHint, settledBy, sourceKey, sourceName } from './warn-missing.js';
 
 /** The warnings of a validated filter, in written order. `regex` compiles the patterns, which have been checked. */
 export function warnLaser(filter: LaserFilter, regex: RegexEngine): readonly FilterWarning[] {
@@ -36,7 +35,7 @@ export function warnLaser(filter: LaserFilter, regex: RegexEngine): readonly Fil
       hint: 'The filter reads only headers. Set `codec` to `headers_only` so that no payload test is added by mistake.',
     });
   }
-  walk.visit(filter.expr, { required: [], excused: new Set() });
+  walk.visit(filter.expr, { required: [], settled: new Set(), isNegated: false });
   return walk.warnings;
 }
 
@@ -50,8 +49,10 @@ interface PlacedLeaf {
 interface Surroundings {
   /** Leaves that must also match for the filter to select a record through this node. */
   readonly required: readonly PlacedLeaf[];
-  /** Sources for which another child of an enclosing `any` matches if they are missing. */
-  readonly excused: ReadonlySet<string>;
+  /** Sources for which an enclosing group says what happens if they are missing or null. */
+  readonly settled: ReadonlySet<string>;
+  /** True below a `not`, which gives the warning about missing fields for its leaves. */
+  readonly isNegated: boolean;
 }
 
 type Group = LaserNode & { readonly node: 'all' | 'any' };
@@ -98,7 +99,7 @@ class WarningWalk {
     this.warnOfRepeats(group);
     if (group.node === 'any') this.warnOfAlways(group);
     else this.warnOfHeavyFirst(group);
-    const excused = group.node === 'any' ? withExcused(around.excused, children) : around.excused;
+    const settled = new Set([...around.settled, ...settledBy(group)]);
     // A leaf is checked against the sibling leaves before it, and a group against all its sibling leaves.
     const beside = group.node === 'all' ? children.filter(isLeaf).map(placed) : [];
     let before = 0;
@@ -108,7 +109,7 @@ class WarningWalk {
         this.warn(child.spot.pointer, 'redundant_group', hint);
       }
       const required = [...around.required, ...beside.slice(0, isLeaf(child) ? before : beside.length)];
-      this.visit(child, { required, excused });
+      this.visit(child, { ...around, required, settled });
       if (isLeaf(child)) before += 1;
     }
   }
@@ -168,22 +169,27 @@ class WarningWalk {
         'A double negation has no effect, even on unknown. Remove both `not` nodes.',
       );
     } else {
-      const present = around.required.filter(({ leaf }) => !matchesMissing(leaf)).map(({ leaf }) => sourceKey(leaf));
-      const open = openLeaf(child, new Set([...around.excused, ...present]));
-      if (open !== undefined) this.warn(node.spot.pointer, 'not_over_missing', missingHint(open));
+      this.warnOfMissing(node, around);
     }
-    this.visit(child, around);
+    this.visit(child, { ...around, isNegated: true });
+  }
+
+  private warnOfMissing(node: LaserNode, { settled }: Surroundings): void {
+    const hint = missingHint(node, settled);
+    if (hint !== undefined) this.warn(node.spot.pointer, 'not_over_missing', hint);
   }
 
   private visitLeaf(node: LeafNode, around: Surroundings): void {
     const { leaf, pointer } = placed(node);
     if (leaf.source.from === 'header') this.meetKey(node, leaf.source.key);
     this.warnOfNever(pointer, leaf, around);
+    if (!around.isNegated) this.warnOfMissing(node, around);
     warnOfLeaf(node, this.regex, (warning) => this.warnings.push(warning));
     if (this.isHeavy && isHeavyLeaf(leaf) && leaf.source.from === 'payload') {
       const why =
         leaf.node === 'text' && leaf.kind === 'regex'
-          ? 'A regex costs more per byte than any other test. Put cheaper tests first, or use a simpler kind.'
+          ? 'A regex costs more per byte than any other test. Put cheaper tests first, or use a simpler kind. ' +
+            longTextHint(leaf.pattern)
           : 'To ignore case, non-ASCII text is decoded, lowercased and encoded for each record. Put cheaper tests first.';
       this.warn(pointer, 'heavy', why);
     }
@@ -220,70 +226,8 @@ class WarningWalk {
   }
 }
 
-function isLeaf(node: LaserNode): node is LeafNode {
-  return node.node !== 'all' && node.node !== 'any' && node.node !== 'not';
-}
-
 function placed(node: LeafNode): PlacedLeaf {
   return { pointer: node.spot.pointer, leaf: lowerLeaf(node) };
-}
-
-/** Returns a key that is the same for leaves with the same source. */
-function sourceKey({ source }: Leaf): string {
-  return `${source.from} ${sourceText(source)}`;
-}
-
-/** Names a leaf's source for a hint. */
-function sourceName({ source }: Leaf): string {
-  return source.from === 'header' ? `header \`${shown(source.key)}\`` : `\`${shown(sourceText(source))}\``;
-}
-
-/**
- * Returns the sources whose absence decides the group: an `all` that requires them, or an `any` that matches without
- * them.
- */
-function decidedWhereMissing({ node, children }: Group): string[] {
-  const leaves = children.filter(isLeaf).map((child) => placed(child).leaf);
-  const isWhole = (leaf: Leaf): boolean => isAlwaysDecided(leaf) && matchesMissing(leaf) === (node === 'any');
-  return leaves.filter(isWhole).map(sourceKey);
-}
-
-function withExcused(excused: ReadonlySet<string>, children: readonly LaserNode[]): ReadonlySet<string> {
-  const leaves = children.filter(isLeaf).map((child) => placed(child).leaf);
-  return new Set([...excused, ...leaves.filter(matchesMissing).map(sourceKey)]);
-}
-
-/** Returns the first leaf that is unknown if its field is missing, ignoring the sources in `decided`. */
-function openLeaf(node: LaserNode, decided: ReadonlySet<string>): Leaf | undefined {
-  switch (node.node) {
-    case 'all':
-    case 'any': {
-      const below = new Set([...decided, ...decidedWhereMissing(node)]);
-      for (const child of node.children) {
-        const open = openLeaf(child, below);
-        if (open !== undefined) return open;
-      }
-      return undefined;
-    }
-    case 'not':
-      return openLeaf(node.child, decided);
-    default: {
-      const { leaf } = placed(node);
-      return isAlwaysDecided(leaf) || decided.has(sourceKey(leaf)) ? undefined : leaf;
-    }
-  }
-}
-
-function missingHint(leaf: Leaf): string {
-  const what = `If ${sourceName(leaf)} is missing`;
-  if (leaf.source.from === 'header') {
-    return `${what}, the test and its negation are both unknown, so the record is not selected.`;
-  }
-  const path = JSON.stringify(shown(sourceText(leaf.source)));
-  return (
-    `${what} or null, the test and its negation are both unknown, so the record is not selected. ` +
-    `Add {"absent": ${path}} in an \`any\` to select it, or {"present": ${path}} in an \`all\` to exclude it explicitly.`
-  );
 }
 
 function isCheapPayload({ leaf }: PlacedLeaf): boolean {

@@ -1,11 +1,13 @@
 /** Warnings: for each reason what warns and at which pointer, and what looks alike and does not. */
 import { describe, expect, it } from 'vitest';
+import { SELECTED, verdictOf } from '../../../../src/core/verdict.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { WARNING_REASONS, type WarningReason } from '../../../../src/filter/advice/warning-reasons.js';
 import { ORBIT_GROUPS, SELECTIVITY_PERCENTS, selectivityFilter } from '../../../../bench/datasets/orbit-filters.js';
 import { WEBHOOK_GROUPS } from '../../../../bench/datasets/webhook-groups.js';
 import { cachedRegexEngine } from '../../../support/regex-engine.js';
 import { randomFilter } from '../../../support/random-filter.js';
+import { givenRecord, oracleOf } from '../../../support/oracle.js';
 import { Seeded } from '../../../support/seeded.js';
 
 const s = (value: string) => ({ kind: 'string', value });
@@ -108,7 +110,14 @@ const WARNS: Partial<Record<WarningReason, readonly (readonly [pointer: string, 
       all(header('unit', 'ne', s('x')), { header_text: { field: 'UNIT', kind: 'prefix', pattern: 'y' } }),
     ],
   ],
+  shorter_texts: [['/text/pattern', text('a', 'regex', 'x{61}')]],
   not_over_missing: [
+    ['', pred('a', 'ne', s('x'))],
+    ['', number('a', 'ne', n(3))],
+    ['', header('k', 'ne', s('x'))],
+    ['/all/0', all(pred('a', 'ne', s('x')), pred('a', 'ne', s('y')))],
+    ['/any/1', any({ absent: 'a' }, not(eq('a', s('x'))))],
+    ['', not(all({ present: 'a' }, eq('a', s('x'))))],
     ['', not(eq('a', s('x')))],
     ['', not(text('a', 'contains', 'x'))],
     ['', not(number('a', 'lt', n(3)))],
@@ -183,7 +192,7 @@ const SILENT: readonly object[] = [
   all(eq('a', n(5)), number('a', 'gt', s('4.5'))),
   all(eq('a', d(5)), instant('a', 'gt', n(4), 'epoch_seconds')),
   all(instant('a', 'gt', n(5), 'epoch_seconds'), instant('a', 'lt', n(5), 'epoch_millis')),
-  all(pred('a', 'ne', s('x')), pred('a', 'ne', s('y'))),
+  all(pred('a', 'ne', s('x')), pred('a', 'ne', s('y')), { present: 'a' }),
   any(eq('a', s('x')), eq('a', s('y'))),
   any(eq('a', n(1)), eq('a', s('1'))),
   any({ present: 'a' }, { absent: 'b' }),
@@ -201,8 +210,9 @@ const SILENT: readonly object[] = [
   not(eq('a', nil)),
   all({ present: 'a' }, not(eq('a', s('x')))),
   all(text('a', 'prefix', 'x'), not(eq('a', s('xy')))),
-  any({ absent: 'a' }, not(eq('a', s('x')))),
-  not(all({ present: 'a' }, eq('a', s('x')))),
+  any(eq('a', nil), not(eq('a', s('x')))),
+  not(all(pred('a', 'ne', nil), eq('a', s('x')))),
+  all(pred('a', 'ne', s('x')), pred('a', 'ne', nil)),
   not(any({ absent: 'a' }, eq('a', s('x')))),
   all(any(other, { present: 'b' }), any(other, { present: 'c' })),
   text('a', 'glob', 'a*'),
@@ -214,6 +224,7 @@ const SILENT: readonly object[] = [
 /** Of heavy filters, so that nothing but `heavy` is found. */
 const ONLY_HEAVY: readonly object[] = [
   text('a', 'regex', 'a.c'),
+  text('a', 'regex', 'x{60}'),
   text('a', 'regex', '^.*x'),
   text('a', 'regex', 'a\\d'),
   text('a', 'regex', '^$'),
@@ -261,6 +272,11 @@ describe('a warning', () => {
     expect(warningsOf(expr, { codec: 'headers_only' })).toEqual([]);
   });
 
+  it('gives the longest text that a regex reads', () => {
+    expect(warningsOf(text('a', 'regex', 'x{60}'))[0]!.hint).toContain(' 1048576 bytes');
+    expect(warningsOf(text('a', 'regex', 'x{124}'))[0]!.hint).toContain(' 524288 bytes');
+  });
+
   it('names the other part in its hint, and cuts what it quotes', () => {
     expect(warningsOf(all(eq('a', s('x')), eq('a', s('y'))))[0]!.hint).toContain('/expr/all/0');
     const [{ hint }] = warningsOf(text('a', 'regex', 'x'.repeat(900))).filter(
@@ -277,14 +293,44 @@ describe('a warning', () => {
     expect(found(strict.warnings)).toEqual(['redundant_group /expr']);
   });
 
-  it('is not given for the filters that the benchmarks and the demo run, but for what makes one heavy', () => {
+  it('is not given for the filters that the benchmarks and the demo run, but for one `ne` and one heavy test', () => {
     const filters = [...ORBIT_GROUPS, ...WEBHOOK_GROUPS].map(({ filter }) => filter);
     const warned = [...filters, ...SELECTIVITY_PERCENTS.map(selectivityFilter)].flatMap((filter) =>
       found(
         compileLaser(JSON.stringify(filter), { strict: true, regex: cachedRegexEngine, seeksMistakes: true }).warnings,
       ),
     );
-    expect(warned).toEqual(['heavy /expr/all/1']);
+    expect(warned).toEqual(['not_over_missing /expr/all/4', 'heavy /expr/all/1']);
+  });
+});
+
+describe('the advice about missing fields', () => {
+  const field = 'status'.repeat(30);
+  const deleted = eq(field, s('deleted'));
+  const records = [{ [field]: 'open' }, { [field]: 'deleted' }, { [field]: null }, {}];
+  const advised = (expr: object): object => JSON.parse(/\{.*\}/.exec(warningsOf(expr)[0]!.hint)![0]) as object;
+
+  function selectedBy(expr: object, more: object = {}): boolean[] {
+    const oracle = oracleOf(JSON.stringify({ v: 1, evaluator_version: 1, expr, codec: 'json' }));
+    return records.map((record) => {
+      const given = givenRecord([], Buffer.from(JSON.stringify({ ...record, ...more })));
+      return verdictOf(oracle.evaluate(given, { maxPayloadBytes: 1024, maxDepth: 4 })) === SELECTED;
+    });
+  }
+
+  it.each([
+    ['not', not(deleted)],
+    ['ne', pred(field, 'ne', s('deleted'))],
+  ])('selects null and missing values under %s', (_, expr) => {
+    const mended = any(expr, advised(expr));
+    expect(selectedBy(mended)).toEqual([true, false, true, true]);
+    expect(warningsOf(mended)).toEqual([]);
+  });
+
+  it('keeps the other tests of a negated group in force', () => {
+    const mended = not(any(all(deleted, advised(not(any(deleted, other)))), other));
+    expect(selectedBy(mended, { other: 'y' })).toEqual([true, false, true, true]);
+    expect(selectedBy(mended, { other: 'x' })).toEqual([false, false, false, false]);
   });
 });
 

@@ -1,0 +1,79 @@
+/**
+ * Finds negations in a `laser` filter that leave out records without a value (`not_over_missing`).
+ *
+ * `status ne "deleted"` and `not (status eq "deleted")` are both unknown if `status` is missing or null. A source is
+ * *settled* if the filter says what it wants then: it selects both cases, or it requires the field.
+ */
+import { sourceText } from '../../advice/labels.js';
+import { isAlwaysDecided, kindsMatched, matchesMissing, VALUE_KINDS } from '../../advice/leaf-overlap.js';
+import type { Leaf } from '../../ir.js';
+import { shown } from '../filter-reader.js';
+import { lowerLeaf } from './lower.js';
+import { isLeaf, type LaserNode } from './tree.js';
+
+type Group = LaserNode & { readonly node: 'all' | 'any' };
+
+/** Returns a key that is the same for leaves with the same source. */
+export function sourceKey({ source }: Leaf): string {
+  return `${source.from} ${sourceText(source)}`;
+}
+
+/** Names a leaf's source for a hint. */
+export function sourceName({ source }: Leaf): string {
+  return source.from === 'header' ? `header \`${shown(source.key)}\`` : `\`${shown(sourceText(source))}\``;
+}
+
+/** Returns the sources that a group settles for its children. `absent` in an `any` doesn't, since it leaves out null. */
+export function settledBy({ node, children }: Group): string[] {
+  const settles = (leaf: Leaf): boolean =>
+    node === 'any' ? matchesMissing(leaf) && matchesNull(leaf) : !matchesMissing(leaf) && !isOpenNe(leaf);
+  return children.filter(isLeaf).map(lowerLeaf).filter(settles).map(sourceKey);
+}
+
+/** Returns the hint for a `not` or a `ne` that is unknown for a source which isn't settled. */
+export function missingHint(node: LaserNode, settled: ReadonlySet<string>): string | undefined {
+  const test = node.node === 'not' ? node.child : node;
+  const leaf = openLeaf(test, settled, true);
+  if (leaf === undefined || (test === node && !isOpenNe(leaf))) return undefined;
+  const effect =
+    test === node
+      ? '`ne` is unknown and does not select the record.'
+      : 'the test and its negation are both unknown and do not select the record.';
+  if (leaf.source.from === 'header') return `If ${sourceName(leaf)} is missing, ${effect}`;
+  const field = sourceText(leaf.source);
+  const nullTest = (op: string): string => JSON.stringify({ pred: { field, op, value: { kind: 'null' } } });
+  // An alternative beside a negated group would also select records that the group's other tests rule out.
+  const advice = isLeaf(test)
+    ? `To select it, put this node in an \`any\` with ${nullTest('eq')} (\`absent\` leaves out null). ` +
+      'To exclude it explicitly, use an `all` with `ne` null.'
+    : `To count that as no match, put the test of that field in an \`all\` with ${nullTest('ne')}.`;
+  return `If ${sourceName(leaf)} is missing or null, ${effect} ${advice}`;
+}
+
+function matchesNull(leaf: Leaf): boolean {
+  return (kindsMatched(leaf) & VALUE_KINDS.null) !== 0;
+}
+
+function isOpenNe(leaf: Leaf): boolean {
+  return (leaf.node === 'compare' || leaf.node === 'coerce') && leaf.op === 'ne' && !isAlwaysDecided(leaf);
+}
+
+/** Returns the first leaf that is unknown if its field has no value, ignoring the sources in `settled`. */
+function openLeaf(node: LaserNode, settled: ReadonlySet<string>, isNegated: boolean): Leaf | undefined {
+  if (isLeaf(node)) {
+    const leaf = lowerLeaf(node);
+    return isAlwaysDecided(leaf) || settled.has(sourceKey(leaf)) ? undefined : leaf;
+  }
+  if (node.node === 'not') return openLeaf(node.child, settled, !isNegated);
+  const below = new Set([...settled, ...decidedWhereMissing(node, isNegated)]);
+  return node.children.map((child) => openLeaf(child, below, isNegated)).find((leaf) => leaf !== undefined);
+}
+
+/** Returns the sources whose absence decides the group. If that selects the record, null must decide it too. */
+function decidedWhereMissing({ node, children }: Group, isNegated: boolean): string[] {
+  const isAny = node === 'any';
+  const selects = isAny !== isNegated;
+  const decides = (leaf: Leaf): boolean =>
+    isAlwaysDecided(leaf) && matchesMissing(leaf) === isAny && (!selects || matchesNull(leaf) === isAny);
+  return children.filter(isLeaf).map(lowerLeaf).filter(decides).map(sourceKey);
+}
