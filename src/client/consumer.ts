@@ -212,7 +212,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     try {
       for (const record of batch) {
         if (this.isClosed || !reader.holds(record)) return;
-        if (membership !== undefined && !(membership.hasLease && membership.begin(record))) {
+        if (membership?.begin(record) === false) {
           return await this.timer.sleep(CHECK_MS, this.closing.signal);
         }
         try {

@@ -43,7 +43,7 @@ export class Membership {
     this.beating = this.beat().catch((error: unknown) => void (this.failure ??= error));
   }
 
-  get hasLease(): boolean {
+  private get hasLease(): boolean {
     return this.connection.timer.nowMs() < this.leaseEndsAtMs;
   }
 
@@ -51,8 +51,12 @@ export class Membership {
     return this.inHand.size > 0;
   }
 
-  /** Keeps the record's partition until {@link end}. Returns false if the partition is on its way to another member. */
+  /**
+   * Keeps the record's partition until {@link end}. Returns false if the partition is on its way to another member, or
+   * if half the lease is gone. A batch of synchronous handlers must then pause, because no heartbeat can run beside it.
+   */
   begin(record: WinnowRecord): boolean {
+    if (this.connection.timer.nowMs() >= this.leaseEndsAtMs - this.leaseMs / 2) return false;
     if (this.held.get(record.partitionId) !== 'reading') return false;
     this.inHand.add(record);
     return true;

@@ -1,6 +1,7 @@
 /** Consumers against a whole service: members, stuck partitions and skips (docs/contract/catalog.md §4, §7). */
 import { expect, it, vi } from 'vitest';
 import type { ConsumerGroup, ConsumerOptions, WinnowRecord } from '../../src/client/client.js';
+import { SYSTEM_TIMER } from '../../src/client/timer.js';
 import { winnow } from '../support/command.js';
 import { sharedTopic } from '../support/shared-topic.js';
 
@@ -34,6 +35,23 @@ it('a handler that is slower than the lease keeps its partition, while an idle o
   const other = running(topic.group(), { leaseMs: 2000 });
   await eventually(() => expect([slow.seen, other.seen]).toEqual([['0:0', '0:1'], ['1:0']]));
   await Promise.all([slow.stop(), other.stop()]);
+});
+
+it('a handler that never yields to the event loop does not starve the heartbeats', async () => {
+  const topic = await sharedTopic(['m'.repeat(12)]);
+  let busyMs = 0;
+  const timer = { ...SYSTEM_TIMER, nowMs: () => SYSTEM_TIMER.nowMs() + busyMs };
+  const beats: number[] = [];
+  const noting: typeof fetch = (url, init) => {
+    if (String(url).endsWith('/heartbeat')) beats.push(busyMs);
+    return fetch(url, init);
+  };
+  const leaseMs = 100_000;
+  const { seen, stop } = running(topic.group({ timer, fetch: noting }), { leaseMs }, async () => (busyMs += 11_000));
+  await eventually(() => expect(seen).toHaveLength(12));
+  await stop();
+  const gaps = beats.map((atMs, at) => (beats[at + 1] ?? busyMs) - atMs);
+  expect(Math.max(...gaps)).toBeLessThan(leaseMs);
 });
 
 it('a member whose handler throws hands over at once, at the record that failed', async () => {
