@@ -104,9 +104,9 @@ export class ConsumerGroup {
    * Throws `conflict` unless it is the group's next record. Repeating the call has no effect.
    */
   async skip(partitionId: number, offset: number): Promise<number> {
-    const { store, broker } = this.address;
+    const { store, broker, isolation } = this.address;
     const path = `${await groupPath(this.connection, this.address)}/offsets/skip`;
-    const body = { partition_id: partitionId, offset, store, broker };
+    const body = { partition_id: partitionId, offset, store, broker, isolation };
     return (await this.connection.askAgain<{ readonly offset: number }>({ method: 'POST', path, body })).offset;
   }
 

@@ -256,7 +256,10 @@ function isOfPartition(error: unknown): error is WinnowError {
   if (!(error instanceof WinnowError)) return false;
   if (error instanceof FilterExecutionError) return true;
   if (['source_corrupt', 'source_changed', 'too_large'].includes(error.code)) return true;
-  return error instanceof ServiceError && ['/store', '/partition_id'].includes(error.problem.field ?? '');
+  const field = error instanceof ServiceError ? (error.problem.field ?? '') : '';
+  // The next records are in tiered storage, or in a batch of an unknown version or compression.
+  if (error.code === 'unsupported' && (field === '/start' || field.startsWith('/segments/'))) return true;
+  return field === '/store' || field === '/partition_id';
 }
 
 /** Returns the error that blocks the partition after this page, if any. */

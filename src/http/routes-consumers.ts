@@ -17,6 +17,7 @@ import { groupOf, queryOf } from './catalog-request.js';
 import { offsetRouteSchemas } from './openapi-catalog.js';
 import { logOf } from './reset-offset.js';
 import { checkHeaders, sendObject } from './routes-filters.js';
+import { scanAccess } from './scan-access.js';
 
 type Answer = (request: FastifyRequest, options: AppOptions) => Promise<object>;
 
@@ -75,13 +76,17 @@ async function leave(request: FastifyRequest, options: AppOptions): Promise<obje
 }
 
 async function skip(request: FastifyRequest, options: AppOptions): Promise<object> {
-  const { partition_id, offset, ...named } = checked(SkipRequestSchema, request.body);
+  const { partition_id, offset, isolation = 'committed', ...named } = checked(SkipRequestSchema, request.body);
   const { trace } = request;
   const group = groupOf(request);
   const stored = await skipRecord(
     catalogOf(options),
-    { group, partitionId: partition_id, offset, log: logOf(named, group.stream, options.config) },
-    (scan) => scanPage(options.runner(), { request: scan }, trace, trace.gone),
+    { group, partitionId: partition_id, offset, isolation, log: logOf(named, group.stream, options.config) },
+    (scan) => {
+      // The answer tells which record matches next, so the caller must be allowed to read the partition.
+      scanAccess(trace, scan);
+      return scanPage(options.runner(), { request: scan }, trace, trace.gone);
+    },
     () => authorize(request),
   );
   if (stored.isMoved)

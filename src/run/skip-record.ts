@@ -12,12 +12,14 @@ import type { WantedPlace } from './locate-offset.js';
 
 export interface Skip extends Omit<WantedPlace, 'to'> {
   readonly offset: number;
+  /** That of the group's consumers. It decides whether an aborted record can be the next one. */
+  readonly isolation: NonNullable<ScanRequest['isolation']>;
 }
 
 /** Returns the stored offset, and whether this call moved it. Throws `conflict` if the record isn't the next one. */
 export async function skipRecord(
   catalog: Catalog,
-  { group, partitionId: partition_id, log, offset }: Skip,
+  { group, partitionId: partition_id, log, offset, isolation }: Skip,
   scan: (request: ScanRequest) => Promise<Page>,
   authorize: () => void,
 ): Promise<{ readonly offset: number; readonly isMoved: boolean }> {
@@ -30,6 +32,7 @@ export async function skipRecord(
     source: { stream: group.stream, topic: group.topic, generation },
     partition_id,
     ...log,
+    isolation,
     filters: [{ id: 'skip', group: group.group }],
     reply: 'offsets',
     count: 1,

@@ -16,6 +16,7 @@ import {
 import { TestRequestSchema } from './filter-request.js';
 import { PreviewRequestSchema } from './preview.js';
 import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
+import { ISOLATIONS } from './scan-request.js';
 
 export const PartitionId = Type.Integer({ minimum: 0, maximum: 0xffffffff });
 export const Generation = Type.String({
@@ -196,7 +197,12 @@ export const LOG_MEMBERS = {
 };
 
 export const SkipRequestSchema = Type.Object(
-  { partition_id: PartitionId, offset: Uint53, ...LOG_MEMBERS },
+  {
+    partition_id: PartitionId,
+    offset: Uint53,
+    ...LOG_MEMBERS,
+    isolation: Type.Optional(words(ISOLATIONS, "Kafka only: how the group's consumers read. Default `committed`.")),
+  },
   { ...CLOSED, $id: 'SkipRequest', description: 'Names the next record that the group would receive or stop at.' },
 );
 

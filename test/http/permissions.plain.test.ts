@@ -42,6 +42,8 @@ const TABLE: readonly (readonly [method: string, path: string, body: object | un
     { partition_id: 0, offset: 0, group_id: 0, policy_generation: 0, mode: 'unfiltered' },
     ['offset:store'],
   ],
+  ['POST', `${GROUP}/members/heartbeat`, { member: 'm', sequence: 0, held: [], store: 'data' }, ['offset:store']],
+  ['POST', `${GROUP}/members/leave`, { member: 'm' }, ['offset:store']],
 ];
 
 const hashOf = (key: string): string => `sha256:${createHash('sha256').update(key).digest('hex')}`;
@@ -114,6 +116,12 @@ it('registering needs the permission on all groups: what is registered belongs t
   expect((await as('everything', 'POST', '/v1/filters', body)).status).toBe(200);
   const { filters } = JSON.parse((await as('filter-read', 'GET', '/v1/filters')).text);
   expect(filters.map(({ owner }: { owner?: object }) => owner)).toEqual([{ stream: 's', topic: 't', group: 'g' }]);
+});
+
+it('a skip reads the log and stores an offset, so it needs both permissions', async () => {
+  const skip = (key: string) => as(key, 'POST', `${GROUP}/offsets/skip`, { partition_id: 0, offset: 5, store: 'data' });
+  for (const key of ['offset-store', 'source-read', 'denied']) expect((await skip(key)).status, key).toBe(403);
+  expect(JSON.parse((await skip('everything')).text)).toMatchObject({ code: 'not_found', field: '/store' });
 });
 
 it('a denial beats every grant', async () => {
