@@ -32,6 +32,7 @@ import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { engineOf, loadModules } from './pool/modules.js';
 import { usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
+import { GroupWatch } from './run/group-watch.js';
 import { Policies } from './run/policies.js';
 import { type Runtime, startRuntime } from './runtime.js';
 import { besideMembers } from './scan/plan-beside.js';
@@ -108,7 +109,9 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const metrics = new Metrics(VERSION, EVALUATOR_VERSION, [...DIALECTS.keys()], () => liveFiguresOf(runtime!));
   metrics.noteEngine(engine);
   const keys = new KeyRing(config.auth.keys);
+  const groupWatch = options.catalog && groupWatchOf(options.catalog, log);
   const app = await buildApp({
+    groupWatch,
     config,
     keys,
     version: VERSION,
@@ -152,6 +155,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   if (engine === 'walker') log.warn({}, slowEngineWarning(config.pool.engine));
   if (folder !== '') log.info({ schemas: schemas.length }, 'writer schemas compiled');
   loopDelays.enable();
+  groupWatch?.start();
   if (!isGuarded(config.auth) && !isLoopback(config.http.host)) {
     log.warn(
       { host: config.http.host },
@@ -161,6 +165,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const listener = new Listener(app, log);
   const stop = async (graceMs: number): Promise<void> => {
     await stopService(app, listener, runtime, graceMs);
+    groupWatch?.stop();
     await runtime.close();
     metrics.close();
     loopDelays.disable();
@@ -193,6 +198,19 @@ function liveFiguresOf({ admission, pool }: Runtime<ScanPool>): LiveFigures {
 function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Log): Policies {
   const onFault = (fault: unknown): void => log.error({ fault: faultPlace(fault) }, 'catalog fault');
   return new Policies({ catalog, metrics, clock: PROCESS_CLOCK, cache: config.policies, onFault });
+}
+
+function groupWatchOf({ progress }: Catalog, log: Log): GroupWatch {
+  return new GroupWatch({
+    progress,
+    clock: PROCESS_CLOCK,
+    onEvent: ({ group: { stream, topic, group }, fault: { partition_id, offset, reason }, isStuck }) => {
+      const fields = { stream, topic, group, partition_id, offset, reason };
+      if (isStuck) log.warn(fields, 'group is stuck');
+      else log.info(fields, 'group goes on');
+    },
+    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+  });
 }
 
 /** Describes a dialect for `GET /v1/capabilities`. */

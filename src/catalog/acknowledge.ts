@@ -144,7 +144,7 @@ export async function readGroupAndOffset(
   return row === undefined ? refuseMissing(key) : { row: groupRowOf(row), stored: storedOf(row) };
 }
 
-function storedOf(row: SqlRow): StoredOffset | null {
+export function storedOf(row: SqlRow): StoredOffset | null {
   if (row['stored_offset'] === null) return null;
   const log_identity = row['log_identity'] === null ? null : textOf(row, 'log_identity');
   return { offset: integerOf(row, 'stored_offset'), log_identity };

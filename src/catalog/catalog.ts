@@ -14,6 +14,8 @@
  */
 import type { Problem } from '../core/error-codes.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
+import type { GroupFault } from '../wire/group-status.js';
+import type { ResolvedGroup } from '../wire/policy.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -220,11 +222,60 @@ export interface LogFinding {
   readonly log_identity: string;
 }
 
+export type LogPlace = ({ readonly store: string } | { readonly broker: string }) & {
+  readonly isolation?: 'uncommitted';
+};
+
+/** Without an offset, the fault is right after the stored one. */
+export interface MetFault {
+  readonly partition_id: number;
+  readonly offset: number | undefined;
+  readonly reason: string;
+}
+
+/** What a read found out about a group. A refused read has no `policy`. */
+export type ReadNote = {
+  readonly group: GroupKey;
+  readonly generation: string;
+  readonly policy: ResolvedGroup | undefined;
+} & ({ readonly place: LogPlace } | { readonly fault: MetFault });
+
+export interface FaultState {
+  readonly fault: GroupFault;
+  readonly isStuck: boolean;
+}
+
+export interface FaultEvent extends FaultState {
+  readonly group: GroupKey;
+}
+
+/** One snapshot of a group. The maps are by partition. */
+export interface Progress {
+  readonly group: GroupObject;
+  readonly revision: Revision | null;
+  readonly place: LogPlace | undefined;
+  readonly offsets: ReadonlyMap<number, StoredOffset>;
+  readonly faults: ReadonlyMap<number, FaultState>;
+}
+
+export interface GroupProgress {
+  /** Yields the groups whose `identity` is below `before`, newest first. */
+  groups(before?: number): AsyncGenerator<{ readonly group: GroupObject; readonly identity: number }>;
+  /** Returns undefined if the group is gone. */
+  of(key: GroupKey): Promise<Progress | undefined>;
+  /** Saves notes. One from a read under an earlier identity or policy is ignored. */
+  note(notes: readonly ReadNote[]): Promise<FaultEvent[]>;
+  /** Closes some of the faults that groups have passed. It only reads if there are none. */
+  closePassed(): Promise<FaultEvent[]>;
+}
+
 /**
  * Methods report errors by throwing a `Refusal`: `not_found`, `conflict`, `source_changed`, `revision_disabled` or
  * `capacity_exhausted` as in the contract, or the retryable `catalog_unavailable` if the database fails.
  */
 export interface Catalog {
+  /** Lists groups, and keeps what their status needs. */
+  readonly progress: GroupProgress;
   /** Returns a number that grows with every change and epoch. This is cheap, and validates cached policies. */
   position(): Promise<number>;
   /** True if an epoch skipped this position: the change that was given it was lost in a restore or failover. */

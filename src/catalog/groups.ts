@@ -74,6 +74,8 @@ export async function createGroup(
 /** Ends the current identity of a group, with its members, its offsets and its binding. */
 export async function endIdentity(change: Change, { identity }: GroupRow): Promise<void> {
   await change.sql.run('DELETE FROM group_members WHERE identity = ?', identity);
+  await change.sql.run('DELETE FROM group_places WHERE identity = ?', identity);
+  await change.sql.run('DELETE FROM group_faults WHERE identity = ?', identity);
   await change.sql.run('DELETE FROM stored_offsets WHERE identity = ?', identity);
   await change.sql.run(
     'UPDATE group_identities SET is_current = 0, filter_id = NULL, revision = NULL, digest = NULL, ' +

@@ -32,6 +32,21 @@ const SCHEMA_3: readonly string[] = [
   'ALTER TABLE catalog_state ADD COLUMN epoch BIGINT NOT NULL DEFAULT 0',
   'ALTER TABLE catalog_state ADD COLUMN id_floor BIGINT NOT NULL DEFAULT 0',
   'ALTER TABLE filters ADD COLUMN revisions_skipped BIGINT NOT NULL DEFAULT 0',
+  // Where groups read, and what last stopped them (`group-progress.ts`). Backups leave both out.
+  'CREATE TABLE group_places (identity BIGINT PRIMARY KEY, place TEXT NOT NULL)',
+  `CREATE TABLE group_faults (
+    identity BIGINT NOT NULL,
+    partition_id BIGINT NOT NULL,
+    fault_offset BIGINT NOT NULL,
+    reason TEXT NOT NULL,
+    at_micros BIGINT NOT NULL,
+    filter_id BIGINT NOT NULL,
+    revision BIGINT NOT NULL,
+    is_open SMALLINT NOT NULL,
+    is_reset SMALLINT NOT NULL,
+    PRIMARY KEY (identity, partition_id)
+  )`,
+  'CREATE INDEX open_group_faults ON group_faults (is_open)',
 ];
 
 /** Entry N migrates schema N to N + 1. The SQL must work in both databases. */

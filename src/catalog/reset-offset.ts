@@ -28,6 +28,11 @@ export async function resetOffset(
   const changedAt = change.make();
   await writeOffset(change.sql, row, partition_id, stored, next);
   await change.sql.run(
+    'UPDATE group_faults SET is_reset = 1 WHERE identity = ? AND partition_id = ?',
+    row.identity,
+    partition_id,
+  );
+  await change.sql.run(
     'UPDATE group_identities SET policy_generation = ?, changed_at = ? WHERE identity = ?',
     generation,
     changedAt,

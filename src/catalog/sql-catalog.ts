@@ -31,6 +31,7 @@ import type { Database, Sql } from './database.js';
 import { EpochGuard, hasLost } from './epochs.js';
 import * as filters from './filter-mutations.js';
 import * as bindings from './group-mutations.js';
+import { SqlGroupProgress } from './group-progress.js';
 import { createGroup, groupRow, groupWithId } from './groups.js';
 import { listFilters, listRevisions } from './lists.js';
 import { Leases, removeMember } from './members.js';
@@ -55,6 +56,7 @@ export function sqlCatalog(
 }
 
 class SqlCatalog implements Catalog {
+  readonly progress: SqlGroupProgress;
   readonly #database: Database;
   readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
@@ -74,6 +76,10 @@ class SqlCatalog implements Catalog {
     );
     this.#settings = settings;
     this.#nowMicros = nowMicros;
+    this.progress = new SqlGroupProgress(
+      { read: (work) => this.#read(work), write: (work) => this.#write(work) },
+      nowMicros,
+    );
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
   }
 

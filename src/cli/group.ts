@@ -16,6 +16,7 @@ import { JSON_BODY_BYTES_MAX } from '../core/service-limits.js';
 import { checkSegmentFormat } from '../segment/formats.js';
 import { countOf, readWhole } from './command-output.js';
 import { type FilterArguments, filterOptions, refuseWithoutFilter } from './filter-options.js';
+import { listCommand } from './group-list.js';
 import { skipCommand } from './group-skip.js';
 import { printPreview, shownOf, type ShownArguments, shownOptions } from './preview.js';
 import { type BoundsArguments, boundsOf, boundsOptions } from './range.js';
@@ -77,6 +78,7 @@ export function register(program: Command): void {
   const command = (name: string, description: string): Command =>
     serviceCommand(group, name, description).argument('<stream>').argument('<topic>').argument('<group>');
 
+  listCommand(group);
   command('show', 'show a group and its filter').action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
     changeGroup('show', [s, t, g], options, (one) => one.info()),
   );

@@ -41,6 +41,7 @@ export {
   ServiceError,
   WinnowError,
 } from './errors.js';
+export type { GroupFault, GroupStatus, PartitionStatus } from '../wire/group-status.js';
 export type { ErrorCode } from '../core/error-codes.js';
 export * as iii from '../filter/dialect/iii/build.js';
 export * as laser from '../filter/dialect/laser/build.js';

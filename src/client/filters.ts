@@ -120,7 +120,7 @@ export class SavedFilters {
 }
 
 /** Builds a query string from the options that are set. */
-function queryText(options: object): string {
+export function queryText(options: object): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(options)) if (value !== undefined) query.set(name, String(value));
   return query.size === 0 ? '' : `?${query}`;

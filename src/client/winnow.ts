@@ -4,9 +4,10 @@
  */
 import type { Capabilities } from '../wire/capabilities.js';
 import type { OutcomeReply } from '../wire/catalog.js';
+import type { GroupList, GroupStatus } from '../wire/group-status.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import { Connection, type WinnowOptions } from './connection.js';
-import { SavedFilters } from './filters.js';
+import { queryText, SavedFilters } from './filters.js';
 import type { TopicAddress } from './group-address.js';
 import { ConsumerGroup } from './group.js';
 import type { ScanPage } from './page.js';
@@ -40,6 +41,20 @@ export class Winnow {
   /** Returns the outcome of a change that this caller made, even long ago. */
   operation(operationId: string): Promise<OutcomeReply> {
     return this.connection.askAgain({ path: `/v1/operations/${operationId}` });
+  }
+
+  /** Yields the groups that this caller may read, newest first, with their lag and faults. */
+  async *groups(
+    only: Partial<Record<'stream' | 'topic' | 'group', string | undefined>> = {},
+  ): AsyncGenerator<GroupStatus> {
+    let before_id: number | undefined;
+    do {
+      const page: GroupList = await this.connection.askAgain({
+        path: `/v1/groups${queryText({ ...only, before_id })}`,
+      });
+      yield* page.groups;
+      before_id = page.next_before_id;
+    } while (before_id !== undefined);
   }
 
   stream(stream: string): Stream {

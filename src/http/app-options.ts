@@ -7,6 +7,7 @@ import type { Clock, WallClock } from '../core/clock.js';
 import type { EngineName } from '../core/engine.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
+import type { GroupWatch } from '../run/group-watch.js';
 import type { Runner } from '../run/runner.js';
 import type { DialectDetails } from '../wire/capabilities.js';
 import type { SchemaList } from '../wire/schema-list.js';
@@ -48,6 +49,8 @@ export interface AppOptions {
   readonly log: Log;
   /** Stores saved filters and groups. Without a catalog, their routes answer `unsupported`. */
   readonly catalog?: Catalog;
+  /** Present with a catalog. */
+  readonly groupWatch: GroupWatch | undefined;
   /** A function, because the routes are built before the runner exists (`service.ts` explains why). */
   readonly runner: () => Runner;
   /** Answers `/readyz`: true if the workers are up and have run a slice, and the service isn't shutting down. */

@@ -30,6 +30,7 @@ import { registerConsumerRoutes } from './routes-consumers.js';
 import { registerGroupRoutes } from './routes-groups.js';
 import { registerOperationRoutes } from './routes-operations.js';
 import { registerScanRoute } from './routes-scan.js';
+import { registerStatusRoute } from './routes-status.js';
 import { RequestTrace } from './trace.js';
 
 /** The longest path parameter: a name of 255 bytes with every byte written as `%XX`. */
@@ -121,6 +122,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   registerCatalogRoutes(app, options);
   registerGroupRoutes(app, options);
   registerConsumerRoutes(app, options);
+  registerStatusRoute(app, options);
   registerOperationRoutes(app, options);
   await registerDocumentPage(app, NOTHING_HERE);
   await app.ready();

@@ -160,7 +160,7 @@ const STATES = ['active', 'archived', 'dropped'] as const;
 /** Reads the query of a list route (docs/contract/catalog.md §2). Throws `invalid_request`. */
 export function listQueryOf(request: FastifyRequest, ofFilters: boolean): ListQuery {
   const names = ['page_size', 'before_id', ...(ofFilters ? (['name_contains', 'state'] as const) : [])] as const;
-  const { page_size, before_id, name_contains, state: given } = queryOf(request, names);
+  const { name_contains, state: given, ...page } = queryOf(request, names);
   const state = STATES.find((one) => one === given);
   if (given !== undefined && state === undefined) {
     refuse(
@@ -169,10 +169,17 @@ export function listQueryOf(request: FastifyRequest, ofFilters: boolean): ListQu
     );
   }
   return {
-    page_size: page_size === undefined ? LIST_PAGE_DEFAULT : integerOf('page_size', page_size, LIST_PAGE_MAX),
-    ...(before_id === undefined ? {} : { before_id: integerOf('before_id', before_id, ID_MAX) }),
+    ...pageOf(page),
     ...(name_contains === undefined ? {} : { name_contains }),
     ...(state === undefined ? {} : { state }),
+  };
+}
+
+/** Reads the parameters that choose a page of any list. */
+export function pageOf({ page_size, before_id }: Partial<Record<'page_size' | 'before_id', string>>): ListQuery {
+  return {
+    page_size: page_size === undefined ? LIST_PAGE_DEFAULT : integerOf('page_size', page_size, LIST_PAGE_MAX),
+    ...(before_id === undefined ? {} : { before_id: integerOf('before_id', before_id, ID_MAX) }),
   };
 }
 

@@ -30,6 +30,7 @@ import {
   ResetOffsetRequestSchema,
   SkipRequestSchema,
 } from '../wire/groups.js';
+import { GroupListSchema } from '../wire/group-status.js';
 import { AssignmentSchema, HeartbeatRequestSchema, LeaveReplySchema, LeaveRequestSchema } from '../wire/members.js';
 import * as examples from './catalog-examples.js';
 import { BODY_TYPES, type NamedSchema, objectReply, PROBLEMS, ref, SHARD_HEADER, tagged } from './openapi.js';
@@ -45,6 +46,7 @@ export const CATALOG_SCHEMAS: readonly NamedSchema[] = [
   GROUP,
   FilterListSchema,
   RevisionListSchema,
+  GroupListSchema,
   OutcomeSchema,
   GroupFilterSchema,
   OffsetsSchema,
@@ -203,6 +205,23 @@ export const savedFilterRouteSchemas = tagged('Saved filters', {
 });
 
 export const groupRouteSchemas = tagged('Groups', {
+  listGroups: read(
+    'List groups with their lag and faults',
+    {},
+    objectReply('The groups that the caller may read.', GroupListSchema, { groups: [] }),
+    {
+      querystring: {
+        type: 'object',
+        properties: {
+          page_size: LIST_QUERY.page_size,
+          before_id: { ...LIST_QUERY.before_id, description: 'The `next_before_id` of the previous page.' },
+          stream: { type: 'string', description: 'Only groups of this stream.' },
+          topic: { type: 'string', description: 'Only groups of topics with this name.' },
+          group: { type: 'string', description: 'Only groups with this name.' },
+        },
+      },
+    },
+  ),
   getGroup: read('Get a group', GROUP_PATH, objectReply('The group.', GROUP, replies.GROUP), { headers: READ_HEADERS }),
   getGroupById: read(
     'Get a group by its id',

@@ -15,12 +15,14 @@ import { refuse } from '../core/error-codes.js';
 import { EVALUATOR_VERSION, type Capabilities } from '../wire/capabilities.js';
 import { FORMAT_NAMES } from '../wire/scan-request.js';
 import type { AppOptions } from './app-options.js';
+import { GroupGauges } from './group-gauges.js';
 import { serviceRouteSchemas } from './openapi.js';
 import { sendObject } from './routes-filters.js';
 
 export function registerOperationRoutes(app: FastifyInstance, options: AppOptions): void {
   const { metrics, isReady } = options;
   const capabilities = capabilitiesOf(options);
+  const groups = new GroupGauges(options);
   app.get(
     '/v1/capabilities',
     {
@@ -57,7 +59,10 @@ export function registerOperationRoutes(app: FastifyInstance, options: AppOption
       config: { label: 'metrics', isOperation: true, access: 'admin' },
       schema: serviceRouteSchemas.getMetrics,
     },
-    async (_request, reply) => reply.type(metrics.contentType).send(await metrics.exposition()),
+    async (_request, reply) => {
+      await groups.refresh();
+      return reply.type(metrics.contentType).send(await metrics.exposition());
+    },
   );
   app.get(
     '/stats',
@@ -65,7 +70,10 @@ export function registerOperationRoutes(app: FastifyInstance, options: AppOption
       config: { label: 'stats', isOperation: true, access: 'admin' },
       schema: serviceRouteSchemas.getStats,
     },
-    async () => metrics.snapshot(),
+    async () => {
+      await groups.refresh();
+      return metrics.snapshot();
+    },
   );
   app.get(
     '/openapi.json',

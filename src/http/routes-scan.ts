@@ -66,7 +66,7 @@ async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOp
 async function prepare(
   request: FastifyRequest,
   slot: ScanSlot,
-  { runner }: AppOptions,
+  { runner, groupWatch }: AppOptions,
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
   const { trace } = request;
   const body = checked(ScanRequestSchema, request.body);
@@ -77,7 +77,7 @@ async function prepare(
   );
   if (form === undefined) throw notAcceptableScan();
   const { encoding, framed } = form;
-  const prepared = await runner().prepare(
+  const preparing = runner().prepare(
     {
       slot,
       request: body,
@@ -90,8 +90,12 @@ async function prepare(
     },
     trace.gone,
   );
+  const prepared = await preparing.catch((thrown: unknown) => {
+    groupWatch?.refused(body, thrown);
+    throw thrown;
+  });
   request.body = undefined;
-  return { form, prepared };
+  return { form, prepared: groupWatch?.watched(body, prepared) ?? prepared };
 }
 
 async function stream(

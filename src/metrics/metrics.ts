@@ -9,6 +9,7 @@
  */
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
 import type { EngineName } from '../core/engine.js';
+import type { GaugeSeries } from './group-figures.js';
 import { metricRows, METRICS, SHARD_LABELS_MAX } from './table.js';
 import type { MetricName, MetricRow, RouteLabel } from './table.js';
 
@@ -158,6 +159,15 @@ export class Metrics {
     const label = this.shardLabel(shard);
     this.moveScans(label, 1);
     return () => this.moveScans(label, -1);
+  }
+
+  /** Replaces all series of the given gauges. The caller bounds the labels. */
+  replaceGauges(gauges: GaugeSeries): void {
+    for (const [name, series] of Object.entries(gauges)) {
+      const gauge = this.gauges.get(name as MetricName)!;
+      gauge.reset();
+      for (const [labels, value] of series) if (value !== undefined) gauge.set(labels, value);
+    }
   }
 
   /** The text of `/metrics`. */

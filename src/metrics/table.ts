@@ -5,6 +5,7 @@
  * Invariants:
  * - A label takes only the values listed here. The exception is `shard`, which callers choose; the registry bounds it
  *   and puts the rest under `other`.
+ * - The labels of a group's partition have no listed values. `group-figures.ts` bounds their series.
  * - Every listed series exists from the start with the value 0, so a query never has to tell missing from zero.
  */
 import { CODEC_NAMES } from '../core/codecs.js';
@@ -43,6 +44,7 @@ export const OUTCOME_LABELS = ['ok', ...Object.keys(ERROR_CATALOGUE), 'client_go
 
 const RECORD_OUTCOME_LABELS = ['matched', 'rejected', 'unevaluated', 'dropped'] as const;
 const STAGE_LABELS = ['read', 'decode', 'evaluate', 'encode'] as const;
+const PARTITION_LABELS = { stream: [], topic: [], group: [], partition: [] } as const;
 
 /** Shards with a series of their own; the next ones share `other`. A series costs about 100 bytes a scrape. */
 export const SHARD_LABELS_MAX = 64;
@@ -56,7 +58,7 @@ const SLICE_BUCKETS = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0
 export interface MetricRow {
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  /** Label name → its closed set; `shard` is the one set that fills at run time. */
+  /** Label name → its closed set; `shard` and the labels of groups fill at run time. */
   readonly labels: Readonly<Record<string, readonly string[]>>;
   readonly buckets?: readonly number[];
 }
@@ -100,6 +102,14 @@ export const METRICS = {
     mode: ['filtered', 'unfiltered'],
     from: ['catalog', 'cache'],
   }),
+  groups: gauge('Consumer groups', { state: ['ok', 'stuck', 'unmeasured'] }),
+  group_stored_offset: gauge('The last offset that a group has acknowledged', PARTITION_LABELS),
+  group_end_offset: gauge('The offset after the last visible record', PARTITION_LABELS),
+  group_lag: gauge('Retained offsets that a group has not acknowledged', PARTITION_LABELS),
+  group_estimated_matches_left: gauge('Records that a group has yet to handle, from a sample', PARTITION_LABELS),
+  group_stuck_offset: gauge('The offset at which a group is stuck', { ...PARTITION_LABELS, reason: [] }),
+  group_partitions_omitted: gauge('Partitions of groups that have no series, because there are too many'),
+  group_status_age_seconds: gauge('Time since the groups were measured'),
   workers: gauge('Worker threads', { state: ['busy', 'idle'] }),
   worker_restarts_total: counter('Workers replaced', { reason: ['crashed', 'out_of_memory', 'killed'] }),
 } as const satisfies Record<string, MetricRow>;

@@ -10,7 +10,7 @@ import type { ScanSink } from './sink.js';
 /** Throws what a scan throws. The page is parsed on the main thread, so the request must not ask for records. */
 export async function scanPage(
   runner: Pick<Runner, 'admit' | 'prepare' | 'scan'>,
-  wanted: Pick<ScanOrder, 'request' | 'resolved'>,
+  { isCounted = true, ...wanted }: Pick<ScanOrder, 'request' | 'resolved'> & { readonly isCounted?: boolean },
   { shard, arrivedAtMs, requestId }: Asker,
   gone: AbortSignal,
 ): Promise<Page> {
@@ -19,7 +19,9 @@ export async function scanPage(
   try {
     const order = { ...wanted, slot, requestId, encoding: 'json', framed: false } as const;
     const pages = new PageText();
-    await runner.scan(await runner.prepare(order, gone), pages, gone);
+    const { planned, inlineHold } = await runner.prepare(order, gone);
+    const outcome = await runner.scan({ planned: { ...planned, isCounted }, inlineHold }, pages, gone);
+    if (outcome === 'client_gone') return refuseClientGone();
     return JSON.parse(pages.text) as Page;
   } finally {
     slot.release();

@@ -123,8 +123,10 @@ class ScanRun {
 
   private count({ counters, pages }: SliceReply): void {
     const { metrics } = this.means;
-    metrics.recordSlice(counters, this.dialects);
-    for (const page of pages) metrics.recordPage(page.stop);
+    if (this.scan.isCounted !== false) {
+      metrics.recordSlice(counters, this.dialects);
+      for (const page of pages) metrics.recordPage(page.stop);
+    }
     this.scanned.records += counters.recordsScanned;
     this.scanned.bytes += counters.bytesScanned;
   }
@@ -134,6 +136,7 @@ class ScanRun {
     if (framed && isFirst) this.sink.begin(encodeFrame(encoding, beginFrame(this.scan.spec, reply.begin ?? [])));
     for (const page of reply.pages) {
       this.means.sent?.note(this.scan.spec, page);
+      this.scan.onPage?.(page);
       this.sink.page(page.bytes);
     }
     if (!framed || reply.done || !isFirst) return;

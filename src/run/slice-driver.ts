@@ -18,6 +18,7 @@ import {
   CONTROL_CANCEL,
   CONTROL_CELLS,
   type InlineBytes,
+  type PageOut,
   type SliceBounds,
   type SliceTask,
   type WatchTask,
@@ -42,6 +43,10 @@ export interface PlannedScan {
   readonly shard: string;
   /** Returns false once the caller has lost permission. If absent, permission isn't checked. */
   readonly mayRead?: () => boolean;
+  /** Called for each page before it is sent. */
+  readonly onPage?: (page: PageOut) => void;
+  /** If false, the scan's records and pages stay out of the metrics. */
+  readonly isCounted?: boolean;
 }
 
 /** The parts of the runtime that a run uses. */

@@ -256,7 +256,7 @@ export class FilterPager {
     this.page!.close();
     table.closePage(index, offsets.next_scan_offset ?? -1);
     const end = logIdentity === undefined ? {} : { end: { offset: last, logIdentity } };
-    context.pages.push({ filter: index, bytes, stop: ending.stop, ...end });
+    context.pages.push({ filter: index, bytes, stop: ending.stop, fault: ending.fault, ...end });
     counters.stagesMs.encode += context.nowMs() - startedAtMs;
   }
 

@@ -143,6 +143,7 @@ export interface PageOut {
   /** Complete frame or body in the reply's encoding, NDJSON line end included. */
   readonly bytes: Uint8Array;
   readonly stop: StopName;
+  readonly fault?: PageFault | undefined;
   /** The page's `safe_ack_offset` and `log_identity`, if it has both. */
   readonly end?: { readonly offset: number; readonly logIdentity: string };
 }

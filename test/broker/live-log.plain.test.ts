@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CompressionTypes, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Winnow } from '../../src/client/client.js';
 import { newCatalog } from '../support/catalog.js';
 import { winnow } from '../support/command.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
@@ -120,6 +121,27 @@ describe('groups that read through the files and through the protocol', () => {
       expect(readdirSync(folderOf(topic)).filter((name) => name.endsWith('.log')).length).toBeGreaterThan(1);
     },
   );
+
+  it('show their lag up to the end that Kafka reports, also behind an aborted transaction', async () => {
+    const topic = 'lagging';
+    await createTopic(topic);
+    const groups = await groupsOf(topic);
+    const listed = async () => {
+      const all = [];
+      for await (const { partitions } of new Winnow({ address: service.address }).groups({ topic }))
+        all.push(...partitions);
+      return all;
+    };
+    const expectBoth = (status: object) => expect.poll(listed, PATIENT).toMatchObject([status, status]);
+    await expectBoth({ end_offset: 0, lag: 0 });
+    for (const end of ['commit', 'abort'] as const) {
+      await client.produce({ topic, records: values(end), transaction: topic });
+      await client.endTransaction(topic, end);
+    }
+    await expectBoth({ end_offset: 12, lag: 12, estimated_matches_left: 5 });
+    await expectTruth(topic, groups);
+    await expectBoth({ stored_offset: 11, end_offset: 12, lag: 0, estimated_matches_left: 0 });
+  });
 
   it('get every record that compaction keeps, once, and no aborted one', async () => {
     const topic = 'compacted';

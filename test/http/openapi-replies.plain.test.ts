@@ -78,7 +78,7 @@ it('every route answers its first example request with its example reply', async
   await check('getLiveness', 'getReadiness', 'getCapabilities', 'listSchemas');
   await check('scan', 'validateFilter', 'testFilter', 'previewFilter', 'diffFilters');
   await check('createFilter', 'getOperation', 'listFilters', 'getFilter', 'listRevisions', 'setRevisionState');
-  await check('createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
+  await check('listGroups', 'createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
   await check('testGroupFilter', 'previewGroupFilter', 'acknowledge', 'getOffsets');
   await check('heartbeat', 'leaveGroup', 'skipRecord');
   await check('reviseGroupFilter', 'changeFilter', 'reviseFilter', 'dropFilter');

@@ -72,6 +72,7 @@ it('has every route of the contract that is built', () => {
       '/v1/filters/{id}',
       '/v1/filters/{id}/revisions',
       '/v1/filters/{id}/revisions/{revision}/state',
+      '/v1/groups',
       '/v1/groups/{stream}/{topic}/by-id/{id}',
       '/v1/groups/{stream}/{topic}/{group}',
       '/v1/groups/{stream}/{topic}/{group}/acks',

@@ -1,0 +1,35 @@
+/** The limits of the status of groups, each with its reason (docs/contract/catalog.md §8). */
+
+/** The sample behind an estimate of matches. It takes about one slice, and finds a share to within 3 points. */
+export const SAMPLE_RECORDS = 1000;
+export const SAMPLE_BYTES = 1024 * 1024;
+
+/** A sample goes on behind a bad record, since a stuck group has one right ahead. Each one costs another scan. */
+export const SAMPLE_SCANS_MAX = 4;
+
+/** A page of the list takes no further group after this time, and one group gets as long. So clients don't time out. */
+export const STATUS_LIST_MS = 5000;
+
+/** How long a scrape waits for new figures. Prometheus gives up after 10 s by default. */
+export const SCRAPE_WAIT_MS = 2000;
+
+/** After measuring for a scrape, the service rests this many times as long. That leaves it a tenth of one worker. */
+export const SCRAPE_REST_FACTOR = 9;
+
+/** The partitions of groups that get series. Each has up to five, so they add about 250 KB to a scrape. */
+export const PARTITION_LABELS_MAX = 512;
+
+/** How often a replica looks for faults that groups have passed, and repeats a fault that it still sees. */
+export const FAULT_CHECK_MS = 2000;
+
+/** How often a replica repeats where a group reads. That matters only after a restore or a move to another store. */
+export const PLACE_REPEAT_MS = 600_000;
+
+/** The notes that a replica remembers or queues: four for each group of a full catalog. A dropped one comes again. */
+export const NOTES_KEPT = 16_384;
+
+/** The notes in one transaction. Acknowledgments wait behind it, so it must take only a few milliseconds. */
+export const NOTES_PER_WRITE = 64;
+
+/** The most faults that a group keeps, one for each partition. An inline scan can name any partition id. */
+export const FAULTS_PER_GROUP_MAX = 4096;

@@ -1,0 +1,67 @@
+/**
+ * Measures all groups when the metrics are scraped (docs/contract/catalog.md §8).
+ *
+ * Invariant: a slow or failed catalog or log never fails a scrape. It then gets the last figures, with their age.
+ */
+import type { Catalog } from '../catalog/catalog.js';
+import { Refusal } from '../core/error-codes.js';
+import { SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/status-limits.js';
+import { GroupFigures } from '../metrics/group-figures.js';
+import type { AppOptions } from './app-options.js';
+import { faultPlace } from './log.js';
+import { surveyOf } from './routes-status.js';
+
+export class GroupGauges {
+  readonly #options: AppOptions;
+  /** Resolves when the latest round has ended or has been waited for long enough. */
+  #waited: Promise<void> | undefined;
+  /** Infinite while a round runs. */
+  #dueAtMs = -Infinity;
+  #measuredAtMs: number;
+
+  constructor(options: AppOptions) {
+    this.#options = options;
+    this.#measuredAtMs = options.clock.nowMs();
+  }
+
+  async refresh(): Promise<void> {
+    const { catalog, clock, metrics } = this.#options;
+    if (catalog === undefined) return;
+    if (clock.nowMs() >= this.#dueAtMs) {
+      this.#waited = new Promise((resolve) => {
+        const timer = setTimeout(resolve, SCRAPE_WAIT_MS);
+        void this.#round(catalog).finally(() => {
+          clearTimeout(timer);
+          resolve();
+        });
+      });
+    }
+    await this.#waited;
+    metrics.replaceGauges({
+      group_status_age_seconds: [[{}, Math.floor((clock.nowMs() - this.#measuredAtMs) / 1000)]],
+    });
+  }
+
+  async #round({ progress }: Catalog): Promise<void> {
+    const { clock, metrics, runner, groupWatch, log } = this.#options;
+    const { stopped } = runner();
+    const startedAtMs = clock.nowMs();
+    this.#dueAtMs = Infinity;
+    try {
+      await groupWatch?.saved();
+      const survey = surveyOf(this.#options, { gone: stopped, groupMsMax: Infinity });
+      const figures = new GroupFigures();
+      for await (const { group } of progress.groups()) {
+        const one = await progress.of(group);
+        if (one !== undefined) figures.add(await survey.measure(one));
+        if (stopped.aborted) return;
+      }
+      metrics.replaceGauges(figures.series());
+      this.#measuredAtMs = startedAtMs;
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) log.error({ fault: faultPlace(thrown) }, 'internal fault');
+    } finally {
+      this.#dueAtMs = clock.nowMs() + (clock.nowMs() - startedAtMs) * SCRAPE_REST_FACTOR;
+    }
+  }
+}

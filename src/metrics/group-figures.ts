@@ -1,0 +1,58 @@
+/**
+ * Collects the status of all groups into a bounded set of series (docs/contract/catalog.md §8). Stuck partitions are
+ * kept first, then those with the most lag.
+ */
+import { PARTITION_LABELS_MAX } from '../core/status-limits.js';
+import type { MetricName } from './table.js';
+
+interface PartitionFigures {
+  readonly partition_id: number;
+  readonly stored_offset?: number;
+  readonly end_offset?: number;
+  readonly lag?: number;
+  readonly estimated_matches_left?: number;
+  readonly stuck: boolean;
+  readonly last_fault?: { readonly offset: number; readonly reason: string };
+}
+
+interface OneGroup extends Pick<PartitionFigures, 'stuck' | 'lag'> {
+  readonly stream: string;
+  readonly topic: string;
+  readonly group: string;
+  readonly partitions: readonly PartitionFigures[];
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** All series of some gauges. A series without a value is left out. */
+export type GaugeSeries = Partial<Record<MetricName, readonly (readonly [Labels, number | undefined])[]>>;
+
+export class GroupFigures {
+  readonly #groups = { ok: 0, stuck: 0, unmeasured: 0 };
+  readonly #worst: (PartitionFigures & { readonly labels: Labels })[] = [];
+  #omitted = 0;
+
+  add({ stream, topic, group, stuck, lag, partitions }: OneGroup): void {
+    this.#groups[stuck ? 'stuck' : lag === undefined ? 'unmeasured' : 'ok'] += 1;
+    for (const one of partitions) {
+      this.#worst.push({ ...one, labels: { stream, topic, group, partition: String(one.partition_id) } });
+    }
+    this.#worst.sort((a, b) => Number(b.stuck) - Number(a.stuck) || (b.lag ?? 0) - (a.lag ?? 0));
+    this.#omitted += this.#worst.splice(PARTITION_LABELS_MAX).length;
+  }
+
+  series(): GaugeSeries {
+    const worst = this.#worst;
+    return {
+      groups: Object.entries(this.#groups).map(([state, count]) => [{ state }, count]),
+      group_partitions_omitted: [[{}, this.#omitted]],
+      group_stored_offset: worst.map((one) => [one.labels, one.stored_offset]),
+      group_end_offset: worst.map((one) => [one.labels, one.end_offset]),
+      group_lag: worst.map((one) => [one.labels, one.lag]),
+      group_estimated_matches_left: worst.map((one) => [one.labels, one.estimated_matches_left]),
+      group_stuck_offset: worst
+        .filter(({ stuck }) => stuck)
+        .map(({ labels, last_fault }) => [{ ...labels, reason: last_fault!.reason }, last_fault!.offset]),
+    };
+  }
+}

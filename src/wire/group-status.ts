@@ -1,0 +1,53 @@
+/**
+ * The reply of `GET /v1/groups` (docs/contract/catalog.md §8). A figure that isn't known is absent, never 0.
+ */
+import Type from 'typebox';
+import { GroupObjectSchema } from './catalog.js';
+import { Uint53 } from './primitives.js';
+
+const Figure = (description: string) => Type.Optional(Type.Integer({ minimum: 0, description }));
+
+const ObstacleSchema = Type.Object(
+  { code: Type.String(), detail: Type.String() },
+  { description: 'Why figures are missing.' },
+);
+
+const GroupFaultSchema = Type.Object(
+  { partition_id: Uint53, offset: Uint53, reason: Type.String(), at_micros: Uint53 },
+  { description: 'What last stopped a read, and when it first did. It stays after the group has gone on.' },
+);
+
+const SHARED_MEMBERS = {
+  lag: Figure('The retained offsets that the group has not acknowledged.'),
+  estimated_matches_left: Figure('How many of them the group will receive, judged by its next records.'),
+  stuck: Type.Boolean({ description: 'True while the group has not passed a fault.' }),
+  last_fault: Type.Optional(GroupFaultSchema),
+  problem: Type.Optional(ObstacleSchema),
+} as const;
+
+const PartitionStatusSchema = Type.Object({
+  partition_id: Uint53,
+  stored_offset: Figure('The last acknowledged offset.'),
+  end_offset: Figure('The offset after the last visible record.'),
+  ...SHARED_MEMBERS,
+});
+
+const GroupStatusSchema = Type.Object({
+  ...GroupObjectSchema.properties,
+  ...SHARED_MEMBERS,
+  partitions: Type.Array(PartitionStatusSchema),
+});
+
+export const GroupListSchema = Type.Object(
+  {
+    groups: Type.Array(GroupStatusSchema, { description: 'Newest first.' }),
+    next_before_id: Figure('Present if more groups follow. Send it as `before_id`.'),
+  },
+  { $id: 'GroupList' },
+);
+
+export type Obstacle = Type.Static<typeof ObstacleSchema>;
+export type GroupFault = Type.Static<typeof GroupFaultSchema>;
+export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
+export type GroupStatus = Type.Static<typeof GroupStatusSchema>;
+export type GroupList = Type.Static<typeof GroupListSchema>;

@@ -1,0 +1,59 @@
+/** The faults of groups in both databases (docs/contract/catalog.md §8). */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { migrate } from '../../src/catalog/migrations.js';
+import { openPostgres } from '../../src/catalog/postgres.js';
+import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
+import { openSqlite } from '../../src/catalog/sqlite.js';
+import { CatalogScene, GROUP, PAID } from '../support/catalog-scene.js';
+import { type PostgresServer, startPostgres } from '../support/postgres.js';
+
+let server: PostgresServer;
+beforeAll(async () => {
+  server = await startPostgres();
+});
+afterAll(() => server.stop());
+
+it.each(['SQLite', 'PostgreSQL'])('replicas on %s open and close a fault once', async (kind) => {
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-progress-'));
+  const database = kind === 'SQLite' ? openSqlite(join(folder, 'catalog.db')) : openPostgres(server.createDatabase());
+  onTestFinished(async () => {
+    await database.close();
+    rmSync(folder, { recursive: true });
+  });
+  await migrate(database);
+  const scene = new CatalogScene(sqlCatalog(database));
+  const [one, two] = [scene.catalog.progress, sqlCatalog(database).progress];
+  await scene.createGroup();
+  const { identity, policy_generation } = await scene.done({
+    kind: 'configure_group',
+    group: GROUP,
+    use: { definition: PAID },
+  });
+  const reader = {
+    group: GROUP,
+    generation: identity.source_generation,
+    policy: { group_id: identity.group_id, policy_generation },
+  };
+  const fault = { partition_id: 3, offset: 7, reason: 'malformed' };
+  const notes = [
+    { ...reader, fault },
+    { ...reader, place: { broker: 'main' } },
+  ];
+  expect((await Promise.all([one.note(notes), two.note(notes)])).flat()).toMatchObject([{ fault, isStuck: true }]);
+  expect((await two.groups().next()).value).toMatchObject({ group: GROUP });
+  expect(await two.of(GROUP)).toMatchObject({ place: { broker: 'main' } });
+
+  await scene.done({ kind: 'reset_offset', group: GROUP, partition_id: 0, to: 'earliest' });
+  expect(await two.closePassed()).toEqual([]);
+  await scene.done({ kind: 'release', group: GROUP });
+  expect((await Promise.all([one.closePassed(), two.closePassed()])).flat()).toMatchObject([{ fault, isStuck: false }]);
+  expect(await one.note(notes), 'a late page of the old filter').toEqual([]);
+
+  await scene.done({ kind: 'delete_group', group: GROUP });
+  expect(
+    await database.read((sql) => sql.rows('SELECT identity FROM group_faults UNION SELECT identity FROM group_places')),
+  ).toEqual([]);
+});
