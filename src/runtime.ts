@@ -23,7 +23,7 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
   'metrics' | 'policies' | 'loopDelay'
 > {
-  readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'stores' | 'brokers'>;
+  readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'payloadBytesMax' | 'stores' | 'brokers'>;
   /** How many tasks run at once. */
   readonly workers: number;
   readonly modules: WorkerModules;
@@ -56,6 +56,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     stores: config.stores,
     schemas: schemas.map(({ id, hash, source }) => ({ id, hash, source })),
     continuationKeys,
+    payloadBytesMax: config.payloadBytesMax,
     batchBytesMax: config.slice.batchBytesMax,
     modules,
     turns: turns.cells,

@@ -31,6 +31,7 @@ const runner = new SliceRunner({
   schemas: setup.schemas ?? [],
   continuationKeys: setup.continuationKeys,
   ...(setup.batchBytesMax === undefined ? {} : { batchBytesMax: setup.batchBytesMax }),
+  payloadBytesMax: setup.payloadBytesMax,
   openSegment: (...segment) => openPlace(stores, ...segment),
   ...(turns === undefined ? {} : { isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0 }),
   onFault: reportFault,

@@ -37,7 +37,12 @@ export async function withLocalEngine<T>(
   { stores = {}, brokers = {}, schemas = [] }: LocalMeans,
   use: (engine: LocalEngine) => Promise<T>,
 ): Promise<T> {
-  const config = loadConfig('', {});
+  // This setting changes verdicts, so a command must be able to use the same value as a service.
+  const { WINNOW_LIMITS_MAX_PAYLOAD_BYTES } = process.env;
+  const config = loadConfig(
+    '',
+    WINNOW_LIMITS_MAX_PAYLOAD_BYTES === undefined ? {} : { WINNOW_LIMITS_MAX_PAYLOAD_BYTES },
+  );
   const modules = await loadModules(config.pool.engine);
   if (modules.kernel === null) process.stderr.write(`winnow: ${slowEngineWarning(config.pool.engine)}\n`);
   const faults: string[] = [];

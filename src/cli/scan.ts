@@ -105,6 +105,7 @@ function requestFor(place: Place, options: ScanArguments, filter: GivenFilter): 
     start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
     count: RECORDS_PER_PAGE,
     max_reply_bytes: EVERYTHING,
+    large_records: true,
     max_examined: EVERYTHING,
     max_examined_bytes: EVERYTHING,
     deadline_ms: REQUEST_MS,

@@ -48,6 +48,10 @@ export interface ConsumerOptions {
   readonly batchLength?: number;
   /** Maximum number of records to examine for one batch. Default: `batchLength` if given, else the service's. */
   readonly maxExamined?: number;
+  /** Maximum stored bytes in one batch. Default 1 MiB, at most 8 MiB. */
+  readonly maxReplyBytes?: number;
+  /** If true, a record over `maxReplyBytes` comes in a batch of its own, up to the service's payload limit. */
+  readonly largeRecords?: boolean;
   /** Called when a partition can't go on. The consumer reads the others and keeps trying it, unless this throws. */
   readonly onPartitionError?: PartitionErrorHandler;
   /** A {@link Commit} policy, or the name of one without arguments, such as `'each'`. Default `polling`. */
@@ -121,6 +125,8 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     if (options.localGuard !== undefined) reading.localGuard(options.localGuard);
     reading.start(start).count(batchLength);
     if (maxExamined !== undefined) reading.maxExamined(maxExamined);
+    if (options.maxReplyBytes !== undefined) reading.maxReplyBytes(options.maxReplyBytes);
+    if (options.largeRecords === true) reading.largeRecords();
     this.leaseMs = integer('leaseMs', options.leaseMs ?? LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
     if (partitions === undefined) {
       ({ reader: this.reader, join: this.join } = reading.buildShared(this.leaseMs));

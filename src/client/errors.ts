@@ -83,7 +83,7 @@ export class FilterFaultError extends FilterExecutionError {
   }
 }
 
-/** The record at `offset` is larger than a page may be: ask for a larger `maxReplyBytes`. Code `too_large`. */
+/** The record at `offset` is larger than a page may be: see `maxReplyBytes` and `largeRecords`. Code `too_large`. */
 export class FilterOversizedRecordError extends FilterExecutionError {
   override readonly name = 'FilterOversizedRecordError';
   /** Size of the record as stored. */
@@ -91,7 +91,7 @@ export class FilterOversizedRecordError extends FilterExecutionError {
 
   constructor(at: { partitionId: number; offset: number; bytes: number | undefined }) {
     const size = at.bytes === undefined ? '' : ` (${at.bytes} bytes)`;
-    const message = `Record ${at.offset} of partition ${at.partitionId}${size} does not fit on a page. ${skipHint(at)}, or read it with a larger maxReplyBytes.`;
+    const message = `Record ${at.offset} of partition ${at.partitionId}${size} does not fit on a page. ${skipHint(at)}, or read it with a larger maxReplyBytes or with largeRecords (up to the service's limits.max_payload_bytes).`;
     super('too_large', message, { ...at, reason: 'oversized_record' });
     this.bytes = at.bytes;
   }

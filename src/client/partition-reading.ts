@@ -31,6 +31,7 @@ export interface PageBudgets {
   readonly count: number;
   readonly maxExamined: number | undefined;
   readonly maxReplyBytes: number;
+  readonly largeRecords?: boolean;
   readonly idleIntervalMs: number;
   readonly localGuard: LocalGuard | undefined;
 }
@@ -198,7 +199,7 @@ export class PartitionReading {
   private async scanFrom(start: GroupStart, signal: AbortSignal): Promise<Page> {
     const { stream, topic, generation, store, broker, isolation } = this.group;
     const group = await this.name();
-    const { count, maxExamined, maxReplyBytes } = this.budgets;
+    const { count, maxExamined, maxReplyBytes, largeRecords } = this.budgets;
     const body = {
       v: 1,
       source: { stream, topic, generation },
@@ -211,6 +212,7 @@ export class PartitionReading {
       count,
       max_examined: maxExamined,
       max_reply_bytes: maxReplyBytes,
+      large_records: largeRecords,
       min_catalog_position: this.connection.boundAt.get(pathNamed(this.group, group)),
     };
     return asPolicyChange(this.connection.ask<Page>({ method: 'POST', path: '/v1/scan', body, signal }));

@@ -63,9 +63,14 @@ export class ReaderBuilder {
     return this.with({ maxExamined: integer('maxExamined', maxExamined, 1) });
   }
 
-  /** Maximum stored bytes on a page. A larger record stops its partition. */
+  /** Maximum stored bytes on a page. A larger record stops its partition, unless `largeRecords` is set. */
   maxReplyBytes(maxReplyBytes: number): this {
     return this.with({ maxReplyBytes: integer('maxReplyBytes', maxReplyBytes, 1, MAX_REPLY_BYTES_MAX) });
+  }
+
+  /** Accepts a record over `maxReplyBytes` on a page of its own, up to the service's payload limit. */
+  largeRecords(): this {
+    return this.with({ largeRecords: true });
   }
 
   /** How many milliseconds to wait before reading a partition again after its end or a failure. */

@@ -10,7 +10,7 @@ import type { Reason } from '../core/verdict.js';
 export interface DecoderLimits {
   /** Size of the largest payload that a walker reads. */
   readonly maxPayloadBytes: number;
-  /** Deepest nesting, 1…127. */
+  /** Deepest nesting, 0…127. */
   readonly maxDepth: number;
 }
 

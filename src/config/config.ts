@@ -47,6 +47,8 @@ export interface Config {
     readonly pages: number;
     readonly progress_ms: number;
   };
+  /** The largest payload that filters read. */
+  readonly payloadBytesMax: number;
   /** The first key signs and all keys verify. If there are none, the service generates one and logs a warning. */
   readonly continuation: { readonly keys: readonly Uint8Array[] };
   readonly stores: Readonly<Record<string, StoreRoot>>;

@@ -15,6 +15,7 @@ import {
   MAX_EXAMINED_CAP,
   MAX_REPLY_BYTES_MAX,
   PAGES_MAX,
+  PAYLOAD_BYTES_CEILING,
   PROGRESS_MS_CAP,
 } from '../core/limits.js';
 import { POLICIES_CACHED, POLICIES_CACHED_MAX, POLICY_AGE_MS_MAX, UNBOUND_AGE_MS_MAX } from '../core/read-limits.js';
@@ -131,6 +132,7 @@ export const CONFIG_KEYS = [
   row('limits', 'pages', 'integer', 10_000, 'cap of `pages`', 1, PAGES_MAX),
   row('limits', 'progress_ms', 'duration', '60s', 'cap of `progress_ms`', 1, PROGRESS_MS_CAP),
   row('limits', 'batch_bytes_max', 'bytes', '64 MiB', 'bytes that a compressed batch may unpack to', MIB, 256 * MIB),
+  row('limits', 'max_payload_bytes', 'bytes', '1 MiB', 'largest payload that filters read', KIB, PAYLOAD_BYTES_CEILING),
   row('continuation', 'keys', 'secrets', [], 'keys that sign continuations: the first signs, all verify'),
   row('auth', 'keys', 'secrets', [], `keys of callers: ${API_KEY_FORM}`),
   row(

@@ -264,6 +264,7 @@ function freeze(
       pages: number('limits.pages'),
       progress_ms: number('limits.progress_ms'),
     }),
+    payloadBytesMax: number('limits.max_payload_bytes'),
     continuation: Object.freeze({ keys: Object.freeze(keys.map((key) => new TextEncoder().encode(key))) }),
     stores: Object.freeze(stores),
     brokers: Object.freeze(brokers),

@@ -13,8 +13,14 @@ const MIB = 1024 * KIB;
  */
 export const PAYLOAD_BYTES_MAX = 1 * MIB;
 
-/** The largest payload that the kernel's regions are sized for. GitHub's webhooks, for example, go up to 25 MB. */
+/** The highest `limits.max_payload_bytes`; the kernel is sized for it. GitHub's webhooks go up to 25 MB. */
 export const PAYLOAD_BYTES_CEILING = 32 * MIB;
+
+/**
+ * How many more values than bytes an Avro datum may have. Nulls and records take no bytes, so five bytes can announce
+ * millions. With this cap, a higher payload limit doesn't make a small datum cost more.
+ */
+export const AVRO_FREE_VALUES_MAX = 1 * MIB;
 
 /** Deepest nesting by default; real change records stay under 10. */
 export const DEPTH_MAX = 64;
@@ -144,7 +150,8 @@ export const III_LIMITS = {
  *
  * A JSON element takes at least two bytes and a test about 30 ns, so this is at most a quarter of a second, far below
  * `slice.kill_after`. In binary codecs an element can take one byte, which makes half a second. With up to 16 tests a
- * filter reads full-size payloads. With 32 it reads only 512 KiB, and larger payloads are `too_large` faults.
+ * filter reads payloads of any allowed size, because `slice.kill_after` applies per MiB. With 32 it reads only 512 KiB,
+ * and larger payloads are `too_large` faults.
  */
 export const ELEMENT_WORK_MAX = 16 * MIB;
 

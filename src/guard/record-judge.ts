@@ -9,7 +9,7 @@
 import type { WriterSchema } from '../codec/codecs.js';
 import type { HeaderValue } from '../core/header-value.js';
 import type { Kernel } from '../core/kernel.js';
-import { DEPTH_CEILING, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits.js';
+import { DEPTH_CEILING, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
 import { FAULT, isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
@@ -65,7 +65,7 @@ export class RecordJudge {
   faultOf({ records, evaluationLimits }: GuardedPage): string | undefined {
     if (records.length === 0) return undefined;
     const {
-      max_payload_bytes: maxPayloadBytes = PAYLOAD_BYTES_MAX,
+      max_payload_bytes: maxPayloadBytes = PAYLOAD_BYTES_CEILING,
       max_depth: maxDepth = this.filter.depthMax,
       regex_subject_bytes_max: subjectBytesMax = REGEX_SUBJECT_BYTES_FLOOR,
     } = evaluationLimits ?? {};

@@ -4,13 +4,7 @@
  */
 import type { FastifyInstance } from 'fastify';
 import { CODEC_NAMES } from '../core/codecs.js';
-import {
-  DEPTH_MAX,
-  FILTERS_PER_SCAN_MAX,
-  PAYLOAD_BYTES_MAX,
-  REGEX_SUBJECT_BYTES_FLOOR,
-  SEGMENTS_PER_SCAN_MAX,
-} from '../core/limits.js';
+import { DEPTH_MAX, FILTERS_PER_SCAN_MAX, REGEX_SUBJECT_BYTES_FLOOR, SEGMENTS_PER_SCAN_MAX } from '../core/limits.js';
 import { refuse } from '../core/error-codes.js';
 import { EVALUATOR_VERSION, type Capabilities } from '../wire/capabilities.js';
 import { FORMAT_NAMES } from '../wire/scan-request.js';
@@ -94,7 +88,7 @@ function capabilitiesOf({ config, engine, dialects }: AppOptions): Capabilities 
     formats: [...FORMAT_NAMES],
     engine,
     limits: {
-      max_payload_bytes: PAYLOAD_BYTES_MAX,
+      max_payload_bytes: config.payloadBytesMax,
       max_depth: DEPTH_MAX,
       regex_subject_bytes_max: REGEX_SUBJECT_BYTES_FLOOR,
       filters_per_scan: FILTERS_PER_SCAN_MAX,

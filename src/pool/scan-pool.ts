@@ -9,8 +9,10 @@
  */
 import { Piscina } from 'piscina';
 import type { Problem } from '../core/error-codes.js';
+import { PAYLOAD_BYTES_MAX } from '../core/limits.js';
 import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../core/service-limits.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
+import { KillTimer } from './kill-timer.js';
 import { Lane } from './lane.js';
 import type { ThreadSetup } from './thread.js';
 
@@ -123,11 +125,13 @@ export class ScanPool {
     const lane = taken instanceof Promise ? await taken : taken;
     if (lane === null) return { problem: this.lost() };
     this.running += 1;
-    const timer = setTimeout(() => lane.kill(), this.options.killAfterMs + compileMs);
+    const { killAfterMs, setup } = this.options;
+    const { payloadBytesMax = PAYLOAD_BYTES_MAX } = setup;
+    const timer = new KillTimer(task, { killAfterMs, compileMs, payloadBytesMax }, () => lane.kill());
     const answer = await lane.run(task);
-    clearTimeout(timer);
+    timer.stop();
     this.running -= 1;
-    if (answer === null) return { problem: lane.isKilled ? this.stuck(compileMs) : this.lost() };
+    if (answer === null) return { problem: lane.isKilled ? this.stuck(timer.allowedMs) : this.lost() };
     this.release(lane);
     if ('reply' in answer) return answer.reply as WorkerReply<T>;
     this.options.onFault(answer.thrown);
@@ -204,8 +208,7 @@ export class ScanPool {
     }
   }
 
-  private stuck(compileMs: number): Problem {
-    const limit = this.options.killAfterMs + compileMs;
+  private stuck(limit: number): Problem {
     return {
       code: 'backend',
       retryable: true,

@@ -32,12 +32,6 @@ import type { FilterEntrySpec, FilterTextSpec, ScanSpec } from './spec.js';
 import { StageClock } from './stage-clock.js';
 import type { FilterPolicy, SliceCounters } from './task.js';
 
-/**
- * The limits of every scan (docs/contract/laser-filter.md §4). The depth limit is the filter's own. Only `test` can set
- * others.
- */
-export const SCAN_LIMITS: EvaluationLimits = { maxPayloadBytes: PAYLOAD_BYTES_MAX };
-
 /** One filter of a compiled scan. */
 export interface CompiledFilterEntry {
   readonly lowered: LoweredFilter;
@@ -78,6 +72,8 @@ export class ScanCompiler {
   private readonly kernel: Kernel | undefined;
   /** The writer schemas of this worker. */
   readonly shelf: SchemaShelf;
+  /** The limits of every scan (docs/contract/laser-filter.md §4). The depth limit is the filter's own. */
+  readonly limits: EvaluationLimits;
 
   /**
    * Programs use `kernel` if it is given, otherwise the adapter. `registered` are the writer schemas that
@@ -89,7 +85,9 @@ export class ScanCompiler {
     isIndexed = true,
     kernel?: Kernel,
     registered: readonly IdentifiedSchema[] = [],
+    maxPayloadBytes: number = PAYLOAD_BYTES_MAX,
   ) {
+    this.limits = { maxPayloadBytes };
     this.shelf = new SchemaShelf(registered);
     this.patterns = new PatternCache(regex);
     this.clock = clock;
@@ -179,7 +177,7 @@ export class ScanCompiler {
     );
     checkPatterns(filters);
     const stages = new StageClock(this.clock);
-    const inputs = programInputs(this.patterns, SCAN_LIMITS, this.kernel, this.tape);
+    const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
     const program = compileProgram(
       filters.map(({ lowered }) => lowered),
       {

@@ -11,10 +11,11 @@ import type { FrameTable } from '../core/kernel.js';
 import {
   BYTES_BETWEEN_CHECKS,
   EVALUATIONS_BETWEEN_CHECKS,
+  PAYLOAD_BYTES_MAX,
   RECORDS_BETWEEN_CHECKS,
   REGEX_SUBJECT_BYTES_FLOOR,
 } from '../core/limits.js';
-import { CONTROL_CANCEL, type SliceBounds } from './task.js';
+import { CONTROL_CANCEL, CONTROL_LARGE_RECORD, type SliceBounds } from './task.js';
 
 /** Go on. */
 export const CHECK_GO_ON = 0;
@@ -64,6 +65,7 @@ export class SliceControl {
 
   constructor({ control, clock, deadlineAtMs, bounds, recordsBetweenChecks, mayGoOn }: ControlOptions) {
     this.cells = new Int32Array(control);
+    Atomics.store(this.cells, CONTROL_LARGE_RECORD, 0);
     this.clock = clock;
     this.deadlineAtMs = deadlineAtMs;
     this.bounds = bounds;
@@ -80,6 +82,13 @@ export class SliceControl {
     this.hasMoved = true;
     this.records += frames;
     this.bytes += frameBytes;
+    if (frameBytes > PAYLOAD_BYTES_MAX) this.announce(frameBytes);
+  }
+
+  /** Tells the pool of a large record, so that it allows more time (`pool/kill-timer.ts`). */
+  private announce(frameBytes: number): void {
+    const { cells } = this;
+    Atomics.store(cells, CONTROL_LARGE_RECORD, Math.max(frameBytes, Atomics.load(cells, CONTROL_LARGE_RECORD)));
   }
 
   /** Returns a row in `from`…`end` that can be reached without a check being due. */

@@ -9,12 +9,13 @@
  * Invariant: `only_a`, `only_b`, `both` and `neither` add up to the examined records and bytes.
  */
 import { FAULT, NO_REASON, type Outcome, outcome, reasonOf, REJECTED, SELECTED } from '../core/verdict.js';
+import type { EvaluationLimits } from '../filter/ir.js';
 import { Evaluator } from '../filter/oracle/evaluate.js';
 import { addExample } from '../filter/advice/funnel.js';
 import type { Program } from '../filter/engine/program.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import type { DiffReply } from '../wire/preview.js';
-import { type CompiledFilterEntry, type CompiledScan, SCAN_LIMITS } from './compile.js';
+import type { CompiledFilterEntry, CompiledScan } from './compile.js';
 import { sharedDecoders } from './payload-decoders.js';
 import { isDelivered, progressMembers, stopsAt } from './preview.js';
 import type { SliceRunner, SliceWatch } from './slice.js';
@@ -57,7 +58,7 @@ class DiffWatch implements SliceWatch {
     const [ofA, ofB] = [scan.entries[0]!.lowered, lowered];
     const a = new Evaluator(ofA, decodersOf(ofA), compiler.regex);
     const b = new Evaluator(ofB, decodersOf(ofB), compiler.regex);
-    return new DiffProgram(a, b, cursor, this.found);
+    return new DiffProgram(a, b, cursor, this.found, compiler.limits);
   }
 
   answer(state: ScanState): DiffReply {
@@ -78,8 +79,8 @@ class DiffProgram extends WatchedProgram {
   private readonly cursor: FrameCursor;
   private readonly found: DiffFound;
 
-  constructor(a: Evaluator, b: Evaluator, cursor: FrameCursor, found: DiffFound) {
-    super();
+  constructor(a: Evaluator, b: Evaluator, cursor: FrameCursor, found: DiffFound, limits: EvaluationLimits) {
+    super(limits);
     this.a = a;
     this.b = b;
     this.cursor = cursor;
@@ -88,8 +89,8 @@ class DiffProgram extends WatchedProgram {
 
   evaluate(): Outcome {
     const { found } = this;
-    const ofA = this.a.evaluate(this.record, SCAN_LIMITS);
-    const ofB = this.b.evaluate(this.record, SCAN_LIMITS);
+    const ofA = this.a.evaluate(this.record, this.limits);
+    const ofB = this.b.evaluate(this.record, this.limits);
     const stopsA = stopsAt(ofA, this.a.filter.faultPolicy);
     const stopsB = stopsAt(ofB, this.b.filter.faultPolicy);
     if (stopsA || stopsB) {

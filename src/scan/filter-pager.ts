@@ -13,6 +13,7 @@
  */
 import { identityOfStamp, identityOfTopic } from '../core/log-identity.js';
 import { isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
+import type { EvaluationLimits } from '../filter/ir.js';
 import type { FrameFormat } from '../segment/formats.js';
 import type { Frame } from '../segment/frame.js';
 import { type ContinuationBinding, writeContinuation, type ContinuationHint } from '../wire/continuation.js';
@@ -30,6 +31,7 @@ import type { FilterChange, OpenPageState, PageOut, SliceCounters } from './task
 /** State shared by all pagers of a slice. */
 export interface SliceContext {
   readonly spec: ScanSpec;
+  readonly limits: EvaluationLimits;
   readonly budgets: ScanBudgets;
   readonly frameFormat: FrameFormat;
   readonly batches: PageBatches;
@@ -165,13 +167,14 @@ export class FilterPager {
     const replyBytes = replyBytesOf(spec.reply, frame);
     // The batch overhead that the record would have alone on a page.
     const batchBytes = context.batches === 'none' ? 0 : context.batches.writer.moreBytes;
-    if (replyBytes + batchBytes > budgets.replyBytes) {
+    const isLarge = replyBytes + batchBytes > budgets.replyBytes;
+    if (isLarge && !this.mayExceedPage(frame)) {
       const fault = { offset, reason: 'oversized_record', bytes: frame.frameEnd - frame.frameStart + batchBytes };
       this.stopAt(frame, place, { stop: 'oversized_record', fault });
       return;
     }
     const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(offset);
-    if (pageBytes > budgets.replyBytes && !this.fill('reply_bytes')) return;
+    if (pageBytes > budgets.replyBytes && table.pageDelivered(index) > 0 && !this.fill('reply_bytes')) return;
     const page = this.page!;
     this.classify(reason === null ? MATCHED : UNEVALUATED, frame, place);
     table.addReplyBytes(index, replyBytes + page.batchBytes(offset));
@@ -186,6 +189,13 @@ export class FilterPager {
     }
     if (spec.reply === 'records' || spec.reply === 'headers') counters.bytesReturned += replyBytes;
     if (table.pageDelivered(index) >= budgets.count) this.fill('count');
+    else if (isLarge) this.fill('reply_bytes');
+  }
+
+  /** True if a record that exceeds `max_reply_bytes` gets a page to itself. */
+  private mayExceedPage({ payloadStart, payloadEnd }: Frame): boolean {
+    const { spec, limits } = this.context;
+    return spec.largeRecords === true && payloadEnd - payloadStart <= limits.maxPayloadBytes;
   }
 
   /** Counts a stopped, passed or dropped record for the metrics. */
@@ -244,7 +254,7 @@ export class FilterPager {
     const skipped = table.pageSkipped(index);
     Object.assign(change, offsets, { continuation });
     this.isChanged = true;
-    const bytes = encodePage(spec, entry, context.frameFormat, this.page!, table.pageCounts(index), {
+    const bytes = encodePage(context, entry, context.frameFormat, this.page!, table.pageCounts(index), {
       ...rest,
       ...(budget === undefined || budget === 'pages' ? {} : { budget }),
       ...offsets,

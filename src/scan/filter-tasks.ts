@@ -4,13 +4,14 @@
  *
  * A filter that doesn't compile is a refusal. A `fault` verdict is a normal answer.
  */
+import { DEPTH_CEILING } from '../core/limits.js';
 import { TRUTH_NAMES } from '../core/truth.js';
 import { NO_REASON, type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../core/verdict.js';
 import { type EvaluatedRecord, Evaluator } from '../filter/oracle/evaluate.js';
 import { explain, type ExplainedNode } from '../filter/advice/explain.js';
 import type { EvaluationLimits } from '../filter/ir.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../wire/filter-request.js';
-import { optionsOf, SCAN_LIMITS, type ScanCompiler } from './compile.js';
+import { optionsOf, type ScanCompiler } from './compile.js';
 import { sharedDecoders } from './payload-decoders.js';
 import type { DefinedFilter, DefineTask, TestTask, ValidateTask } from './task.js';
 import { readTestRecord } from './test-record.js';
@@ -47,8 +48,11 @@ export function testFilter(compiler: ScanCompiler, task: TestTask): TestReply {
   const schemas = compiler.shelf.seenBy(task.schemas);
   const { lowered, digest } = compiler.compileText(task.filter, schemas);
   const record = readTestRecord(task.record);
-  const { max_payload_bytes: maxPayloadBytes = SCAN_LIMITS.maxPayloadBytes, max_depth: maxDepth } = task.limits ?? {};
-  const limits = { maxPayloadBytes, ...(maxDepth === undefined ? {} : { maxDepth }) };
+  const { max_payload_bytes: maxPayloadBytes = Infinity, max_depth: maxDepth } = task.limits ?? {};
+  const limits = {
+    maxPayloadBytes: Math.min(maxPayloadBytes, compiler.limits.maxPayloadBytes),
+    ...(maxDepth === undefined ? {} : { maxDepth: Math.min(maxDepth, DEPTH_CEILING) }),
+  };
   const evaluator = new Evaluator(lowered, sharedDecoders(schemas)(lowered), compiler.regex);
   return {
     policy: { dialect: task.filter.dialect, digest },

@@ -4,7 +4,7 @@
  * The main thread writes the result to the socket unchanged. It is either one JSON or MessagePack page object, or a
  * frame with its `frame` member (and, in NDJSON, its newline).
  */
-import type { LoweredFilter } from '../filter/ir.js';
+import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../core/limits.js';
 import { commonSubjectBytesMax } from '../filter/pattern-bound.js';
 import { type FrameFormat, REPLY_FORMATS } from '../segment/formats.js';
@@ -33,10 +33,11 @@ export interface PageEnding {
 /** Returns the evaluation limits, which a page reports if it has unevaluated records. */
 function evaluationLimits(
   { payloadBytesMax, depthMax, root }: LoweredFilter,
+  limits: EvaluationLimits,
   page: OpenPage,
 ): Page['evaluation_limits'] {
   return {
-    max_payload_bytes: payloadBytesMax,
+    max_payload_bytes: Math.min(payloadBytesMax, limits.maxPayloadBytes),
     max_depth: depthMax,
     regex_subject_bytes_max: hasOnlyShortRecords(page) ? REGEX_SUBJECT_BYTES_FLOOR : commonSubjectBytesMax(root),
   };
@@ -56,7 +57,7 @@ function hasOnlyShortRecords(page: OpenPage): boolean {
 
 /** Encodes a page of a filter, with the page's own counts. The result owns its memory and may be transferred. */
 export function encodePage(
-  spec: ScanSpec,
+  { spec, limits }: { readonly spec: ScanSpec; readonly limits: EvaluationLimits },
   { policy, lowered }: Pick<CompiledFilterEntry, 'policy' | 'lowered'>,
   frameFormat: FrameFormat,
   page: OpenPage,
@@ -74,7 +75,7 @@ export function encodePage(
     ...counts,
     ...end,
     unevaluated: page.unevaluated,
-    ...(page.unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, page) } : {}),
+    ...(page.unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, limits, page) } : {}),
     ...deliveredOf(spec, frameFormat, page),
     continuation,
   };

@@ -37,7 +37,7 @@ export function sharedDecoders(schemas: SeenSchemas): (filter: LoweredFilter) =>
 
 /**
  * Wraps a decoder so that it remembers its last result. Evaluating and explaining a record, or evaluating two filters,
- * read the same payload, and decoding the largest one takes up to 300 ms. Payloads are compared by identity, limits by
+ * read the same payload, and decoding 1 MiB takes up to 300 ms. Payloads are compared by identity, limits by
  * value.
  */
 export function decodingOnce(decode: PayloadDecoder): PayloadDecoder {

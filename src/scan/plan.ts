@@ -96,6 +96,7 @@ export function planScan(input: PlanInput): ScanPlan {
       encoding: input.encoding,
       framed: input.framed,
       flushes: input.framed && input.wantsWholePages !== true,
+      largeRecords: request.large_records ?? false,
       diagnostic: request.diagnostic ?? false,
       budgets,
     },

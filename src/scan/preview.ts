@@ -11,11 +11,11 @@ import { PREVIEW_TEXT_BYTES } from '../core/service-limits.js';
 import { FAULT, isDataFault, type Outcome, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import { Evaluator } from '../filter/oracle/evaluate.js';
 import { Funnel, type FunnelNode } from '../filter/advice/funnel.js';
-import type { FaultPolicy } from '../filter/ir.js';
+import type { EvaluationLimits, FaultPolicy } from '../filter/ir.js';
 import type { Program } from '../filter/engine/program.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import type { FunnelNodeReply, PreviewRecord, PreviewReply } from '../wire/preview.js';
-import { type CompiledFilterEntry, type CompiledScan, SCAN_LIMITS } from './compile.js';
+import type { CompiledFilterEntry, CompiledScan } from './compile.js';
 import { explanationOf, verdictMembers } from './filter-tasks.js';
 import { sharedDecoders } from './payload-decoders.js';
 import { ScanProgress } from './progress.js';
@@ -53,7 +53,7 @@ class PreviewWatch implements SliceWatch {
     this.scan = scan;
     const { lowered } = scan.entries[0]!;
     const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), this.runner.compiler.regex);
-    this.judge = new PreviewProgram(evaluator, cursor, this.task);
+    this.judge = new PreviewProgram(evaluator, cursor, this.task, this.runner.compiler.limits);
     return this.judge;
   }
 
@@ -118,8 +118,13 @@ class PreviewProgram extends WatchedProgram {
   private readonly maxRecords: number;
   private readonly explain: boolean;
 
-  constructor(evaluator: Evaluator, cursor: FrameCursor, { maxRecords, explain, found }: PreviewTask) {
-    super();
+  constructor(
+    evaluator: Evaluator,
+    cursor: FrameCursor,
+    { maxRecords, explain, found }: PreviewTask,
+    limits: EvaluationLimits,
+  ) {
+    super(limits);
     this.evaluator = evaluator;
     this.cursor = cursor;
     this.maxRecords = maxRecords;
@@ -129,7 +134,7 @@ class PreviewProgram extends WatchedProgram {
   }
 
   evaluate(): Outcome {
-    const outcome = this.funnel.judge(this.record, SCAN_LIMITS);
+    const outcome = this.funnel.judge(this.record, this.limits);
     const { faultPolicy } = this.evaluator.filter;
     // A record that stops the pass isn't counted.
     if (!stopsAt(outcome, faultPolicy)) this.funnel.count(this.cursor.frame.offset);
@@ -155,7 +160,7 @@ class PreviewProgram extends WatchedProgram {
       ...verdictMembers(outcome),
       payload_text: payload === null ? null : lossyText(payload),
       payload_truncated: payload !== null && payload.length > PREVIEW_TEXT_BYTES,
-      ...(this.explain ? { explanation: explanationOf(this.evaluator, this.record, SCAN_LIMITS) } : {}),
+      ...(this.explain ? { explanation: explanationOf(this.evaluator, this.record, this.limits) } : {}),
     };
   }
 }

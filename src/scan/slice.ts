@@ -58,6 +58,8 @@ export interface SliceDeps {
   readonly schemas?: readonly IdentifiedSchema[];
   /** As `WorkerSetup.batchBytesMax`. */
   readonly batchBytesMax?: number;
+  /** As `WorkerSetup.payloadBytesMax`. */
+  readonly payloadBytesMax?: number | undefined;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
   /**
@@ -99,7 +101,14 @@ export class SliceRunner {
   constructor(deps: SliceDeps) {
     this.deps = deps;
     this.cursor = new FrameCursor(new Window(WINDOW_BYTES, deps.kernel), deps.batchBytesMax);
-    this.compiler = new ScanCompiler(deps.regex, deps.clock, deps.isIndexed ?? true, deps.kernel, deps.schemas);
+    this.compiler = new ScanCompiler(
+      deps.regex,
+      deps.clock,
+      deps.isIndexed ?? true,
+      deps.kernel,
+      deps.schemas,
+      deps.payloadBytesMax,
+    );
   }
 
   /** Runs one slice, with `watch` if given. Throws only if memory runs out. */
@@ -135,6 +144,7 @@ export class SliceRunner {
     const spec = specOfPiece(scan.spec, task.piece);
     const context: SliceContext = {
       spec,
+      limits: this.compiler.limits,
       budgets: new ScanBudgets(scan.spec.budgets),
       frameFormat,
       batches: pageBatches(scan.spec, frameFormat),

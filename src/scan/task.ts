@@ -31,6 +31,8 @@ export interface SliceBounds {
 
 /** Int32 cells of `SliceTask.control`. The main thread sets them atomically; the worker checks every N records. */
 export const CONTROL_CANCEL = 0;
+/** The one cell that the worker sets: the bytes of the slice's largest record, if that is over PAYLOAD_BYTES_MAX. */
+export const CONTROL_LARGE_RECORD = 1;
 export const CONTROL_CELLS = 4;
 
 /** The bytes of an inline segment, or a view of a body in shared memory: they cross threads without a copy. */
@@ -329,6 +331,8 @@ export interface WorkerSetup {
   readonly schemas?: readonly IdentifiedSchema[];
   /** Most bytes that a compressed batch may unpack to; BATCH_BYTES_MAX by default. */
   readonly batchBytesMax?: number;
+  /** The largest payload that filters read; PAYLOAD_BYTES_MAX by default. */
+  readonly payloadBytesMax?: number;
   /** `TURNS_CELLS` Int32 cells, kept up to date by the main thread; without them every slice ends at its bounds. */
   readonly turns?: SharedArrayBuffer;
 }

@@ -5,6 +5,7 @@
 import type { Outcome } from '../core/verdict.js';
 import type { EvaluatedRecord } from '../filter/oracle/evaluate.js';
 import type { Program } from '../filter/engine/program.js';
+import type { EvaluationLimits } from '../filter/ir.js';
 import { watchedRecord } from './watched-record.js';
 
 export abstract class WatchedProgram implements Program {
@@ -14,12 +15,17 @@ export abstract class WatchedProgram implements Program {
   readonly evaluatedInSkipping = 0;
   /** The current record. */
   protected record!: EvaluatedRecord;
+  protected readonly limits: EvaluationLimits;
   private isActive = false;
+
+  constructor(limits: EvaluationLimits) {
+    this.limits = limits;
+  }
 
   abstract evaluate(): Outcome;
 
   begin(...range: Parameters<Program['begin']>): void {
-    this.record = watchedRecord(...range);
+    this.record = watchedRecord(this.limits.maxPayloadBytes, ...range);
   }
 
   setActive(_filter: number, isActive: boolean): void {

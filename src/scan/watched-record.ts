@@ -7,10 +7,10 @@
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
 import type { EvaluatedRecord } from '../filter/oracle/evaluate.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../segment/header-block.js';
-import { SCAN_LIMITS } from './compile.js';
 
 /** Returns the record with its payload and header block at these half-open ranges. See `Program.begin`. */
 export function watchedRecord(
+  maxPayloadBytes: number,
   bytes: Uint8Array,
   payloadStart: number,
   payloadEnd: number,
@@ -22,12 +22,7 @@ export function watchedRecord(
   const isOdd = (marks & MARK_ODD_HEADERS) !== 0;
   return {
     // A payload over the limit is never decoded, so it needs no copy.
-    payload:
-      (marks & MARK_NULL_PAYLOAD) !== 0
-        ? null
-        : payload.length > SCAN_LIMITS.maxPayloadBytes
-          ? payload
-          : copyOf(payload),
+    payload: (marks & MARK_NULL_PAYLOAD) !== 0 ? null : payload.length > maxPayloadBytes ? payload : copyOf(payload),
     headers(need) {
       if (need === 'content_type') return decodeContentType(bytes, headersStart, headersEnd, isOdd);
       const entries = decodeHeaderBlock(bytes, headersStart, headersEnd, isOdd);

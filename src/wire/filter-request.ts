@@ -5,7 +5,7 @@
  * text, so that integers in its headers stay exact. A worker parses and validates it.
  */
 import Type from 'typebox';
-import { DEPTH_CEILING, PAYLOAD_BYTES_MAX } from '../core/limits.js';
+import { DEPTH_CEILING } from '../core/limits.js';
 import { CLOSED, JsonValue, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';
 
@@ -33,8 +33,12 @@ export const TestRequestSchema = Type.Object(
     limits: Type.Optional(
       Type.Object(
         {
-          max_payload_bytes: Type.Optional(Type.Integer({ minimum: 1, maximum: PAYLOAD_BYTES_MAX })),
-          max_depth: Type.Optional(Type.Integer({ minimum: 1, maximum: DEPTH_CEILING })),
+          max_payload_bytes: Type.Optional(
+            Type.Integer({ minimum: 0, description: "A value above the service's limit counts as that limit." }),
+          ),
+          max_depth: Type.Optional(
+            Type.Integer({ minimum: 0, description: `A value above ${DEPTH_CEILING} counts as ${DEPTH_CEILING}.` }),
+          ),
         },
         CLOSED,
       ),

@@ -272,6 +272,13 @@ export const ScanRequestSchema = Type.Object(
     start: Type.Optional(StartSchema),
     count: Type.Optional(Budget(1)),
     max_reply_bytes: Type.Optional(Budget(1)),
+    large_records: Type.Optional(
+      Type.Boolean({
+        description:
+          'If true, a record over `max_reply_bytes` gets a page to itself, as long as its payload is within ' +
+          "the service's `max_payload_bytes`.",
+      }),
+    ),
     max_examined: Type.Optional(Budget(1)),
     max_examined_bytes: Type.Optional(Budget(1)),
     deadline_ms: Type.Optional(Budget(1)),

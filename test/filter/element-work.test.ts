@@ -1,7 +1,7 @@
 /** Conditions on the elements of wide arrays are bounded: a filter with many looks only into smaller payloads. */
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
-import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
+import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
@@ -30,10 +30,10 @@ function documentOf(bytes: number): Uint8Array {
 
 describe('a filter with conditions on elements', () => {
   it('looks into payloads of any size with up to 15 tests, and into smaller ones with more', () => {
-    expect(withTests(15).payloadBytesMax).toBe(PAYLOAD_BYTES_MAX);
+    expect(withTests(15).payloadBytesMax).toBe(PAYLOAD_BYTES_CEILING);
     expect(withTests(31).payloadBytesMax).toBe(ELEMENT_WORK_MAX / 32);
     const list = Array.from({ length: 200 }, (_, i) => `item ${i}`);
-    expect(withTests(2, list).payloadBytesMax).toBe(PAYLOAD_BYTES_MAX);
+    expect(withTests(2, list).payloadBytesMax).toBe(PAYLOAD_BYTES_CEILING);
     // Arrays and objects are compared one by one.
     const wholes = Array.from({ length: 200 }, (_, i) => [i]);
     expect(withTests(2, wholes).payloadBytesMax).toBe(2 ** 15);

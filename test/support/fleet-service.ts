@@ -32,7 +32,10 @@ export interface FleetService {
 }
 
 /** Starts it; records of `without` are left out, so that a test can do without what cannot be read. */
-export async function fleetService(records: readonly FleetRecord[] = FLEET): Promise<FleetService> {
+export async function fleetService(
+  records: readonly FleetRecord[] = FLEET,
+  settings: Record<string, string> = {},
+): Promise<FleetService> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-fleet-'));
   mkdirSync(join(folder, 'fleet/telemetry/0'), { recursive: true });
   const frames = records.map(({ payload, severity, team }, offset) => ({
@@ -46,7 +49,7 @@ export async function fleetService(records: readonly FleetRecord[] = FLEET): Pro
   }));
   writeFileSync(join(folder, 'fleet/telemetry/0/00000000000000000000.log'), encodeIggySegment(frames));
   const { catalog, remove } = await newCatalog();
-  const service = await serviceWith({ WINNOW_STORES_DATA: folder }, { catalog });
+  const service = await serviceWith({ WINNOW_STORES_DATA: folder, ...settings }, { catalog });
   return {
     service,
     stop: async () => {

@@ -4,7 +4,7 @@
  *
  * It consists of 32-bit words. Each "at" is a byte position from the start of the image:
  *
- *     largest payload and value budget | deepest level | slots | entries at | name starts at | types at | keys at | 0
+ *     largest payload | deepest level | slots | entries at | name starts at | types at | keys at | free values
  *     | the program | entries, a word of the program for each schema | name starts | types | bytes of keys
  */
 import { AVRO_IMAGE_AT } from './layout';
@@ -31,8 +31,9 @@ export const OBJECT: i32 = 27;
 /** The address of word 0 of the program. */
 export const CODE_AT: usize = AVRO_IMAGE_AT + 32;
 
-export function budget(): i32 {
-  return load<i32>(AVRO_IMAGE_AT);
+/** The most values in a datum of `bytes` bytes. It is less than `bytes` only if the datum is over the payload limit. */
+export function budgetFor(bytes: i32): i32 {
+  return min(load<i32>(AVRO_IMAGE_AT), bytes + load<i32>(AVRO_IMAGE_AT, 28));
 }
 export function depthMax(): i32 {
   return load<i32>(AVRO_IMAGE_AT, 4);

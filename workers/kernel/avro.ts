@@ -6,7 +6,7 @@
  * fixed-size stack, bounded by the depth limit. Every value is counted before the next loop or call, so the payload's
  * size and the value budget bound the work.
  */
-import { budget, codeAt, codeByKey, depthMax, entryOf, MAP, NONE, slotCount } from './avro-image';
+import { budgetFor, codeAt, codeByKey, depthMax, entryOf, MAP, NONE, slotCount } from './avro-image';
 import {
   isInt,
   long,
@@ -57,6 +57,9 @@ const CALL_BYTES: usize = 8;
 const STACK_LEVELS: i32 = 130;
 const STACK_AT: usize = memory.data(STACK_LEVELS * 24, 16);
 
+/** The most values that the current datum may have. */
+let budget: i32 = 0;
+
 /** Results of `readBlock`: the number of items, the address of the first, and the block's declared end or 0. */
 let blockItems: i32 = 0;
 let itemsAt: usize = 0;
@@ -67,7 +70,8 @@ let blockEnd: usize = 0;
  * after filling the slots at AVRO_SLOTS_AT.
  */
 export function walkAvro(start: i32, end: i32, schema: i32): i32 {
-  if (end - start > budget()) return TOO_LARGE;
+  budget = budgetFor(end - start);
+  if (end - start > budget) return TOO_LARGE;
   openRow(AVRO_SLOTS_AT, 1, slotCount(), 0);
   return run(entryOf(schema), WINDOW_AT + <usize>start, WINDOW_AT + <usize>end);
 }
@@ -86,7 +90,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
   for (;;) {
     switch (load<i32>(pc)) {
       case 0: // END
-        if (count + load<i32>(pc, 4) > budget()) return TOO_LARGE;
+        if (count + load<i32>(pc, 4) > budget) return TOO_LARGE;
         return p == end ? NO_REASON : MALFORMED;
       case 1: {
         // STRING
@@ -194,14 +198,14 @@ function run(entry: usize, start: usize, end: usize): i32 {
       case 14: {
         // NEXT
         count += load<i32>(pc, 4);
-        if (count > budget()) return TOO_LARGE;
+        if (count > budget) return TOO_LARGE;
         const header = codeAt(load<u32>(pc, 8));
         const loop = top - LOOP_BYTES;
         let left = load<i32>(loop);
         if (left == 0) {
           const ends = <usize>load<u32>(loop, 4);
           if (ends != 0 && ends != p) return MALFORMED;
-          const reason = readBlock(p, end, budget() - count);
+          const reason = readBlock(p, end, budget - count);
           if (reason != NO_REASON) return reason;
           p = itemsAt;
           left = blockItems;
@@ -250,7 +254,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
       case 17: {
         // LEAVES
         count += load<i32>(pc, 4);
-        if (count > budget()) return TOO_LARGE;
+        if (count > budget) return TOO_LARGE;
         const slot = load<i32>(pc, 8);
         if (slot != NONE) openSlot(slot, SLOT_ARRAY, p, load<i32>(pc, 12));
         for (;;) {
@@ -261,10 +265,10 @@ function run(entry: usize, start: usize, end: usize): i32 {
             p++;
             items >>= 1;
             if (items == 0) break;
-            if (items > budget() - count) return TOO_LARGE;
+            if (items > budget - count) return TOO_LARGE;
             blockEnd = 0;
           } else {
-            const reason = readBlock(p, end, budget() - count);
+            const reason = readBlock(p, end, budget - count);
             if (reason != NO_REASON) return reason;
             p = itemsAt;
             items = blockItems;
@@ -280,7 +284,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
       }
       case 18: // CALL
         count += load<i32>(pc, 4);
-        if (count > budget()) return TOO_LARGE;
+        if (count > budget) return TOO_LARGE;
         store<u32>(top, <u32>(pc + 16));
         store<i32>(top, depth, 4);
         top += CALL_BYTES;
@@ -299,7 +303,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
         continue;
       case 21: // DEPTH
         if (depth + load<i32>(pc, 8) > depthMax()) {
-          return count + load<i32>(pc, 4) > budget() ? TOO_LARGE : TOO_DEEP;
+          return count + load<i32>(pc, 4) > budget ? TOO_LARGE : TOO_DEEP;
         }
         pc += 12;
         continue;
@@ -364,7 +368,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
 
 /** Returns MALFORMED, or TOO_LARGE if the value budget ran out first. */
 function fault(count: i32): i32 {
-  return count > budget() ? TOO_LARGE : MALFORMED;
+  return count > budget ? TOO_LARGE : MALFORMED;
 }
 
 /** Like `fault`, inside a span of values of which `valuesLeft` were not read. */

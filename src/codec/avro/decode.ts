@@ -8,8 +8,10 @@
  * Invariants: the depth check at the start of each value bounds recursion. The bytes read and the value budget bound
  * allocation. Faults are returned, never thrown to the caller.
  */
+import { AVRO_FREE_VALUES_MAX } from '../../core/limits.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { HeapBudget } from '../heap-budget.js';
 import type { PayloadDecoder, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 import type { AvroSchema, AvroType } from './schema.js';
@@ -45,6 +47,7 @@ class Datum {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #limits: DecoderLimits;
+  readonly #heap = new HeapBudget();
   #at = 0;
   /** Values counted so far, against the budget. */
   #values = 0;
@@ -70,6 +73,8 @@ class Datum {
       return this.#value(branch, depth + 1, isCounted);
     }
     if (!isCounted) this.#count(1n);
+    this.#heap.addValues();
+    if (type.kind === 'record' || type.kind === 'array' || type.kind === 'map') this.#heap.addContainers();
     switch (type.kind) {
       case 'null':
         return null;
@@ -92,9 +97,9 @@ class Datum {
         this.#take(8n);
         return this.#finite(this.#view.getFloat64(this.#at - 8, true));
       case 'bytes':
-        return integers(this.#take(this.#long()));
+        return this.#heap.integers(this.#take(this.#long()));
       case 'fixed':
-        return integers(this.#take(BigInt(type.size)));
+        return this.#heap.integers(this.#take(BigInt(type.size)));
       case 'string':
         return this.#string();
       case 'enum': {
@@ -136,7 +141,8 @@ class Datum {
   }
 
   #count(values: bigint): void {
-    if (BigInt(this.#values) + values > BigInt(this.#limits.maxPayloadBytes)) throw new Fault(TOO_LARGE);
+    const budget = Math.min(this.#limits.maxPayloadBytes, this.#bytes.length + AVRO_FREE_VALUES_MAX);
+    if (BigInt(this.#values) + values > BigInt(budget)) throw new Fault(TOO_LARGE);
     this.#values += Number(values);
   }
 
@@ -154,6 +160,7 @@ class Datum {
   }
 
   #string(): string {
+    this.#heap.addValues();
     const bytes = this.#take(this.#long());
     if (!isUtf8(bytes, 0, bytes.length)) throw new Fault(MALFORMED);
     return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
@@ -174,8 +181,4 @@ class Datum {
     this.#at += Number(length);
     return this.#bytes.subarray(this.#at - Number(length), this.#at);
   }
-}
-
-function integers(bytes: Uint8Array): Value[] {
-  return Array.from(bytes, BigInt);
 }

@@ -1,4 +1,5 @@
 /** Serializes an Avro walk plan for the kernel. `workers/kernel/avro-image.ts` reads the image and documents its layout. */
+import { AVRO_FREE_VALUES_MAX } from '../../core/limits.js';
 import type { DecoderLimits } from '../walker.js';
 import type { AvroPlan } from './plan.js';
 
@@ -13,7 +14,16 @@ export function avroImage({ code, entries, types, keys }: AvroPlan, limits: Deco
   const typesAt = nameStartsAt + types.nameStarts.length;
   const keysAt = typesAt + types.words.length;
   const words = new Int32Array(keysAt + Math.ceil((keys.length + PADDING_BYTES) / 4));
-  words.set([limits.maxPayloadBytes, limits.maxDepth, count, entriesAt * 4, nameStartsAt * 4, typesAt * 4, keysAt * 4]);
+  words.set([
+    limits.maxPayloadBytes,
+    limits.maxDepth,
+    count,
+    entriesAt * 4,
+    nameStartsAt * 4,
+    typesAt * 4,
+    keysAt * 4,
+    AVRO_FREE_VALUES_MAX,
+  ]);
   words.set(code, HEADER_WORDS);
   words.set(entries, entriesAt);
   words.set(types.nameStarts, nameStartsAt);

@@ -9,6 +9,7 @@
  * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
  */
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 
@@ -49,6 +50,7 @@ class Reader {
   readonly #payload: Uint8Array;
   readonly #view: DataView;
   readonly #maxDepth: number;
+  readonly #heap = new HeapBudget();
   #at = 0;
 
   constructor(payload: Uint8Array, maxDepth: number) {
@@ -68,6 +70,8 @@ class Reader {
     const head = this.#view.getUint8(this.#skip(1));
     const major = head >> 5;
     const info = head & 31;
+    this.#heap.addValues();
+    if (major === ARRAY || major === MAP) this.#heap.addContainers();
     switch (major) {
       case UNSIGNED:
         return this.#argument(info);
@@ -77,7 +81,7 @@ class Reader {
         return value;
       }
       case BYTES:
-        return Array.from(this.#bytes(info), BigInt);
+        return this.#heap.integers(this.#bytes(info));
       case TEXT:
         return this.#text(info);
       case ARRAY: {
@@ -102,6 +106,7 @@ class Reader {
   }
 
   #key(): string {
+    this.#heap.addValues();
     const head = this.#view.getUint8(this.#skip(1));
     if (head >> 5 !== TEXT) throw malformed('key that is not text');
     return this.#text(head & 31);

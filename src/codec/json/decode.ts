@@ -9,6 +9,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 
@@ -74,6 +75,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 /** RFC 8259 by recursive descent; throws NOT_JSON. */
 class Parser {
   readonly #text: string;
+  readonly #heap = new HeapBudget();
   #at = 0;
 
   constructor(text: string) {
@@ -94,6 +96,7 @@ class Parser {
   }
 
   #value(): Value {
+    this.#heap.addValues();
     switch (this.#text[this.#at]) {
       case '{':
         return this.#object();
@@ -113,6 +116,7 @@ class Parser {
   }
 
   #object(): Value {
+    this.#heap.addContainers();
     const members = new Map<string, Value>();
     this.#expect('{');
     this.#skipWhitespace();
@@ -122,6 +126,7 @@ class Parser {
       const key = this.#string();
       this.#skipWhitespace();
       this.#expect(':');
+      this.#heap.addValues();
       members.set(key, this.#element());
     } while (this.#take(','));
     this.#expect('}');
@@ -129,6 +134,7 @@ class Parser {
   }
 
   #array(): Value {
+    this.#heap.addContainers();
     const items: Value[] = [];
     this.#expect('[');
     this.#skipWhitespace();
@@ -142,12 +148,17 @@ class Parser {
   #string(): string {
     this.#expect('"');
     let text = '';
+    let from = this.#at;
     while (!this.#take('"')) {
       const character = this.#next();
       if (character < ' ') throw NOT_JSON; // control character in a string
-      text += character === '\\' ? this.#escape() : character;
+      if (character !== '\\') continue;
+      // A joined string keeps its parts, so each escape takes memory.
+      this.#heap.addValues(2);
+      text += this.#text.slice(from, this.#at - 1) + this.#escape();
+      from = this.#at;
     }
-    return text;
+    return text + this.#text.slice(from, this.#at - 1);
   }
 
   #escape(): string {

@@ -9,6 +9,7 @@
  * Invariants: the depth limit bounds recursion. Faults are returned, never thrown.
  */
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, PayloadDecoder, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';
@@ -22,10 +23,11 @@ export function protobufDecoder(schema: ProtobufSchema): PayloadDecoder {
 
 function decodePayload(root: ProtobufMessage, payload: Uint8Array, limits: DecoderLimits): Decoded {
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
-  const message = new Message(root);
+  const heap = new HeapBudget();
+  const message = new Message(root, heap);
   try {
-    new Reader(payload, limits.maxDepth).readMessage(message, payload.length, 0);
-    return { ok: true, value: finish(message) };
+    new Reader(payload, limits.maxDepth, heap).readMessage(message, payload.length, 0);
+    return { ok: true, value: finish(message, heap) };
   } catch (thrown) {
     if (thrown instanceof Fault) return { ok: false, reason: thrown.reason };
     throw thrown;
@@ -52,7 +54,8 @@ class Message {
   /** The member that is set, by oneof index. */
   private readonly chosen = new Map<number, ProtobufField>();
 
-  constructor(type: ProtobufMessage) {
+  constructor(type: ProtobufMessage, heap: HeapBudget) {
+    heap.addContainers(2);
     this.type = type;
   }
 
@@ -94,9 +97,11 @@ class Reader {
   private readonly bytes: Uint8Array;
   private readonly view: DataView;
   private readonly maxDepth: number;
+  private readonly heap: HeapBudget;
   private at = 0;
 
-  constructor(bytes: Uint8Array, maxDepth: number) {
+  constructor(bytes: Uint8Array, maxDepth: number, heap: HeapBudget) {
+    this.heap = heap;
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.maxDepth = maxDepth;
@@ -115,6 +120,7 @@ class Reader {
       }
       if (field.oneof >= 0) message.choose(field);
       const before = parts.get(number);
+      if (before === undefined && (field.shape === 'map' || field.shape === 'repeated')) this.heap.addContainers();
       if (field.shape === 'map') {
         const map = (before ?? new Map()) as Map<string, Part>;
         parts.set(number, map);
@@ -126,7 +132,7 @@ class Reader {
         this.readElements(list, field, wireType, end, depth);
       } else if (field.type === 'message') {
         this.expect(wireType, WIRE_BYTES);
-        const nested = (before ?? new Message(field.message!)) as Message;
+        const nested = (before ?? new Message(field.message!, this.heap)) as Message;
         parts.set(number, nested);
         this.readMessage(nested, this.lengthEnd(end), depth + 1);
       } else {
@@ -142,7 +148,7 @@ class Reader {
     const keyField = entry.byNumber.get(1)!;
     const valueField = entry.byNumber.get(2)!;
     let key = defaultOf(keyField);
-    let value = valueField.message === null ? defaultOf(valueField) : new Message(valueField.message);
+    let value = valueField.message === null ? defaultOf(valueField) : new Message(valueField.message, this.heap);
     while (this.at < end) {
       const { number, wireType } = this.tag(end);
       if (number === 1) {
@@ -156,6 +162,7 @@ class Reader {
         this.skip(wireType, end);
       }
     }
+    this.heap.addValues();
     map.set(String(key), value);
   }
 
@@ -173,7 +180,7 @@ class Reader {
 
   private element(field: ProtobufField, end: number, depth: number): Part {
     if (field.message === null) return this.scalar(field, end);
-    const message = new Message(field.message);
+    const message = new Message(field.message, this.heap);
     this.readMessage(message, this.lengthEnd(end), depth + 1);
     return message;
   }
@@ -239,6 +246,7 @@ class Reader {
 
   private scalar(field: ProtobufField, end: number): Part {
     const { view } = this;
+    this.heap.addValues();
     switch (field.type) {
       case 'double':
         return view.getFloat64(this.take(8, end), true);
@@ -270,7 +278,7 @@ class Reader {
       case 'string':
         return text(this.rest(end));
       case 'bytes':
-        return Array.from(this.rest(end), BigInt);
+        return this.heap.integers(this.rest(end));
       case 'message':
         throw new Error('a message is no scalar');
     }
@@ -321,20 +329,22 @@ function defaultOf(field: ProtobufField): Part {
 }
 
 /** Converts a fully read message to a `Value`. Fails if a required field is not set, or a float is not finite. */
-function finish({ type, parts }: Message): Value {
+function finish({ type, parts }: Message, heap: HeapBudget): Value {
   const fields = new Map<string, Value>();
   for (const field of type.fields) {
     const part = parts.get(field.number);
-    if (part !== undefined) fields.set(field.name, finishPart(part));
+    if (part !== undefined) fields.set(field.name, finishPart(part, heap));
     else if (field.presence === 'required') throw new Fault(MALFORMED);
-    else if (field.presence === 'implicit') fields.set(field.name, finishPart(defaultOf(field)));
+    else if (field.presence === 'implicit') fields.set(field.name, finishPart(defaultOf(field), heap));
   }
   return fields;
 }
 
-function finishPart(part: Part): Value {
-  if (part instanceof Message) return finish(part);
-  if (Array.isArray(part)) return part.map(finishPart);
-  if (part instanceof Map) return new Map(Array.from(part, ([key, value]) => [key, finishPart(value)]));
+function finishPart(part: Part, heap: HeapBudget): Value {
+  heap.addValues();
+  if (part instanceof Message || part instanceof Map) heap.addContainers();
+  if (part instanceof Message) return finish(part, heap);
+  if (Array.isArray(part)) return part.map((item) => finishPart(item, heap));
+  if (part instanceof Map) return new Map(Array.from(part, ([key, value]) => [key, finishPart(value, heap)]));
   return typeof part === 'number' ? finite(part) : part;
 }

@@ -6,7 +6,7 @@
  * rate, because the length and content of the values are unknown. Scores don't add up either: a scan with several
  * filters validates each payload only once.
  */
-import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits.js';
+import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../core/limits.js';
 import { MATCH } from '../../core/truth.js';
 import { equalityOf, hasBoundedText } from '../engine/equality.js';
 import {
@@ -174,7 +174,7 @@ function leafUnits(leaf: Leaf): number {
 }
 
 /**
- * Returns the size in bytes of the largest payload that the filter may read. This is the general limit, unless the
+ * Returns the size in bytes of the largest payload that the filter may read. This is the ceiling, unless the
  * filter's conditions on array elements could exceed `ELEMENT_WORK_MAX`. It depends only on the filter, so both
  * evaluators agree on it in any evaluation order.
  */
@@ -182,8 +182,9 @@ export function payloadBytesMaxOf(root: Predicate): number {
   let tests = 0;
   forEachLeaf(root, (leaf) => (tests += elementTests(leaf)));
   const bytes = ELEMENT_WORK_MAX / Math.max(tests, 1);
+  if (bytes >= PAYLOAD_BYTES_MAX) return PAYLOAD_BYTES_CEILING;
   // Round down to a power of two, because filters with the same limit can share one decoding.
-  return Math.min(PAYLOAD_BYTES_MAX, 2 ** Math.floor(Math.log2(bytes)));
+  return 2 ** Math.floor(Math.log2(bytes));
 }
 
 /** Counts the tests per element: one for each leaf below a `some`, and one for each array or object in an `in`. */

@@ -369,3 +369,11 @@ describe('against the decoder', () => {
       expect(seen.get(reason)).toBeGreaterThan(500);
   });
 });
+
+it('a higher payload limit lets a small datum have no more values of zero bytes', () => {
+  const nulls = compileAvro('{"type":"array","items":"null"}');
+  const trial = new AvroTrial([nulls], [], { ...LIMITS, maxPayloadBytes: 32 << 20 });
+  // Five bytes allow 2^20 + 5 values, and the array is one of them.
+  expect(trial.check(bytesOf('88 80 80 01 00'))).toBe(NO_REASON);
+  expect(trial.check(bytesOf('8a 80 80 01 00'))).toBe(TOO_LARGE);
+});

@@ -6,7 +6,7 @@
  * the number of warnings, and they never change what it selects.
  */
 import type { JsonDocument } from '../../../core/exact-json.js';
-import { PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
+import { PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
 import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
 import type { Leaf, LoweredFilter } from '../../ir.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
@@ -33,7 +33,7 @@ export function warnIii(
 
 /** Warns if the filter has so many conditions on elements that `ELEMENT_WORK_MAX` lowers its payload size limit. */
 export function warnOfSmallerPayloads({ payloadBytesMax }: LoweredFilter): readonly FilterWarning[] {
-  if (payloadBytesMax >= PAYLOAD_BYTES_MAX) return [];
+  if (payloadBytesMax >= PAYLOAD_BYTES_CEILING) return [];
   const hint =
     `The \`$any\` conditions test so much per element that payloads of more than ${payloadBytesMax} bytes ` +
     'become `too_large` faults. Use fewer conditions to raise the limit.';

@@ -10,7 +10,7 @@
  * | null, `ne` | no match | no match | match |
  * | any other | unknown | unknown | by type; not comparable: unknown, flagged |
  */
-import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
 import { MATCH, NO_MATCH, UNKNOWN, negate } from '../../../core/truth.js';
 import type { Leaf, LoweredFilter, Predicate, Scalar, Undecided, ValueSource } from '../../ir.js';
 import type { Comparison, LaserFilter, LaserNode, LeafNode, PathRef, ScalarLiteral, TextMatch } from './tree.js';
@@ -33,7 +33,7 @@ export function lowerLaser(filter: LaserFilter, digest: string): LoweredFilter {
     foreignPolicy: filter.foreignPolicy,
     mismatchPolicy: filter.mismatchPolicy,
     schemaRefs: filter.schemaRefs,
-    payloadBytesMax: PAYLOAD_BYTES_MAX,
+    payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_MAX,
     heedsHeaders: true,
     root: lowerNode(filter.expr),

@@ -8,7 +8,7 @@
  * | null | no match | match | no match | |
  * | any other | no match | no match | no match | by deep equality |
  */
-import { DEPTH_CEILING, PATH_INDEX_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
+import { DEPTH_CEILING, PATH_INDEX_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
 import { MATCH, NO_MATCH } from '../../../core/truth.js';
 import type { BesideFilter } from '../compiled-filter.js';
 import type { Literal, LoweredFilter, Predicate, Step, Undecided } from '../../ir.js';
@@ -27,7 +27,7 @@ export function lowerNet(filter: NetNode, digest: string, beside: BesideFilter):
     foreignPolicy: beside.foreignPolicy,
     mismatchPolicy: beside.mismatchPolicy,
     schemaRefs: beside.schemaRefs,
-    payloadBytesMax: PAYLOAD_BYTES_MAX,
+    payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_CEILING,
     heedsHeaders: false,
     root: lowerNode(filter),

@@ -1,7 +1,7 @@
 /** The language `has`: `{"has": "after.mode"}` selects the records whose payload has that field. */
 import { domainDigest } from '../../../../src/core/digest.js';
 import { readJson } from '../../../../src/core/exact-json.js';
-import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../../src/core/limits.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../src/core/limits.js';
 import { besideDefaults } from '../../../../src/filter/dialect/beside.js';
 import type {
   BesideRules,
@@ -30,7 +30,7 @@ function compile(text: string, { strict, beside = besideDefaults(BESIDE) }: Comp
   const lowered = {
     ...beside,
     digest,
-    payloadBytesMax: PAYLOAD_BYTES_MAX,
+    payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_MAX,
     heedsHeaders: true,
     root: { node: 'presence', source: { from: 'payload', path }, wanted: true },

@@ -1,0 +1,32 @@
+/** How long a slice may take, by the records that it has read. */
+import { afterEach, expect, it, vi } from 'vitest';
+import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import { KillTimer } from '../../src/pool/kill-timer.js';
+import { SliceControl } from '../../src/scan/control.js';
+import { CONTROL_CELLS, type SliceTask } from '../../src/scan/task.js';
+
+const MIB = 2 ** 20;
+
+afterEach(() => void vi.useRealTimers());
+
+it.each([
+  { name: 'ordinary records give no extra time', limit: 32, slices: [[0.5, 1]], ms: 2007 },
+  { name: 'the largest record gives time for each MiB', limit: 32, slices: [[24.5, 2]], ms: 50_007 },
+  { name: 'bytes over the payload limit give no time', limit: 1, slices: [[25]], ms: 2007 },
+  { name: 'a record of an earlier slice gives no time', limit: 32, slices: [[25], [1]], ms: 2007 },
+])('$name', ({ limit, slices, ms }) => {
+  vi.useFakeTimers();
+  const bounds = { recordsMax: 10, bytesMax: MIB, timeMaxMs: 10 };
+  const task = { kind: 'slice', control: new SharedArrayBuffer(4 * CONTROL_CELLS), bounds } as SliceTask;
+  const kill = vi.fn<() => void>();
+  const timer = new KillTimer(task, { killAfterMs: 2000, compileMs: 7, payloadBytesMax: limit * MIB }, kill);
+  for (const records of slices) {
+    const control = new SliceControl({ ...task, clock: PROCESS_CLOCK });
+    for (const size of records) control.passed(size * MIB);
+  }
+  vi.advanceTimersByTime(ms - 1);
+  expect(kill).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1);
+  expect(kill).toHaveBeenCalledOnce();
+  expect(timer.allowedMs).toBe(ms);
+});
