@@ -18,12 +18,13 @@ export interface FilterArguments extends SchemasArgument {
   readonly foreignPolicy?: Beside['foreign_policy'];
   readonly document?: Beside['document'];
   readonly netCompat?: true;
+  readonly portable?: true;
 }
 
 /** The members of a filter entry that come from options. */
 type Beside = Pick<
   FilterEntryInput,
-  'codec' | 'schema_refs' | 'fault_policy' | 'foreign_policy' | 'document' | 'net_compat'
+  'codec' | 'schema_refs' | 'fault_policy' | 'foreign_policy' | 'document' | 'net_compat' | 'portable'
 >;
 export type GivenFilter = Beside & Pick<FilterEntryInput, 'dialect'> & { readonly filter_text: string };
 
@@ -52,6 +53,7 @@ export function filterOptions(command: Command): Command {
         'input',
       ]),
     )
+    .option('--portable', 'iii: refuse filters beyond the limits of the language')
     .option('--net-compat', 'net: accept filters that the strict form refuses');
 }
 
@@ -61,7 +63,7 @@ function collect(id: string, before: readonly string[] = []): readonly string[] 
 
 /** Reads the filter in `file` (`-` for standard input) and combines it with the options into a filter entry. */
 export function filterOf(file: string, options: FilterArguments): GivenFilter {
-  const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat } = options;
+  const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable } = options;
   return {
     filter_text: readText(file),
     ...(dialect === undefined ? {} : { dialect }),
@@ -71,13 +73,14 @@ export function filterOf(file: string, options: FilterArguments): GivenFilter {
     ...(foreignPolicy === undefined ? {} : { foreign_policy: foreignPolicy }),
     ...(document === undefined ? {} : { document }),
     ...(netCompat === undefined ? {} : { net_compat: netCompat }),
+    ...(portable === undefined ? {} : { portable }),
   };
 }
 
 /** Refuses filter options. For a command that was given no filter. */
 export function refuseWithoutFilter(options: FilterArguments): void {
-  const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, schemas } = options;
-  const given = [dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, schemas];
+  const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas } = options;
+  const given = [dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas];
   if (given.every((value) => value === undefined)) return;
   refuse(
     'invalid_request',

@@ -113,7 +113,7 @@ export const NET_TEXT_DEPTH_MAX = 127;
 
 /**
  * The limits of `iii` filters (docs/contract/iii-filter.md §6), under the names that the capabilities report. We chose
- * these numbers. If the language defines its own, only this table has to change.
+ * these numbers. The language's own, lower limits are in `iii-limits.ts`.
  */
 export const III_LIMITS = {
   /** The size of the filter without white space, in UTF-8. Twice the limit of `laser`, whose names are shorter. */
@@ -134,8 +134,8 @@ export const III_LIMITS = {
   in_items_max: 256,
   /** Segments of a path, root included: half of `DEPTH_MAX`, which is as deep as a payload goes by default. */
   path_segments_max: 32,
-  /** The size of one string in a literal, in UTF-8. Anything longer is a document, better compared by its digest. */
-  literal_bytes_max: 4 * KIB,
+  /** One string has no limit of its own, so this repeats the bound on the whole text for clients that read it. */
+  literal_bytes_max: 64 * KIB,
   /**
    * The nesting of a literal. No payload is deeper, so a deeper literal could never match. It also bounds recursion.
    */

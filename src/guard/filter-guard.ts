@@ -134,6 +134,7 @@ function besideOf({ name, beside: rules }: Dialect, members: Beside): BesideFilt
     mismatchPolicy: members.mismatch_policy ?? byDefault.mismatchPolicy,
     netCompat: members.net_compat ?? byDefault.netCompat,
     document: members.document ?? byDefault.document,
+    portable: members.portable === true,
   };
 }
 

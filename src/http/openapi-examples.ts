@@ -176,6 +176,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
         'document',
         'input_schema',
         'output_schema',
+        'portable',
       ],
       limits: {
         source_bytes_max: 16384,

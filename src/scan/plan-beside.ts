@@ -16,7 +16,7 @@ import type { ValidateRequest } from '../wire/filter-request.js';
 const COMMON_MEMBERS = ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy'] as const;
 
 /** Options that only some dialects have. */
-const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema'] as const;
+const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema', 'portable'] as const;
 
 /** The members of an entry, or of a `validate` request, that may appear next to a filter. */
 export type BesideMembers = Pick<ValidateRequest, (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number]>;
@@ -52,6 +52,7 @@ export function planBeside(dialect: Dialect, entry: BesideMembers, field: string
     mismatchPolicy: entry.mismatch_policy ?? byDefault.mismatchPolicy,
     netCompat: entry.net_compat ?? byDefault.netCompat,
     document: entry.document ?? byDefault.document,
+    ...(entry.portable === true ? { portable: true } : {}),
     ...(entry.input_schema === undefined
       ? {}
       : { inputSchema: checkedSchema(entry.input_schema, `${field}/input_schema`) }),

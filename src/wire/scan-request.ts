@@ -149,6 +149,11 @@ export const FILTER_MEMBERS = {
       'Only for the iii dialect: whether the payload is the whole document (default) or its `input` member.',
     ),
   ),
+  portable: Type.Optional(
+    Type.Boolean({
+      description: 'Only for the iii dialect: refuse filters beyond the limits of the language. Default false.',
+    }),
+  ),
 } as const;
 
 /** The members that refer to a filter in the catalog instead of an inline one (docs/contract/catalog.md §3). */

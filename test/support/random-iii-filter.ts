@@ -229,7 +229,7 @@ function filterAtBound(random: Seeded): string {
     case 3:
       return `{"input${'.a'.repeat(segments - 1)}":{"$exists":false}}`;
     case 4:
-      return `{"input.b":{"$ne":"${'a'.repeat(III_LIMITS.literal_bytes_max)}"}}`;
+      return `{"input.b":{"$ne":"${'a'.repeat(III_LIMITS.source_bytes_max - 32)}"}}`;
     default:
       return `{"$or":${list(Array.from({ length: III_LIMITS.nodes_max - 1 }, (_, index) => `{"input.list.${index}":{"$eq":1}}`))}}`;
   }

@@ -41,6 +41,7 @@ export const WARNING_REASONS = {
   type_never_compares: 'a literal or test for a type that the schemas do not allow at that path',
   smaller_payloads: 'so many conditions on array elements that the filter gets a lower payload size limit',
   shorter_texts: 'a regex so large that it cannot test the longest text of a payload',
+  beyond_language: 'a filter that exceeds a limit of its language, so that other engines refuse it',
   heavy: 'an expensive test: a regex, or a match that ignores case',
   heavy_first: 'a heavy text match that runs before cheaper tests of the same `all`',
 } as const;

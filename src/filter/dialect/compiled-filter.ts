@@ -24,6 +24,8 @@ export interface BesideFilter {
   readonly netCompat: boolean;
   /** For `iii`: whether the payload is the whole document or only its `input` (docs/contract/iii-filter.md §1). */
   readonly document: 'payload' | 'input';
+  /** For `iii`: refuse filters beyond the limits of the language itself (docs/contract/iii-filter.md §6). */
+  readonly portable?: boolean;
   /**
    * For validating `iii` filters: the text of the JSON Schemas to check paths against (docs/contract/iii-filter.md §7).
    */
@@ -44,7 +46,7 @@ export interface BesideRules {
   /** The default fault policy. */
   readonly faultPolicy: FaultPolicy;
   /** The language-specific members that a filter entry may have. */
-  readonly members: readonly ('net_compat' | 'document' | 'input_schema' | 'output_schema')[];
+  readonly members: readonly ('net_compat' | 'document' | 'input_schema' | 'output_schema' | 'portable')[];
 }
 
 /** A filter language. Code outside its folder only sees this interface, through `dialect-list.ts`. */

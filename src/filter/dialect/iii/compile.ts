@@ -14,6 +14,7 @@ import { compactText, iiiDigest, normalForm } from './canonical.js';
 import { checkSchemas, readRootSchemas, type RootSchemas } from './check-schemas.js';
 import { lowerIii } from './lower.js';
 import { parseIii } from './parse.js';
+import { beyondLanguage, refuseExcess, warnOfExcess } from './portable.js';
 import { validateIii } from './validate.js';
 import { warnIii, warnOfSmallerPayloads } from './warn.js';
 
@@ -21,7 +22,7 @@ import { warnIii, warnOfSmallerPayloads } from './warn.js';
 export const III_BESIDE: BesideRules = {
   codecs: PAYLOAD_CODECS,
   faultPolicy: 'stop',
-  members: ['document', 'input_schema', 'output_schema'],
+  members: ['document', 'input_schema', 'output_schema', 'portable'],
 };
 
 /**
@@ -55,12 +56,21 @@ function compileText(
   const filter = parseIii(reader);
   validateIii(reader, filter);
   const normal = normalForm(reader.document, filter);
-  if (sourceBytes > III_LIMITS.source_bytes_max && source !== normal.text) refuseLongSource(reader, sourceBytes);
+  const isNormal = source === normal.text;
+  if (sourceBytes > III_LIMITS.source_bytes_max && !isNormal) refuseLongSource(reader, sourceBytes);
+  const { portable = false } = beside;
+  const excesses = portable || seeksMistakes ? beyondLanguage(filter, isNormal ? null : sourceBytes) : [];
+  if (portable && excesses[0] !== undefined) refuseExcess(reader, excesses[0]);
   const ofSchemas = checkSchemas(reader, filter, schemas);
   const digest = iiiDigest(normal.text);
   const lowered = lowerIii(normal.part, digest, beside);
   const warnings = seeksMistakes
-    ? [...warnOfSmallerPayloads(lowered), ...warnIii(reader.document, filter, beside, regex), ...ofSchemas]
+    ? [
+        ...warnOfSmallerPayloads(lowered),
+        ...warnIii(reader.document, filter, beside, regex),
+        ...ofSchemas,
+        ...excesses.map(warnOfExcess),
+      ]
     : [];
   return { lowered, canonical: normal.text, digest, warnings, summary: summarize(lowered.root) };
 }

@@ -3,7 +3,7 @@
  * docs/contract/iii-filter.md §4, §6).
  *
  * All numbers are doubles in this language, so `1`, `1.0` and `-0` are stored as the integers they equal, which the
- * equality index can use. The size limit applies to the digits as written, not to the rounded double.
+ * equality index can use. The size limit applies to the rounded double, not to the digits as written.
  */
 import { III_LIMITS } from '../../../core/limits.js';
 import type { JsonNumber } from '../../../core/json-node.js';
@@ -21,7 +21,7 @@ export function readLiteral(reader: FilterReader, spot: Spot, depth = 0): Litera
     case 'number':
       return readNumber(reader, spot, json);
     case 'string':
-      return { kind: 'string', value: readText(reader, spot) };
+      return { kind: 'string', value: textAt(reader, spot, 'a string literal') };
     case 'array': {
       const inner = deeper(reader, spot, depth);
       const items = json.items.map((item, index) =>
@@ -49,20 +49,10 @@ function deeper(reader: FilterReader, spot: Spot, depth: number): number {
   return given;
 }
 
-function readText(reader: FilterReader, spot: Spot): string {
-  const text = textAt(reader, spot, 'a string literal');
-  const limit = III_LIMITS.literal_bytes_max;
-  const given = Buffer.byteLength(text);
-  if (given > limit) {
-    reader.refuse(spot, `A string literal may have at most ${limit} bytes; this one has ${given}.`, { limit, given });
-  }
-  return text;
-}
-
 function readNumber(reader: FilterReader, spot: Spot, json: JsonNumber): Literal {
   const digits = reader.document.sourceOf(json);
   const value = Number(digits);
-  if (isBeyond(digits, value)) {
+  if (Math.abs(value) > III_LIMITS.number_max) {
     // The service sends integers this large as text, because some JSON parsers would round them.
     const limit = String(III_LIMITS.number_max);
     const given = shown(digits);
@@ -70,19 +60,4 @@ function readNumber(reader: FilterReader, spot: Spot, json: JsonNumber): Literal
     reader.refuse(spot, detail, { limit, given });
   }
   return Number.isInteger(value) ? { kind: 'integer', value: BigInt(value) } : { kind: 'double', value };
-}
-
-/** Returns true if the number as written exceeds the limit, even if its rounded double does not. */
-function isBeyond(written: string, double: number): boolean {
-  const limit = III_LIMITS.number_max;
-  const magnitude = Math.abs(double);
-  // Rounding keeps order, so the digits only matter if the number rounds to the limit itself.
-  if (magnitude !== limit) return magnitude > limit;
-  const digits = written
-    .replace(/[eE].*$/, '')
-    .replace(/[-.]/g, '')
-    .replace(/^0+/, '');
-  const bound = String(limit);
-  const whole = digits.slice(0, bound.length);
-  return whole > bound || (whole === bound && /[1-9]/.test(digits.slice(bound.length)));
 }

@@ -2,7 +2,7 @@
  * Parses the text of an `iii` filter into the dialect's tree (docs/contract/iii-filter.md §2,
  * docs/contract/iii-filter.md §3).
  *
- * This file checks each part on its own, including the limits on lists, texts, numbers and paths. `validate.ts` checks
+ * This file checks each part on its own, including the limits on lists, numbers and paths. `validate.ts` checks
  * the limits on the whole filter.
  *
  * Ambiguous input is refused: unknown keys, and repeated keys even inside a literal. We could apply both clauses of a

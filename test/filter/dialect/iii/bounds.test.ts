@@ -87,15 +87,11 @@ describe('bounds', () => {
     expect(refused({ [path]: { $eq: 1 } })).toMatchObject({ field: `/${path}`, limit: 32, given: 33 });
   });
 
-  it('bytes of a string literal, wherever it stands', () => {
-    const text = 'é'.repeat(2048);
-    const past = { limit: 4096, given: 4097 };
-    for (const name of ['$eq', '$gt', '$prefix']) {
-      accepts({ 'input.a': { [name]: text } });
-      expect(refused({ 'input.a': { [name]: `${text}x` } })).toMatchObject({ field: `/input.a/${name}`, ...past });
-    }
-    accepts({ 'input.a': { $in: [text] } });
-    expect(refused({ 'input.a': { $in: [[`${text}x`]] } })).toMatchObject({ field: '/input.a/$in/0/0', ...past });
+  it('a string literal is bounded only by the whole text', () => {
+    const text = 'é'.repeat(8000);
+    for (const name of ['$eq', '$gt', '$prefix']) accepts({ 'input.a': { [name]: text } });
+    accepts({ 'input.a': { $in: [[text]] } });
+    expect(refused({ 'input.a': { $eq: text + text } })).toMatchObject({ field: '', limit: 16_384 });
   });
 
   it('nesting of a literal', () => {
@@ -106,7 +102,7 @@ describe('bounds', () => {
     accepts(`{"input":{"$any":${'{"$or":[{},'.repeat(14)}${deepest}${']}'.repeat(14)}}}`);
   });
 
-  it('numbers, by the digits that are written and not by their double', () => {
+  it('numbers, by their double and not by the digits that are written', () => {
     const limit = '9007199254740992';
     const equal = (digits: string): string => `{"input.a":{"$eq":${digits}}}`;
     for (const within of [
@@ -116,17 +112,20 @@ describe('bounds', () => {
       '9007199254740991.9999999',
       '90071992547409920e-1',
       '0.9007199254740992E+16',
+      '9007199254740993',
+      '-9007199254740993',
+      '9007199254740992.5',
+      '-9007199254740992.0000000000000000000000000000001',
+      '90071992547409920000001e-7',
       '1e-999',
       `0.${'0'.repeat(5_000)}1`,
     ]) {
       accepts(equal(within));
     }
     for (const beyond of [
-      '9007199254740993',
-      '-9007199254740993',
-      '9007199254740992.5',
-      '-9007199254740992.0000000000000000000000000000001',
-      '90071992547409920000001e-7',
+      '9007199254740994',
+      '-9007199254740994',
+      '9007199254740993.0000001',
       '1e16',
       '1e999',
       '-1e999',
