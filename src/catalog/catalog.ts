@@ -61,6 +61,13 @@ export interface FilterObject {
   readonly changed_at: number;
 }
 
+/** A filter with the groups that run it, or that its drop released. Both members are missing if there are none. */
+export interface FilterWithGroups extends FilterObject {
+  /** The oldest groups, up to `FILTER_GROUPS_NAMED_MAX`. */
+  readonly groups?: readonly GroupKey[];
+  readonly group_count?: number;
+}
+
 export interface Revision extends Definition {
   readonly filter_id: number;
   readonly revision: number;
@@ -103,7 +110,9 @@ export type Mutation =
       readonly revision: number;
       readonly enabled: boolean;
     }
-  | { readonly kind: 'archive' | 'drop'; readonly filter_id: number }
+  | { readonly kind: 'archive'; readonly filter_id: number }
+  /** With `unused`, it is rejected while any group runs the filter. */
+  | { readonly kind: 'drop'; readonly filter_id: number; readonly unused?: true }
   | { readonly kind: 'bind'; readonly group: GroupKey; readonly filter_id: number; readonly revision: number }
   | {
       readonly kind: 'unbind';
@@ -169,7 +178,7 @@ export interface Operation {
 
 /** The final outcome of an operation. `result` is the changed object. */
 export type Outcome = { readonly operation_id: string; readonly catalog_position: number } & (
-  | { readonly status: 'applied'; readonly result: FilterObject | Revision | GroupObject | ResetGroup }
+  | { readonly status: 'applied'; readonly result: FilterWithGroups | Revision | GroupObject | ResetGroup }
   | { readonly status: 'rejected'; readonly problem: Problem }
 );
 
@@ -291,6 +300,7 @@ export interface Catalog {
   outcome(operationId: string, caller: string): Promise<Outcome>;
   listFilters(query: ListQuery): Promise<readonly FilterObject[]>;
   filter(id: number): Promise<FilterObject>;
+  filterWithGroups(id: number): Promise<FilterWithGroups>;
   listRevisions(filterId: number, query: ListQuery): Promise<readonly Revision[]>;
   revision(filterId: number, revision: number): Promise<Revision>;
   group(key: GroupKey): Promise<GroupObject>;

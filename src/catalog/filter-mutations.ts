@@ -5,9 +5,10 @@
  * dropped. It accepts no new revisions, because no group could be bound to them.
  */
 import { refuse } from '../core/error-codes.js';
-import type { Definition, FilterObject, GroupKey, Revision } from './catalog.js';
+import type { Definition, FilterObject, FilterWithGroups, GroupKey, Revision } from './catalog.js';
 import type { Change } from './change.js';
 import type { Sql } from './database.js';
+import { withGroups } from './filter-use.js';
 import { checkDescription, checkFilterName } from './naming.js';
 import { checkBytes, type Encoded, encodeDefinition, insertRevision, readRevision } from './revisions.js';
 import { filterOf, integerOf } from './rows.js';
@@ -160,8 +161,20 @@ export async function archive(change: Change, { filter_id }: { filter_id: number
   return { ...filter, state: 'archived', changed_at: changedAt };
 }
 
-export async function drop(change: Change, { filter_id }: { filter_id: number }): Promise<FilterObject> {
-  return dropFilter(change, await livingFilter(change.sql, filter_id));
+/** Reads the groups in the drop's own transaction, so that none can be bound between the check and the drop. */
+export async function drop(
+  change: Change,
+  { filter_id, unused }: { filter_id: number; unused?: true },
+): Promise<FilterWithGroups> {
+  const filter = await withGroups(change.sql, await livingFilter(change.sql, filter_id));
+  const { group_count: given = 0 } = filter;
+  if (unused === true && given > 0) {
+    const detail =
+      `Filter ${filter_id} is used by ${given === 1 ? '1 group' : `${given} groups`}, which would receive every ` +
+      `record after a drop. List the groups with: winnow filter show ${filter_id}`;
+    refuse('conflict', detail, { limit: 0, given });
+  }
+  return { ...filter, ...(await dropFilter(change, filter)) };
 }
 
 /** Turns a filter into a tombstone, deletes its revisions and releases all groups bound to it. */

@@ -47,6 +47,9 @@ const SCHEMA_3: readonly string[] = [
     PRIMARY KEY (identity, partition_id)
   )`,
   'CREATE INDEX open_group_faults ON group_faults (is_open)',
+  // Finds the oldest groups of a filter without sorting them all (`filter-use.ts`).
+  'DROP INDEX group_identities_by_filter',
+  'CREATE INDEX group_identities_by_filter ON group_identities (filter_id, identity)',
 ];
 
 /** Entry N migrates schema N to N + 1. The SQL must work in both databases. */

@@ -13,6 +13,7 @@ import type {
   Acknowledgment,
   Catalog,
   FilterObject,
+  FilterWithGroups,
   GroupKey,
   GroupObject,
   Heartbeat,
@@ -30,6 +31,7 @@ import { checkUnchanged } from './condition.js';
 import type { Database, Sql } from './database.js';
 import { EpochGuard, hasLost } from './epochs.js';
 import * as filters from './filter-mutations.js';
+import { withGroups } from './filter-use.js';
 import * as bindings from './group-mutations.js';
 import { SqlGroupProgress } from './group-progress.js';
 import { createGroup, groupRow, groupWithId } from './groups.js';
@@ -114,6 +116,10 @@ class SqlCatalog implements Catalog {
 
   filter(id: number): Promise<FilterObject> {
     return this.#read((sql) => filters.readFilter(sql, id));
+  }
+
+  filterWithGroups(id: number): Promise<FilterWithGroups> {
+    return this.#read(async (sql) => withGroups(sql, await filters.readFilter(sql, id)));
   }
 
   listRevisions(filterId: number, query: ListQuery): Promise<readonly Revision[]> {
@@ -217,7 +223,7 @@ function rejectionOf(thrown: unknown): Problem | undefined {
 async function mutate(
   change: Change,
   { mutation, located }: Operation,
-): Promise<FilterObject | Revision | GroupObject | ResetGroup> {
+): Promise<FilterWithGroups | Revision | GroupObject | ResetGroup> {
   switch (mutation.kind) {
     case 'register':
       return filters.register(change, mutation);

@@ -1,13 +1,14 @@
 /**
  * `winnow filter …` manages the saved filters of a running service (docs/contract/catalog.md §2).
  *
- * Exit codes: 0 success, 2 the service refused or was unreachable.
+ * Exit codes: 0 success, 2 the service refused or was unreachable, or a drop was not confirmed.
  */
 import { type Command, Option } from 'commander';
 import type { FilterObject, Revision } from '../client/change.js';
 import type { SavedFilters } from '../client/filters.js';
 import { refuse } from '../core/error-codes.js';
 import { countOf } from './command-output.js';
+import { type DropArguments, dropFilter, groupMembers } from './filter-drop.js';
 import { type FilterArguments, filterOptions } from './filter-options.js';
 import { definitionOf, everyFilter, everyRevision, filterIdOf } from './saved-filter.js';
 import {
@@ -53,7 +54,7 @@ export function register(program: Command): void {
     .option('--name <part>', 'only those whose name contains this')
     .addOption(new Option('--state <state>', 'only those in this state').choices(['active', 'archived', 'dropped']))
     .action((options: ListArguments) => withService('filter list', options, (access) => list(access, options)));
-  named('show', 'show a filter with its revisions, or one revision with its text')
+  named('show', 'show a filter with its groups and revisions, or one revision with its text')
     .option('--revision <number>', 'show only this revision, with its text')
     .action((name: string, options: ShowArguments) =>
       withService('filter show', options, (access) => show(access, name, options)),
@@ -109,9 +110,15 @@ export function register(program: Command): void {
     (name: string, options: ServiceArguments) =>
       changeFilter('archive', name, options, (filters, id) => filters.archive(id)),
   );
-  named('drop', 'drop a filter: every group that runs it reads unfiltered from then on').action(
-    (name: string, options: ServiceArguments) => changeFilter('drop', name, options, (filters, id) => filters.drop(id)),
-  );
+  named('drop', 'drop a filter: every group that runs it reads unfiltered from then on')
+    .option('--unused', 'fail if any group runs the filter')
+    .option('-y, --yes', "don't ask before releasing groups; only a terminal is ever asked")
+    .action((name: string, options: DropArguments) =>
+      withService('filter drop', options, async (access) => {
+        const id = await filterIdOf(access.winnow.filters, name);
+        return printFilter(access, options, await dropFilter(access, id, options));
+      }),
+    );
 }
 
 function changeFilter(
@@ -180,6 +187,7 @@ function printFilter({ output }: ServiceAccess, { json }: ServiceArguments, filt
     ['group', ownerText(filter)],
     ['created', timeText(filter.created_at_micros)],
     ['revision', filter.revision],
+    ...groupMembers(filter),
   ]);
   for (const line of json === true ? [JSON.stringify(filter)] : lines) output.out(line);
   return EXIT_DONE;

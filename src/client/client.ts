@@ -10,7 +10,13 @@ export type { SkippedOffsets, WinnowOptions } from './connection.js';
 export type { Timer } from './timer.js';
 export { ConsumerGroup, ConsumerGroupSetupError, type CreateGroupOptions, type ResetTo } from './group.js';
 export { GroupFilter, type BoundFilter, type ConfigureOptions, type GroupPreview } from './group-filter.js';
-export { SavedFilters, type FilterListOptions, type ListOptions, type TestRecord } from './filters.js';
+export {
+  SavedFilters,
+  type DropOptions,
+  type FilterListOptions,
+  type ListOptions,
+  type TestRecord,
+} from './filters.js';
 export {
   newOperationId,
   type ChangeOptions,

@@ -23,6 +23,11 @@ export interface FilterListOptions extends ListOptions {
   readonly state?: FilterObject['state'];
 }
 
+export interface DropOptions extends ChangeOptions {
+  /** Fail with `conflict` if any group runs the filter. */
+  readonly unused?: boolean;
+}
+
 /** A record to test a filter on (docs/contract/scan-protocol.md §2). */
 export interface TestRecord {
   /** Null for a Kafka record without a value. */
@@ -47,6 +52,7 @@ export class SavedFilters {
     return reply.filters;
   }
 
+  /** Returns a filter with the `groups` that run it. */
   one(filterId: number): Promise<FilterObject> {
     return this.get(`/v1/filters/${filterId}`);
   }
@@ -73,9 +79,10 @@ export class SavedFilters {
     return change(this.connection, { method: 'PATCH', path: `/v1/filters/${filterId}`, body }, options);
   }
 
-  /** Releases every group that runs it. Its name stays taken. */
-  drop(filterId: number, options?: ChangeOptions): Promise<FilterObject> {
-    return change(this.connection, { method: 'DELETE', path: `/v1/filters/${filterId}` }, options);
+  /** Releases every group that runs it, and returns them as `groups`. They get every record. Its name stays taken. */
+  drop(filterId: number, options?: DropOptions): Promise<FilterObject> {
+    const path = `/v1/filters/${filterId}${options?.unused === true ? '?unused=true' : ''}`;
+    return change(this.connection, { method: 'DELETE', path }, options);
   }
 
   async revisions(filterId: number, options: ListOptions = {}): Promise<readonly Revision[]> {

@@ -48,6 +48,9 @@ export const POSTGRES_LIMIT_MS_MAX = 2 ** 31 - 1;
 /** Most items on a page of a list of the catalog (docs/contract/catalog.md §2). */
 export const LIST_PAGE_MAX = 200;
 
+/** Most groups named with a filter; the rest are counted. The outcome of a drop holds the names and is kept for ever. */
+export const FILTER_GROUPS_NAMED_MAX = 100;
+
 /**
  * The most partitions for which a group stores offsets. Any id is accepted, hence the limit; real topics have fewer.
  */

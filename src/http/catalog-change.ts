@@ -13,6 +13,7 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import type { AppOptions } from './app-options.js';
 import { operationIdOf } from './catalog-request.js';
 import { etagOf, tagReply, wantedPositions } from './etag.js';
+import { visibleOutcome } from './filter-groups.js';
 import { sendObject } from './routes-filters.js';
 
 /** A requested change and the permission that it requires. */
@@ -80,7 +81,7 @@ export function sendOutcome(request: FastifyRequest, reply: FastifyReply, outcom
     throw new Refusal({ ...problem, retryable: false, operation_id, catalog_position });
   }
   if ('changed_at' in outcome.result) tagReply(request, reply, etagOf(outcome.result.changed_at));
-  return sendObject(request, reply, outcome);
+  return sendObject(request, reply, visibleOutcome(request, outcome));
 }
 
 /** The outcome of an operation of this caller, if there is one. */

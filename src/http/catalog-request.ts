@@ -155,6 +155,18 @@ export function queryOf<const N extends string>(
   return query as Readonly<Partial<Record<N, string>>>;
 }
 
+/** Reads a route's only query parameter, which is `true` or `false` (the default). Throws `invalid_request`. */
+export function flagOf(request: FastifyRequest, name: string): boolean {
+  const value = queryOf(request, [name])[name] ?? 'false';
+  if (value !== 'true' && value !== 'false') {
+    refuse(
+      'invalid_request',
+      `The query parameter ${name} must be true or false, not ${JSON.stringify(value.slice(0, 64))}.`,
+    );
+  }
+  return value === 'true';
+}
+
 const STATES = ['active', 'archived', 'dropped'] as const;
 
 /** Reads the query of a list route (docs/contract/catalog.md §2). Throws `invalid_request`. */

@@ -183,6 +183,12 @@ export const savedFilterRouteSchemas = tagged('Saved filters', {
     OperationRequestSchema,
     { id: 2 },
     OUTCOMES.dropFilter,
+    {
+      querystring: {
+        type: 'object',
+        properties: { unused: { type: 'boolean', description: 'Fail with `conflict` if any group runs the filter.' } },
+      },
+    },
   ),
   listRevisions: read(
     'List the revisions of a filter',

@@ -185,7 +185,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
         nodes_max: 256,
         in_items_max: 256,
         path_segments_max: 32,
-        literal_bytes_max: 4096,
+        literal_bytes_max: 65536,
         literal_depth_max: 127,
         number_max: '9007199254740992',
       },

@@ -19,8 +19,9 @@ import {
 import { checked } from '../wire/check.js';
 import type { AppOptions } from './app-options.js';
 import { applyChange, callerOf, catalogOf, ifThere } from './catalog-change.js';
-import { listQueryOf, numberOf, operationOf, queryOf } from './catalog-request.js';
+import { flagOf, listQueryOf, numberOf, operationOf, queryOf } from './catalog-request.js';
 import { etagOf, isCachedByClient } from './etag.js';
+import { filterTagParts, visibleFilter, visibleOutcome } from './filter-groups.js';
 import { savedFilterRouteSchemas } from './openapi-catalog.js';
 import { mayDo } from './permit.js';
 import { checkHeaders, sendObject } from './routes-filters.js';
@@ -73,9 +74,9 @@ export function registerCatalogRoutes(app: FastifyInstance, options: AppOptions)
     onRequest,
     handler: async (request, reply) => {
       queryOf(request, []);
-      const filter = await catalog().filter(numberOf(request, 'id'));
+      const filter = visibleFilter(request, await catalog().filterWithGroups(numberOf(request, 'id')));
       request.trace.permit(['filter:read'], filter.owner);
-      return sendTagged(request, reply, filter, etagOf(filter.changed_at));
+      return sendTagged(request, reply, filter, etagOf(...filterTagParts(filter)));
     },
   });
   app.route({
@@ -110,7 +111,9 @@ export function registerCatalogRoutes(app: FastifyInstance, options: AppOptions)
     handler: async (request, reply) => {
       const { operation_id } = checked(OperationRequestSchema, request.body ?? {});
       const filter_id = numberOf(request, 'id');
-      return changeFilter(request, reply, filter_id, operation_id, 'filter:delete', { kind: 'drop', filter_id });
+      // A plain drop has no `unused` member, so that its retry matches an operation stored by any release.
+      const mutation: Mutation = { kind: 'drop', filter_id, ...(flagOf(request, 'unused') ? { unused: true } : {}) };
+      return changeFilter(request, reply, filter_id, operation_id, 'filter:delete', mutation, ['unused']);
     },
   });
   app.route({
@@ -162,7 +165,8 @@ export function registerCatalogRoutes(app: FastifyInstance, options: AppOptions)
     onRequest,
     handler: async (request, reply) => {
       queryOf(request, []);
-      return sendObject(request, reply, await catalog().outcome(operationOf(request), callerOf(request)));
+      const outcome = await catalog().outcome(operationOf(request), callerOf(request));
+      return sendObject(request, reply, visibleOutcome(request, outcome));
     },
   });
 
@@ -174,8 +178,9 @@ export function registerCatalogRoutes(app: FastifyInstance, options: AppOptions)
     operationId: string | number | undefined,
     action: Action,
     mutation: Mutation | (() => Promise<Mutation>),
+    queryNames: readonly string[] = [],
   ): Promise<FastifyReply> {
-    queryOf(request, []);
+    queryOf(request, queryNames);
     const filter = await ifThere(() => catalog().filter(id));
     // Leave a missing filter to the mutation, so that a retry still gets its first outcome after a drop.
     if (filter !== undefined) request.trace.permit([action], filter.owner);

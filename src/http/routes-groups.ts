@@ -37,7 +37,7 @@ import { granted } from './access.js';
 import type { AppOptions } from './app-options.js';
 import { ID_GAP_MIN } from '../core/catalog-limits.js';
 import { applyChange, catalogOf, firstOutcome, sendOutcome } from './catalog-change.js';
-import { groupOf, numberOf, operationIdOf, queryOf, topicOf } from './catalog-request.js';
+import { flagOf, groupOf, numberOf, operationIdOf, queryOf, topicOf } from './catalog-request.js';
 import { etagOf } from './etag.js';
 import { groupRouteSchemas, offsetRouteSchemas } from './openapi-catalog.js';
 import { sendTagged } from './routes-catalog.js';
@@ -189,15 +189,8 @@ export function registerGroupRoutes(app: FastifyInstance, options: AppOptions): 
     ...bodyless('group_filter', ['filter:admin', 'filter:delete']),
     schema: groupRouteSchemas.removeGroupFilter,
     handler: async (request, reply) => {
-      const { release } = queryOf(request, ['release']);
-      if (release !== undefined && release !== 'true' && release !== 'false') {
-        refuse(
-          'invalid_request',
-          `The query parameter release must be true or false, not ${JSON.stringify(release.slice(0, 64))}.`,
-        );
-      }
+      const isReleased = flagOf(request, 'release');
       const body = checked(RemoveGroupFilterRequestSchema, request.body ?? {});
-      const isReleased = release === 'true';
       const actions: readonly Action[] = [isReleased ? 'filter:admin' : 'filter:delete'];
       request.trace.permit(actions, groupOf(request));
       return applyChange(request, reply, catalog(), {

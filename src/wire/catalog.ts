@@ -5,7 +5,12 @@
  * A filter is saved with the same members that it has in a scan request, so users can save exactly what they tried out.
  */
 import Type from 'typebox';
-import { FILTER_DESCRIPTION_BYTES_MAX, FILTER_NAME_BYTES_MAX, LIST_PAGE_MAX } from '../core/catalog-limits.js';
+import {
+  FILTER_DESCRIPTION_BYTES_MAX,
+  FILTER_GROUPS_NAMED_MAX,
+  FILTER_NAME_BYTES_MAX,
+  LIST_PAGE_MAX,
+} from '../core/catalog-limits.js';
 import { PROBLEM_MEMBERS } from './problem.js';
 import { CLOSED, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';
@@ -95,6 +100,17 @@ export const FilterObjectSchema = Type.Object({
     'An archived filter accepts no new bindings. A dropped filter is deleted, but its name stays reserved.',
   ),
   owner: Type.Optional(Type.Object(GROUP_KEY_MEMBERS, { description: 'The group that owns the filter.' })),
+  groups: Type.Optional(
+    Type.Array(Type.Object(GROUP_KEY_MEMBERS), {
+      maxItems: FILTER_GROUPS_NAMED_MAX,
+      description:
+        'The groups that run the filter, or that its drop released, oldest first. Only present when you get or ' +
+        'drop one filter, and it has groups.',
+    }),
+  ),
+  group_count: Type.Optional(
+    Type.Integer({ minimum: 1, description: 'The number of those groups, including any that `groups` leaves out.' }),
+  ),
   created_at_micros: Uint53,
   revision: Type.Integer({ minimum: 0, maximum: ID_MAX, description: 'The latest revision.' }),
   changed_at: Type.Integer({

@@ -44,6 +44,15 @@ describe('a command with --dialect', () => {
     });
   });
 
+  it('compares all of a long iii string, which --portable refuses', async () => {
+    const text = 'abc'.repeat(5000);
+    writeFileSync(join(folder, 'long.json'), JSON.stringify({ 'input.s': { $eq: `${text}x` } }));
+    writeFileSync(join(folder, 'long.ndjson'), ['x', 'y', ''].map((end) => `{"s":"${text}${end}"}\n`).join(''));
+    const scan = ['scan', 'long.ndjson', '--count', '--filter', 'long.json', ...III];
+    expect(await winnow(...scan)).toMatchObject({ code: 0, out: '1\n' });
+    expect(await winnow(...scan, '--portable')).toMatchObject({ code: 2, error: expect.stringContaining('8192') });
+  });
+
   it('tests and previews', async () => {
     const tested = await run(['test', 'net.json', '--dialect', 'net', '--payload', '-'], '{"n":1}', folder);
     expect(tested).toMatchObject({ code: 0, out: expect.stringMatching(/^selected .*\n.*n eq 1 {2}match/) });

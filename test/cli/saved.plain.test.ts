@@ -5,6 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
@@ -218,5 +219,58 @@ describe('winnow group', () => {
     expect(await refused([...reset, 'yesterday'])).toContain('--to takes earliest, latest, an offset or a time');
     expect(await refused([...reset, '2023-11-14T22:13:21'])).toContain('2023-11-14T22:13:21');
     expect(await refused([...reset, 'latest', '--store', 'nowhere'])).toMatch(/nowhere|store/);
+  });
+});
+
+describe('winnow filter drop', () => {
+  /** Creates a group with a filter, and returns the filter's id. */
+  async function used(group: string): Promise<string> {
+    await done(['group', 'create', 's', 't', group, '-'], on('mode'));
+    return String((await objects(['filter', 'list']))[0]!['id']);
+  }
+
+  /** Drops a filter on a terminal where somebody types `typed`. */
+  async function onTerminal(typed: string, ...parts: string[]): Promise<Ended & { questions: number }> {
+    const write = vi.fn<() => boolean>();
+    const spies = [
+      vi
+        .spyOn(process, 'stdin', 'get')
+        .mockReturnValue(Object.assign(Readable.from([typed]), { isTTY: true }) as never),
+      vi.spyOn(process, 'stderr', 'get').mockReturnValue({ isTTY: true, write } as never),
+    ];
+    try {
+      return { ...(await run(['filter', 'drop', ...parts])), questions: write.mock.calls.length };
+    } finally {
+      for (const spy of spies) spy.mockRestore();
+    }
+  }
+
+  it('names the groups, refuses with --unused, and never asks a script', async () => {
+    const id = await used('scripted');
+    expect(await refused(['filter', 'drop', id, '--unused', '--yes'])).toContain('1 group');
+    expect(await done(['filter', 'show', id])).toMatch(/^used by +s\/t\/scripted$/m);
+    expect(await done(['filter', 'drop', id])).toMatch(/^released +s\/t\/scripted$/m);
+  });
+
+  it('releases groups on a terminal only after a yes', async () => {
+    const id = await used('asked');
+    for (const typed of ['n\n', '\n', '']) {
+      expect(await onTerminal(typed, id)).toMatchObject({
+        code: 2,
+        questions: 1,
+        error: expect.stringContaining('s/t/asked'),
+      });
+    }
+    expect(await onTerminal('y\n', id)).toMatchObject({
+      code: 0,
+      questions: 1,
+      out: expect.stringContaining('released'),
+    });
+  });
+
+  it("doesn't ask with --yes, or about a filter without groups", async () => {
+    expect(await onTerminal('', await used('agreed'), '--yes')).toMatchObject({ code: 0, questions: 0 });
+    await done(['filter', 'register', 'idle', '-'], on('mode'));
+    expect(await onTerminal('', 'idle')).toMatchObject({ code: 0, questions: 0 });
   });
 });
