@@ -182,9 +182,13 @@ export class CatalogModel {
       }
       case 'drop': {
         const filter = this.#living(mutation.filter_id);
+        const groups = [...this.groups.values()]
+          .filter(({ binding }) => binding?.filter_id === filter.id)
+          .map(({ key }) => key);
+        if (mutation.unused && groups.length > 0) reject('conflict');
         this.position++;
         this.#drop(filter);
-        return filterObject(filter);
+        return { ...filterObject(filter), ...(groups.length > 0 && { groups, group_count: groups.length }) };
       }
       case 'create_group':
         return this.#createGroup(mutation);
@@ -241,6 +245,8 @@ export class CatalogModel {
     const identity = { source_generation, group_id };
     this.identities.push({ name, identity });
     const group = { key, identity, policy_generation: 1, offsets: new Map(), changed_at: ++this.position };
+    // The map keeps the oldest identity first.
+    this.groups.delete(name);
     this.groups.set(name, group);
     return groupObject(group);
   }

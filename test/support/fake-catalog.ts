@@ -128,6 +128,9 @@ export class FakeCatalog implements Catalog {
   outcome(): Promise<Outcome> {
     return unasked();
   }
+  filterWithGroups(): Promise<FilterObject> {
+    return unasked();
+  }
   listFilters(): Promise<readonly FilterObject[]> {
     return unasked();
   }

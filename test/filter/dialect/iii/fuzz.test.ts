@@ -101,7 +101,7 @@ describe('hostile texts', () => {
       `{"input${'.a'.repeat(200_000)}":{"$eq":1}}`,
       `{"${'\\\\\\\\'.repeat(200_000)}":{"$eq":1}}`,
       equal(`[${'1,'.repeat(200_000)}1]`),
-      equal(`9007199254740992.${'0'.repeat(500_000)}1`),
+      equal(`9007199254740993.${'0'.repeat(500_000)}1`),
       equal('9'.repeat(500_000)),
       equal(`"${'a'.repeat(500_000)}"`),
       equal(`{${Array.from({ length: 50_000 }, (_, index) => `"m${index}":0`).join(',')}}`),
@@ -109,5 +109,6 @@ describe('hostile texts', () => {
       `{"input.${'k'.repeat(200_000)}":{"$eq":[${'1,'.repeat(200_000)}1]}}`,
     ];
     for (const text of hostile) expect(survives(text)).toBe(false);
+    expect(survives(equal(`9007199254740992.${'0'.repeat(500_000)}1`))).toBe(true);
   });
 });
