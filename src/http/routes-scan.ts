@@ -51,7 +51,7 @@ async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOp
     const { form, prepared } = await prepare(request, slot, options);
     if (form.framed) return await stream(request, reply, form, prepared, options);
     const keeper = new PageKeeper();
-    trace.outcome = await options.runner().scan(prepared, keeper, trace.gone);
+    trace.outcome = await options.runner().scan(prepared, keeper, trace.gone).catch(reported(prepared));
     if (keeper.body === undefined) return reply.hijack();
     cutWhenNotTaken(reply.raw, options.config.http.replyTimeoutMs, () => trace.cut());
     return reply.type(form.type).send(Buffer.from(keeper.body.buffer, keeper.body.byteOffset, keeper.body.byteLength));
@@ -107,7 +107,9 @@ async function stream(
 ): Promise<FastifyReply> {
   const { trace } = request;
   try {
-    trace.outcome = await runner().scan(prepared, new FrameStream(reply.raw, form.type), trace.gone);
+    trace.outcome = await runner()
+      .scan(prepared, new FrameStream(reply.raw, form.type), trace.gone)
+      .catch(reported(prepared));
     cutWhenNotTaken(reply.raw, config.http.replyTimeoutMs, () => trace.cut());
   } catch (thrown) {
     if (!reply.raw.headersSent) throw thrown;
@@ -117,6 +119,13 @@ async function stream(
     reply.raw.destroy();
   }
   return reply.hijack();
+}
+
+function reported({ onRefusal }: PreparedScan): (thrown: unknown) => never {
+  return (thrown) => {
+    if (thrown instanceof Refusal) onRefusal?.(thrown.problem);
+    throw thrown;
+  };
 }
 
 function notAcceptableScan(): Refusal {

@@ -6,7 +6,7 @@
  */
 import type { FaultEvent, GroupProgress, LogPlace, ReadNote } from '../catalog/catalog.js';
 import type { Clock } from '../core/clock.js';
-import { problemOf, Refusal } from '../core/error-codes.js';
+import { problemOf, Refusal, type Problem } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../core/status-limits.js';
 import type { PageOut } from '../scan/task.js';
@@ -54,7 +54,7 @@ export class GroupWatch {
     const names = request.filters.map(({ group }) => group);
     const place = placeOf(request);
     const source = JSON.stringify([stream, topic, generation, place]);
-    const onPage = ({ filter, fault }: PageOut): void => {
+    const onPage = ({ filter, fault }: Pick<PageOut, 'filter' | 'fault'>): void => {
       const policy = filters[filter]!.resolved?.group;
       if (policy === undefined) return;
       const group = names[filter]!;
@@ -65,7 +65,13 @@ export class GroupWatch {
       const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
       this.#takeFault({ ...reader, fault: { partition_id: partitionId, offset, reason: fault.reason } });
     };
-    return { ...prepared, planned: { ...prepared.planned, onPage } };
+    // A group that has read everything before the damage gets a refusal instead of a page.
+    const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
+      if (segment === undefined) return;
+      const fault = { reason, ...(offset_before === undefined ? {} : { offset_before }) };
+      for (const filter of names.keys()) onPage({ filter, fault });
+    };
+    return { ...prepared, onRefusal, planned: { ...prepared.planned, onPage } };
   }
 
   /** Takes note if a scan was refused because a group's offset doesn't fit its log. */

@@ -1,5 +1,6 @@
 /** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
 import type { Hold } from '../admission/fair-gate.js';
+import type { Problem } from '../core/error-codes.js';
 import type { ReplyEncoding } from '../scan/spec.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import type { CheckOwner, ResolvedEntries } from './policies.js';
@@ -46,5 +47,7 @@ export interface Asker {
  */
 export interface PreparedScan {
   readonly planned: PlannedScan;
+  /** Called if the scan is refused before its first page. */
+  readonly onRefusal?: (problem: Problem) => void;
   readonly inlineHold: Hold | undefined;
 }

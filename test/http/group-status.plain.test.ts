@@ -144,6 +144,15 @@ it('damage stops a group too, and lag counts the segments behind it', async () =
   expect(await statusOf('damaged')).toMatchObject({ stuck: true, last_fault: { offset: 2 }, lag: 6 });
 });
 
+it('damage in its very next record stops a group, although the read gets no page', async () => {
+  write('spoilt/0', 0, '');
+  appendFileSync(fileOf('spoilt/0', 0), Buffer.alloc(100, 0xff));
+  write('spoilt/0', 5, 'm');
+  await create('spoilt');
+  await read('spoilt');
+  expect(await statusOf('spoilt')).toMatchObject({ stuck: true, last_fault: { offset: 0, reason: 'source_corrupt' } });
+});
+
 it('a caller pages through only the groups that it may read, and needs the store for their lag', async () => {
   write('shared/0', 0, 'm');
   for (const name of ['a', 'b', 'g']) await create('shared', name);
