@@ -75,9 +75,11 @@ export class FilterFaultError extends FilterExecutionError {
   override readonly name = 'FilterFaultError';
 
   constructor(at: { reason: string; partitionId: number; offset: number }) {
+    const limit =
+      at.reason === 'too_large' ? " For a large payload, raise the service's limits.max_payload_bytes." : '';
     super(
       'conflict',
-      `Record ${at.offset} of partition ${at.partitionId} can't be evaluated: ${at.reason}. ${skipHint(at)}, or use a filter with the fault policy pass or drop.`,
+      `Record ${at.offset} of partition ${at.partitionId} can't be evaluated: ${at.reason}. ${skipHint(at)}, or use a filter with the fault policy pass or drop.${limit}`,
       at,
     );
   }
