@@ -1,6 +1,7 @@
 /**
  * The kernel's walker by itself, without a program: against the adapter, and what it gains from walking rows ahead.
  */
+import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../src/core/slots.js';
 import { type Case, Checksum, type Engine, once, type Side } from '../harness.js';
 import { type Payloads, payloadsOf } from '../payloads.js';
 import { ENGINES, kernelOf, LIMITS, regex, theKernel } from '../programs.js';
@@ -64,7 +65,10 @@ function walkSide(engine: Engine, payloads: Payloads, texts: readonly string[], 
         const reason = walker.walk(bytes, start, end);
         const { kinds, base, count } = walker.slots;
         let sum: number = reason;
-        for (let slot = base; slot < base + count; slot++) sum = sum * 13 + kinds[slot]!;
+        for (let slot = base; slot < base + count; slot++) {
+          // The adapter gives all text the escaped kind.
+          sum = sum * 13 + (kinds[slot] === SLOT_STRING_ESCAPED ? SLOT_STRING : kinds[slot]!);
+        }
         checksum.add(sum);
       });
       return checksum.value;
