@@ -43,6 +43,8 @@ export default function runTask(task: WorkerTask): WorkerReply<unknown> {
     switch (task.kind) {
       case 'slice':
         return runner.run(task);
+      case 'block':
+        return { ok: runner.build(task) };
       case 'validate':
         return { ok: validateFilter(runner.compiler, task) };
       case 'define':

@@ -9,6 +9,7 @@
  */
 import type { IdentifiedSchema } from '../codec/schema-source.js';
 import type { WriterSchema } from '../codec/codecs.js';
+import { type FilterColumns, filterColumns } from '../columns/filter-columns.js';
 import type { Clock } from '../core/clock.js';
 import { domainDigest } from '../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../core/error-codes.js';
@@ -47,6 +48,7 @@ export interface CompiledScan {
   readonly program: Program;
   /** Times the decoding inside `program`. */
   readonly stages: StageClock;
+  readonly columns: FilterColumns;
 }
 
 /** The parts of a compiled filter that are needed to run it. */
@@ -55,10 +57,8 @@ type RunnableFilter = Pick<CompiledFilter, 'lowered' | 'digest'>;
 /** A group without a filter. */
 const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST };
 
-interface CompiledFilters {
+interface CompiledFilters extends Pick<CompiledScan, 'program' | 'stages' | 'columns'> {
   readonly filters: readonly RunnableFilter[];
-  readonly program: Program;
-  readonly stages: StageClock;
 }
 
 export class ScanCompiler {
@@ -158,36 +158,45 @@ export class ScanCompiler {
     const known = this.filterSets.get(key);
     if (known === undefined) counters.filterCacheMisses += spec.filters.length;
     else counters.filterCacheHits += spec.filters.length;
-    const { filters, program, stages } = known ?? this.compileFilters(spec.filters, schemas);
+    const { filters, ...shared } = known ?? this.compileFilters(key, spec.filters, schemas);
     // Check on a cache hit too: this request may expect a different digest for the same text.
     if (known !== undefined) spec.filters.forEach((entry, i) => checkDigest(entry, known.filters[i]!));
-    this.filterSets.set(key, { filters, program, stages }, weightOf(spec));
+    this.filterSets.set(key, { filters, ...shared }, weightOf(spec));
     return {
       spec,
       entries: filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter, schemas)),
       schemas,
-      program,
-      stages,
+      ...shared,
     };
   }
 
-  private compileFilters(entries: readonly FilterEntrySpec[], schemas: SeenSchemas): CompiledFilters {
+  private compileFilters(key: string, entries: readonly FilterEntrySpec[], schemas: SeenSchemas): CompiledFilters {
     const filters = entries.map((entry) =>
       isUnfiltered(entry.resolved) ? UNFILTERED : this.compileText(entry, schemas),
     );
     checkPatterns(filters);
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
+    const lowered = filters.map((filter) => filter.lowered);
+    const referred = referredSchemas(filters, schemas);
     const program = compileProgram(
-      filters.map(({ lowered }) => lowered),
+      lowered,
       {
         ...inputs,
         makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
         makeSchemaWalker: (...wanted) => stages.timedBySchema(inputs.makeSchemaWalker(...wanted)),
       },
-      { isIndexed: this.isIndexed, schemas: referredSchemas(filters, schemas) },
+      { isIndexed: this.isIndexed, schemas: referred },
     );
-    return { filters, program, stages };
+    const columns = filterColumns({
+      key,
+      places: program.places,
+      filters: lowered,
+      deps: inputs,
+      schemas: referred,
+      schemaHash: (id) => schemas.find(id)!.hash,
+    });
+    return { filters, program, stages, columns };
   }
 }
 

@@ -117,6 +117,11 @@ export class SliceControl {
   /** Notes that the pass advanced without reading a record. The cost is unknown, so a full check follows. */
   skipped(): void {
     this.hasMoved = true;
+    this.checkSoon();
+  }
+
+  /** Makes the next check a full one. */
+  checkSoon(): void {
     this.checkAtRecords = 0;
   }
 

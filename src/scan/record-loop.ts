@@ -10,11 +10,14 @@ import type { Program } from '../filter/engine/program.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_FRAME, type CursorStatus } from '../source/cursor-status.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
+import { ROWS_UNLIMITED } from '../source/frame-rows.js';
 import { fingerprintOf } from '../source/record-stamps.js';
 import type { SegmentSource } from '../source/segment-source.js';
+import type { BlockJumps } from './block-jumps.js';
 import { type CheckResult, CHECK_GO_ON, type SliceControl } from './control.js';
 import type { SliceContext } from './filter-pager.js';
 import type { Roster } from './roster.js';
+import type { SegmentBlocks } from './segment-blocks.js';
 import type { ScanCursorState } from './task.js';
 
 export interface RecordLoopDeps {
@@ -41,6 +44,8 @@ export class RecordLoop {
   readonly place = { segment: 0, position: 0, fingerprint: 0 };
   /** True if the log is identified by the stamps of its records. */
   private readonly isStamped: boolean;
+  /** Null if the open segment can't have columns. */
+  blocks: SegmentBlocks | null = null;
   private segment = 0;
   private isFile = false;
 
@@ -72,24 +77,27 @@ export class RecordLoop {
   run(isLocating: boolean): CheckResult {
     const { control, cursor, roster } = this.deps;
     const { frame } = cursor;
+    const { blocks } = this;
     for (;;) {
+      if (blocks?.follow() === true) this.changePace();
       const check = control.check();
       if (check !== CHECK_GO_ON) return check;
-      if (this.isQuiet && this.skipRejected()) continue;
+      if (this.skip()) continue;
       this.cursorStatus = cursor.next();
       if (this.cursorStatus !== CURSOR_FRAME) return CHECK_GO_ON;
       control.passed(frame.frameEnd - frame.frameStart);
       if (isLocating) {
         this.noteLast();
       } else {
-        this.examine();
+        const isBegun = this.examine();
+        blocks?.met(isBegun);
         if (!roster.isRunning) return CHECK_GO_ON;
       }
     }
   }
 
-  /** Offers the current record to every active filter. If there is none, the program doesn't read it. */
-  private examine(): void {
+  /** Offers the current record to every active filter. Returns false if there is none. */
+  private examine(): boolean {
     const { roster, program, cursor, control, context } = this.deps;
     const { frame, bytes } = cursor;
     roster.admit(frame);
@@ -116,6 +124,51 @@ export class RecordLoop {
       roster.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart);
     }
     if (control.isCheckDue) this.setReadAhead();
+    return taking > 0;
+  }
+
+  /** Moves past several rejected records at once, if that is possible. A block that is being made needs each one. */
+  private skip(): boolean {
+    const { blocks } = this;
+    if (blocks === null) return this.isQuiet && this.skipRejected();
+    if (blocks.jumps !== null) return this.jump(blocks, blocks.jumps);
+    return blocks.byProduct === null && this.isQuiet && this.skipRejected();
+  }
+
+  /**
+   * Skips the records that the columns reject, or that come before every filter's start, with the same effect as calling
+   * `examine` on each. Returns false if the next record has to be read.
+   */
+  private jump(blocks: SegmentBlocks, jumps: BlockJumps): boolean {
+    const { roster, cursor, control } = this.deps;
+    const { waiting } = roster;
+    const { rows, row } = jumps;
+    if (waiting.waitsForTime) return false;
+    if (rows.offsets[row]! >= waiting.nextStart) waiting.enterUpTo(rows.offsets[row]!);
+    const isExamined = roster.activeCount > 0;
+    const end = isExamined ? roster.rowsUntilChange(rows, row, jumps.rejectedEnd()) : jumps.endBelow(waiting.nextStart);
+    if (end <= row) return false;
+    if (!jumps.jumpTo(end, this.isStamped)) {
+      blocks.distrust();
+      control.endSlice();
+      return true;
+    }
+    // The bounds of a slice count what was read, which is only the last row.
+    control.passed(rows.frameEnds[end - 1]! - rows.frameStarts[end - 1]!);
+    if (!isExamined) return true;
+    const bytes = rows.frameEnds[end - 1]! - rows.frameStarts[row]!;
+    this.noteFrame();
+    roster.passed(cursor.frame, this.place, end - row, bytes);
+    blocks.report.recordsSkipped += end - row;
+    blocks.report.bytesSkipped += bytes;
+    return true;
+  }
+
+  /** Undoes the short reads of the last block's jumps. Sifting the next block may also have taken time. */
+  private changePace(): void {
+    this.deps.cursor.rows.most = ROWS_UNLIMITED;
+    this.setReadAhead();
+    this.deps.control.checkSoon();
   }
 
   /**

@@ -61,7 +61,7 @@ export class Roster {
   private readonly settledBytes: Float64Array;
   private readonly lastRecords: Float64Array;
   private readonly lastBytes: Float64Array;
-  private readonly waiting: WaitingFilters;
+  readonly waiting: WaitingFilters;
 
   /** `pages` are those that the slice before left open. */
   constructor(
@@ -146,7 +146,11 @@ export class Roster {
   /**
    * Returns a row in `from`…`end` that can be reached without calling `admit`. Returns `from` if no filter is active.
    */
-  rowsUntilChange(frames: FrameTable, from: number, end: number): number {
+  rowsUntilChange(
+    frames: Pick<FrameTable, 'offsets' | 'frameStarts' | 'frameEnds'>,
+    from: number,
+    end: number,
+  ): number {
     if (this.activeCount === 0 || this.waiting.waitsForTime) return from;
     const { pass } = this;
     const records = pass[NEAREST_RECORDS]! - pass[RECORDS]!;

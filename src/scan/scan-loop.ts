@@ -18,6 +18,7 @@ import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from '
 import { damageProblem } from './damage.js';
 import { openCursor } from './open-segment.js';
 import { NONE, RecordLoop, type RecordLoopDeps } from './record-loop.js';
+import { SegmentBlocks, type SliceColumns } from './segment-blocks.js';
 import type { ScanSpec } from './spec.js';
 import { firstMark, isBelow } from './start.js';
 import type { ScanCursorState } from './task.js';
@@ -27,6 +28,7 @@ export interface PassDeps extends RecordLoopDeps {
   openSegment(index: number): SegmentSource;
   /** The current piece of the log, if the scan reads from a broker. */
   readonly piece: LogPiece | undefined;
+  readonly columns: SliceColumns | undefined;
 }
 
 export class ScanPass {
@@ -126,6 +128,7 @@ export class ScanPass {
     switch (this.records.cursorStatus) {
       case CURSOR_SKIPPED:
         control.skipped();
+        if (cursor.skippedBytes > 0) this.records.blocks?.endByProduct();
         break;
       case CURSOR_DAMAGED:
         this.meetDamage();
@@ -149,7 +152,7 @@ export class ScanPass {
 
   /** Opens the next segment that may contain wanted records. Returns false if there is none. */
   private openNext(): boolean {
-    const { cursor, context } = this.deps;
+    const { cursor, context, columns } = this.deps;
     const { segments } = context.spec;
     if (this.isInPieces && this.piece === undefined) return false;
     const lowest = this.lowestWanted();
@@ -165,6 +168,8 @@ export class ScanPass {
     this.source = this.deps.openSegment(this.segment);
     this.records.begin(this.segment, this.source, this.isInPieces);
     openCursor(cursor, context.spec, this.segment, this.source, opened, this.mark, lowest);
+    const keyed = this.phase === 'scan' ? columns?.keyed(context.spec, this.segment, this.source, opened) : undefined;
+    this.records.blocks = keyed ? new SegmentBlocks(columns!, keyed, cursor, this.mark, this.source.length) : null;
     context.frontier = Math.max(context.frontier, cursor.announcedOffset);
     return true;
   }

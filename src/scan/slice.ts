@@ -23,6 +23,7 @@ import { FrameCursor } from '../source/frame-cursor.js';
 import type { LogPiece } from '../source/log-piece.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
 import { Window } from '../source/window.js';
+import { buildBlock } from './build-block.js';
 import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile.js';
 import { SliceControl } from './control.js';
 import { noCounters } from './counters.js';
@@ -35,6 +36,7 @@ import { Roster } from './roster.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInPieces, ScanPass } from './scan-loop.js';
 import { checkTimestampStart } from './plan.js';
+import { SliceColumns } from './segment-blocks.js';
 import type { ScanSpec, SegmentSpec } from './spec.js';
 import { firstMark, givenFrontier, isBelow, startOf } from './start.js';
 import type {
@@ -46,7 +48,10 @@ import type {
   SliceReply,
   SliceTask,
   WorkerReply,
+  BlockReply,
+  BlockTask,
 } from './task.js';
+import { type ColumnDeps, WorkerColumns } from './worker-columns.js';
 
 /** What a slice needs from outside: the clock, keys, the regex engine and a way to open segments. */
 export interface SliceDeps {
@@ -66,7 +71,12 @@ export interface SliceDeps {
    * Opens segment `index` of a task; `before` is what an earlier slice saw of it. Throws a `Refusal` whose `field`
    * points at the segment.
    */
-  openSegment(segment: SegmentSpec, index: number, task: SliceTask, before: OpenedBefore | null): SegmentSource;
+  openSegment(
+    segment: SegmentSpec,
+    index: number,
+    task: Pick<SliceTask, 'inline' | 'piece'>,
+    before: OpenedBefore | null,
+  ): SegmentSource;
   /** Called with any exception other than a `Refusal`. That is a bug of ours, and is answered as `backend`. */
   onFault(fault: unknown): void;
   /**
@@ -74,6 +84,8 @@ export interface SliceDeps {
    * time bound of one slice. Without this callback they are never merged.
    */
   readonly isAwaited?: () => boolean;
+  /** Absent if columns are turned off. */
+  readonly columns?: ColumnDeps | undefined;
   /** For tests; see `SliceControl`. */
   readonly recordsBetweenChecks?: number;
   /** False: every filter is evaluated on every record. Default true; tests and benchmarks compare the two. */
@@ -96,11 +108,13 @@ export class SliceRunner {
   readonly compiler: ScanCompiler;
   private readonly deps: SliceDeps;
   readonly cursor: FrameCursor;
+  private readonly columns: WorkerColumns | undefined;
   private readonly sparePage = new SparePageBuffer();
 
   constructor(deps: SliceDeps) {
     this.deps = deps;
     this.cursor = new FrameCursor(new Window(WINDOW_BYTES, deps.kernel), deps.batchBytesMax);
+    this.columns = deps.columns && new WorkerColumns(deps.columns, deps.clock, this.cursor.batchBytesMax);
     this.compiler = new ScanCompiler(
       deps.regex,
       deps.clock,
@@ -118,6 +132,20 @@ export class SliceRunner {
     } catch (thrown) {
       return { problem: problemFrom(thrown, this.deps) };
     } finally {
+      this.compiler.tape.release();
+    }
+  }
+
+  /** Builds one block of columns. Throws a `Refusal` if the filters or the segment are refused. */
+  build(task: BlockTask): BlockReply {
+    const { columns, cursor, deps } = this;
+    if (columns === undefined) return {};
+    const scan = this.compiler.compiled(task.scanKey, task.spec, noCounters());
+    const source = deps.openSegment(scan.spec.segments[task.segment]!, task.segment, { inline: [] }, null);
+    try {
+      return buildBlock({ columns, cursor, clock: deps.clock }, scan, source, task);
+    } finally {
+      source.close();
       this.compiler.tape.release();
     }
   }
@@ -165,6 +193,9 @@ export class SliceRunner {
     const roster = new Roster(entries, context, program, table, state.pages);
     // Pages left open by earlier slices count toward the memory limit too.
     bufferedBytes = roster.bufferedBytes;
+    // A watcher has to see the rejected records too.
+    const columns =
+      watch === undefined && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
     const pass = new ScanPass(
       {
         program,
@@ -174,6 +205,7 @@ export class SliceRunner {
         cursor: this.cursor,
         openSegment: (index) => this.open(task, scan, index, state.cursor.opened[index] ?? null),
         piece: task.piece,
+        columns,
       },
       state.cursor,
     );
@@ -194,6 +226,7 @@ export class SliceRunner {
       done: !pass.isRunning,
       ...(wanted === undefined ? {} : { wanted }),
       ...(pass.damage === undefined ? {} : { damage: pass.damage }),
+      ...(columns === undefined ? {} : { columns: columns.report }),
       counters,
     };
   }

@@ -111,6 +111,7 @@ class TimedSchemaWalker extends TimedWalker implements SchemaWalker {
 class TimedSource implements SegmentSource {
   readonly length: number;
   readonly identity: string;
+  readonly file: SegmentSource['file'];
   readonly resident = null;
   private readonly source: SegmentSource;
   private readonly stages: StageClock;
@@ -120,6 +121,7 @@ class TimedSource implements SegmentSource {
     this.stages = stages;
     this.length = source.length;
     this.identity = source.identity;
+    this.file = source.file;
   }
 
   read(position: number, into: Uint8Array, at: number, length: number): number {

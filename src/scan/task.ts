@@ -6,6 +6,7 @@
  * all progress travels in `ScanState`. Finished and open pages are transferred, never cloned.
  */
 import type { IdentifiedSchema } from '../codec/schema-source.js';
+import type { ColumnReport, MadeBlock, WantedBlock } from '../columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
@@ -197,6 +198,8 @@ export interface SliceReply {
    * has been sent, and otherwise an error frame with the previous state.
    */
   readonly damage?: Problem;
+  /** Absent if the worker uses no columns. */
+  readonly columns?: ColumnReport;
   readonly counters: SliceCounters;
 }
 
@@ -310,8 +313,23 @@ export interface TopicTask {
   readonly topic: Omit<PartitionName, 'partition'>;
 }
 
+/** Builds one block of the columns that a scan's filters need, in a stored segment. */
+export interface BlockTask extends Pick<SliceTask, 'scanKey' | 'spec'> {
+  readonly kind: 'block';
+  readonly segment: number;
+  /** The segment's first block by default. */
+  readonly block?: Pick<WantedBlock, 'segmentKey' | 'index' | 'leadIn'> | undefined;
+}
+
+export interface BlockReply {
+  /** Absent if the segment can't have columns. */
+  readonly made?: MadeBlock;
+  /** The block that follows, if any can be reached. */
+  readonly next?: BlockTask['block'];
+}
+
 export type WorkerTask =
-  SliceTask | ValidateTask | DefineTask | TestTask | WatchTask | SchemaTask | ListTask | TopicTask;
+  SliceTask | ValidateTask | DefineTask | TestTask | WatchTask | SchemaTask | ListTask | TopicTask | BlockTask;
 
 /** A task returns a value or a problem. Exceptions don't cross threads. */
 export type WorkerReply<T> = { readonly ok: T } | { readonly problem: Problem };

@@ -19,6 +19,7 @@ import {
   type FrameStatus,
 } from '../segment/frame.js';
 import type { CursorMark, CursorOptions } from './cursor-place.js';
+import { LoadedBytes } from './loaded-bytes.js';
 import type { SegmentSource } from './segment-source.js';
 import { Window } from './window.js';
 
@@ -61,15 +62,10 @@ export class BatchFeed {
 
   readonly #kernel: Kernel | undefined;
   /** Stored bytes; made with the first segment that needs them. */
-  #window: Window | null = null;
-  #source!: SegmentSource;
+  #loaded!: LoadedBytes;
   #reader!: BatchReader;
   readonly #batch = new Batch();
   readonly #following = new Batch();
-  /** `#base` is the window's position in the segment. `#at` (the next batch) and `#end` are positions in the window. */
-  #base = 0;
-  #at = 0;
-  #end = 0;
   #options!: CursorOptions;
   #wantedFrom = 0;
   /** True while records of `#batch` wait to be written. */
@@ -78,6 +74,8 @@ export class BatchFeed {
   #isResumed = false;
   /** True if the next batch is the first of the segment. */
   #isAtStart = false;
+  /** True once a batch was found in its right place, since `open`. */
+  #hasChecked = false;
 
   /** With a kernel, the stored bytes are in its memory. */
   constructor(kernel?: Kernel) {
@@ -86,33 +84,33 @@ export class BatchFeed {
 
   /** Starts at `mark`, like the cursor's `open`. Returns false if the segment is damaged. */
   open(source: SegmentSource, reader: BatchReader, options: CursorOptions, mark: CursorMark): boolean {
-    this.#window ??= new Window(this.#kernel?.packed.length, this.#kernel, 'packed');
-    this.#source = source;
+    this.#loaded ??= new LoadedBytes(new Window(this.#kernel?.packed.length, this.#kernel, 'packed'));
+    this.#loaded.open(source);
     this.#reader = reader;
     this.#options = options;
-    this.#base = 0;
-    this.#at = 0;
-    this.#end = 0;
-    this.#wantedFrom = Math.max(options.wantedFrom ?? 0, mark.previousOffset + 1);
-    this.#isUnpacked = false;
-    this.#isResumed = mark.ordinal > 0;
-    this.#isAtStart = mark.position === 0 && !this.#isResumed;
-    this.hasBegun = this.#isResumed;
-    this.reachedOffset = mark.previousOffset;
+    this.#hasChecked = false;
     this.skippedBytes = 0;
     if (reader.prefixBytes > 0 && !this.#readPrefix()) return false;
-    const start = Math.max(mark.position, reader.prefixBytes);
-    this.position = start;
-    this.batchPosition = start;
-    if (start <= this.#end) {
-      this.#at = start;
-    } else {
-      this.#base = start;
-      this.#end = 0;
-    }
-    if (start <= source.length) return true;
+    this.seek(mark);
+    if (this.position <= source.length) return true;
     this.#damage('shrunk', source.length);
     return false;
+  }
+
+  /** Goes on at `mark` in the open segment. */
+  seek(mark: CursorMark): void {
+    this.#wantedFrom = Math.max(this.#options.wantedFrom ?? 0, mark.previousOffset + 1);
+    this.#isUnpacked = false;
+    this.hasBegun = this.#isResumed = mark.ordinal > 0;
+    this.#isAtStart = mark.position === 0 && !this.#isResumed;
+    this.reachedOffset = mark.previousOffset;
+    this.position = this.batchPosition = Math.max(mark.position, this.#reader.prefixBytes);
+    this.#loaded.moveTo(this.position);
+  }
+
+  /** True if the first batch since `open` fits what came before it. The batch isn't unpacked for that. */
+  followsOn(): boolean {
+    return (this.#hasChecked ||= this.#readBatch() === FRAME_OK && this.#placeFault() === '');
   }
 
   /** Highest offset that the segment's prefix announces; −1 if there is none. */
@@ -127,7 +125,7 @@ export class BatchFeed {
 
   /** Bytes from the start of the unfinished batch to the end of the segment, after TORN. */
   get tornBytes(): number {
-    return this.#source.length - this.position;
+    return this.#loaded.source.length - this.position;
   }
 
   /** Writes the next frames to `into[0, end)`: see `written` and `needed`. */
@@ -139,12 +137,12 @@ export class BatchFeed {
       case FRAME_OK:
         return this.#take(into, end);
       case FRAME_SKIPPED:
-        if (this.#base + this.#batch.next === this.#source.length && this.#lacksFirst) {
+        if (this.#loaded.base + this.#batch.next === this.#loaded.source.length && this.#lacksFirst) {
           return this.#damage(this.#batch.fault, this.position);
         }
         this.skippedBytes += this.#batch.tornBytes;
-        this.#at = this.#batch.next;
-        this.position = this.#base + this.#at;
+        this.#loaded.at = this.#batch.next;
+        this.position = this.#loaded.position;
         return FEED_SKIPPED;
       case FRAME_END:
         return this.#lacksFirst ? this.#damage('name', this.position) : FEED_END;
@@ -160,12 +158,12 @@ export class BatchFeed {
     const batch = this.#batch;
     batch.expectedOffset = this.#expectedOffset;
     for (;;) {
-      const left = this.#source.length - this.#base - this.#at;
-      const status = this.#reader.read(this.#window!.bytes, this.#at, this.#end, left, batch);
-      this.position = this.#base + batch.start;
+      const left = this.#loaded.left;
+      const status = this.#reader.read(this.#loaded.window.bytes, this.#loaded.at, this.#loaded.end, left, batch);
+      this.position = this.#loaded.base + batch.start;
       if (status !== FRAME_NEEDS_BYTES) return status;
-      this.#at = batch.start;
-      if (this.#refill(batch.needed)) continue;
+      this.#loaded.at = batch.start;
+      if (this.#loaded.load(batch.needed, READ_BYTES_MIN)) continue;
       batch.fault = 'shrunk';
       return FRAME_CORRUPT;
     }
@@ -173,9 +171,9 @@ export class BatchFeed {
 
   #take(into: Uint8Array, end: number): FeedStatus {
     const batch = this.#batch;
-    const misplaced = this.#isResumed ? '' : this.#orderFault();
+    const misplaced = this.#placeFault();
     if (misplaced !== '') return this.#damage(misplaced, this.position);
-    if (this.#reader.hasUncheckedOffsets === true && this.#liesTooHigh()) return this.#damage('overlap', this.position);
+    this.#hasChecked = true;
     if (batch.firstOffset > this.#options.lastOffset) return FEED_END;
     this.#isResumed = false;
     this.#isAtStart = false;
@@ -183,13 +181,19 @@ export class BatchFeed {
     this.batchPosition = this.position;
     const { onBatch } = this.#options;
     if (onBatch !== undefined && this.#reader.describe !== undefined) {
-      onBatch(this.#reader.describe(this.#window!.bytes, batch), batch, this.position);
+      onBatch(this.#reader.describe(this.#loaded.window.bytes, batch), batch, this.position);
     }
     if (!batch.hasRecords || batch.lastOffset < this.#wantedFrom) return this.#leaveBatch();
-    const fault = this.#reader.unpack(this.#window!.bytes, batch, this.#wantedFrom);
+    const fault = this.#reader.unpack(this.#loaded.window.bytes, batch, this.#wantedFrom);
     if (fault !== '') return this.#damage(fault, this.position);
     this.#isUnpacked = true;
     return this.#write(into, end);
+  }
+
+  /** Returns why the batch's offsets can't be right, or ''. */
+  #placeFault(): FrameFault {
+    const fault = this.#isResumed ? '' : this.#orderFault();
+    return fault === '' && this.#reader.hasUncheckedOffsets === true && this.#liesTooHigh() ? 'overlap' : fault;
   }
 
   /**
@@ -216,7 +220,7 @@ export class BatchFeed {
     const isGapKnown = this.#isAtStart || this.reachedOffset >= 0;
     if (!isNewest || !isGapKnown || named > lastOffset || batch.lastOffset <= lastOffset) return false;
     // The last stable offset is the start of a batch, and may follow a gap in a replica of a compacted log.
-    const isTransactional = this.#reader.describe?.(this.#window!.bytes, batch).transaction !== undefined;
+    const isTransactional = this.#reader.describe?.(this.#loaded.window.bytes, batch).transaction !== undefined;
     return !isTransactional || batch.firstOffset !== lastOffset + 1;
   }
 
@@ -224,11 +228,18 @@ export class BatchFeed {
   #followingOffset(): number {
     const following = this.#following;
     const batchBytes = this.#batch.next - this.#batch.start;
-    const left = this.#source.length - this.position - batchBytes;
+    const left = this.#loaded.source.length - this.position - batchBytes;
     if (left === 0) return -1;
     let status: FrameStatus;
-    do status = this.#reader.read(this.#window!.bytes, this.#at + batchBytes, this.#end, left, following);
-    while (status === FRAME_NEEDS_BYTES && this.#refill(batchBytes + following.needed));
+    do
+      status = this.#reader.read(
+        this.#loaded.window.bytes,
+        this.#loaded.at + batchBytes,
+        this.#loaded.end,
+        left,
+        following,
+      );
+    while (status === FRAME_NEEDS_BYTES && this.#loaded.load(batchBytes + following.needed, READ_BYTES_MIN));
     this.#readBatch();
     return status === FRAME_OK ? following.firstOffset : -1;
   }
@@ -271,8 +282,8 @@ export class BatchFeed {
   /** Moves on to the next batch. */
   #leaveBatch(): FeedStatus {
     const { next, lastOffset } = this.#batch;
-    this.#at = next;
-    this.position = this.#base + next;
+    this.#loaded.at = next;
+    this.position = this.#loaded.base + next;
     this.reachedOffset = Math.max(this.reachedOffset, lastOffset);
     this.hasBegun = false;
     return FEED_SKIPPED;
@@ -280,29 +291,14 @@ export class BatchFeed {
 
   #readPrefix(): boolean {
     const batch = this.#batch;
-    const prefixBytes = Math.min(this.#reader.prefixBytes, this.#source.length);
-    if (!this.#refill(prefixBytes)) {
+    const prefixBytes = Math.min(this.#reader.prefixBytes, this.#loaded.source.length);
+    if (!this.#loaded.load(prefixBytes, READ_BYTES_MIN)) {
       this.#damage('shrunk', 0);
       return false;
     }
-    if (this.#reader.readPrefix(this.#window!.bytes, this.#end, batch) === FRAME_OK) return true;
+    if (this.#reader.readPrefix(this.#loaded.window.bytes, this.#loaded.end, batch) === FRAME_OK) return true;
     this.#damage(batch.fault, 0);
     return false;
-  }
-
-  /** Loads at least `neededBytes` from `#at` on, or the rest of the segment. Returns false if the file has shrunk. */
-  #refill(neededBytes: number): boolean {
-    const window = this.#window!;
-    const position = this.#base + this.#at;
-    const left = this.#source.length - position;
-    const held = this.#end - this.#at;
-    const needed = Math.min(neededBytes, left);
-    window.reserve(needed, this.#at, this.#end);
-    this.#base = position;
-    this.#at = 0;
-    const missing = Math.max(needed, Math.min(READ_BYTES_MIN, left, window.capacity)) - held;
-    this.#end = held + this.#source.read(position + held, window.bytes, held, missing);
-    return this.#end >= needed;
   }
 
   #damage(fault: FrameFault, position: number): FeedStatus {

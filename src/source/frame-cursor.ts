@@ -39,15 +39,11 @@ import {
   CURSOR_SKIPPED,
   type CursorStatus,
 } from './cursor-status.js';
-import { FrameRows } from './frame-rows.js';
-import { inlineSource } from './inline.js';
+import { FrameRows, ROWS_UNLIMITED } from './frame-rows.js';
+import { GaplessOrder } from './gapless-order.js';
+import { LoadedBytes } from './loaded-bytes.js';
 import type { SegmentSource } from './segment-source.js';
 import type { Window } from './window.js';
-
-/** The empty segment that a cursor has before its first `open`. */
-const NOTHING = inlineSource(new Uint8Array(0));
-/** No particular offset is required. */
-const ANY = -1;
 
 /** Walks segments; one for each worker, because it holds the worker's window. */
 export class FrameCursor {
@@ -78,27 +74,18 @@ export class FrameCursor {
   /** Most bytes that a batch may unpack to. */
   readonly batchBytesMax: number;
 
-  readonly #window: Window;
+  readonly #loaded: LoadedBytes;
   readonly #plainFrames = new PlainFrameReader();
-  #source: SegmentSource = NOTHING;
   #reader: FrameReader = this.#plainFrames;
   readonly #batches: BatchFeed;
   /** Fills the window with plain frames. Null if the format needs no unpacking. */
   #feed: BatchFeed | null = null;
-  #options: CursorOptions = WHOLE_SEGMENT;
-  /** Position in the segment of `bytes[0]`. */
-  #base = 0;
-  /** Where the next frame starts, and where the loaded bytes end, in `bytes`. */
-  #at = 0;
-  #end = 0;
+  options: CursorOptions = WHOLE_SEGMENT;
   #previousOffset = -1;
   #isProbing = false;
   #final: CursorStatus = CURSOR_END;
   #isFinal = true;
-  /** True if the cursor checks for gaps. For batches the feed does, since it leaves out unwanted records. */
-  #isGapless = false;
-  /** The offset that a gapless segment's first frame must have. ANY after that frame, or when starting mid-file. */
-  #firstOffset = ANY;
+  readonly #gapless = new GaplessOrder();
   /** Where this cursor started in the segment. */
   #startPosition = 0;
   #startOrdinal = 0;
@@ -109,7 +96,7 @@ export class FrameCursor {
   readonly rows: FrameRows;
 
   constructor(window: Window, batchBytesMax: number = BATCH_BYTES_MAX) {
-    this.#window = window;
+    this.#loaded = new LoadedBytes(window);
     this.batchBytesMax = batchBytesMax;
     this.kernel = window.kernel;
     this.rows = new FrameRows(window.kernel);
@@ -128,16 +115,15 @@ export class FrameCursor {
   }
 
   #start(source: SegmentSource, reader: FrameReader | BatchReader, options: CursorOptions, mark: CursorMark): void {
-    this.#source = source;
-    this.#options = options;
-    this.#isGapless = options.isGapless === true && reader.unpacks !== true;
+    this.#loaded.open(source);
+    this.options = options;
+    const named = mark.position === 0 ? options.firstOffset : undefined;
+    this.#gapless.begin(options.isGapless === true && reader.unpacks !== true, named);
     this.#previousOffset = mark.previousOffset;
     this.offsetBefore = mark.previousOffset;
     this.skippedBytes = 0;
     this.#isFinal = false;
-    this.#base = 0;
-    this.#at = 0;
-    this.#end = 0;
+    this.rows.most = ROWS_UNLIMITED;
     this.rows.forget(this.#reader);
     if (reader.unpacks === true) {
       this.#openBatches(reader, mark);
@@ -148,10 +134,9 @@ export class FrameCursor {
     this.#isProbing = source.resident === null && (mark.position === 0 || reader.prefixBytes > 0);
     // The kernel sees only its own memory, so with a kernel even an in-memory segment is copied through the window.
     this.#isInPlace = source.resident !== null && this.kernel === undefined;
-    this.bytes = this.#isInPlace ? source.resident! : this.#window.bytes;
-    if (this.#isInPlace) this.#end = source.length;
+    this.bytes = this.#isInPlace ? source.resident! : this.#loaded.window.bytes;
+    if (this.#isInPlace) this.#loaded.end = source.length;
     const start = Math.max(mark.position, reader.prefixBytes);
-    this.#firstOffset = mark.position === 0 ? (options.firstOffset ?? ANY) : ANY;
     if (reader.prefixBytes > 0 && !this.#readPrefix()) return;
     if (start > source.length) {
       this.#damage('shrunk', source.length);
@@ -160,9 +145,41 @@ export class FrameCursor {
     this.#startPosition = start;
     this.#startOrdinal = Math.max(mark.ordinal, 0);
     reader.restart(this.#startOrdinal);
-    // The window is emptied if the start is beyond it.
-    if (start <= this.#end) this.#at = start;
-    else [this.#base, this.#end] = [start, 0];
+    this.#loaded.moveTo(start);
+  }
+
+  /** True once the first frame or batch since `open` is known to fit what came before. A seek would skip that check. */
+  maySeek(): boolean {
+    return !this.#isFinal && (this.#feed?.followsOn() ?? this.#ordinal > this.#startOrdinal);
+  }
+
+  /** Goes on at `mark` in the open segment. */
+  seek(mark: CursorMark): void {
+    this.rows.forget(this.#reader);
+    this.#previousOffset = mark.previousOffset;
+    this.#isFinal = false;
+    if (this.#feed === null) {
+      this.#reader.restart(mark.ordinal);
+      this.#loaded.moveTo(mark.position);
+    } else {
+      this.#loaded.at = this.#loaded.end;
+      this.#feed.seek(mark);
+    }
+  }
+
+  /** True if the segment's records come in batches. */
+  get unpacks(): boolean {
+    return this.#feed !== null;
+  }
+
+  /** The cursor leaves out the records below this offset. */
+  get shownFrom(): number {
+    return this.#feed === null ? 0 : (this.options.wantedFrom ?? 0);
+  }
+
+  /** Position in the segment of the next frame, or of the batch that is being read. */
+  get nextPosition(): number {
+    return this.#feed?.position ?? this.#loaded.position;
   }
 
   /** Highest offset that the segment's prefix announces; −1 if there is none. */
@@ -174,12 +191,12 @@ export class FrameCursor {
   get averageFrameBytes(): number {
     const frames = this.#ordinal - this.#startOrdinal;
     if (frames === 0) return this.#reader.frameBytesMin;
-    return ((this.#feed?.position ?? this.#base + this.#at) - this.#startPosition) / frames;
+    return (this.nextPosition - this.#startPosition) / frames;
   }
 
   /** Position in the segment of `frame`'s first byte, or of the batch that it is in. */
   get framePosition(): number {
-    return this.#feed?.batchPosition ?? this.#base + this.frame.frameStart;
+    return this.#feed?.batchPosition ?? this.#loaded.base + this.frame.frameStart;
   }
 
   /** Every offset up to this one was read or has no record. −1 at the start. */
@@ -207,31 +224,35 @@ export class FrameCursor {
   next(): CursorStatus {
     if (this.#isFinal) return this.#final;
     const { frame, rows } = this;
-    if (this.#previousOffset >= this.#options.lastOffset) return this.#finish(CURSOR_END);
+    const loaded = this.#loaded;
+    if (this.#previousOffset >= this.options.lastOffset) return this.#finish(CURSOR_END);
     for (;;) {
       const marks = this.#feed === null ? 0 : MARKS;
-      if (rows.next < rows.count || rows.read(this.#reader, this.bytes, this.#at, this.#end, marks, this.#isGapless)) {
+      if (
+        rows.next < rows.count ||
+        rows.read(this.#reader, this.bytes, loaded.at, loaded.end, marks, this.#gapless.isChecked)
+      ) {
         rows.take(frame);
         return this.#accept();
       }
-      const left = (this.#feed === null ? this.#source.length - this.#base : this.#end) - this.#at;
-      frame.expectedOffset = this.#expectedOffset;
-      const status = this.#reader.read(this.bytes, this.#at, this.#end, left, frame);
+      const left = this.#feed === null ? loaded.left : loaded.end - loaded.at;
+      frame.expectedOffset = this.#gapless.expectedAfter(this.#previousOffset);
+      const status = this.#reader.read(this.bytes, loaded.at, loaded.end, left, frame);
       switch (status) {
         case FRAME_OK:
           return this.#accept();
         case FRAME_NEEDS_BYTES:
-          this.#at = frame.frameStart;
-          if (!this.#refill(frame.needed)) return this.#damage('shrunk', this.#base + this.#at);
+          loaded.at = frame.frameStart;
+          if (!this.#refill(frame.needed)) return this.#damage('shrunk', loaded.position);
           break;
         case FRAME_SKIPPED:
-          if (frame.next - this.#at === left && this.#lacksFirst) return this.#damage(frame.fault, this.framePosition);
-          this.#at = frame.next;
+          if (frame.next - loaded.at === left && this.#lacksFirst) return this.#damage(frame.fault, this.framePosition);
+          loaded.at = frame.next;
           this.skippedBytes += frame.tornBytes;
           return CURSOR_SKIPPED;
         case FRAME_END: {
           if (this.#feed === null)
-            return this.#lacksFirst ? this.#damage('name', this.#base + this.#at) : this.#finish(CURSOR_END);
+            return this.#lacksFirst ? this.#damage('name', loaded.position) : this.#finish(CURSOR_END);
           const fed = this.#fill(this.#feed);
           if (fed !== CURSOR_FRAME) return fed;
           break;
@@ -239,8 +260,8 @@ export class FrameCursor {
         case FRAME_CORRUPT:
           return this.#damage(frame.fault, this.framePosition);
         default:
-          if (!this.#options.mayBeTorn) return this.#damage('torn', this.framePosition);
-          this.tornBytes = this.#source.length - this.#base - frame.frameStart;
+          if (!this.options.mayBeTorn) return this.#damage('torn', this.framePosition);
+          this.tornBytes = loaded.source.length - loaded.base - frame.frameStart;
           return this.#finish(CURSOR_TORN);
       }
     }
@@ -248,7 +269,7 @@ export class FrameCursor {
 
   /** How many rows the caller may skip with `takeRows`. They are visible frames with ascending offsets. */
   get rowsAhead(): number {
-    return this.rows.ahead(this.#options);
+    return this.rows.ahead(this.options);
   }
 
   /** Advances by `count` rows (1 to `rowsAhead`). The last of them becomes the current frame. */
@@ -269,7 +290,7 @@ export class FrameCursor {
 
   /** Saves the place after `frame`. After END, TORN or DAMAGED, only `previousOffset` is meaningful. */
   saveNext(mark: CursorMark): void {
-    mark.position = this.#feed?.position ?? this.#base + this.#at;
+    mark.position = this.nextPosition;
     mark.ordinal = this.#feed === null ? this.#ordinal : Number(this.#feed.hasBegun);
     mark.previousOffset = this.#previousOffset;
   }
@@ -280,55 +301,38 @@ export class FrameCursor {
     this.#reader = this.#plainFrames;
     this.#reader.restart(0);
     this.#isInPlace = false;
-    this.bytes = this.#window.bytes;
+    this.bytes = this.#loaded.window.bytes;
     this.#startOrdinal = 0;
-    if (!feed.open(this.#source, reader, this.#options, mark)) this.#damage(feed.fault, feed.damagePosition);
+    if (!feed.open(this.#loaded.source, reader, this.options, mark)) this.#damage(feed.fault, feed.damagePosition);
     this.#startPosition = feed.position;
   }
 
   /** Fills the window with the next plain frames. Returns CURSOR_FRAME if there are any. */
   #fill(feed: BatchFeed): CursorStatus {
     this.rows.forget(this.#reader);
-    this.#window.reserve(0, 0, 0);
-    let status = feed.next(this.#window.bytes, Math.min(this.#window.capacity, INLINE_PIECE_BYTES));
+    this.#loaded.window.reserve(0, 0, 0);
+    let status = feed.next(this.#loaded.window.bytes, Math.min(this.#loaded.window.capacity, INLINE_PIECE_BYTES));
     if (feed.needed > 0) {
-      this.#window.reserve(feed.needed, 0, 0);
-      status = feed.next(this.#window.bytes, feed.needed);
+      this.#loaded.window.reserve(feed.needed, 0, 0);
+      status = feed.next(this.#loaded.window.bytes, feed.needed);
     }
-    this.bytes = this.#window.bytes;
-    this.#at = 0;
-    this.#end = feed.written;
+    this.bytes = this.#loaded.window.bytes;
+    this.#loaded.at = 0;
+    this.#loaded.end = feed.written;
     this.skippedBytes = feed.skippedBytes;
     if (status === FEED_FRAMES) return CURSOR_FRAME;
-    this.#previousOffset = Math.max(this.#previousOffset, Math.min(feed.reachedOffset, this.#options.lastOffset));
+    this.#previousOffset = Math.max(this.#previousOffset, Math.min(feed.reachedOffset, this.options.lastOffset));
     if (status === FEED_SKIPPED) return CURSOR_SKIPPED;
     if (status === FEED_END) return this.#finish(CURSOR_END);
     if (status === FEED_DAMAGED) return this.#damage(feed.fault, feed.damagePosition);
-    if (!this.#options.mayBeTorn) return this.#damage('torn', feed.position);
+    if (!this.options.mayBeTorn) return this.#damage('torn', feed.position);
     this.tornBytes = feed.tornBytes;
     return this.#finish(CURSOR_TORN);
   }
 
   /** True if a sealed, gapless segment hasn't yet shown the offset in its name. Ending now would be damage. */
   get #lacksFirst(): boolean {
-    return this.#firstOffset !== ANY && this.#isGapless && !this.#options.mayBeTorn;
-  }
-
-  /** In a segment without gaps, the offset that the next frame must have; −1 if that is unknown. */
-  get #expectedOffset(): number {
-    if (!this.#isGapless) return -1;
-    if (this.#firstOffset !== ANY) return this.#firstOffset;
-    return this.#previousOffset < 0 ? -1 : this.#previousOffset + 1;
-  }
-
-  /** In a gapless segment, returns true if `offset` is the expected one. Otherwise records the damage. */
-  #followsOn(offset: number): boolean {
-    const named = this.#firstOffset;
-    this.#firstOffset = ANY;
-    const isNamed = named === ANY || offset === named;
-    if (isNamed && (this.#previousOffset < 0 || offset === this.#previousOffset + 1)) return true;
-    this.#damage(isNamed ? 'gap' : 'name', this.framePosition);
-    return false;
+    return this.#gapless.lacksFirst && !this.options.mayBeTorn;
   }
 
   get #ordinal(): number {
@@ -339,47 +343,39 @@ export class FrameCursor {
   #accept(): CursorStatus {
     const { frame } = this;
     if (frame.offset <= this.#previousOffset) return this.#damage('order', this.framePosition);
-    if (frame.offset > this.#options.lastOffset) return this.#finish(CURSOR_END);
-    if (this.#isGapless && !this.#followsOn(frame.offset)) return this.#finish(CURSOR_DAMAGED);
+    if (frame.offset > this.options.lastOffset) return this.#finish(CURSOR_END);
+    const fault = this.#gapless.isChecked ? this.#gapless.faultOf(frame.offset, this.#previousOffset) : '';
+    if (fault !== '') return this.#damage(fault, this.framePosition);
     this.offsetBefore = this.#previousOffset;
     this.#previousOffset = frame.offset;
-    this.#at = frame.next;
+    this.#loaded.at = frame.next;
     return CURSOR_FRAME;
   }
 
   #readPrefix(): boolean {
-    const prefixBytes = Math.min(this.#reader.prefixBytes, this.#source.length);
+    const prefixBytes = Math.min(this.#reader.prefixBytes, this.#loaded.source.length);
     if (!this.#isInPlace && !this.#refill(prefixBytes)) {
       this.#damage('shrunk', 0);
       return false;
     }
-    if (this.#reader.readPrefix(this.bytes, Math.min(this.#end, this.#source.length), this.frame) === FRAME_OK)
+    if (
+      this.#reader.readPrefix(this.bytes, Math.min(this.#loaded.end, this.#loaded.source.length), this.frame) ===
+      FRAME_OK
+    )
       return true;
     this.#damage(this.frame.fault, 0);
     return false;
   }
 
-  /** Loads at least `neededBytes` from `#at` on, or the rest of the segment. Returns false if the file has shrunk. */
+  /** Loads at least `neededBytes`, or the rest of the segment. Returns false if the file has shrunk. */
   #refill(neededBytes: number): boolean {
-    const position = this.#base + this.#at;
-    const left = this.#source.length - position;
-    const held = this.#end - this.#at;
-    const needed = Math.min(neededBytes, left);
     this.rows.forget(this.#reader);
-    this.#window.reserve(needed, this.#at, this.#end);
-    this.bytes = this.#window.bytes;
-    this.#base = position;
-    this.#at = 0;
-    this.#end = held;
-    const ahead = this.#source.resident === null ? this.readAheadBytes : INLINE_PIECE_BYTES;
-    let wanted = Math.min(ahead, left, this.#window.capacity);
+    let wanted = this.#loaded.source.resident === null ? this.readAheadBytes : INLINE_PIECE_BYTES;
     if (this.#isProbing) wanted = Math.min(wanted, PROBE_RECORDS_MAX * this.#reader.frameBytesMin);
     this.#isProbing = false;
-    const missing = Math.max(needed, wanted) - held;
-    const got = this.#source.read(position + held, this.bytes, held, missing);
-    this.#end = held + got;
-    // Whole frames in a short read are still delivered; the next refill meets the missing bytes again.
-    return this.#end >= needed;
+    const isLoaded = this.#loaded.load(neededBytes, wanted);
+    this.bytes = this.#loaded.window.bytes;
+    return isLoaded;
   }
 
   #damage(fault: FrameFault, position: number): CursorStatus {

@@ -3,12 +3,16 @@ import type { FrameTable, Kernel } from '../core/kernel.js';
 import type { Frame, FrameReader } from '../segment/frame.js';
 import type { CursorOptions } from './cursor-place.js';
 
+export const ROWS_UNLIMITED = 2 ** 29;
+
 export class FrameRows {
   /** Null without a kernel. There are never any rows then. */
   readonly table: FrameTable | null;
   /** The number of rows in the table, and the next row to return. */
   count = 0;
   next = 0;
+  /** The most rows to parse at once. A program walks all rows of the table, so a caller that skips some lowers this. */
+  most = ROWS_UNLIMITED;
   readonly #kernel: Kernel | undefined;
 
   constructor(kernel: Kernel | undefined) {
@@ -21,7 +25,7 @@ export class FrameRows {
     const kernel = this.#kernel;
     this.forget(reader);
     if (bytes !== kernel?.window) return false;
-    const most = Math.min(reader.framesAhead, kernel.frames.rows);
+    const most = Math.min(reader.framesAhead, kernel.frames.rows, this.most);
     if (most === 0) return false;
     const count = kernel.exports.readFrames(at, end, most, marks, reader.checks);
     this.count = isGapless ? untilGap(count, kernel.frames) : count;

@@ -11,6 +11,8 @@ export interface SegmentSource {
   readonly length: number;
   /** Identifies a stored file, and changes if the file is replaced. Empty for inline bytes. */
   readonly identity: string;
+  /** Present for a stored file. */
+  readonly file?: FileState | undefined;
   /** The whole segment, if it is already in memory and can be read in place. */
   readonly resident: Uint8Array | null;
   /**
@@ -20,6 +22,13 @@ export interface SegmentSource {
   read(position: number, into: Uint8Array, at: number, length: number): number;
   /** Releases the segment. Closing again has no effect, but no other method may be called. */
   close(): void;
+}
+
+/** A stored file at the moment when it was opened. */
+export interface FileState {
+  /** Changes with every write, rename and restore: it has the change time, which no program can set back. */
+  readonly version: string;
+  readonly changedAtMs: number;
 }
 
 /** What an earlier slice of the same scan saw of a stored segment, as plain data. */

@@ -19,7 +19,7 @@ import {
 import { join, sep } from 'node:path';
 import { bytesDigest } from '../core/digest.js';
 import { Refusal, refuse, type ErrorCode } from '../core/error-codes.js';
-import type { OpenedBefore, SegmentSource } from './segment-source.js';
+import type { OpenedBefore, SegmentSource, FileState } from './segment-source.js';
 
 /**
  * Opens a file named on the command line, anywhere and through any link. Refuses like `Stores.open`, but the message
@@ -75,7 +75,7 @@ function openReal(wanted: string, field: string, mayOpen: (real: string) => bool
         'invalid_request',
         'The path is not a regular file. Name a segment file, not a folder, pipe or device.',
       );
-    return new StoredSource(descriptor, Number(opened.size), fileIdOf(opened), field);
+    return new StoredSource(descriptor, opened, field);
   } catch (thrown) {
     closeSync(descriptor);
     throw thrown;
@@ -127,6 +127,10 @@ export function realRootOf(root: string, field: string): string {
 /** Returns the length and identity of a listed file, to compare when it is opened later. */
 export function fileSeen(stats: BigIntStats): OpenedBefore {
   return { length: Number(stats.size), identity: fileIdOf(stats) };
+}
+
+export function fileStateOf({ dev, ino, size, ctimeNs, ctimeMs }: BigIntStats): FileState {
+  return { version: `${dev}:${ino}:${size}:${ctimeNs}`, changedAtMs: Number(ctimeMs) };
 }
 
 /** Returns the file system's id of a file. Appending doesn't change it. */
@@ -199,15 +203,17 @@ const HEAD_BYTES = 256;
 /** An open file of a store. Its descriptor is closed by `close`. */
 export class StoredSource implements SegmentSource {
   length: number;
+  readonly file: FileState;
   readonly resident = null;
   readonly #fileId: string;
   readonly #field: string;
   #descriptor: number;
 
-  constructor(descriptor: number, length: number, fileId: string, field: string) {
+  constructor(descriptor: number, stats: BigIntStats, field: string) {
     this.#descriptor = descriptor;
-    this.length = length;
-    this.#fileId = fileId;
+    this.length = Number(stats.size);
+    this.file = fileStateOf(stats);
+    this.#fileId = fileIdOf(stats);
     this.#field = field;
   }
 

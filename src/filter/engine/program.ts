@@ -26,6 +26,7 @@ import {
   REJECTED,
   SELECTED,
   TYPE_MISMATCH,
+  verdictOf,
 } from '../../core/verdict.js';
 import {
   forEachLeaf,
@@ -43,6 +44,7 @@ import type { FamilySchema, ProgramDeps } from './deps.js';
 import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex, type PlaceOf } from './prefilter.js';
+import type { ProgramPlaces } from './probe.js';
 import { BARREN, FAULTED, ProgramRecord, SlotSource } from './record.js';
 import { needsTape, TapeTests } from './tape-tests.js';
 
@@ -85,6 +87,16 @@ export interface Program {
   readonly evaluatedInSkipping: number;
 }
 
+/** A program that also shows its values and truths, for columns. */
+export interface OpenProgram extends Program {
+  readonly places: ProgramPlaces;
+  /**
+   * Returns the truth of filter `i`, which reads no headers, as one condition of a larger filter with the same policies.
+   * FAULTED means that the larger filter might have a fault.
+   */
+  truthOf(i: number): TestResult;
+}
+
 export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   /** Every writer schema that the filters refer to, by id. */
   readonly schemas?: ReadonlyMap<number, Schema>;
@@ -99,7 +111,7 @@ export function compileProgram<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],
   deps: ProgramDeps<Schema>,
   { schemas = new Map(), isIndexed = true, isGated = true }: ProgramOptions<Schema> = {},
-): Program {
+): OpenProgram {
   const keys = wantedKeys(filters);
   const keySlots = new Map(keys.map((key, slot) => [key, slot]));
   const headers = deps.makeHeaders(keys);
@@ -135,6 +147,7 @@ export function compileProgram<Schema extends FamilySchema>(
     [...payloads.values()].map(({ source }) => source),
     compiled,
     new EqualityIndex(record, headers, filters, placeOf, rejectsByHeaders, isIndexed),
+    { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
   );
 }
 
@@ -271,7 +284,8 @@ function judgesHeaders({ root, schemaRefs }: LoweredFilter): boolean {
 
 const MALFORMED_BLOCK = outcome(FAULT, MALFORMED);
 
-class FilterProgram implements Program {
+class FilterProgram implements OpenProgram {
+  readonly places: ProgramPlaces;
   readonly count: number;
   private readonly record: ProgramRecord;
   private readonly sources: readonly SlotSource[];
@@ -283,7 +297,9 @@ class FilterProgram implements Program {
     sources: readonly SlotSource[],
     filters: readonly RunnableFilter[],
     index: EqualityIndex,
+    places: ProgramPlaces,
   ) {
+    this.places = places;
     this.record = record;
     this.sources = sources;
     this.filters = filters;
@@ -331,6 +347,15 @@ class FilterProgram implements Program {
   ): void {
     this.record.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks);
     for (let index = 0; index < this.sources.length; index++) this.sources[index]!.begin();
+  }
+
+  truthOf(i: number): TestResult {
+    const filter = this.filters[i]!;
+    this.record.mismatch = false;
+    const truth = filter.test();
+    // A mismatch counts if the larger filter ends as unknown, whatever this condition's truth is.
+    if (verdictOf(filter.outcomeOf(truth === FAULTED ? FAULTED : UNKNOWN, this.record)) === FAULT) return FAULTED;
+    return truth === FAULTED ? UNKNOWN : truth;
   }
 
   evaluate(i: number): Outcome {

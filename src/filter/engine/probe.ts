@@ -1,0 +1,78 @@
+/** Shows one value of a program's current record exactly as a filter's leaves get it, so that it can be kept. */
+import { pathKey } from '../../core/path.js';
+import { SLOT_MISSING, type Slots } from '../../core/slots.js';
+import type { ValueTape } from '../../core/value-tape.js';
+import { NO_REASON, type Reason } from '../../core/verdict.js';
+import type { LoweredFilter, ValueSource } from '../ir.js';
+import type { Payload } from './payloads.js';
+import { BARREN, NO_NEEDLES, type SlotSource, type Texts } from './record.js';
+
+/** The headers that the value depends on are malformed. */
+export const BROKEN_HEADERS = -2;
+
+/** Where a program has its values. */
+export interface ProgramPlaces {
+  readonly tape: ValueTape;
+  readonly headers: SlotSource;
+  readonly keySlots: ReadonlyMap<string, number>;
+  payloadOf(filter: LoweredFilter): Payload;
+}
+
+/** A header, a path of the payload, or null for only whether the payload can be read. */
+export type ProbedSource = (ValueSource & { readonly from: 'header' | 'payload' }) | null;
+
+export class ValueProbe {
+  readonly tape: ValueTape;
+  readonly slots: Slots;
+  readonly texts: Texts;
+  private readonly source: SlotSource;
+  private readonly payload: Payload | null;
+  private readonly slot: number;
+  private readonly needsAllHeaders: boolean;
+  private readonly needsContentType: boolean;
+
+  /** `filter` must be one of the program's, and read `source`. */
+  constructor(places: ProgramPlaces, filter: LoweredFilter, source: ProbedSource) {
+    if (source?.from === 'header') {
+      this.payload = null;
+      this.slot = places.keySlots.get(source.key)!;
+    } else {
+      this.payload = places.payloadOf(filter);
+      this.slot = source === null ? -1 : this.payload.slots.get(pathKey(source.path))!;
+    }
+    this.source = this.payload?.source ?? places.headers;
+    this.tape = places.tape;
+    this.slots = this.source.slots;
+    this.texts = this.source.texts;
+    this.needsAllHeaders = this.payload === null || filter.schemaRefs.length > 0;
+    this.needsContentType = filter.heedsHeaders;
+  }
+
+  /** Reads what the program hasn't read yet. The value may be used only if this returns NO_REASON. */
+  read(): Reason | typeof BROKEN_HEADERS | typeof NO_NEEDLES {
+    const { source } = this;
+    const { record } = source;
+    if (this.needsAllHeaders ? !record.hasHeaders() : this.needsContentType && !record.isContentTypeJudged())
+      return BROKEN_HEADERS;
+    if (source.isReady || source.load()) return NO_REASON;
+    return source.whyNotLoaded() === BARREN ? NO_NEEDLES : record.fault;
+  }
+
+  /** The value's index in `slots`. */
+  get index(): number {
+    return this.slots.base + this.slot;
+  }
+
+  get kind(): number {
+    return this.slot < 0 ? SLOT_MISSING : this.slots.kinds[this.index]!;
+  }
+
+  /** Lays an array or object of the payload on the tape, and returns its cell. */
+  lay(): number {
+    const { record } = this.source;
+    this.tape.beginFor(record, record.serial);
+    this.tape.clear();
+    this.payload!.values.lay(this.slot);
+    return 0;
+  }
+}

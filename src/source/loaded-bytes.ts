@@ -1,0 +1,59 @@
+/** The part of a segment that is in a window, and a reader's place in it. */
+import { inlineSource } from './inline.js';
+import type { SegmentSource } from './segment-source.js';
+import type { Window } from './window.js';
+
+export class LoadedBytes {
+  readonly window: Window;
+  source: SegmentSource = inlineSource(new Uint8Array(0));
+  /** The window's position in the segment. */
+  base = 0;
+  /** Where the reader is, and where the loaded bytes end, in the window. */
+  at = 0;
+  end = 0;
+
+  constructor(window: Window) {
+    this.window = window;
+  }
+
+  /** The reader's position in the segment. */
+  get position(): number {
+    return this.base + this.at;
+  }
+
+  /** Bytes from the reader to the end of the segment. */
+  get left(): number {
+    return this.source.length - this.base - this.at;
+  }
+
+  /** Goes to the start of `source`, with nothing loaded. */
+  open(source: SegmentSource): void {
+    this.source = source;
+    this.base = this.at = this.end = 0;
+  }
+
+  /** The window is emptied if `position` is outside it. */
+  moveTo(position: number): void {
+    if (position < this.base || position > this.base + this.end) {
+      this.base = position;
+      this.end = 0;
+    }
+    this.at = (position - this.base) | 0;
+  }
+
+  /**
+   * Loads `neededBytes` from the reader on, or the rest of the segment, and up to `wantedBytes` if there is room. Returns
+   * false if the file has shrunk. Whole frames in a short read are still delivered; the next load meets the gap again.
+   */
+  load(neededBytes: number, wantedBytes: number): boolean {
+    const { window, position, left } = this;
+    const held = this.end - this.at;
+    const needed = Math.min(neededBytes, left);
+    window.reserve(needed, this.at, this.end);
+    this.base = position;
+    this.at = 0;
+    const missing = Math.max(needed, Math.min(wantedBytes, left, window.capacity)) - held;
+    this.end = held + this.source.read(position + held, window.bytes, held, missing);
+    return this.end >= needed;
+  }
+}
