@@ -49,7 +49,7 @@ export class BlockJumps {
   /** Returns the end of the rows from `row` on that every filter rejects, and reads ahead only for what follows them. */
   rejectedEnd(): number {
     const { row, visibleEnd, cursor } = this;
-    const end = cursor.maySeek() ? Math.min(nextRow(this.candidates, row, visibleEnd), visibleEnd) : row;
+    const end = this.mayJump() ? Math.min(nextRow(this.candidates, row, visibleEnd), visibleEnd) : row;
     cursor.rows.most = Math.max(1, rowsInARow(this.candidates, end));
     const landing = Math.max(row, end - 1);
     const position = this.rows.positions[landing]!;
@@ -61,7 +61,7 @@ export class BlockJumps {
   /** Returns the end of the rows from `row` on that are below `offset`. */
   endBelow(offset: number): number {
     this.cursor.readAheadBytes = CANDIDATES_NEAR_BYTES;
-    if (!this.cursor.maySeek()) return this.row;
+    if (!this.mayJump()) return this.row;
     return firstRow(this.visibleEnd, (row) => this.rows.offsets[row]! >= offset);
   }
 
@@ -87,6 +87,18 @@ export class BlockJumps {
     return (
       row >= count ||
       (frame.offset === offsets[row] && frame.frameEnd - frame.frameStart === frameEnds[row]! - frameStarts[row]!)
+    );
+  }
+
+  /** A batch that the block doesn't know is read. It should have no visible record; `fitsFrame` notices if it has. */
+  private mayJump(): boolean {
+    const { cursor, row } = this;
+    const { positions } = this.rows;
+    if (!cursor.maySeek()) return false;
+    return (
+      !cursor.unpacks ||
+      cursor.nextPosition === positions[row] ||
+      cursor.nextPosition === positions[Math.max(row - 1, 0)]
     );
   }
 

@@ -2,11 +2,12 @@
  * Reads segments of Iggy 0.5 and 0.6. Their frames are like those in `frames.ts`, but the header has 56 bytes and no
  * reserved field, and header entries have no key kind (`early-headers.ts`).
  *
- * They must be converted to plain frames, so a span of them is treated as a batch: all complete frames in the buffer
- * with consecutive offsets, up to SPAN_BYTES_MAX. A damaged frame or a gap starts the next span.
+ * They must be converted to plain frames, so a span of them is treated as a batch. Columns keep the positions
+ * of batches, so a span's end depends only on the frames, not on where reading began or how much is loaded. It ends before
+ * every 32nd offset, a gap or a damaged frame, and a large frame stands alone.
  */
 import type { Batch } from '../batch.js';
-import { Frame, FRAME_OK, type FrameFault, type FrameStatus, type ReaderOptions } from '../frame.js';
+import { Frame, FRAME_NEEDS_BYTES, FRAME_OK, type FrameFault, type FrameStatus, type ReaderOptions } from '../frame.js';
 import { readU53, ViewOfBytes } from '../little-endian.js';
 import { EARLY_HEADERS } from './early-headers.js';
 import { FrameCopier, type FrameShape } from './frame-copier.js';
@@ -14,7 +15,8 @@ import { EARLY_HEADER_BYTES, FrameRules } from './frames.js';
 import type { CountableReader } from './polled.js';
 
 /** Kept small compared to a slice, because a span is read again if a slice ends inside it. */
-const SPAN_BYTES_MAX = 64 * 1024;
+const SPAN_FRAMES_MAX = 32;
+const SHARING_FRAME_BYTES_MAX = 8 * 1024;
 
 const SHAPE: FrameShape = {
   headerBytes: EARLY_HEADER_BYTES,
@@ -74,12 +76,7 @@ class IggyEarlyReader implements CountableReader {
     batch.hasRecords = true;
     batch.firstOffset = frame.offset;
     batch.lastOffset = frame.offset;
-    const spanEnd = Math.min(end, at + SPAN_BYTES_MAX);
-    while (this.#followsOn(bytes, spanEnd, batch)) {
-      batch.lastOffset = frame.offset;
-      batch.next = frame.next;
-    }
-    return FRAME_OK;
+    return batch.next - at > SHARING_FRAME_BYTES_MAX ? FRAME_OK : this.#extend(bytes, end, at + left, batch);
   }
 
   unpack(bytes: Uint8Array, batch: Batch, fromOffset: number): FrameFault {
@@ -97,10 +94,20 @@ class IggyEarlyReader implements CountableReader {
     return this.#copier.write(into, at, end);
   }
 
-  /** Reads the frame after the span. Returns false unless it ends by `spanEnd` and has the next offset. */
-  #followsOn(bytes: Uint8Array, spanEnd: number, { next, lastOffset }: Batch): boolean {
-    if (next >= spanEnd) return false;
-    const status = this.#rules.parse(bytes, next, spanEnd, spanEnd - next, this.#frame);
-    return status === FRAME_OK && this.#frame.offset === lastOffset + 1;
+  /** Adds the frames that belong to the span. `end` and `segmentEnd` are positions in `bytes`. */
+  #extend(bytes: Uint8Array, end: number, segmentEnd: number, batch: Batch): FrameStatus {
+    const frame = this.#frame;
+    while ((batch.lastOffset + 1) % SPAN_FRAMES_MAX !== 0) {
+      const left = Math.min(segmentEnd - batch.next, SHARING_FRAME_BYTES_MAX);
+      const status = this.#rules.parse(bytes, batch.next, Math.min(end, batch.next + left), left, frame);
+      if (status === FRAME_NEEDS_BYTES) {
+        batch.needed = Math.min(segmentEnd - batch.start, 2 * (batch.next - batch.start + left));
+        return status;
+      }
+      if (status !== FRAME_OK || frame.offset !== batch.lastOffset + 1) break;
+      batch.lastOffset = frame.offset;
+      batch.next = frame.next;
+    }
+    return FRAME_OK;
   }
 }
