@@ -67,6 +67,8 @@ export interface KernelExports {
    * (`FrameReader.checks`); the default is none.
    */
   readFrames(at: number, end: number, most: number, marks: number, checks?: number): number;
+  /** Like `readFrames`, for `ndjson` lines. Their offsets count up from `firstOffset`. */
+  readLines(at: number, end: number, most: number, firstOffset: number): number;
   /**
    * Reads the header blocks of `count` rows, starting at `first`, into the header slots. The header image has the keys.
    */

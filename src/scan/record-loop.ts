@@ -186,7 +186,7 @@ export class RecordLoop {
     // If skipping stopped early, the next record needs a full evaluation.
     this.isQuiet = count > 0 && from + count === end;
     if (count === 0) return false;
-    const bytes = table.frameEnds[from + count - 1]! - table.frameStarts[from]!;
+    const bytes = cursor.rows.bytesOf(from, from + count);
     cursor.takeRows(count);
     control.passed(bytes, count);
     const evaluated = program.evaluatedInSkipping;

@@ -147,10 +147,12 @@ export interface FrameReader {
    */
   readonly isSeekable: boolean;
   /**
-   * How many of the next frames the kernel may read as plain `iggy` frames, bypassing this reader. `restart` updates
-   * the reader afterwards. 0 if the reader must see every frame.
+   * How many of the next frames the kernel may read, bypassing this reader. `restart` updates the reader afterwards. 0
+   * if the reader must see the next frame.
    */
   readonly framesAhead: number;
+  /** If those frames are lines: the offset of the line with ordinal 0. Absent if they are plain `iggy` frames. */
+  readonly firstLineOffset?: number;
   /** Which checksums the kernel must verify in those frames. */
   readonly checks: ChecksumRule;
   /** After `readPrefix`: highest offset the prefix announces, 0…2^53−1 (`iggy_polled`); −1 if there is none. */

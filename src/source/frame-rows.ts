@@ -1,6 +1,8 @@
 /** The frames that the kernel has parsed ahead of the cursor, as rows of its frame table. */
 import type { FrameTable, Kernel } from '../core/kernel.js';
+import { WINDOW_BYTES } from '../core/limits.js';
 import type { Frame, FrameReader } from '../segment/frame.js';
+import { pastLineEnd } from '../segment/ndjson/lines.js';
 import type { CursorOptions } from './cursor-place.js';
 
 export const ROWS_UNLIMITED = 2 ** 29;
@@ -14,6 +16,8 @@ export class FrameRows {
   /** The most rows to parse at once. A program walks all rows of the table, so a caller that skips some lowers this. */
   most = ROWS_UNLIMITED;
   readonly #kernel: Kernel | undefined;
+  /** True if the rows are lines. Line ends and blank lines then lie between them. */
+  #areLines = false;
 
   constructor(kernel: Kernel | undefined) {
     this.#kernel = kernel;
@@ -27,7 +31,13 @@ export class FrameRows {
     if (bytes !== kernel?.window) return false;
     const most = Math.min(reader.framesAhead, kernel.frames.rows, this.most);
     if (most === 0) return false;
-    const count = kernel.exports.readFrames(at, end, most, marks, reader.checks);
+    const { firstLineOffset } = reader;
+    this.#areLines = firstLineOffset !== undefined;
+    // A line that outgrows the ordinary window is left to the reader, which checks its length.
+    const count =
+      firstLineOffset === undefined
+        ? kernel.exports.readFrames(at, end, most, marks, reader.checks)
+        : kernel.exports.readLines(at, Math.min(end, at + WINDOW_BYTES), most, firstLineOffset + reader.ordinal);
     this.count = isGapless ? untilGap(count, kernel.frames) : count;
     kernel.frames.begin(this.count);
     return this.count > 0;
@@ -51,6 +61,15 @@ export class FrameRows {
     return end - this.next;
   }
 
+  /** Returns the size of the frames in rows `from`…`end`, without the bytes between them. */
+  bytesOf(from: number, end: number): number {
+    const { frameStarts, frameEnds } = this.table!;
+    if (!this.#areLines) return frameEnds[end - 1]! - frameStarts[from]!;
+    let bytes = 0;
+    for (let row = from; row < end; row += 1) bytes += frameEnds[row]! - frameStarts[row]!;
+    return bytes;
+  }
+
   /** Copies the next row to `frame`, and makes it the table's current record. */
   take(frame: Frame): void {
     const table = this.table!;
@@ -62,7 +81,8 @@ export class FrameRows {
     frame.frameStart = table.frameStarts[row]!;
     frame.payloadStart = table.payloadStarts[row]!;
     frame.payloadEnd = frame.headersStart = table.payloadEnds[row]!;
-    frame.headersEnd = frame.frameEnd = frame.next = table.frameEnds[row]!;
+    frame.headersEnd = frame.frameEnd = table.frameEnds[row]!;
+    frame.next = this.#areLines ? pastLineEnd(this.#kernel!.window, frame.frameEnd) : frame.frameEnd;
     frame.marks = table.marks[row]!;
   }
 }

@@ -67,3 +67,16 @@ export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32
   }
   return row;
 }
+
+/** Fills a row for a record that is all payload, without a timestamp, headers or marks. */
+export function storeLine(row: i32, offset: f64, start: i32, end: i32): void {
+  const cell = (<usize>row) << 2;
+  store<f64>(FRAMES_AT + (cell << 1), offset);
+  store<u32>(TIMESTAMP_LOW_AT + cell, 0);
+  store<u32>(TIMESTAMP_HIGH_AT + cell, 0);
+  store<i32>(FRAME_START_AT + cell, start);
+  store<i32>(PAYLOAD_START_AT + cell, start);
+  store<i32>(PAYLOAD_END_AT + cell, end);
+  store<i32>(FRAME_END_AT + cell, end);
+  store<u8>(MARKS_AT + <usize>row, 0);
+}

@@ -65,6 +65,7 @@ export { BARREN, walkJson } from './json';
 export { beginJsonValue, layJson, layJsonPart } from './json-tape';
 export { unescapeJson } from './json-unescape';
 export { writeKafkaRecords } from './kafka-records';
+export { readLines } from './lines';
 export { unpackLz4 } from './lz4';
 export { findNeedles } from './needles';
 export { walkProtobuf } from './protobuf';

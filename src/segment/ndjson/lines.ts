@@ -5,6 +5,8 @@
  * it. It has no headers, and its timestamp is 0. A line with only JSON white space is blank. A last line without a
  * newline is a record in a sealed segment, and torn (not yet visible) in an unsealed one. A line longer than
  * FRAME_BYTES_MAX is corrupt.
+ *
+ * With a kernel, `workers/kernel/lines.ts` finds most lines, and this reader gets only those that it stops at.
  */
 import { Buffer } from 'node:buffer';
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits.js';
@@ -37,6 +39,14 @@ const SKIP_BYTES_MAX = 64 * 1024;
 /** First guess at an unfinished line's length. Guesses double, so all searches together cost at most twice the line. */
 const LINE_BYTES_GUESS = 256;
 
+/** More lines than the kernel reads at once, but a small integer, which isn't allocated on the heap. */
+const LINES_AHEAD_MAX = 1 << 20;
+
+/** Returns where the next line starts, after a frame that ends at `frameEnd` and has a line end. */
+export function pastLineEnd(bytes: Uint8Array, frameEnd: number): number {
+  return frameEnd + (bytes[frameEnd] === CARRIAGE_RETURN ? 2 : 1);
+}
+
 /** Makes a reader of lines. */
 export function ndjsonReader(options: ReaderOptions): FrameReader {
   return new NdjsonReader(options.baseOffset, options.sealed);
@@ -48,19 +58,23 @@ class NdjsonReader implements FrameReader {
   readonly prefixBytes = 0;
   // A line does not carry its offset.
   readonly isSeekable = false;
-  readonly framesAhead = 0;
   readonly checks = CHECK_NONE;
   readonly announcedOffset = -1;
   ordinal = 0;
-  readonly #baseOffset: number;
+  readonly firstLineOffset: number;
   readonly #sealed: boolean;
   /** The buffer of the last search, and a view of its filled part. */
   #whole: Uint8Array | null = null;
   #filled: Uint8Array = new Uint8Array(0);
 
   constructor(baseOffset: number, sealed: boolean) {
-    this.#baseOffset = baseOffset;
+    this.firstLineOffset = baseOffset;
     this.#sealed = sealed;
+  }
+
+  /** The kernel gets neither the first line, which may follow a byte order mark, nor one whose offset is too high. */
+  get framesAhead(): number {
+    return this.ordinal === 0 ? 0 : Math.min(OFFSET_MAX - this.firstLineOffset - this.ordinal + 1, LINES_AHEAD_MAX);
   }
 
   readPrefix(): FrameStatus {
@@ -107,7 +121,7 @@ class NdjsonReader implements FrameReader {
   #take(bytes: Uint8Array, start: number, lineEnd: number, isTerminated: boolean, frame: Frame): FrameStatus {
     const end = isTerminated && bytes[lineEnd - 1] === CARRIAGE_RETURN ? lineEnd - 1 : lineEnd;
     if (end - start > FRAME_BYTES_MAX) return corrupt(frame, 'length');
-    const offset = this.#baseOffset + this.ordinal;
+    const offset = this.firstLineOffset + this.ordinal;
     if (offset > OFFSET_MAX) return corrupt(frame, 'offset');
     this.ordinal += 1;
     frame.offset = offset;
