@@ -4,12 +4,12 @@
  * An empty script is measured too, because Node's own start differs a lot between builds. To measure another checkout,
  * pass the path of its `dist/src/cli/main.js`. Needs bash, whose `time` includes the exit, when Node writes its cache.
  */
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { spreadOf } from './harness.js';
+import { timeCommand } from './time-command.js';
 
 const { values, positionals } = parseArgs({ options: { rounds: { type: 'string' } }, allowPositionals: true });
 const rounds = Number(values.rounds ?? 15);
@@ -29,19 +29,9 @@ const cases = [
 ];
 
 function processorMs(command: readonly string[], prints: RegExp): number {
-  const { status, stdout, stderr } = spawnSync(
-    'bash',
-    ['--norc', '-c', 'time "$@"', 'bash', process.execPath, ...command],
-    {
-      cwd: folder,
-      encoding: 'utf8',
-      // The caller's environment is left out: NODE_EXTRA_CA_CERTS alone can triple the time of an empty script.
-      env: { PATH: process.env['PATH'], XDG_CACHE_HOME: cache, TIMEFORMAT: '%3U %3S' },
-    },
-  );
-  if (status !== 0 || !prints.test(stdout)) throw new Error(`${command.join(' ')} failed:\n${stdout}${stderr}`);
-  const [, user, system] = /([\d.]+) ([\d.]+)\n$/.exec(stderr)!;
-  return Math.round((Number(user) + Number(system)) * 1000);
+  const run = timeCommand([process.execPath, ...command], folder);
+  if (!prints.test(run.out)) throw new Error(`${command.join(' ')} printed something else:\n${run.out}`);
+  return run.processorMs;
 }
 
 try {

@@ -1,7 +1,7 @@
 /**
  * Runs scans and compiles filters in this process, for commands that don't talk to a service.
  *
- * It starts the same runtime as the service does, with the default configuration, one worker and no metrics.
+ * It starts the same runtime as the service does, with the default configuration, longer slices and no metrics.
  */
 import { randomBytes } from 'node:crypto';
 import type { BrokerSettings } from '../config/broker-url.js';
@@ -18,6 +18,8 @@ import { type RuntimeOptions, startRuntime } from '../runtime.js';
 export interface LocalEngine {
   readonly runner: Runner;
   readonly clock: Clock;
+  /** The cap on `max_reply_bytes`. */
+  readonly replyBytesMax: number;
 }
 
 /** The stores, brokers and schemas that a command's requests may refer to. */
@@ -28,13 +30,18 @@ export interface LocalMeans {
   readonly brokers?: Readonly<Record<string, BrokerSettings>>;
   /** The registry of writer schemas. */
   readonly schemas?: RuntimeOptions['schemas'];
+  /** Worker threads; default 1. */
+  readonly workers?: number;
 }
+
+/** No other user waits for a command's workers, so a slice ends only in time to show progress. */
+const LONG_SLICES = { recordsMax: 2 ** 20, bytesMax: 2 ** 26, timeMaxMs: 100 };
 
 /**
  * Starts the engine, calls `use`, and always stops the engine again. Throws a `Refusal` if a schema doesn't compile.
  */
 export async function withLocalEngine<T>(
-  { stores = {}, brokers = {}, schemas = [] }: LocalMeans,
+  { stores = {}, brokers = {}, schemas = [], workers = 1 }: LocalMeans,
   use: (engine: LocalEngine) => Promise<T>,
 ): Promise<T> {
   // This setting changes verdicts, so a command must be able to use the same value as a service.
@@ -50,8 +57,8 @@ export async function withLocalEngine<T>(
   const onFault = (fault: Error): void => void faults.push(fault.message);
   try {
     const runtime = await startRuntime({
-      config: { ...config, stores, brokers },
-      workers: 1,
+      config: { ...config, stores, brokers, slice: { ...config.slice, ...LONG_SLICES } },
+      workers,
       modules,
       schemas,
       continuationKeys: [randomBytes(32)],
@@ -59,7 +66,7 @@ export async function withLocalEngine<T>(
       startPool: (options, probe) => ScanPool.start({ ...options, onRestart, onFault }, probe),
     });
     try {
-      return await use({ runner: runtime.runner, clock: PROCESS_CLOCK });
+      return await use({ runner: runtime.runner, clock: PROCESS_CLOCK, replyBytesMax: config.limits.max_reply_bytes });
     } finally {
       await runtime.close();
     }

@@ -3,6 +3,7 @@
  *
  * Invariant: the report's counts are the sums over all pages, so examined = matched + rejected + unevaluated + dropped.
  */
+import type { Problem } from '../core/error-codes.js';
 import type { ScanSink } from '../run/sink.js';
 import type { EndFrame, ErrorFrame, ProgressFrame } from '../wire/frames.js';
 import type { PageFrame } from '../wire/page.js';
@@ -54,6 +55,7 @@ export class PageSink implements ScanSink {
   readonly report = new ScanReport();
   /** How the last response ended for the filter; undefined after an error frame. */
   last: FilterEnd | undefined;
+  readonly limit: number;
   /** Records that may still be delivered. */
   left: number;
   private readonly printer: RecordPrinter | undefined;
@@ -63,9 +65,14 @@ export class PageSink implements ScanSink {
 
   /** Delivers at most `limit` records; without a printer it only counts. */
   constructor(limit: number, printer: RecordPrinter | undefined, progressLine: ProgressLine) {
+    this.limit = limit;
     this.left = limit;
     this.printer = printer;
     this.progressLine = progressLine;
+  }
+
+  get onlyCounts(): boolean {
+    return this.printer === undefined;
   }
 
   begin(): void {
@@ -75,7 +82,11 @@ export class PageSink implements ScanSink {
   }
 
   page(frame: Uint8Array): void {
-    const page = parse<PageFrame>(frame);
+    this.add(parseFrame<PageFrame>(frame), 0);
+  }
+
+  /** Counts and prints a page, with `shift` added to its offsets. */
+  add(page: PageFrame, shift: number): void {
     const { report } = this;
     report.examined += page.examined;
     report.matched += page.matched;
@@ -83,19 +94,19 @@ export class PageSink implements ScanSink {
     report.unevaluated += page.unevaluated_count;
     report.dropped += page.dropped;
     report.examinedBytes += page.examined_bytes;
-    report.nextScanOffset = page.next_scan_offset ?? report.nextScanOffset;
+    if (page.next_scan_offset !== undefined) report.nextScanOffset = page.next_scan_offset + shift;
     report.tornBytes = page.torn_bytes ?? 0;
     this.left -= page.matched + page.unevaluated_count;
     const reasons = new Map(page.unevaluated.map(({ offset, reason }) => [offset, reason]));
     this.progressLine.clear();
     for (const record of (page.records ?? []) as PrintedRecord[]) {
-      this.printer?.print(record, reasons.get(record.offset));
+      this.printer?.print({ ...record, offset: record.offset + shift }, reasons.get(record.offset));
     }
     this.progressLine.show(report.examined, report.matched, report.examinedBytes);
   }
 
   progress(frame: Uint8Array): void {
-    const { records_scanned: records, bytes_scanned: bytes, filters } = parse<ProgressFrame>(frame);
+    const { records_scanned: records, bytes_scanned: bytes, filters } = parseFrame<ProgressFrame>(frame);
     const { before } = this;
     this.progressLine.show(
       before.examined + records,
@@ -105,7 +116,7 @@ export class PageSink implements ScanSink {
   }
 
   end(frame: Uint8Array): void {
-    const last = parse<EndFrame>(frame).filters[0]!;
+    const last = parseFrame<EndFrame>(frame).filters[0]!;
     this.last = last;
     if (!NO_TROUBLE.includes(last.stop)) {
       const { offset, reason } = last.fault ?? {};
@@ -114,7 +125,11 @@ export class PageSink implements ScanSink {
   }
 
   error(frame: Uint8Array): void {
-    const { problem } = parse<ErrorFrame>(frame);
+    this.fail(parseFrame<ErrorFrame>(frame).problem);
+  }
+
+  fail(problem: Pick<Problem, 'detail' | 'position'>): void {
+    this.last = undefined;
     this.report.trouble = problem.detail;
     this.report.damagePosition = problem.position;
   }
@@ -134,6 +149,6 @@ function bytesText(bytes: number): string {
   return kib < 1024 ? `${kib.toFixed(1)} KiB` : `${(kib / 1024).toFixed(1)} MiB`;
 }
 
-function parse<T>(frame: Uint8Array): T {
+export function parseFrame<T>(frame: Uint8Array): T {
   return JSON.parse(new TextDecoder().decode(frame)) as T;
 }

@@ -6,26 +6,28 @@
  * `stop`, damage, an invalid filter).
  */
 import type { Command } from 'commander';
+import { refuse } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits.js';
+import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from '../core/span-limits.js';
+import { usableProcessors } from '../pool/processors.js';
+import { openFile } from '../source/stored-file.js';
+import type { ScanRequest } from '../wire/scan-request.js';
 import { brokerOf } from './broker-argument.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from './command-output.js';
 import { rethrowWithHints, transactionNotes, unsealedHints } from './file-hints.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from './filter-options.js';
-import type { LocalEngine } from './local-engine.js';
+import { lineSpans } from './line-spans.js';
+import type { LocalMeans } from './local-engine.js';
 import { PageSink, type ScanReport } from './scan-pages.js';
 import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './scan-print.js';
 import { ProgressLine } from './scan-progress.js';
+import { BUDGETS, EVERYTHING, readToTheEnd } from './scan-requests.js';
+import { readSpans } from './scan-spans.js';
 import { schemasOf } from './schemas-option.js';
 import { type SegmentArguments, segmentCommand, segmentOf, storeOf } from './segment-argument.js';
 
 const EXIT_MATCHED = 0;
 const EXIT_NONE = 1;
-
-/** Larger than any file: the command reads to the end, in pages and requests that stay small. */
-const EVERYTHING = OFFSET_MAX;
-const PAGES_PER_REQUEST = 1_000;
-const RECORDS_PER_PAGE = 1_000;
-const REQUEST_MS = 60_000;
 
 /** The command's options as the command line gives them. */
 export interface ScanArguments extends SegmentArguments, FilterArguments {
@@ -34,6 +36,7 @@ export interface ScanArguments extends SegmentArguments, FilterArguments {
   readonly count?: boolean;
   readonly from?: string;
   readonly limit?: string;
+  readonly threads?: string;
 }
 
 /** Adds the command to the program. */
@@ -45,6 +48,7 @@ export function register(program: Command): void {
     .option('--count', 'print only the number of records')
     .option('--from <offset>', 'start at this offset')
     .option('--limit <count>', 'stop after this many records')
+    .option('--threads <count>', `ndjson: most threads; default: one per processor, up to ${SCAN_THREADS_MAX}`)
     .action(async (file: string, options: ScanArguments) => {
       process.exitCode = await guarded('scan', STANDARD_OUTPUT, () => runScanCommand(file, options, STANDARD_OUTPUT));
     });
@@ -58,14 +62,14 @@ export async function runScanCommand(file: string, options: ScanArguments, outpu
   const request = requestFor(broker?.request ?? fileRequest(file, options), options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
   const progress = new ProgressLine(process.stderr);
-  const { withLocalEngine } = await import('./local-engine.js');
+  const sink = new PageSink(limit, options.count === true ? undefined : printer, progress);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
-  const report = await withLocalEngine({ ...sources, schemas: schemasOf(options) }, (engine) =>
-    readToTheEnd(engine, request, limit, options.count === true ? undefined : printer, progress),
-  ).catch((thrown: unknown) =>
+  const means = { ...sources, schemas: schemasOf(options) };
+  await read(file, request, means, threadsOf(options.threads), sink).catch((thrown: unknown) =>
     broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
   );
   progress.clear();
+  const { report } = sink;
   if (options.count === true) output.out(String(report.matched + report.unevaluated));
   for (const line of report.summaryLines()) output.error(line);
   for (const line of await hintsFor(file, options, request, report)) output.error(line);
@@ -73,16 +77,14 @@ export async function runScanCommand(file: string, options: ScanArguments, outpu
   return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
 }
 
-type ScanInput = Parameters<LocalEngine['runner']['prepare']>[0]['request'];
-
 /** The request members that name the source. */
-type Place = Pick<ScanInput, 'source' | 'partition_id' | 'segments' | 'broker'>;
+type Place = Pick<ScanRequest, 'source' | 'partition_id' | 'segments' | 'broker'>;
 
 /** Returns the hints that apply to a finished scan of a file. A scan of a broker needs none. */
 async function hintsFor(
   file: string,
   options: ScanArguments,
-  request: ScanInput,
+  request: ScanRequest,
   report: ScanReport,
 ): Promise<string[]> {
   const [segment] = request.segments ?? [];
@@ -97,55 +99,47 @@ function fileRequest(file: string, options: ScanArguments): Place {
   return { source: { stream: 'file', topic: 'file' }, partition_id: partitionId, segments: [segment] };
 }
 
-function requestFor(place: Place, options: ScanArguments, filter: GivenFilter): ScanInput {
+function requestFor(place: Place, options: ScanArguments, filter: GivenFilter): ScanRequest {
   return {
     v: 1,
     ...place,
     filters: [{ id: 'filter', ...filter }],
     start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
-    count: RECORDS_PER_PAGE,
-    max_reply_bytes: EVERYTHING,
-    large_records: true,
-    max_examined: EVERYTHING,
-    max_examined_bytes: EVERYTHING,
-    deadline_ms: REQUEST_MS,
-    pages: PAGES_PER_REQUEST,
+    ...BUDGETS,
   };
 }
 
-/** These stops end only one response. The scan continues with another request. */
-const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
+function threadsOf(option: string | undefined): number {
+  if (option === undefined) return Math.min(usableProcessors(), SCAN_THREADS_MAX);
+  const threads = Number(option);
+  if (/^\d+$/.test(option) && threads >= 1 && threads <= SCAN_THREADS_MAX) return threads;
+  return refuse(
+    'invalid_request',
+    `--threads takes an integer from 1 to ${SCAN_THREADS_MAX}, not ${JSON.stringify(option)}.`,
+  );
+}
 
-async function readToTheEnd(
-  { runner, clock }: LocalEngine,
-  request: ScanInput,
-  limit: number,
-  printer: RecordPrinter | undefined,
-  progress: ProgressLine,
-): Promise<ScanReport> {
-  const { signal } = new AbortController();
-  const sink = new PageSink(limit, printer, progress);
-  let start = request.start!;
-  for (;;) {
-    const slot = await runner.admit('cli', clock.nowMs(), signal);
-    if (slot === null) return sink.report;
-    try {
-      // Ask for no more records than may still be delivered, so that `--limit` is met exactly.
-      const pages = Math.min(PAGES_PER_REQUEST, Math.max(1, Math.floor(sink.left / RECORDS_PER_PAGE)));
-      const order = {
-        slot,
-        request: { ...request, start, pages, count: Math.min(RECORDS_PER_PAGE, Math.max(1, sink.left)) },
-        requestId: 'cli',
-        encoding: 'json' as const,
-        framed: true,
-        wantsWholePages: limit !== EVERYTHING,
-      };
-      await runner.scan(await runner.prepare(order, signal), sink, signal);
-    } finally {
-      slot.release();
-    }
-    const { last } = sink;
-    if (last === undefined || !GOES_ON.includes(last.stop) || sink.left === 0) return sink.report;
-    start = { continue: last.continuation };
+/** Runs the scan on a local engine. A file of lines is read in spans, on up to `threadsMax` threads. */
+async function read(
+  file: string,
+  request: ScanRequest,
+  means: LocalMeans,
+  threadsMax: number,
+  sink: PageSink,
+): Promise<void> {
+  const { withLocalEngine } = await import('./local-engine.js');
+  const readWhole = (): Promise<void> => withLocalEngine(means, (engine) => readToTheEnd(engine, { request }, sink));
+  const [segment] = request.segments ?? [];
+  if (segment?.format !== 'ndjson') return readWhole();
+  const source = openFile(file);
+  try {
+    // A span that counts from 0 wouldn't notice that the offsets run out.
+    if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
+    const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
+    return await withLocalEngine({ ...means, workers: threads }, (engine) =>
+      readSpans(engine, { request, spans: lineSpans(source), threads }, sink),
+    );
+  } finally {
+    source.close();
   }
 }

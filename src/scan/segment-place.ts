@@ -20,6 +20,6 @@ export function openPlace(
   // A broker's log is empty until its first piece arrives.
   if ('broker' in place) return inlineSource(piece?.bytes ?? new Uint8Array(0));
   const { store, path } = place;
-  if (isListed !== true) return stores.open(store, path, `/segments/${index}`, before ?? undefined);
+  if (isListed !== true) return stores.open(store, path, `/segments/${index}`, before ?? listed);
   return stores.openListed(store, path, '/store', { listed, before: before ?? undefined });
 }

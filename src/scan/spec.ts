@@ -73,7 +73,7 @@ export interface SegmentSpec {
   readonly endsBefore?: number;
   /** True if the segment comes from a listing rather than from the request. */
   readonly isListed?: boolean;
-  /** For a broker's own file: its length and identity when it was listed. */
+  /** The file's identity and the length to read, if they were fixed before the scan, as by a listing. */
   readonly listed?: OpenedBefore;
   /** For a broker's own file: the first offset, according to the file name. */
   readonly firstOffset?: number;

@@ -1,0 +1,22 @@
+/** Times a command with the `time` of bash, which counts all threads from start to exit. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+
+export interface TimedCommand {
+  readonly out: string;
+  readonly processorMs: number;
+  readonly wallMs: number;
+}
+
+/** Runs the command in `folder`, with its caches in the subfolder `cache`. Throws unless it exits with 0. */
+export function timeCommand(command: readonly string[], folder: string): TimedCommand {
+  const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-c', 'time "$@"', 'bash', ...command], {
+    cwd: folder,
+    encoding: 'utf8',
+    // The caller's environment is left out: NODE_EXTRA_CA_CERTS alone can triple the time of an empty script.
+    env: { PATH: process.env['PATH'], HOME: folder, XDG_CACHE_HOME: join(folder, 'cache'), TIMEFORMAT: '%3R %3U %3S' },
+  });
+  if (status !== 0) throw new Error(`${command.join(' ')} failed:\n${stdout}${stderr}`);
+  const [, wall, user, system] = /([\d.]+) ([\d.]+) ([\d.]+)\n$/.exec(stderr)!;
+  return { out: stdout, processorMs: Math.round((Number(user) + Number(system)) * 1000), wallMs: Number(wall) * 1000 };
+}

@@ -1,0 +1,21 @@
+/** Limits on how `winnow scan` shares a file of lines between threads, each with its reason. */
+
+const MIB = 1024 * 1024;
+
+/** A place to cut is looked for this often. It is half of the largest reply, so two cuts rule out a longer line. */
+export const CUT_STRIDE_BYTES = 4 * MIB;
+
+/** Strides in a span. A span of 32 MiB takes about 50 ms, so the 2 ms that start its scan don't matter. */
+export const SPAN_STRIDES = 8;
+
+/** How many bytes are searched for a cut: few at first, then enough for two lines of the default payload limit. */
+export const CUT_SEARCH_BYTES: readonly number[] = [4096, 64 * 1024, 2 * MIB];
+
+/** A span that is read ahead stops once its pages take this much. That is enough to print all of its bytes as base64. */
+export const HELD_PAGES_BYTES_MAX = 48 * MIB;
+
+/** A file gets one more thread for each of these. Starting a thread costs as much as scanning that many bytes. */
+export const BYTES_PER_THREAD = 64 * MIB;
+
+/** Most threads. Eight read over 4 GB/s, which few disks deliver, and each may hold the pages of a span. */
+export const SCAN_THREADS_MAX = 8;

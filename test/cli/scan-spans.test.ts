@@ -1,0 +1,145 @@
+/** A file that is read in spans on several threads gives what one pass over it gives. */
+import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { lineSpans } from '../../src/cli/line-spans.js';
+import { PageSink } from '../../src/cli/scan-pages.js';
+import { NdjsonPrinter } from '../../src/cli/scan-print.js';
+import { ProgressLine } from '../../src/cli/scan-progress.js';
+import { BUDGETS, EVERYTHING, readToTheEnd } from '../../src/cli/scan-requests.js';
+import { readSpans } from '../../src/cli/scan-spans.js';
+import { loadConfig } from '../../src/config/load.js';
+import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import { ScanPool } from '../../src/pool/scan-pool.js';
+import { NO_METRICS } from '../../src/run/run-metrics.js';
+import { startRuntime } from '../../src/runtime.js';
+import { openFile } from '../../src/source/stored-file.js';
+import type { ScanRequest } from '../../src/wire/scan-request.js';
+import { winnow } from '../support/command.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { workerModules } from '../support/kernel.js';
+import { linesFilter, randomLines } from '../support/random-lines.js';
+import { KEYS } from '../support/scan-harness.js';
+import { Seeded } from '../support/seeded.js';
+
+/** Small enough that the longest random line is too large for a reply. */
+const REPLY_BYTES = 4096;
+
+const folder = mkdtempSync(join(tmpdir(), 'winnow-spans-'));
+const file = join(folder, 'lines');
+const config = loadConfig('', {});
+const runtime = await startRuntime({
+  config: { ...config, stores: { file: { folder } } },
+  workers: 2,
+  modules: workerModules,
+  schemas: [],
+  continuationKeys: KEYS,
+  metrics: NO_METRICS,
+  startPool: (options, probe) =>
+    ScanPool.start(
+      {
+        ...options,
+        workerUrl: new URL('../../dist/workers/scan-worker.js', import.meta.url),
+        threadUrl: new URL('../../dist/src/pool/thread.js', import.meta.url),
+        onRestart: (reason) => expect.unreachable(reason),
+        onFault: (fault) => expect.unreachable(fault.message),
+      },
+      probe,
+    ),
+});
+const engine = { runner: runtime.runner, clock: PROCESS_CLOCK, replyBytesMax: REPLY_BYTES };
+
+afterAll(async () => {
+  await runtime.close();
+  rmSync(folder, { recursive: true });
+});
+
+function requestOf(faultPolicy: string, segment: object = {}): ScanRequest {
+  return {
+    v: 1,
+    source: { stream: 'file', topic: 'file' },
+    partition_id: 0,
+    segments: [{ format: 'ndjson', store: 'file', path: 'lines', ...segment }],
+    filters: [{ id: 'filter', filter: linesFilter(faultPolicy) }],
+    start: 'first',
+    ...BUDGETS,
+    max_reply_bytes: REPLY_BYTES,
+  };
+}
+
+function spansOf(strideBytes: number) {
+  const source = openFile(file);
+  try {
+    return [...lineSpans(source, strideBytes)].values();
+  } finally {
+    source.close();
+  }
+}
+
+async function outcomeOf(read: (sink: PageSink) => Promise<void>, limit = EVERYTHING, prints = true) {
+  const printed: string[] = [];
+  const printer = new NdjsonPrinter({ out: (line) => printed.push(line), error: (line) => printed.push(line) });
+  const sink = new PageSink(limit, prints ? printer : undefined, new ProgressLine({ isTTY: false, write: () => true }));
+  await read(sink);
+  return { printed, report: sink.report };
+}
+
+describe('a scan in spans', FUZZ_SUITE, () => {
+  it('has the records, offsets, counts and stop of one pass, in random files', async () => {
+    const random = new Seeded(fuzzSeed(3));
+    const troubles = new Set<string | undefined>();
+    for (let round = 0; round < fuzzScale(240); round += 1) {
+      const bytes = randomLines(random, random.pick([0, 10, 150, 150]));
+      writeFileSync(file, bytes);
+      const segment = { sealed: random.chance(0.5), base_offset: random.pick([0, 20, 2 ** 40]) };
+      const request = {
+        ...requestOf(random.pick(['stop', 'pass', 'drop']), segment),
+        ...(random.chance(0.3) ? { start: { offset: random.below(170) } } : {}),
+        ...(random.chance(0.2) ? { max_examined: 20 } : {}),
+        large_records: random.chance(0.5),
+      };
+      const [limit, prints] = [random.chance(0.3) ? 1 + random.below(20) : EVERYTHING, random.chance(0.7)];
+      const scan = {
+        request: { ...request, count: random.pick([2, 1000]) },
+        spans: spansOf(1 + Math.floor(bytes.length / (16 + random.below(50)))),
+        threads: 1 + random.below(3),
+        heldBytesMax: random.pick([1, Infinity, Infinity]),
+      };
+      const wanted = await outcomeOf((sink) => readToTheEnd(engine, { request }, sink), limit, prints);
+      expect(await outcomeOf((sink) => readSpans(engine, scan, sink), limit, prints), `round ${round}`).toEqual(wanted);
+      troubles.add(wanted.report.trouble?.split(' ')[1]);
+    }
+    expect(troubles).toEqual(new Set([undefined, 'malformed', 'oversized_record']));
+  });
+
+  it('leaves out lines that are appended after it began', async () => {
+    writeFileSync(file, '{"a":1}\n'.repeat(100));
+    const scan = { request: requestOf('stop'), spans: spansOf(20), threads: 2 };
+    appendFileSync(file, '{"a":1}\n');
+    const { report } = await outcomeOf((sink) => readSpans(engine, scan, sink));
+    expect(report).toMatchObject({ matched: 100, trouble: undefined });
+  });
+
+  it('fails if the file is replaced between two spans', async () => {
+    for (const path of [file, `${file}.new`]) writeFileSync(path, '{"a":1}\n'.repeat(100));
+    const spans = [...spansOf(20)];
+    function* replacing() {
+      yield* spans.slice(0, -1);
+      renameSync(`${file}.new`, file);
+      yield spans.at(-1)!;
+    }
+    const scan = { request: requestOf('stop'), spans: replacing(), threads: 1 };
+    const { report } = await outcomeOf((sink) => readSpans(engine, scan, sink));
+    expect(report.trouble).toContain('replaced');
+  });
+});
+
+it.each([
+  ['prints nothing with --limit 0', '--limit', 1, 'examined 0'],
+  ['refuses --threads 0', '--threads', 2, 'from 1 to 8'],
+])('winnow scan %s', async (_, option, code, error) => {
+  writeFileSync(file, '{"a":1}\n');
+  const ended = await winnow(['scan', file, '--filter', '-', option, '0'], linesFilter('stop'));
+  expect(ended).toEqual({ code, out: '', error: expect.stringContaining(error) });
+});
