@@ -19,13 +19,13 @@ const START_TIMEOUT_MS = 60_000;
 
 /**
  * Starts `winnow serve` with `settings` as environment over the defaults, and `nodeArguments` for the runtime. Rejects
- * with its stderr when it does not come up.
+ * with its stderr when it does not come up. `main` may be the command of another build.
  */
 export async function startService(
   settings: Record<string, string>,
   nodeArguments: readonly string[] = [],
+  main: string = fileURLToPath(new URL('../src/cli/main.js', import.meta.url)),
 ): Promise<ServiceProcess> {
-  const main = fileURLToPath(new URL('../src/cli/main.js', import.meta.url));
   const child = spawn(process.execPath, [...nodeArguments, main, 'serve'], {
     env: { ...foreignEnvironment(), WINNOW_HTTP_PORT: '0', WINNOW_LOG_LEVEL: 'warn', ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -12,6 +12,7 @@ import type { RegisteredSchema } from './catalog/schema-folder.js';
 import type { IdentifiedSchema } from './codec/schema-source.js';
 import type { Config } from './config/config.js';
 import { PROCESS_CLOCK } from './core/clock.js';
+import { PageMemory } from './core/page-memory.js';
 import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
 import { checkSchemas } from './run/check-schemas.js';
 import { probeTask } from './run/probe.js';
@@ -52,7 +53,9 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const brokers = clustersOf(config.brokers);
   const turns = new TurnsAwaited();
   const admission = createAdmission({ ...config.admission, workers }, (waiting) => turns.note(waiting));
+  const pageMemory = new PageMemory();
   const setup = {
+    pageMemory: pageMemory.memory,
     stores: config.stores,
     schemas: schemas.map(({ id, hash, source }) => ({ id, hash, source })),
     continuationKeys,
@@ -77,6 +80,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const runner = new Runner({
     ...runnerOptions,
     brokers,
+    pageMemory,
     pool,
     admission,
     clock: PROCESS_CLOCK,

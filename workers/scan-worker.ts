@@ -8,6 +8,7 @@
 import { workerData } from 'node:worker_threads';
 import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { Kernel } from '../src/core/kernel.js';
+import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/filter/rust-regex.js';
 import { diffSlice } from '../src/scan/diff.js';
 import { listPartition } from '../src/scan/list-partition.js';
@@ -28,6 +29,7 @@ const runner = new SliceRunner({
   clock: PROCESS_CLOCK,
   regex: rustRegexEngine(setup.modules.regex),
   kernel: setup.modules.kernel === null ? undefined : new Kernel(setup.modules.kernel),
+  pageMemory: setup.pageMemory === undefined ? undefined : new PageMemory(setup.pageMemory),
   schemas: setup.schemas ?? [],
   continuationKeys: setup.continuationKeys,
   ...(setup.batchBytesMax === undefined ? {} : { batchBytesMax: setup.batchBytesMax }),

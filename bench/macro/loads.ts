@@ -41,6 +41,8 @@ export class PageReader {
   private readonly client: ScanClient;
   private readonly filters = [filterEntry(selectivityFilter(100))];
   private start: unknown = 'first';
+  /** The latest page. */
+  page: ReplyFrame = {};
 
   constructor(client: ScanClient) {
     this.client = client;
@@ -54,6 +56,7 @@ export class PageReader {
     const bytes = await this.client.post(body, 'application/msgpack');
     const took = performance.now() - from;
     const page = decodeMsgpack(bytes) as ReplyFrame;
+    this.page = page;
     const isFull = page.matched === PAGE_RECORDS;
     this.start = isFull ? { continue: page.continuation } : 'first';
     return isFull ? took : null;

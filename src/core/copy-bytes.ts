@@ -12,5 +12,6 @@
 export function copyBytes(from: Uint8Array, into: Uint8Array, at: number): void {
   if (at + from.length > into.length) throw new RangeError(`${from.length} bytes at ${at} of ${into.length}`);
   if (from.length === 0) return;
-  Buffer.from(into.buffer, into.byteOffset, into.length).fill(from, at, at + from.length);
+  // The methods of `Buffer` work on any `Uint8Array`, so no view has to be made.
+  Buffer.prototype.fill.call(into, from, at, at + from.length);
 }

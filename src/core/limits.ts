@@ -318,7 +318,7 @@ export const PAGE_BYTES_FIRST = 2 * KIB;
 /** Largest buffer of a closed page that a worker keeps for the next one: 1,000 records of a kilobyte. */
 export const SPARE_PAGE_BYTES_MAX = 1 * MIB;
 
-/** The initial capacity of an open page's record list, at 16 bytes each. It doubles up to what `count` allows. */
+/** The initial capacity of an open page's record list, at 16 bytes each. It grows fourfold when it is full. */
 export const PAGE_RECORDS_FIRST = 16;
 
 /**

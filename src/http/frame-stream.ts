@@ -4,6 +4,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { ScanSink } from '../run/sink.js';
+import { untilWritten } from './borrowed-pages.js';
 
 /**
  * Calls `onCut` and closes the connection if the client hasn't read a finished reply within `timeoutMs`. The scan has
@@ -35,6 +36,10 @@ export class FrameStream implements ScanSink {
 
   page(frame: Uint8Array): void {
     this.reply.write(frame);
+  }
+
+  borrowPage(frame: Uint8Array, giveBack: () => void): void {
+    this.reply.write(frame, untilWritten(this.reply.req.socket, giveBack));
   }
 
   progress(frame: Uint8Array): void {
@@ -70,6 +75,12 @@ export class PageKeeper implements ScanSink {
   readonly isDrained = true;
   /** The reply body, set when the page arrives. */
   body: Uint8Array | undefined;
+  private readonly reply: ServerResponse;
+
+  /** The page may be sent only as the body of `reply`. */
+  constructor(reply: ServerResponse) {
+    this.reply = reply;
+  }
 
   begin(): void {
     throw new Error('a single page has no frames');
@@ -78,6 +89,11 @@ export class PageKeeper implements ScanSink {
   page(frame: Uint8Array): void {
     if (this.body !== undefined) throw new Error('a single-page reply has one page');
     this.body = frame;
+  }
+
+  borrowPage(frame: Uint8Array, giveBack: () => void): void {
+    this.reply.once('finish', untilWritten(this.reply.req.socket, giveBack));
+    this.page(frame);
   }
 
   progress(): void {

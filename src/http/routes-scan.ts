@@ -50,7 +50,7 @@ async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOp
   try {
     const { form, prepared } = await prepare(request, slot, options);
     if (form.framed) return await stream(request, reply, form, prepared, options);
-    const keeper = new PageKeeper();
+    const keeper = new PageKeeper(reply.raw);
     trace.outcome = await options.runner().scan(prepared, keeper, trace.gone).catch(reported(prepared));
     if (keeper.body === undefined) return reply.hijack();
     cutWhenNotTaken(reply.raw, options.config.http.replyTimeoutMs, () => trace.cut());

@@ -1,6 +1,7 @@
 /**
  * Lists the buffers that are transferred with a task or a reply instead of being copied (docs/architecture.md). Cloning
- * a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views are empty afterwards.
+ * a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views are empty afterwards. Pages in shared
+ * memory stay where they are.
  */
 import type { ScanState, SliceReply, WorkerReply, WorkerTask } from '../scan/task.js';
 
@@ -13,11 +14,20 @@ export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
 export function replyBuffers(reply: WorkerReply<unknown>): ArrayBuffer[] {
   if (!('ok' in reply) || !isSliceReply(reply.ok)) return [];
   const { pages, state } = reply.ok;
-  return [...pages.map(({ bytes }) => bytes.buffer as ArrayBuffer), ...stateBuffers(state)];
+  return [...pages.map(({ bytes }) => bytes.buffer).filter(isMovable), ...stateBuffers(state)];
 }
 
 function stateBuffers({ table, pages }: ScanState): ArrayBuffer[] {
-  return [table.buffer, ...pages.flatMap(({ bytes, places }) => [bytes.buffer as ArrayBuffer, places.buffer])];
+  const ofPages = pages.flatMap(({ bytes, places, unevaluated }) => [
+    bytes.buffer,
+    places.buffer,
+    unevaluated?.cells.buffer,
+  ]);
+  return [table.buffer, ...ofPages.filter(isMovable)];
+}
+
+function isMovable(buffer: ArrayBufferLike | undefined): buffer is ArrayBuffer {
+  return buffer instanceof ArrayBuffer;
 }
 
 function isSliceReply(value: unknown): value is SliceReply {

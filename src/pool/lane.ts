@@ -5,8 +5,8 @@
  * its thread does. Our tasks bypass Piscina's queue, whose bookkeeping, abort signal and extra wake-up cost the main
  * thread 110 to 150 µs per slice. A message on a port costs 15.
  *
- * Invariants: a task is answered exactly once, with `null` if the thread was lost. When `ended` resolves, no task is
- * running.
+ * Invariants: a task is answered exactly once, with `null` if the thread was lost. When `ended` resolves, no task
+ * waits for its answer. A killed thread may still run until `silent` resolves.
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { Piscina } from 'piscina';
@@ -27,6 +27,8 @@ export class Lane {
   isGivenUp = false;
   /** Resolves with the thread's fault when the thread is gone. */
   readonly ended: Promise<Error>;
+  /** Resolves when the thread can't run any more code. Its end of the port closes only then. */
+  readonly silent: Promise<void>;
   private isGone = false;
   private readonly port: MessagePort;
   private readonly killer = new AbortController();
@@ -41,6 +43,7 @@ export class Lane {
       this.announce = resolve;
     });
     port1.on('message', (message: ThreadMessage) => this.receive(message));
+    this.silent = new Promise((resolve) => port1.once('close', () => resolve()));
     const task: ThreadTask = { port: port2 };
     this.ended = threads.run(task, { transferList: [port2], signal: this.killer.signal }).then(
       () => this.end(new Error('a thread stopped serving')),
@@ -98,7 +101,8 @@ export class Lane {
 
   private end(fault: Error): Error {
     this.isGone = true;
-    this.port.close();
+    if (this.isReady) this.port.unref();
+    else this.port.close();
     this.answer(null);
     return fault;
   }

@@ -117,9 +117,9 @@ export class ScanPool {
   /**
    * Runs one task and returns its reply, or a retryable `backend` problem if the worker was lost. `compileMs` extends
    * the time after which the worker is killed. The buffers of the scan's state are transferred, so the caller's views
-   * of them are empty afterwards.
+   * of them are empty afterwards. A lost worker may write to shared memory a little longer; `onLost` is told until when.
    */
-  async run<T>(task: WorkerTask, compileMs = 0): Promise<WorkerReply<T>> {
+  async run<T>(task: WorkerTask, compileMs = 0, onLost?: (silent: Promise<void>) => void): Promise<WorkerReply<T>> {
     const taken = this.takeLane();
     // Don't await a free lane. The worker would sit idle while the main thread does other things.
     const lane = taken instanceof Promise ? await taken : taken;
@@ -131,6 +131,7 @@ export class ScanPool {
     const answer = await lane.run(task);
     timer.stop();
     this.running -= 1;
+    if (answer === null) onLost?.(lane.silent);
     if (answer === null) return { problem: lane.isKilled ? this.stuck(timer.allowedMs) : this.lost() };
     this.release(lane);
     if ('reply' in answer) return answer.reply as WorkerReply<T>;

@@ -14,8 +14,10 @@
  *   closes the pages with `cancelled`.
  * - If the caller loses permission, the scan stops and unsent pages are dropped.
  * - If a worker is lost, the last frame carries the progress of the last successful slice.
+ * - Shared page buffers that weren't lent to the sink are freed at the end, but not while a lost worker still runs.
  */
 import { Refusal, type ErrorCode, type Problem } from '../core/error-codes.js';
+import { isShared } from '../core/page-memory.js';
 import { ScanProgress } from '../scan/progress.js';
 import type { LogPiece } from '../source/log-piece.js';
 import type { ScanState, SliceReply, WorkerReply } from '../scan/task.js';
@@ -42,6 +44,7 @@ class ScanRun {
   private readonly sink: ScanSink;
   private readonly signals: ScanSignals;
   private readonly driver: SliceDriver;
+  private readonly pageHolder: number | undefined;
   private readonly dialects: readonly string[];
   private readonly scanned = { records: 0, bytes: 0 };
   private readonly progress = new ProgressReport();
@@ -60,6 +63,7 @@ class ScanRun {
     this.sink = sink;
     this.signals = signals;
     this.driver = driver;
+    this.pageHolder = sink.borrowPage === undefined ? undefined : means.pageMemory?.newHolder();
     // A group without a filter has no dialect.
     this.dialects = [...new Set(scan.spec.filters.map(({ dialect }) => dialect))].filter((dialect) => dialect !== '');
     this.filters = new ScanProgress(scan.spec.filters.map(({ id }) => id));
@@ -70,7 +74,14 @@ class ScanRun {
       return await this.slices();
     } finally {
       clearTimeout(this.progressTimer);
+      const { lostWorker } = this.driver;
+      if (lostWorker === undefined) this.freePages();
+      else void lostWorker.then(() => this.freePages());
     }
+  }
+
+  private freePages(): void {
+    if (this.pageHolder !== undefined) this.means.pageMemory!.freeAll(this.pageHolder);
   }
 
   private async slices(): Promise<ScanOutcome> {
@@ -97,7 +108,8 @@ class ScanRun {
 
   /** Runs one slice. Returns `null` if the receiver disconnected while it waited for its turn. */
   private async slice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
-    const reply = await this.driver.run<SliceReply>({ ...this.driver.first, state, piece: this.piece });
+    const { driver, piece, pageHolder } = this;
+    const reply = await driver.run<SliceReply>({ ...driver.first, state, piece, pageHolder });
     if (reply === null || !('refusal' in reply)) return reply;
     const detail = 'All workers are busy. Try again later.';
     return { problem: { code: 'capacity_exhausted', detail, retry_after_s: reply.refusal.retryAfterS } };
@@ -137,7 +149,9 @@ class ScanRun {
     for (const page of reply.pages) {
       this.means.sent?.note(this.scan.spec, page);
       this.scan.onPage?.(page);
-      this.sink.page(page.bytes);
+      const { bytes } = page;
+      if (isShared(bytes)) this.sink.borrowPage!(bytes, this.means.pageMemory!.lend(this.pageHolder!, bytes));
+      else this.sink.page(bytes);
     }
     if (!framed || reply.done || !isFirst) return;
     this.progressAtMs = this.means.clock.nowMs();

@@ -9,6 +9,11 @@ export interface ScanSink {
   begin(frame: Uint8Array): void;
   /** One page: a frame, or the whole body of a single-page reply. */
   page(frame: Uint8Array): void;
+  /**
+   * Like `page`, for a page in shared memory. Call `giveBack` once nothing reads `frame` any more, because another scan
+   * then overwrites it. A sink without this method gets only pages that it may keep.
+   */
+  borrowPage?(frame: Uint8Array, giveBack: () => void): void;
   progress(frame: Uint8Array): void;
   /** The last frame of a complete reply. */
   end(frame: Uint8Array): void;

@@ -12,6 +12,7 @@ import type { LogReading } from '../broker/log-reading.js';
 import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import type { Problem } from '../core/error-codes.js';
+import type { PageMemory } from '../core/page-memory.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../scan/spec.js';
 import {
@@ -24,7 +25,7 @@ import {
   type WatchTask,
   type WorkerReply,
 } from '../scan/task.js';
-import { encodeMsgpack } from '../wire/msgpack.js';
+import { packed } from '../wire/msgpack.js';
 import { compileMsOf } from './compile-time.js';
 import { enterGate } from './gate-wait.js';
 import type { RunMetrics } from './run-metrics.js';
@@ -55,6 +56,7 @@ export interface ScanMeans {
   readonly turns: FairGate;
   readonly metrics: RunMetrics;
   readonly clock: Clock;
+  readonly pageMemory?: PageMemory | undefined;
   readonly sent?: Pick<SentIdentities, 'note'>;
 }
 
@@ -69,6 +71,8 @@ export interface ScanSignals {
 export interface SliceDriver {
   /** The task of the first slice. Later slices differ from it only in `state` and `piece`. */
   readonly first: SliceTask;
+  /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
+  lostWorker?: Promise<void>;
   /**
    * Waits for a turn and runs one slice. Returns the worker's reply, the gate's refusal, or `null` if the receiver
    * disconnected during the wait. By default the wait has no limit: a slice past the deadline still has pages to close.
@@ -101,7 +105,7 @@ export async function driveSlices<Result>(
       if (turn === null || 'refusal' in turn) return turn;
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };
-        return await pool.run<T>(task, compileMs);
+        return await pool.run<T>(task, compileMs, (silent) => (driver.lostWorker = silent));
       } finally {
         turn.hold.release(clock.nowMs());
       }
@@ -124,7 +128,7 @@ export function firstSliceTask({ spec, scanKey, inline, bounds, deadlineAtMs }: 
   return {
     kind: 'slice',
     scanKey,
-    spec: sharedCopyOf(encodeMsgpack(spec)),
+    spec: sharedCopyOf(packed(spec)),
     control: new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT),
     inline,
     state: null,

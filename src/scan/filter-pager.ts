@@ -12,7 +12,15 @@
  * - The offsets and the token in a `FilterChange` belong to the last closed page.
  */
 import { identityOfStamp, identityOfTopic } from '../core/log-identity.js';
-import { isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
+import {
+  isDataFault,
+  type Outcome,
+  type Reason,
+  REASON_NAMES,
+  reasonOf,
+  SELECTED,
+  verdictOf,
+} from '../core/verdict.js';
 import type { EvaluationLimits } from '../filter/ir.js';
 import type { FrameFormat } from '../segment/formats.js';
 import type { Frame } from '../segment/frame.js';
@@ -22,8 +30,9 @@ import type { PageFault } from '../wire/page.js';
 import type { ScanBudgets } from './budgets.js';
 import type { CompiledFilterEntry } from './compile.js';
 import { addTo } from './counters.js';
+import type { PageBuffers } from './page-buffers.js';
 import { encodePage } from './page-encode.js';
-import { OpenPage, type PageBatches, replyBytesOf, type SparePageBuffer } from './page.js';
+import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
 import { type CountColumn, DROPPED, MATCHED, type ProgressTable, UNEVALUATED } from './progress-table.js';
 import type { ScanSpec } from './spec.js';
 import type { FilterChange, OpenPageState, PageOut, SliceCounters } from './task.js';
@@ -39,7 +48,7 @@ export interface SliceContext {
   readonly counters: SliceCounters;
   /** Finished pages of this slice, in the order they closed. */
   readonly pages: PageOut[];
-  readonly spare: SparePageBuffer;
+  readonly buffers: PageBuffers;
   /** Highest offset known so far, −1 if none. */
   frontier: number;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
@@ -125,7 +134,7 @@ export class FilterPager {
       this.classify(DROPPED, frame, place);
       this.context.counters.dropped += 1;
     } else {
-      this.deliver(REASON_NAMES[reason], bytes, frame, place);
+      this.deliver(reason, bytes, frame, place);
     }
   }
 
@@ -155,12 +164,12 @@ export class FilterPager {
 
   /** Opens a new page, or reopens the one that an earlier slice left open. */
   private openPage(state: OpenPageState | null): OpenPage {
-    const { spec, spare, batches } = this.context;
-    return new OpenPage(spec.reply, state, spare, batches);
+    const { spec, buffers, batches } = this.context;
+    return new OpenPage(spec.reply, state, buffers, batches);
   }
 
   /** Puts a record on the page. `reason` says why it couldn't be evaluated, and is null for a match. */
-  private deliver(reason: string | null, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
+  private deliver(reason: Reason | null, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
     const { context, table, index } = this;
     const { spec, counters, budgets } = context;
     const { offset } = frame;
@@ -184,8 +193,8 @@ export class FilterPager {
       counters.matched += 1;
     } else {
       counters.unevaluated += 1;
-      page.unevaluated.push({ offset: frame.offset, reason });
-      this.countFault(reason);
+      page.noteUnevaluated(offset, reason);
+      this.countFault(REASON_NAMES[reason]);
     }
     if (spec.reply === 'records' || spec.reply === 'headers') counters.bytesReturned += replyBytes;
     if (table.pageDelivered(index) >= budgets.count) this.fill('count');
@@ -263,7 +272,6 @@ export class FilterPager {
       ...(frontier < 0 ? {} : { frontier }),
       continuation,
     });
-    this.page!.close();
     table.closePage(index, offsets.next_scan_offset ?? -1);
     const end = logIdentity === undefined ? {} : { end: { offset: last, logIdentity } };
     context.pages.push({ filter: index, bytes, stop: ending.stop, fault: ending.fault, ...end });

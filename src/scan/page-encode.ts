@@ -5,15 +5,18 @@
  * frame with its `frame` member (and, in NDJSON, its newline).
  */
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
+import { copyBytes } from '../core/copy-bytes.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../core/limits.js';
 import { commonSubjectBytesMax } from '../filter/pattern-bound.js';
 import { type FrameFormat, REPLY_FORMATS } from '../segment/formats.js';
-import { encodeMsgpack } from '../wire/msgpack.js';
+import { pageHead, pageTail, type RecordLists } from '../wire/msgpack-page.js';
+import { packed } from '../wire/msgpack.js';
 import type { StopName } from '../core/stop-names.js';
 import type { Page, PageFault } from '../wire/page.js';
 import type { CompiledFilterEntry } from './compile.js';
+import type { PageBuffers } from './page-buffers.js';
 import type { OpenPage } from './page.js';
-import { integer, recordObject } from './record-object.js';
+import { recordObject } from './record-object.js';
 import type { ScanSpec } from './spec.js';
 import type { FilterTotals } from './task.js';
 
@@ -55,9 +58,13 @@ function hasOnlyShortRecords(page: OpenPage): boolean {
   return true;
 }
 
-/** Encodes a page of a filter, with the page's own counts. The result owns its memory and may be transferred. */
+/** Encodes a page of a filter, with the page's own counts, and closes it. The result is shared or may be transferred. */
 export function encodePage(
-  { spec, limits }: { readonly spec: ScanSpec; readonly limits: EvaluationLimits },
+  {
+    spec,
+    limits,
+    buffers,
+  }: { readonly spec: ScanSpec; readonly limits: EvaluationLimits; readonly buffers: PageBuffers },
   { policy, lowered }: Pick<CompiledFilterEntry, 'policy' | 'lowered'>,
   frameFormat: FrameFormat,
   page: OpenPage,
@@ -65,7 +72,8 @@ export function encodePage(
   ending: PageEnding,
 ): Uint8Array {
   const { continuation, ...end } = ending;
-  const object = {
+  const unevaluated = page.unevaluated();
+  const members = {
     ...(spec.framed ? { frame: 'page' } : { request_id: spec.requestId, budgets: spec.budgets }),
     v: 1,
     id: policy.id,
@@ -74,14 +82,20 @@ export function encodePage(
     policy: policy.policy,
     ...counts,
     ...end,
-    unevaluated: page.unevaluated,
-    ...(page.unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, limits, page) } : {}),
-    ...deliveredOf(spec, frameFormat, page),
-    continuation,
+    unevaluated,
+    ...(unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, limits, page) } : {}),
   };
-  if (spec.encoding === 'msgpack') return encodeMsgpack(object);
-  // Copy into a buffer of its own: Node's pooled buffers can't be transferred.
-  return new Uint8Array(Buffer.from(spec.framed ? `${JSON.stringify(object)}\n` : JSON.stringify(object)));
+  if (page.form === 'records' && spec.encoding === 'msgpack') {
+    const tail = pageTail(sealRecords(frameFormat, page), continuation);
+    return buffers.join(pageHead(members, frameFormat, page.bytesUsed), page.bytes, page.bytesUsed, tail);
+  }
+  const object = Object.assign(members, deliveredOf(spec, frameFormat, page), { continuation });
+  const encoded = spec.encoding === 'msgpack' ? packed(object) : JSON.stringify(object) + (spec.framed ? '\n' : '');
+  page.close();
+  const bytes = buffers.forEncoded(Buffer.byteLength(encoded));
+  if (typeof encoded === 'string') Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).write(encoded);
+  else copyBytes(encoded, bytes, 0);
+  return bytes;
 }
 
 function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Record<string, unknown> {
@@ -89,9 +103,6 @@ function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Recor
   const at = Array.from({ length: page.recordCount }, (_, i) => i);
   const offsets = at.map((i) => page.offset(i));
   if (page.form === 'offsets') return { offsets };
-  if (page.form === 'records' && spec.encoding === 'msgpack') {
-    return { records: recordBatch(format, page, offsets) };
-  }
   const records = at.map((i) => {
     const hasPayload = page.form === 'records';
     const [start, end] = [page.position(i), page.position(i + 1)];
@@ -100,16 +111,15 @@ function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Recor
   return { records };
 }
 
-/** Returns the records as raw bytes (stored frames, or batches), with the position at which each starts. */
-function recordBatch(format: FrameFormat, page: OpenPage, offsets: readonly number[]): Record<string, unknown> {
-  const positions = offsets.map((_, i) => page.position(i));
+/** Finishes records that are sent as raw bytes (stored frames, or batches), and lists where each starts. */
+function sealRecords(format: FrameFormat, page: OpenPage): RecordLists {
+  const positions: number[] = [];
+  const offsets: number[] = [];
+  for (let at = 0; at < page.recordCount; at += 1) {
+    positions.push(page.position(at));
+    offsets.push(page.offset(at));
+  }
   const reply = REPLY_FORMATS[format];
   reply.batches?.seal(page.bytes, page.bytesUsed);
-  return {
-    format,
-    bytes: page.bytes.subarray(0, page.bytesUsed),
-    positions,
-    offsets,
-    timestamps: reply.timestampsOf(page.bytes, positions).map((timestamp) => integer('msgpack', timestamp)),
-  };
+  return { positions, offsets, timestamps: reply.timestampsOf(page.bytes, positions) };
 }

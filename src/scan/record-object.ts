@@ -33,7 +33,7 @@ export function recordObject(
 }
 
 /** Returns a 64-bit integer as a number if that is exact, otherwise as a string (JSON) or a bigint (MessagePack). */
-export function integer(encoding: ReplyEncoding, value: bigint): number | string | bigint {
+function integer(encoding: ReplyEncoding, value: bigint): number | string | bigint {
   const double = Number(value);
   if (Number.isSafeInteger(double)) return double;
   return encoding === 'json' ? String(value) : value;

@@ -17,6 +17,7 @@ import { INTERNAL_FAULT, type Problem, Refusal } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
 import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, WINDOW_BYTES } from '../core/limits.js';
 import { isMemoryExhausted } from '../core/memory-exhausted.js';
+import type { PageMemory } from '../core/page-memory.js';
 import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { FrameCursor } from '../source/frame-cursor.js';
@@ -31,7 +32,8 @@ import { continuationOf, type SliceContext } from './filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { needsProof, proofOf, provenMark } from './hint-proof.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
-import { pageBatches, SparePageBuffer } from './page.js';
+import { PageBuffers } from './page-buffers.js';
+import { pageBatches } from './page.js';
 import { Roster } from './roster.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInPieces, ScanPass } from './scan-loop.js';
@@ -59,6 +61,7 @@ export interface SliceDeps {
   readonly regex: RegexEngine;
   /** The worker's kernel; absent if the adapter does the work. */
   readonly kernel?: Kernel | undefined;
+  readonly pageMemory?: PageMemory | undefined;
   /** The registry of writer schemas; default none. */
   readonly schemas?: readonly IdentifiedSchema[];
   /** As `WorkerSetup.batchBytesMax`. */
@@ -109,11 +112,14 @@ export class SliceRunner {
   private readonly deps: SliceDeps;
   readonly cursor: FrameCursor;
   private readonly columns: WorkerColumns | undefined;
-  private readonly sparePage = new SparePageBuffer();
+  private readonly buffers: PageBuffers;
 
   constructor(deps: SliceDeps) {
     this.deps = deps;
-    this.cursor = new FrameCursor(new Window(WINDOW_BYTES, deps.kernel), deps.batchBytesMax);
+    this.buffers = new PageBuffers(deps.pageMemory);
+    const window = new Window(WINDOW_BYTES, deps.kernel);
+    window.beforeChange = () => this.buffers.catchUp();
+    this.cursor = new FrameCursor(window, deps.batchBytesMax);
     this.columns = deps.columns && new WorkerColumns(deps.columns, deps.clock, this.cursor.batchBytesMax);
     this.compiler = new ScanCompiler(
       deps.regex,
@@ -127,11 +133,13 @@ export class SliceRunner {
 
   /** Runs one slice, with `watch` if given. Throws only if memory runs out. */
   run(task: SliceTask, watch?: SliceWatch): WorkerReply<SliceReply> {
+    this.buffers.begin(task.pageHolder);
     try {
       return { ok: this.runSlice(task, watch) };
     } catch (thrown) {
       return { problem: problemFrom(thrown, this.deps) };
     } finally {
+      this.buffers.end();
       this.compiler.tape.release();
     }
   }
@@ -179,7 +187,7 @@ export class SliceRunner {
       signingKey: continuationKeys[0]!,
       counters,
       pages: [],
-      spare: this.sparePage,
+      buffers: this.buffers,
       frontier: Math.max(state.cursor.frontier, (task.piece?.end ?? 0) - 1),
       kept: (bytes) => {
         bufferedBytes += bytes;

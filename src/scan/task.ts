@@ -3,7 +3,7 @@
  *
  * The main thread plans a scan once, encodes the `ScanSpec` as MessagePack into shared memory, and passes that buffer
  * with every slice. A worker compiles it on first sight and caches it by `scanKey`. A slice may run on any worker, so
- * all progress travels in `ScanState`. Finished and open pages are transferred, never cloned.
+ * all progress travels in `ScanState`. Finished and open pages are shared or transferred, never cloned.
  */
 import type { IdentifiedSchema } from '../codec/schema-source.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from '../columns/exchange.js';
@@ -53,6 +53,8 @@ export interface SliceTask {
   readonly piece?: LogPiece | undefined;
   /** `null` on the first slice, which compiles, checks continuations and finds the start before it reads. */
   readonly state: ScanState | null;
+  /** The run's number in `WorkerSetup.pageMemory`. Without it, its pages get ordinary memory. */
+  readonly pageHolder?: number | undefined;
   readonly bounds: SliceBounds;
   /** Instant on the process clock (`core/clock`), in milliseconds. */
   readonly deadlineAtMs: number;
@@ -128,7 +130,7 @@ export interface ScanCursorState {
   readonly frontier: number;
 }
 
-/** An open page between two slices (`page.ts`). `bytes` and `places` are transferred, not copied. */
+/** An open page between two slices (`page.ts`). Its arrays are shared or transferred, not copied. */
 export interface OpenPageState {
   /** Index of the filter in the request. */
   readonly filter: number;
@@ -137,7 +139,7 @@ export interface OpenPageState {
   readonly recordCount: number;
   readonly places: Float64Array<ArrayBuffer>;
   readonly batchFirst: number;
-  readonly unevaluated: { readonly offset: number; readonly reason: string }[];
+  readonly unevaluated: { readonly cells: Float64Array<ArrayBuffer>; readonly count: number } | null;
 }
 
 export interface PageOut {
@@ -345,6 +347,8 @@ export interface WorkerSetup {
   /** Newest first, at least 16 bytes each. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
   readonly modules: WorkerModules;
+  /** The shared page buffers (`core/page-memory.ts`); none by default. */
+  readonly pageMemory?: SharedArrayBuffer;
   /** The registry of writer schemas; none by default. */
   readonly schemas?: readonly IdentifiedSchema[];
   /** Most bytes that a compressed batch may unpack to; BATCH_BYTES_MAX by default. */

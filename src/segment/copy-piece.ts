@@ -1,6 +1,7 @@
 /**
  * Copies a range of bytes between arrays. It is tuned for the short keys and values of records.
  */
+import { copyBytes } from '../core/copy-bytes.js';
 
 /** Shorter pieces are copied byte by byte: making a view costs more. */
 const VIEW_BYTES_MIN = 64;
@@ -10,5 +11,12 @@ export function copyPiece(from: Uint8Array, start: number, length: number, into:
   if (length <= 0) return at;
   if (length < VIEW_BYTES_MIN) for (let i = 0; i < length; i += 1) into[at + i] = from[start + i]!;
   else into.set(from.subarray(start, start + length), at);
+  return at + length;
+}
+
+/** Like {@link copyPiece}, for a target that may be in shared memory. */
+export function copyToPage(from: Uint8Array, start: number, length: number, into: Uint8Array, at: number): number {
+  if (length < VIEW_BYTES_MIN) return copyPiece(from, start, length, into, at);
+  copyBytes(from.subarray(start, start + length), into, at);
   return at + length;
 }

@@ -13,8 +13,11 @@ export type RecordMembers = Record<string, unknown>;
 export interface ReplyFormat {
   /** Converts the frame at `bytes[start, end)` of a page. If `hasPayload` is false, its payload was cut out. */
   membersOf(bytes: Uint8Array, start: number, end: number, hasPayload: boolean): RecordMembers;
-  /** Timestamps in microseconds, 0 for none, of the records at `positions` in the bytes of a MessagePack page. */
-  timestampsOf(bytes: Uint8Array, positions: readonly number[]): bigint[];
+  /**
+   * Timestamps in microseconds, 0 for none, of the records at `positions` in the bytes of a MessagePack page. Only those
+   * beyond 2^53−1 are bigints.
+   */
+  timestampsOf(bytes: Uint8Array, positions: readonly number[]): (number | bigint)[];
   /** Present if a MessagePack page holds batches instead of the frames as they are. */
   readonly batches?: ReplyBatches;
 }

@@ -19,6 +19,8 @@ export class Window {
   bytes: Uint8Array;
   /** How much of `bytes` to use. */
   capacity: number;
+  /** Called before `reserve` moves or drops the content. Whoever writes to `bytes` calls `reserve` first. */
+  beforeChange: () => void = () => undefined;
 
   /**
    * `ordinaryBytes` is the normal size, from 64 to FRAME_BYTES_MAX, capped at what the kernel has. `memory` selects the
@@ -45,6 +47,7 @@ export class Window {
    * really has that many bytes, so a forged length can't allocate memory.
    */
   reserve(neededBytes: number, from: number, to: number): void {
+    this.beforeChange();
     const current = this.bytes;
     if (neededBytes <= this.#ordinary.length) {
       if (current === this.#ordinary) current.copyWithin(0, from, to);

@@ -9,6 +9,7 @@ import { Settings } from 'typebox/system';
 import { Value } from 'typebox/value';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { pointerToken } from '../core/json-pointer.js';
+import { quickCheckOf } from './quick-check.js';
 
 interface SchemaFault {
   readonly keyword: string;
@@ -30,6 +31,7 @@ Settings.Set({ maxErrors: ERRORS_REPORTED_MAX * 12 });
  * and whose `errors` lists all (at most 16) when there are several.
  */
 export function checked<T extends Type.TSchema>(schema: T, value: unknown): Type.Static<T> {
+  if (quickCheckOf(schema)(value)) return value as Type.Static<T>;
   refuseOutsize(schema, value, '');
   if (Value.Check(schema, value)) return value as Type.Static<T>;
   const faults = distinct(Value.Errors(schema, value) as SchemaFault[]).slice(0, ERRORS_REPORTED_MAX);

@@ -16,8 +16,12 @@ const unpackr = new Unpackr(OPTIONS);
 
 /** Encodes plain data: null, booleans, numbers, bigints within 64 bits, text, `Uint8Array`, arrays, plain objects. */
 export function encodeMsgpack(value: unknown): Uint8Array {
-  // The packer reuses its buffer for the next result, so this one is copied.
-  return new Uint8Array(packr.pack(withShortIntegers(value), RESET_BUFFER_MODE));
+  return new Uint8Array(packed(value));
+}
+
+/** Like {@link encodeMsgpack}, but the next call of either overwrites the result. */
+export function packed(value: unknown): Uint8Array {
+  return packr.pack(withShortIntegers(value), RESET_BUFFER_MODE);
 }
 
 /** Decodes the output of {@link encodeMsgpack}. A 64-bit integer becomes a number if that is exact, else a bigint. */
@@ -48,9 +52,15 @@ function withNumbers(value: unknown): unknown {
   return rebuilt(value, withNumbers);
 }
 
-/** Copies a list or object, applying `change` to each item or member. Returns other values unchanged. */
+/** Applies `change` to each item or member. An object is copied only if a member changes, which few do. */
 function rebuilt(value: unknown, change: (value: unknown) => unknown): unknown {
-  if (Array.isArray(value)) return value.map(change);
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, change(member)]));
+  if (Array.isArray(value)) return value.map(change);
+  const members = value as Record<string, unknown>;
+  let copy: Record<string, unknown> | undefined;
+  for (const key in members) {
+    const changed = change(members[key]);
+    if (changed !== members[key]) (copy ??= { ...members })[key] = changed;
+  }
+  return copy ?? value;
 }

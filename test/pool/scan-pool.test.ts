@@ -132,6 +132,15 @@ it('a task behind a stuck one does not have its time counted while the worker is
   expect(pool.busy).toBe(0);
 });
 
+it('tells when a killed worker can no longer write to shared memory', async () => {
+  const bytes = new Uint8Array(new SharedArrayBuffer(16 << 20));
+  const { pool } = await start({ killAfterMs: 200, setup: { ...SETUP, pageMemory: bytes.buffer } });
+  await new Promise((resolve) => void pool.run(order('scribble'), 0, resolve));
+  expect(Atomics.exchange(bytes, bytes.length - 1, 0)).not.toBe(0);
+  await pool.run(order('answer'));
+  expect(bytes.at(-1)).toBe(0);
+});
+
 it('open pages move to the worker instead of being copied', async () => {
   const { pool } = await start();
   const bytes = new Uint8Array(1024);
@@ -143,7 +152,7 @@ it('open pages move to the worker instead of being copied', async () => {
     recordCount: 0,
     places,
     batchFirst: 0,
-    unevaluated: [],
+    unevaluated: null,
   };
   const table = new Float64Array(26);
   const task: SliceTask = {

@@ -1,12 +1,13 @@
 /** Buffers of pages: a page that gets the buffer of an earlier one holds its own bytes and no others. */
 import { describe, expect, it } from 'vitest';
 import { PAGE_BYTES_FIRST, SPARE_PAGE_BYTES_MAX } from '../../src/core/limits.js';
-import { OpenPage, SparePageBuffer } from '../../src/scan/page.js';
+import { PageBuffers } from '../../src/scan/page-buffers.js';
+import { OpenPage } from '../../src/scan/page.js';
 import { Frame } from '../../src/segment/frame.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 
 /** A page that kept one record of `length` bytes, all of them `fill`. */
-function filled(spare: SparePageBuffer, length: number, fill: number): OpenPage {
+function filled(spare: PageBuffers, length: number, fill: number): OpenPage {
   const page = new OpenPage('records', null, spare);
   keep(page, length, fill);
   return page;
@@ -16,11 +17,12 @@ function keep(page: OpenPage, length: number, fill: number): void {
   const frame = new Frame();
   frame.frameEnd = length;
   page.keep(new Uint8Array(length).fill(fill), frame);
+  page.catchUp();
 }
 
 describe('the buffer of a closed page', () => {
   it('is used again by the next page that outgrows its first one, from its beginning', () => {
-    const spare = new SparePageBuffer();
+    const spare = new PageBuffers();
     const first = filled(spare, 3 * PAGE_BYTES_FIRST, 1);
     first.close();
     const second = filled(spare, 100, 2);
@@ -33,7 +35,7 @@ describe('the buffer of a closed page', () => {
   });
 
   it('serves one page at a time', () => {
-    const spare = new SparePageBuffer();
+    const spare = new PageBuffers();
     const first = filled(spare, 3 * PAGE_BYTES_FIRST, 1);
     first.close();
     const [second, third] = [filled(spare, 2 * PAGE_BYTES_FIRST, 2), filled(spare, 2 * PAGE_BYTES_FIRST, 3)];
@@ -43,7 +45,7 @@ describe('the buffer of a closed page', () => {
   });
 
   it('is not given where it is too small, and not kept where it is larger than a worker may keep', () => {
-    const spare = new SparePageBuffer();
+    const spare = new PageBuffers();
     filled(spare, 3 * PAGE_BYTES_FIRST, 1).close();
     expect(spare.take(3 * PAGE_BYTES_FIRST + 1)).toBeNull();
     filled(spare, SPARE_PAGE_BYTES_MAX + 1, 1).close();

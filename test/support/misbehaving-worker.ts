@@ -5,7 +5,7 @@
 import { threadId, workerData } from 'node:worker_threads';
 import type { ScanState, WorkerSetup } from '../../src/scan/task.js';
 
-const { turns } = workerData as WorkerSetup;
+const { turns, pageMemory } = workerData as WorkerSetup;
 if (turns !== undefined && Atomics.sub(new Int32Array(turns), 0, 1) <= 0) throw new Error('does not start again');
 
 interface Order {
@@ -30,6 +30,8 @@ export default async function obey(order: Order): Promise<unknown> {
       break;
     case 'hang':
       for (;;);
+    case 'scribble':
+      for (let round = 0; ; round++) new Uint8Array(pageMemory!).fill(1 + (round % 255));
     case 'hoard': {
       const kept: number[][] = [];
       const block = Array.from({ length: 1_000_000 }, () => 0);

@@ -3,6 +3,7 @@
  * structured clone with its buffers transferred, and any of several runners may get the next slice.
  */
 import { rustRegexEngine } from '../../src/filter/rust-regex.js';
+import { taskBuffers } from '../../src/pool/carried.js';
 import type { ResolvedEntries } from '../../src/run/policies.js';
 import type { Budgets } from '../../src/scan/spec.js';
 import type { ListedPartition } from '../../src/source/listed-partition.js';
@@ -13,7 +14,6 @@ import {
   CONTROL_CELLS,
   type FilterPolicy,
   type FilterProgress,
-  type OpenPageState,
   type ScanState,
   type SliceBounds,
   type SliceCounters,
@@ -86,6 +86,7 @@ export interface ScanOptions {
   readonly pickRunner?: (slice: number) => number;
   /** Called before each slice; true cancels the scan. */
   readonly cancelBefore?: (slice: number) => boolean;
+  readonly pageHolder?: number;
   readonly arrivedAtMs?: number;
   /** What the catalog said, and what was listed in a store. */
   readonly resolved?: ResolvedEntries;
@@ -149,6 +150,7 @@ export function* slicesOf(
     inline: plan.inline.map(sharedBytes),
     bounds: options.bounds ?? WIDE_BOUNDS,
     deadlineAtMs: plan.deadlineAtMs,
+    pageHolder: options.pageHolder,
   } as const;
   const bytes: Uint8Array[] = [];
   const counters: SliceCounters[] = [];
@@ -168,14 +170,10 @@ export function* slicesOf(
       const pages = bytes.map((one) => decodedPage(one, plan.spec.encoding, plan.spec.framed));
       return { begin, pages, bytes, filters: progress.all(), damage: ok.damage, counters, slices: slice + 1 };
     }
-    const buffers = [ok.state.table.buffer, ...ok.state.pages.flatMap(buffersOf)];
+    const buffers = taskBuffers({ ...shared, state: ok.state });
     state = structuredClone(ok.state, { transfer: buffers });
     yield;
   }
-}
-
-function buffersOf({ bytes, places }: OpenPageState): ArrayBuffer[] {
-  return [bytes.buffer as ArrayBuffer, places.buffer];
 }
 
 /** Plans and runs a request; a refusal of the plan is thrown. */

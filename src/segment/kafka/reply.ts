@@ -22,6 +22,9 @@ export const KAFKA_REPLY: ReplyFormat = {
     };
   },
   timestampsOf: (bytes, positions) =>
-    batchTimestamps(bytes, positions).map((milliseconds) => BigInt(Math.max(milliseconds, 0)) * 1000n),
+    batchTimestamps(bytes, positions).map((milliseconds) => {
+      const microseconds = Math.max(milliseconds, 0) * 1000;
+      return Number.isSafeInteger(microseconds) ? microseconds : BigInt(milliseconds) * 1000n;
+    }),
   batches: new BatchWriter(),
 };

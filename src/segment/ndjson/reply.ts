@@ -6,5 +6,5 @@ import type { ReplyFormat } from '../reply-format.js';
 export const NDJSON_REPLY: ReplyFormat = {
   membersOf: (bytes, start, end, hasPayload) =>
     hasPayload ? { timestamp: 0, payload: bytes.subarray(start, end) } : { timestamp: 0 },
-  timestampsOf: (_bytes, positions) => positions.map(() => 0n),
+  timestampsOf: (_bytes, positions) => positions.map(() => 0),
 };

@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { createAdmission } from '../../src/admission/admission.js';
+import { INTERNAL_FAULT } from '../../src/core/error-codes.js';
+import { PageMemory } from '../../src/core/page-memory.js';
+import { runScan } from '../../src/run/scan-run.js';
+import type { ScanMeans } from '../../src/run/slice-driver.js';
+import type { SliceTask } from '../../src/scan/task.js';
+import { plannedScan, quietMetrics, Receiver } from '../support/scan-stage.js';
+
+it("a lost worker's page buffers stay held until its thread has stopped", async () => {
+  const pageMemory = new PageMemory();
+  let stopThread!: () => void;
+  const silent = new Promise<void>((resolve) => (stopThread = resolve));
+  const pool: ScanMeans['pool'] = {
+    async run(task, _compileMs, onLost) {
+      pageMemory.take((task as SliceTask).pageHolder!, 1);
+      onLost!(silent);
+      return { problem: INTERNAL_FAULT };
+    },
+  };
+  const { turns } = createAdmission({
+    scansPerShard: 1,
+    scansTotal: 1,
+    queuePerShard: 0,
+    inlineBytesMax: 1,
+    workers: 1,
+  });
+  const scan = plannedScan({ framed: false, progressMs: 1, deadlineAtMs: 1, shard: 'default' });
+  const means = { pool, turns, pageMemory, metrics: quietMetrics(), clock: { nowMs: () => 0 } };
+  const sink = Object.assign(new Receiver(), { borrowPage: () => undefined });
+  const { signal } = new AbortController();
+  await expect(runScan(scan, means, sink, { gone: signal, stop: signal })).rejects.toMatchObject({ code: 'backend' });
+  expect(pageMemory.heldCount).toBe(1);
+  stopThread();
+  await silent;
+  expect(pageMemory.heldCount).toBe(0);
+});
