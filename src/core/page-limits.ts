@@ -1,4 +1,4 @@
-/** Limits on the shared memory for pages (`page-memory.ts`), each with its reason. */
+/** Limits on what is kept from one page to the next, each with its reason. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -21,3 +21,10 @@ export const PAGE_HEAD_BYTES = 4 * KIB;
 
 /** Room behind them, for the continuation and for 1,000 positions, offsets and timestamps of at most 23 bytes. */
 export const PAGE_TAIL_BYTES = 24 * KIB;
+
+/**
+ * The scans whose next page a worker is prepared for, and the total length of their descriptions. That covers 1,024
+ * pairs of a group and a partition, with filters of about a kilobyte.
+ */
+export const PREPARED_SCANS_MAX = 1024;
+export const PREPARED_TEXTS_MAX = 2 * MIB;

@@ -5,7 +5,7 @@
  * under its key or compiles it from the same bytes. Programs are also cached by filter text, because a group sends the
  * same filters with every request.
  *
- * Invariants: the `field` of a refusal points into the request, not just into the filter. Both caches are bounded.
+ * Invariants: the `field` of a refusal points into the request, not just into the filter. All caches are bounded.
  */
 import type { IdentifiedSchema } from '../codec/schema-source.js';
 import type { WriterSchema } from '../codec/codecs.js';
@@ -15,6 +15,7 @@ import { domainDigest } from '../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
 import { FILTER_TEXTS_CACHED_MAX, PATTERNS_PER_SCAN_MAX, PAYLOAD_BYTES_MAX, SCANS_CACHED_MAX } from '../core/limits.js';
+import { PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX } from '../core/page-limits.js';
 import { ValueTape } from '../core/value-tape.js';
 import { BESIDE_FIELD, type CompiledFilter, type FilterWarning } from '../filter/dialect/compiled-filter.js';
 import { compileFilter, dialectNamed } from '../filter/dialect/dialects.js';
@@ -61,11 +62,17 @@ interface CompiledFilters extends Pick<CompiledScan, 'program' | 'stages' | 'col
   readonly filters: readonly RunnableFilter[];
 }
 
+/** What the request for a scan's next page can use again. `key` is that of its `CompiledFilters`. */
+interface PreparedEntries extends Pick<CompiledScan, 'entries'> {
+  readonly key: string;
+}
+
 export class ScanCompiler {
   private readonly clock: Clock;
   private readonly patterns: PatternCache;
   private readonly scans = new RecentlyUsed<CompiledScan>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
   private readonly filterSets = new RecentlyUsed<CompiledFilters>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
+  private readonly prepared = new RecentlyUsed<PreparedEntries>(PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX);
   /** Shared by all programs of the worker. Only one of them runs at a time. */
   readonly tape: ValueTape;
   private readonly isIndexed: boolean;
@@ -149,12 +156,9 @@ export class ScanCompiler {
 
   private compileScan(spec: ScanSpec, counters: SliceCounters): CompiledScan {
     const schemas = this.shelf.seenBy(spec.schemas);
-    const texts = JSON.stringify(
-      spec.filters.map(({ dialect, strict, beside, text, resolved }) =>
-        isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, beside, text],
-      ),
-    );
-    const key = domainDigest('winnow.filter-set', `${schemas.key}\n${texts}`);
+    const description = descriptionOf(spec, schemas);
+    const prepared = this.prepared.get(description);
+    const key = prepared?.key ?? filterSetKey(spec, schemas);
     const known = this.filterSets.get(key);
     if (known === undefined) counters.filterCacheMisses += spec.filters.length;
     else counters.filterCacheHits += spec.filters.length;
@@ -162,12 +166,12 @@ export class ScanCompiler {
     // Check on a cache hit too: this request may expect a different digest for the same text.
     if (known !== undefined) spec.filters.forEach((entry, i) => checkDigest(entry, known.filters[i]!));
     this.filterSets.set(key, { filters, ...shared }, weightOf(spec));
-    return {
-      spec,
-      entries: filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter, schemas)),
-      schemas,
-      ...shared,
-    };
+    const entries =
+      prepared?.entries ?? filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter, schemas));
+    if (prepared === undefined && description.length <= PREPARED_TEXTS_MAX) {
+      this.prepared.set(description, { key, entries }, description.length);
+    }
+    return { spec, entries, schemas, ...shared };
   }
 
   private compileFilters(key: string, entries: readonly FilterEntrySpec[], schemas: SeenSchemas): CompiledFilters {
@@ -198,6 +202,22 @@ export class ScanCompiler {
     });
     return { filters, program, stages, columns };
   }
+}
+
+/**
+ * Returns the source and all about the filters but their starts. It includes the catalog's answer to this very request,
+ * so a scan never goes on under an earlier policy.
+ */
+function descriptionOf({ stream, topic, generation, partitionId, filters }: ScanSpec, schemas: SeenSchemas): string {
+  const entries = filters.map((entry) => ({ ...entry, start: undefined }));
+  return JSON.stringify([stream, topic, generation, partitionId, schemas.key, entries]);
+}
+
+function filterSetKey({ filters }: ScanSpec, schemas: SeenSchemas): string {
+  const texts = filters.map(({ dialect, strict, beside, text, resolved }) =>
+    isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, beside, text],
+  );
+  return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(texts)}`);
 }
 
 /** True only for a group that, according to the catalog, has no filter. */

@@ -39,11 +39,11 @@ import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInPieces, ScanPass } from './scan-loop.js';
 import { checkTimestampStart } from './plan.js';
 import { SliceColumns } from './segment-blocks.js';
+import { SliceSources } from './slice-sources.js';
 import type { ScanSpec, SegmentSpec } from './spec.js';
 import { firstMark, givenFrontier, isBelow, startOf } from './start.js';
 import type {
   FilterChange,
-  OpenedSegment,
   ScanCursorState,
   ScanState,
   SliceCounters,
@@ -106,6 +106,14 @@ export interface SliceWatch {
   entry(entry: CompiledFilterEntry): CompiledFilterEntry;
 }
 
+/** A slice whose filters are compiled. */
+interface BegunSlice {
+  readonly scan: CompiledScan;
+  readonly sources: SliceSources;
+  readonly counters: SliceCounters;
+  readonly startedAtMs: number;
+}
+
 /** Runs slices one at a time. Each worker has one, which owns the worker's window and caches. */
 export class SliceRunner {
   readonly compiler: ScanCompiler;
@@ -133,13 +141,21 @@ export class SliceRunner {
 
   /** Runs one slice, with `watch` if given. Throws only if memory runs out. */
   run(task: SliceTask, watch?: SliceWatch): WorkerReply<SliceReply> {
+    let sources: SliceSources | undefined;
     this.buffers.begin(task.pageHolder);
     try {
-      return { ok: this.runSlice(task, watch) };
+      const startedAtMs = this.deps.clock.nowMs();
+      const counters = noCounters();
+      const scan = this.compiler.compiled(task.scanKey, task.spec, counters);
+      sources = new SliceSources((index, before) =>
+        scan.stages.timedSource(this.deps.openSegment(scan.spec.segments[index]!, index, task, before)),
+      );
+      return { ok: this.runSlice(task, { scan, sources, counters, startedAtMs }, watch) };
     } catch (thrown) {
       return { problem: problemFrom(thrown, this.deps) };
     } finally {
       this.buffers.end();
+      sources?.close();
       this.compiler.tape.release();
     }
   }
@@ -158,13 +174,12 @@ export class SliceRunner {
     }
   }
 
-  private runSlice(task: SliceTask, watch: SliceWatch | undefined): SliceReply {
+  private runSlice(task: SliceTask, begun: BegunSlice, watch: SliceWatch | undefined): SliceReply {
     const { clock, continuationKeys } = this.deps;
-    const startedAtMs = clock.nowMs();
-    const counters = noCounters();
-    const scan = this.compiler.compiled(task.scanKey, task.spec, counters);
+    const { scan, sources, counters, startedAtMs } = begun;
     scan.stages.reset();
-    const state = task.state ?? this.firstState(task, scan);
+    const state = task.state ?? this.firstState(sources, scan);
+    const atStart = task.state === null ? new ProgressTable(state.table.slice()) : null;
     const table = new ProgressTable(state.table);
     table.skipDeleted(task.piece?.logStart ?? scan.spec.log?.start ?? 0);
     // A watched record can cost as much as a thousand checks, so check before each one.
@@ -193,7 +208,7 @@ export class SliceRunner {
         bufferedBytes += bytes;
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
       },
-      proofOf: this.prover(task, scan, state.cursor.opened),
+      proofOf: this.prover(sources, scan, state.cursor.opened),
       nowMs: () => clock.nowMs(),
     };
     const program = watch?.program(scan, this.cursor) ?? scan.program;
@@ -211,7 +226,7 @@ export class SliceRunner {
         context,
         control,
         cursor: this.cursor,
-        openSegment: (index) => this.open(task, scan, index, state.cursor.opened[index] ?? null),
+        openSegment: (index) => sources.take(index, state.cursor.opened[index] ?? null),
         piece: task.piece,
         columns,
       },
@@ -226,7 +241,7 @@ export class SliceRunner {
       ...(task.state === null ? { begin: scan.entries.map(({ policy }) => policy) } : {}),
       pages: context.pages,
       state: {
-        changes: [...(task.state === null ? state.changes : []), ...roster.changes()],
+        changes: atStart === null ? roster.changes() : this.withStartTokens(roster.changes(), scan, atStart),
         cursor: pass.save(),
         table: table.cells,
         pages: roster.savePages(),
@@ -239,6 +254,22 @@ export class SliceRunner {
     };
   }
 
+  /** Adds a continuation at its start for each filter that closed no page in the first slice. */
+  private withStartTokens(
+    changes: FilterChange[],
+    { spec, entries }: CompiledScan,
+    table: ProgressTable,
+  ): FilterChange[] {
+    const signed = new Set(
+      changes.filter(({ continuation }) => continuation !== undefined).map(({ filter }) => filter),
+    );
+    const key = this.deps.continuationKeys[0]!;
+    const starts = entries.flatMap(({ binding }, filter) =>
+      signed.has(filter) ? [] : { filter, continuation: continuationOf(spec, table, filter, binding, key) },
+    );
+    return [...starts, ...changes];
+  }
+
   /** True if returning to the main thread would be pointless: no task waits, and there is nothing to send. */
   private mayGoOn({ spec, pages }: SliceContext, roster: Roster): boolean {
     if (this.deps.isAwaited?.() !== false || pages.length > 0) return false;
@@ -246,22 +277,20 @@ export class SliceRunner {
   }
 
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */
-  private firstState(task: SliceTask, scan: CompiledScan): ScanState {
+  private firstState(sources: SliceSources, scan: CompiledScan): ScanState {
     const { continuationKeys } = this.deps;
     const starts = scan.entries.map((_, i) => startOf(scan, i, continuationKeys));
     const table = ProgressTable.startingAt(starts);
     const seeksLast = starts.some(({ start }) => start.at === 'last');
     const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);
     const opened = scan.spec.segments.map((segment, index) =>
-      isBelow(segment, lowest) ? null : this.identify(task, scan, index),
+      isBelow(segment, lowest) ? null : sources.look(index, null, (source) => identifySegment(source, segment, index)),
     );
     checkTimestamps(scan, starts, opened);
     const placed =
-      seeksLast || isInPieces(scan.spec) ? undefined : this.placeByHint(task, scan, starts, lowest, opened);
+      seeksLast || isInPieces(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
     return {
-      changes: scan.entries.map(({ binding }, filter): FilterChange => {
-        return { filter, continuation: continuationOf(scan.spec, table, filter, binding, continuationKeys[0]!) };
-      }),
+      changes: [],
       cursor: {
         phase: seeksLast ? 'locate' : 'scan',
         ...(placed ?? { segment: 0, mark: firstMark(scan.spec) }),
@@ -280,7 +309,7 @@ export class SliceRunner {
    * one or the next to read.
    */
   private placeByHint(
-    task: SliceTask,
+    sources: SliceSources,
     scan: CompiledScan,
     starts: readonly RowStart[],
     lowest: number,
@@ -289,8 +318,7 @@ export class SliceRunner {
     const hint = starts.find(({ start }) => start.at === 'offset' && start.offset === lowest)?.hint;
     const segment = hint === undefined ? null : (opened[hint.segment] ?? null);
     if (hint === undefined || segment === null) return undefined;
-    const source = this.open(task, scan, hint.segment, segment);
-    try {
+    return sources.look(hint.segment, segment, (source) => {
       if (needsProof(segment, hint.position)) {
         const mark = provenMark(source, scan.spec.segments[hint.segment]!, hint, lowest);
         return mark && { segment: hint.segment, mark };
@@ -300,38 +328,26 @@ export class SliceRunner {
       const mark = { position: hint.position, ordinal: -1, previousOffset: -1 };
       openCursor(cursor, scan.spec, hint.segment, source, segment, mark, lowest);
       return cursor.startsAtOrBefore(lowest, mark) ? { segment: hint.segment, mark } : undefined;
-    } finally {
-      source.close();
-    }
+    });
   }
 
   /** Makes the proofs of a slice. Each is made once, because many filters may stop at the same record. */
-  private prover(task: SliceTask, scan: CompiledScan, opened: ScanCursorState['opened']): SliceContext['proofOf'] {
+  private prover(
+    sources: SliceSources,
+    scan: CompiledScan,
+    opened: ScanCursorState['opened'],
+  ): SliceContext['proofOf'] {
     const proofs = new Map<number, number>();
     return ({ segment, position }, offset) => {
       const before = opened[segment] ?? null;
       if (before === null || !needsProof(before, position)) return undefined;
       if (proofs.has(offset)) return proofs.get(offset);
-      const source = this.open(task, scan, segment, before);
-      try {
-        return proofs.set(offset, proofOf(source, scan.spec.segments[segment]!, position, offset)).get(offset);
-      } finally {
-        source.close();
-      }
+      const proof = sources.look(segment, before, (source) =>
+        proofOf(source, scan.spec.segments[segment]!, position, offset),
+      );
+      proofs.set(offset, proof);
+      return proof;
     };
-  }
-
-  private identify(task: SliceTask, scan: CompiledScan, index: number): OpenedSegment {
-    const source = this.open(task, scan, index, null);
-    try {
-      return identifySegment(source, scan.spec.segments[index]!, index);
-    } finally {
-      source.close();
-    }
-  }
-
-  private open(task: SliceTask, scan: CompiledScan, index: number, before: OpenedBefore | null): SegmentSource {
-    return scan.stages.timedSource(this.deps.openSegment(scan.spec.segments[index]!, index, task, before));
   }
 }
 

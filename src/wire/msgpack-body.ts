@@ -30,6 +30,7 @@ export function readMsgpackBody(bytes: Uint8Array): Plain {
 
 class Reader {
   private readonly bytes: Uint8Array;
+  private readonly buffer: Buffer;
   private readonly view: DataView;
   private at = 0;
   private depth = 0;
@@ -37,6 +38,7 @@ class Reader {
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
+    this.buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
@@ -72,9 +74,10 @@ class Reader {
           if (Object.hasOwn(members, key)) {
             refuse('invalid_request', 'This member is given more than once. Remove the duplicate.', { field: at });
           }
-          // Defined rather than assigned: a member named `__proto__` must be a member, not a prototype.
           const value = this.plain(at);
-          Object.defineProperty(members, key, { value, enumerable: true, configurable: true, writable: true });
+          // Assigning `__proto__` would set the prototype instead of a member.
+          if (key !== '__proto__') members[key] = value;
+          else Object.defineProperty(members, key, { value, enumerable: true, configurable: true, writable: true });
         }
         this.depth -= 1;
         return members;
@@ -186,9 +189,13 @@ class Reader {
   }
 
   private text(length: number): string {
-    const bytes = this.take(length);
-    if (!isUtf8(bytes)) this.fail('This text is not valid UTF-8.');
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
+    const start = this.advance(length);
+    const text = this.buffer.toString('utf8', start, this.at);
+    // Invalid bytes are decoded as U+FFFD, which valid text may contain too.
+    if (text.includes('\uFFFD') && !isUtf8(this.bytes.subarray(start, this.at))) {
+      this.fail('This text is not valid UTF-8.');
+    }
+    return text;
   }
 
   private take(length: number): Uint8Array {

@@ -1,3 +1,4 @@
+/** A killed thread may go on writing for a moment after its scan has failed. */
 import { expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';
 import { INTERNAL_FAULT } from '../../src/core/error-codes.js';

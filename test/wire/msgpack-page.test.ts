@@ -1,3 +1,4 @@
+/** The parts around the records of a page, at every size where MessagePack changes its form. */
 import { expect, it } from 'vitest';
 import { pageHead, pageTail } from '../../src/wire/msgpack-page.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
