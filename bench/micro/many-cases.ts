@@ -12,7 +12,7 @@ const EQUALITIES = 1000;
 
 /** How many times one filter's pass may cost, by engine. */
 const BARS: Record<Engine, { readonly groups: number; readonly sixteen: number; readonly equalities: number }> = {
-  kernel: { groups: 1.5, sixteen: 2, equalities: 4 },
+  kernel: { groups: 1.5, sixteen: 1.6, equalities: 4 },
   walker: { groups: 1.5, sixteen: 2.5, equalities: 4 },
 };
 
@@ -37,6 +37,7 @@ export function manyCases(scale: number): Case[] {
         engine,
         size: () => ({ records, bytes: segment().byteLength }),
         ratio: 'cost',
+        isOneThread: true,
         bar,
         sides: () => [
           sliceSide(engine, `${filters.length} filters`, segment(), filters),

@@ -31,6 +31,16 @@ export interface NeedleGate {
   readonly choices: readonly (readonly Needles[])[];
 }
 
+/** Judges filters on all payloads that a walker read in one go. `workers/kernel/row-filters.ts` has both layouts. */
+export interface RowJudge {
+  readonly rowAnswers: Int32Array;
+  /**
+   * Returns the row in `rowAnswers` of the payload that was walked last, or −1 if it has none. Only the first call for
+   * a batch does any work. `image` must be the same in every call.
+   */
+  judgeRows(image: Int32Array): number;
+}
+
 /**
  * Validates a whole payload and fills the slots of the wanted paths.
  *
@@ -47,6 +57,8 @@ export interface PayloadWalker {
    * walker doesn't have to detect barren payloads, and never reports one without a gate.
    */
   readonly isBarren: boolean;
+  /** Only a walker that reads payloads in batches has one. */
+  readonly rowJudge?: RowJudge | undefined;
   /** Returns NO_REASON, or else MALFORMED, TOO_LARGE or TOO_DEEP, with the precedence that the contract defines. */
   walk(bytes: Uint8Array, start: number, end: number): Reason;
   /**

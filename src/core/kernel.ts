@@ -30,6 +30,10 @@ export interface KernelExports {
   readonly PATH_IMAGE_BYTES: KernelPlace;
   readonly PATH_SLOTS_AT: KernelPlace;
   readonly PATH_SLOTS_BYTES: KernelPlace;
+  readonly ROW_IMAGE_AT: KernelPlace;
+  readonly ROW_IMAGE_BYTES: KernelPlace;
+  readonly ROW_ANSWERS_AT: KernelPlace;
+  readonly ROW_ANSWERS_BYTES: KernelPlace;
   readonly CBOR_IMAGE_AT: KernelPlace;
   readonly CBOR_IMAGE_BYTES: KernelPlace;
   readonly CBOR_SLOTS_AT: KernelPlace;
@@ -82,6 +86,11 @@ export interface KernelExports {
    * and fills rows 0, 1, … of PATH_SLOTS.
    */
   walkJson(first: number, count: number): void;
+  /**
+   * Judges the filters in ROW_IMAGE on the rows of the last `walkJson`, at most 32, and fills ROW_ANSWERS. PATH_SLOTS has
+   * `slots` slots in a row and `cells` in all.
+   */
+  judgeRows(first: number, count: number, slots: number, cells: number): void;
   /**
    * Writes the valid JSON container at `start` of the window to the tape, starting at cell `first`. Returns the next
    * free cell, or 0 if the tape is too short.

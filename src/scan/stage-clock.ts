@@ -5,7 +5,7 @@
  * Reads and page encodings are rare, so each is timed. Decoding takes about a microsecond per record, and reading the
  * clock twice would add a tenth to that. So one walk in sixteen is timed and counted sixteen times.
  */
-import type { PayloadWalker, SchemaWalker } from '../codec/walker.js';
+import type { PayloadWalker, RowJudge, SchemaWalker } from '../codec/walker.js';
 import type { Clock } from '../core/clock.js';
 import type { Slots } from '../core/slots.js';
 import type { ValueTape } from '../core/value-tape.js';
@@ -65,6 +65,7 @@ export class StageClock {
 
 class TimedWalker implements PayloadWalker {
   readonly slots: Slots;
+  readonly rowJudge: RowJudge | undefined;
   private readonly walker: PayloadWalker;
   private readonly stages: StageClock;
 
@@ -72,6 +73,7 @@ class TimedWalker implements PayloadWalker {
     this.walker = walker;
     this.stages = stages;
     this.slots = walker.slots;
+    this.rowJudge = walker.rowJudge;
   }
 
   get isBarren(): boolean {

@@ -92,7 +92,13 @@ describe('passing over rows', () => {
         frames.row = row;
         program.begin(kernel.window, ...rangesOf(row));
         wanted.begin(bytes, ...rangesOf(row));
-        expect(program.select()).toBe(wanted.select());
+        // The kernel may rule out more candidates than the index does, but only those that reject.
+        const kept = [...program.candidates.subarray(0, program.select())];
+        const indexed = [...wanted.candidates.subarray(0, wanted.select())];
+        expect(indexed).toEqual(expect.arrayContaining(kept));
+        for (const filter of indexed.filter((one) => !kept.includes(one))) {
+          expect(wanted.evaluate(filter)).toBe(outcome(REJECTED, NO_REASON));
+        }
         for (const filter of filters.keys()) expect(program.evaluate(filter)).toBe(wanted.evaluate(filter));
         met += 1;
         row += 1;

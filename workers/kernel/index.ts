@@ -46,6 +46,10 @@ export {
   PROTOBUF_KEY_BYTES,
   PROTOBUF_SLOTS_AT,
   PROTOBUF_SLOTS_BYTES,
+  ROW_ANSWERS_AT,
+  ROW_ANSWERS_BYTES,
+  ROW_IMAGE_AT,
+  ROW_IMAGE_BYTES,
   TAPE_AT,
   TAPE_BYTES,
   TAPE_CELLS,
@@ -71,5 +75,6 @@ export { findNeedles } from './needles';
 export { walkProtobuf } from './protobuf';
 export { printProtobufKey } from './protobuf-maps';
 export { beginProtobufValue, layProtobuf, layProtobufPart } from './protobuf-tape';
+export { judgeRows } from './row-filters';
 export { unpackSnappy } from './snappy';
 export { hasXxh3 } from './xxh3';

@@ -133,10 +133,10 @@ function layCells(table: usize, cells: usize, first: i32, base: i32): i32 {
 }
 
 /** True if the string that `closingQuote` last read contains an escape. */
-let hasEscape: bool = false;
+export let hasEscape: bool = false;
 
 /** Returns the address of the closing quote of the string whose contents start at `from`. */
-function closingQuote(from: usize): usize {
+export function closingQuote(from: usize): usize {
   const quote = i8x16.splat(0x22);
   const backslash = i8x16.splat(0x5c);
   hasEscape = false;
@@ -156,7 +156,7 @@ function closingQuote(from: usize): usize {
 }
 
 /** Returns the address of the next byte that isn't white space. */
-function skipSpace(from: usize): usize {
+export function skipSpace(from: usize): usize {
   let at = from;
   while (load<u8>(at) <= 0x20) at++;
   return at;

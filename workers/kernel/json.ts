@@ -20,7 +20,7 @@ export const BARREN: i32 = 253;
 // Columns of the frame table: `src/core/kernel.ts`.
 const PAYLOAD_STARTS: usize = FRAMES_AT + <usize>FRAME_ROWS * 20;
 const PAYLOAD_ENDS: usize = FRAMES_AT + <usize>FRAME_ROWS * 24;
-const PAYLOAD_REASONS: usize = FRAMES_AT + <usize>FRAME_ROWS * 32;
+export const PAYLOAD_REASONS: usize = FRAMES_AT + <usize>FRAME_ROWS * 32;
 
 /**
  * Walks the payloads of `count` rows of the frame table, starting at `first`. Stores a reason for each, and fills a row

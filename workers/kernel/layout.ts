@@ -32,8 +32,19 @@ export const PATH_IMAGE_BYTES: usize = 1024 * KIB;
 export const PATH_SLOTS_AT: usize = PATH_IMAGE_AT + PATH_IMAGE_BYTES;
 export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 
+/**
+ * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for `src/core/row-limits.ts`.
+ * A condition takes at least 32 bytes of the image and 16 of the bounds. A band takes 256 bytes of the answers.
+ */
+export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
+export const ROW_IMAGE_BYTES: usize = 16 * KIB;
+export const ROW_BOUNDS_AT: usize = ROW_IMAGE_AT + ROW_IMAGE_BYTES;
+export const ROW_BOUNDS_BYTES: usize = ROW_IMAGE_BYTES / 2;
+export const ROW_ANSWERS_AT: usize = ROW_BOUNDS_AT + ROW_BOUNDS_BYTES;
+export const ROW_ANSWERS_BYTES: usize = 64 * KIB;
+
 /** Tables and scratch space of `json-decimals.ts`. */
-export const DECIMALS_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
+export const DECIMALS_AT: usize = ROW_ANSWERS_AT + ROW_ANSWERS_BYTES;
 export const DECIMALS_BYTES: usize = 48 * KIB;
 /** The JSON string that was unescaped last. */
 export const JSON_TEXT_AT: usize = DECIMALS_AT + DECIMALS_BYTES;

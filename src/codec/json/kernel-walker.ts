@@ -16,15 +16,21 @@ import { pathImage } from '../kernel-paths.js';
 import { KernelWalker } from '../kernel-walker.js';
 import { PathTrie } from '../path-trie.js';
 import { TapeParts } from '../tape-parts.js';
-import type { DecoderLimits, NeedleGate } from '../walker.js';
+import type { DecoderLimits, NeedleGate, RowJudge } from '../walker.js';
 import { decodeJson } from './decode.js';
 import { KernelNeedles } from './kernel-needles.js';
 
-/** Most records and bytes per call. They bound the work that is wasted when a scan stops. */
+/** Most records and bytes per call. They bound the work that is wasted when a scan stops. A set of rows is one word. */
 const ROWS_AHEAD_MAX = 32;
 const BYTES_AHEAD_MAX = 64 * 1024;
 
-export class JsonKernelWalker extends KernelWalker {
+export class JsonKernelWalker extends KernelWalker implements RowJudge {
+  readonly rowJudge: RowJudge = this;
+  readonly rowAnswers: Int32Array;
+  private readonly rowImage: Int32Array;
+  /** Whether the kernel has the image of `judgeRows`, and whether it has the answers for the rows in the slots. */
+  private hasRowImage = false;
+  private hasRowAnswers = false;
   private readonly frames: FrameTable;
   private readonly image: Uint8Array;
   private readonly needles: KernelNeedles;
@@ -57,6 +63,20 @@ export class JsonKernelWalker extends KernelWalker {
     this.needles = new KernelNeedles(kernel, gate);
     this.barren = exports.BARREN.value;
     this.text = new Uint8Array(buffer, exports.JSON_TEXT_AT.value, exports.JSON_TEXT_BYTES.value);
+    this.rowImage = new Int32Array(buffer, exports.ROW_IMAGE_AT.value, exports.ROW_IMAGE_BYTES.value / 4);
+    this.rowAnswers = new Int32Array(buffer, exports.ROW_ANSWERS_AT.value, exports.ROW_ANSWERS_BYTES.value / 4);
+  }
+
+  judgeRows(image: Int32Array): number {
+    const { kernel, slots, first, lastAsked } = this;
+    if (kernel.pathOwner !== this || lastAsked < 0 || this.frames.payloadReasons[lastAsked] !== NO_REASON) return -1;
+    if (!this.hasRowAnswers) {
+      if (!this.hasRowImage) this.rowImage.set(image);
+      kernel.exports.judgeRows(first, this.past - first, slots.count, slots.kinds.length);
+      this.hasRowImage = true;
+      this.hasRowAnswers = true;
+    }
+    return lastAsked - first;
   }
 
   protected walkWindow(start: number, end: number): Reason {
@@ -129,6 +149,7 @@ export class JsonKernelWalker extends KernelWalker {
     while (count > 1 && frames.payloadEnds[row + count - 1]! - from > BYTES_AHEAD_MAX) count >>= 1;
     this.kernel.exports.walkJson(row, count);
     this.needles.noteWalked(row, count);
+    this.hasRowAnswers = false;
     this.first = row;
     this.past = row + count;
     this.batch = frames.batch;
@@ -141,6 +162,7 @@ export class JsonKernelWalker extends KernelWalker {
     new Uint8Array(kernel.buffer).set(image, kernel.exports.PATH_IMAGE_AT.value);
     this.needles.load();
     kernel.pathOwner = this;
+    this.hasRowImage = false;
     this.forgetRows();
     this.ahead = 1;
   }

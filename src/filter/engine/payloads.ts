@@ -7,7 +7,7 @@
  * `SlotSource` on the same slots. Only limits that a walker has to check itself can cost another walk.
  */
 import type { SchemaFamily } from '../../codec/value.js';
-import type { PayloadWalker, SchemaWalker } from '../../codec/walker.js';
+import type { PayloadWalker, RowJudge, SchemaWalker } from '../../codec/walker.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
 import { comparePaths, type Path, pathKey } from '../../core/path.js';
 import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, type Slots } from '../../core/slots.js';
@@ -89,6 +89,8 @@ function walkBy<Walker extends PayloadWalker>(walker: Walker): Walk<Walker> {
 export class PayloadValues {
   readonly slots: Slots;
   readonly texts: Texts;
+  /** That of the walker that reads every payload first. */
+  readonly rowJudge: RowJudge | undefined;
   private readonly record: ProgramRecord;
   private readonly tape: ValueTape;
   /** The walker that holds the values, and the serial number of their record. */
@@ -99,6 +101,7 @@ export class PayloadValues {
   constructor(record: ProgramRecord, tape: ValueTape, first: PayloadWalker) {
     this.slots = first.slots;
     this.texts = new Texts(record, first);
+    this.rowJudge = first.rowJudge;
     this.record = record;
     this.tape = tape;
     this.holder = first;

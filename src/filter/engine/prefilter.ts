@@ -69,7 +69,7 @@ export class EqualityIndex {
   private readonly isActive: Uint8Array;
   private readonly branchesOf: readonly Branch[][];
 
-  /** If `isOn` is false, every active filter is a candidate for every record. */
+  /** If `isOn` is false, every active filter is a candidate for every record. Only `members` are ever candidates. */
   constructor(
     record: ProgramRecord,
     headers: HeaderReader,
@@ -77,6 +77,7 @@ export class EqualityIndex {
     placeOf: PlaceOf,
     rejects: RejectsByHeaders,
     isOn: boolean,
+    members: Iterable<number>,
   ) {
     this.record = record;
     this.headers = headers;
@@ -85,7 +86,7 @@ export class EqualityIndex {
     this.isActive = new Uint8Array(filters.length);
     const builder = new IndexBuilder(filters, placeOf);
     this.root = builder.root;
-    for (const index of filters.keys()) {
+    for (const index of members) {
       if (isOn) builder.place(index);
       else builder.root.filters.push(index);
     }

@@ -46,6 +46,8 @@ import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex, type PlaceOf } from './prefilter.js';
 import type { ProgramPlaces } from './probe.js';
 import { BARREN, FAULTED, ProgramRecord, SlotSource } from './record.js';
+import { rowImage } from './row-image.js';
+import { NOT_JUDGED, RowSelector } from './row-selector.js';
 import { needsTape, TapeTests } from './tape-tests.js';
 
 /** Compiled filters that are evaluated on one record at a time. */
@@ -142,11 +144,15 @@ export function compileProgram<Schema extends FamilySchema>(
     return new RunnableFilter(filter, compileNode(filter.root, place, deps.regex, onTape));
   });
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => compiled[filter]!.rejectsByHeaders(record, bytes);
+  const indexOf = (members: Iterable<number>) =>
+    new EqualityIndex(record, headers, filters, placeOf, rejectsByHeaders, isIndexed, members);
+  const image = isIndexed ? rowImage(filters, payloadOf) : null;
   return new FilterProgram(
     record,
     [...payloads.values()].map(({ source }) => source),
     compiled,
-    new EqualityIndex(record, headers, filters, placeOf, rejectsByHeaders, isIndexed),
+    indexOf(filters.keys()),
+    image === null ? null : new RowSelector(record, image, filters.length, indexOf),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
   );
 }
@@ -291,12 +297,14 @@ class FilterProgram implements OpenProgram {
   private readonly sources: readonly SlotSource[];
   private readonly filters: readonly RunnableFilter[];
   private readonly index: EqualityIndex;
+  private readonly rows: RowSelector | null;
 
   constructor(
     record: ProgramRecord,
     sources: readonly SlotSource[],
     filters: readonly RunnableFilter[],
     index: EqualityIndex,
+    rows: RowSelector | null,
     places: ProgramPlaces,
   ) {
     this.places = places;
@@ -304,6 +312,7 @@ class FilterProgram implements OpenProgram {
     this.sources = sources;
     this.filters = filters;
     this.index = index;
+    this.rows = rows;
     this.count = filters.length;
   }
 
@@ -313,10 +322,13 @@ class FilterProgram implements OpenProgram {
 
   setActive(i: number, isActive: boolean): void {
     this.index.setActive(i, isActive);
+    this.rows?.setActive(i, isActive);
   }
 
   select(): number {
-    return this.index.select();
+    const { index, rows } = this;
+    const count = rows === null ? NOT_JUDGED : rows.select(index.candidates);
+    return count === NOT_JUDGED ? index.select() : count;
   }
 
   get evaluatedInSkipping(): number {
@@ -324,15 +336,15 @@ class FilterProgram implements OpenProgram {
   }
 
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
-    const { index } = this;
-    if (!index.maySkipRejected) return 0;
-    if (index.asksHeadersOnly) return index.skipRejected(frames, bytes, from, end) - from;
+    const { index, rows } = this;
+    if (!(rows ?? index).maySkipRejected) return 0;
+    if (rows === null && index.asksHeadersOnly) return index.skipRejected(frames, bytes, from, end) - from;
     const { payloadStarts, payloadEnds, frameEnds, marks } = frames;
     let row = from;
     for (; row < end; row++) {
       frames.row = row;
       this.begin(bytes, payloadStarts[row]!, payloadEnds[row]!, payloadEnds[row]!, frameEnds[row]!, marks[row]!);
-      if (index.select() > 0) break;
+      if (this.select() > 0) break;
     }
     return row - from;
   }
@@ -359,6 +371,7 @@ class FilterProgram implements OpenProgram {
   }
 
   evaluate(i: number): Outcome {
+    if (this.rows !== null && this.rows.selects(i)) return outcome(SELECTED, NO_REASON);
     const filter = this.filters[i]!;
     const { record } = this;
     if (filter.needsAllHeaders) {

@@ -1,0 +1,148 @@
+/**
+ * Chooses the filters that the kernel judges on many rows at once, and writes them as the image that
+ * `workers/kernel/row-filters.ts` describes. A condition that several filters have is written once.
+ *
+ * Two kinds of filter are left to the equality index, which serves them better: those that read a header, because it
+ * may spare them the payload, and those that it tells apart by many values, like a thousand times `tenant eq "…"`.
+ */
+import type { RowJudge } from '../../codec/walker.js';
+import { pathKey } from '../../core/path.js';
+import { ROW_FILTERS_MAX, ROW_FILTERS_MIN, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from '../../core/row-limits.js';
+import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, readsHeaders, readsPayload } from '../ir.js';
+import { type Equality, equalitiesOf, literalKey } from './equality.js';
+import type { Payload } from './payloads.js';
+import type { SlotSource } from './record.js';
+import { conditionWords } from './row-conditions.js';
+
+const NODE_CONDITION = 0;
+const NODE_ALL = 1;
+const NODE_ANY = 2;
+const NODE_NOT = 3;
+const NODE_OPEN = 4;
+const NODE_MAY_FAULT = 5;
+
+/** One bit of a word for each. */
+const BAND_FILTERS = 32;
+
+/** On a valid payload, leaves of these kinds and sources fault only in a regex. Any other leaf is assumed to. */
+const KNOWN_LEAVES: ReadonlySet<string> = new Set(['compare', 'coerce', 'presence', 'text', 'some', 'constant']);
+const KNOWN_SOURCES: ReadonlySet<string> = new Set(['payload', 'within', 'element']);
+
+/** Up to 32 filters that agree on whether a payload can be read. Bit `i` of the kernel's answers is `filters[i]`. */
+export interface Band {
+  readonly source: SlotSource;
+  readonly heedsHeaders: boolean;
+  readonly filters: number[];
+}
+
+export interface RowImage {
+  readonly judge: RowJudge;
+  readonly words: Int32Array;
+  readonly bands: readonly Band[];
+}
+
+/** Returns null if too few filters would gain. */
+export function rowImage(
+  filters: readonly LoweredFilter[],
+  payloadOf: (filter: LoweredFilter) => Payload,
+): RowImage | null {
+  const readers = [...filters.entries()].filter(
+    ([, { codec, root }]) => codec === 'json' && readsPayload(root) && !readsHeaders(root),
+  );
+  const judge = readers.length < ROW_FILTERS_MIN ? undefined : payloadOf(readers[0]![1]).values.rowJudge;
+  if (judge === undefined) return null;
+  const isToldApart = toldApart(readers.map(([, filter]) => equalitiesOf(filter).onPayload));
+  const writer = new ImageWriter();
+  for (const [index, filter] of readers.filter((_, at) => !isToldApart[at]).slice(0, ROW_FILTERS_MAX)) {
+    writer.add(index, filter, payloadOf(filter));
+  }
+  const { bands } = writer;
+  return bands.flatMap((band) => band.filters).length < ROW_FILTERS_MIN
+    ? null
+    : { judge, words: writer.words(), bands };
+}
+
+/** For each filter's equalities: whether one is on a path that the filters compare with many values. */
+function toldApart(equalities: readonly (readonly Equality[])[]): boolean[] {
+  const byPath = new Map<string, Set<string>>();
+  const gather = ({ source, literals }: Equality): ReadonlySet<string> => {
+    const key = source.from === 'payload' ? pathKey(source.path) : '';
+    const values = byPath.get(key) ?? new Set();
+    byPath.set(key, values);
+    if (values.size <= ROW_LITERALS_MAX) for (const literal of literals) values.add(literalKey(literal));
+    return values;
+  };
+  const gathered = equalities.map((own) => own.map(gather));
+  return gathered.map((own) => own.some(({ size }) => size > ROW_LITERALS_MAX));
+}
+
+function mayFault(predicate: Predicate): boolean {
+  let found = false;
+  forEachLeaf(predicate, (leaf) => {
+    found ||= !KNOWN_LEAVES.has(leaf.node) || !KNOWN_SOURCES.has(leaf.source.from);
+    found ||= leaf.node === 'text' && leaf.kind === 'regex';
+    found ||= leaf.node === 'some' && leaf.where !== null && mayFault(leaf.where);
+  });
+  return found;
+}
+
+class ImageWriter {
+  readonly bands: Band[] = [];
+  /** The words of each filter, by its index in the program. */
+  private readonly trees = new Map<number, readonly number[]>();
+  private readonly conditions: (readonly number[])[] = [];
+  /** The number of each condition, by its words. */
+  private readonly numbers = new Map<string, number>();
+  /** The two counts take a word each. */
+  private wordsLeft = ROW_IMAGE_BYTES_MAX / 4 - 2;
+
+  /** Adds a filter, unless it doesn't fit. */
+  add(index: number, { root, mismatchPolicy, heedsHeaders }: LoweredFilter, payload: Payload): void {
+    const known = this.conditions.length;
+    const tree = [mismatchPolicy === 'reject' ? 0 : 1, ...this.nodeWords(root, payload)];
+    // One more word is for the band that it may begin.
+    const size = 1 + tree.length + this.conditions.slice(known).flat().length;
+    if (size > this.wordsLeft) {
+      for (const words of this.conditions.splice(known)) this.numbers.delete(words.join());
+      return;
+    }
+    this.wordsLeft -= size;
+    this.trees.set(index, tree);
+    const { source } = payload;
+    const band = this.bands.find((one) => one.source === source && one.filters.length < BAND_FILTERS);
+    if (band === undefined) this.bands.push({ source, heedsHeaders, filters: [index] });
+    else band.filters.push(index);
+  }
+
+  words(): Int32Array {
+    const { conditions, trees } = this;
+    const bands = this.bands.map(({ filters }) => [filters.length, ...filters.flatMap((index) => trees.get(index)!)]);
+    return Int32Array.from([conditions.length, ...conditions.flat(), bands.length, ...bands.flat()]);
+  }
+
+  /** No child reads a header, so the written order is the order of evaluation. */
+  private nodeWords(node: Predicate, payload: Payload): number[] {
+    switch (node.node) {
+      case 'all':
+      case 'any': {
+        const head = (node.node === 'all' ? NODE_ALL : NODE_ANY) + 8 * node.children.length;
+        return [head, ...node.children.flatMap((child) => this.nodeWords(child, payload))];
+      }
+      case 'not':
+        return [NODE_NOT, ...this.nodeWords(node.child, payload)];
+      default:
+        return [this.leafWord(node, payload)];
+    }
+  }
+
+  private leafWord(leaf: Leaf, payload: Payload): number {
+    const { source } = leaf;
+    if (mayFault(leaf)) return NODE_MAY_FAULT;
+    const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : undefined;
+    const words = slot === undefined ? null : conditionWords(leaf, slot, payload.source.texts);
+    if (words === null) return NODE_OPEN;
+    const key = words.join();
+    if (!this.numbers.has(key)) this.numbers.set(key, this.conditions.push(words) - 1);
+    return NODE_CONDITION + 8 * this.numbers.get(key)!;
+  }
+}

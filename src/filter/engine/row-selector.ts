@@ -1,0 +1,108 @@
+/**
+ * Picks a record's candidates from what the kernel found for its whole batch (see `row-image.ts`).
+ *
+ * For each filter the kernel says that it rejects the row, selects it, or is still open. Only open filters run their
+ * closures. The answers are used only if the payload loads just as an evaluation would load it. A record that is
+ * broken, foreign, barren, a tombstone or not in a batch goes to the equality index, so no policy is applied here.
+ */
+import type { RowJudge } from '../../codec/walker.js';
+import type { EqualityIndex } from './prefilter.js';
+import type { ProgramRecord } from './record.js';
+import type { Band, RowImage } from './row-image.js';
+
+/** The kernel has no answers for the record. */
+export const NOT_JUDGED = -1;
+
+/** A band's answers: for each row the filters that may deliver it, then for each row those that select it. */
+const ROWS = 32;
+const BAND_WORDS = 2 * ROWS;
+
+export class RowSelector {
+  /** False if some filter has to be evaluated on every record. */
+  readonly maySkipRejected: boolean;
+  private readonly record: ProgramRecord;
+  private readonly judge: RowJudge;
+  private readonly words: Int32Array;
+  private readonly bands: readonly Band[];
+  /** The index of the filters that are in no band, if there are any. */
+  private readonly others: EqualityIndex | null;
+  /** For each filter: 32 × its band + its bit, or −1. */
+  private readonly places: Int32Array;
+  /** For each band: its active filters, and those that select the record with the number `serial`. */
+  private readonly active: Int32Array;
+  private readonly selecting: Int32Array;
+  private serial = -1;
+
+  /** The program has `count` filters. `indexOf` builds an index of some of them. */
+  constructor(
+    record: ProgramRecord,
+    { judge, words, bands }: RowImage,
+    count: number,
+    indexOf: (members: readonly number[]) => EqualityIndex,
+  ) {
+    this.record = record;
+    this.judge = judge;
+    this.words = words;
+    this.bands = bands;
+    this.active = new Int32Array(bands.length);
+    this.selecting = new Int32Array(bands.length);
+    this.places = new Int32Array(count).fill(-1);
+    for (const [band, { filters }] of bands.entries()) {
+      for (const [bit, filter] of filters.entries()) this.places[filter] = 32 * band + bit;
+    }
+    const others = [...this.places.keys()].filter((filter) => this.places[filter]! < 0);
+    this.others = others.length === 0 ? null : indexOf(others);
+    this.maySkipRejected = this.others?.maySkipRejected ?? true;
+  }
+
+  setActive(filter: number, isActive: boolean): void {
+    const place = this.places[filter]!;
+    if (place < 0) this.others!.setActive(filter, isActive);
+    else if (isActive) this.active[place >> 5]! |= 1 << (place & 31);
+    else this.active[place >> 5]! &= ~(1 << (place & 31));
+  }
+
+  /** Like `Program.select`, but may return NOT_JUDGED. */
+  select(candidates: Int32Array): number {
+    const { bands, active, selecting, judge, others } = this;
+    const row = this.loadPayload() ? judge.judgeRows(this.words) : NOT_JUDGED;
+    if (row < 0) return NOT_JUDGED;
+    const { rowAnswers } = judge;
+    let count = 0;
+    for (let band = 0; band < bands.length; band++) {
+      const { filters } = bands[band]!;
+      const at = band * BAND_WORDS + row;
+      selecting[band] = rowAnswers[at + ROWS]! & active[band]!;
+      for (let left = rowAnswers[at]! & active[band]!; left !== 0; left &= left - 1) {
+        candidates[count++] = filters[31 - Math.clz32(left & -left)]!;
+      }
+    }
+    this.serial = this.record.serial;
+    if (others === null) return count;
+    const more = others.select();
+    for (let at = 0; at < more; at++) candidates[count++] = others.candidates[at]!;
+    return count;
+  }
+
+  /** True if `select` has found that the filter selects the current record. */
+  selects(filter: number): boolean {
+    const place = this.places[filter]!;
+    return (
+      place >= 0 && this.serial === this.record.serial && ((this.selecting[place >> 5]! >> (place & 31)) & 1) === 1
+    );
+  }
+
+  /** Returns true if some band is active, and the payload was walked and is readable for all that are. */
+  private loadPayload(): boolean {
+    const { record, bands, active } = this;
+    if (record.isPayloadNull) return false;
+    let isLoaded = false;
+    for (let band = 0; band < bands.length; band++) {
+      if (active[band] === 0) continue;
+      const { source, heedsHeaders } = bands[band]!;
+      isLoaded = (!heedsHeaders || record.isContentTypeJudged()) && (source.isReady || source.load());
+      if (!isLoaded) return false;
+    }
+    return isLoaded;
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * Tests one condition on the rows of slots that `walkJson` filled last. A set of rows is a word with one bit per row.
+ *
+ * `src/filter/engine/row-conditions.ts` writes a condition as these words:
+ *
+ *     answers (4 words: a byte for each slot kind) | slot | test | orders that match | number of literals | literals
+ *
+ * A literal is its length in bytes and those bytes, padded to whole words. A number is the 8 bytes of a double.
+ *
+ * Invariant: only the kinds are read of rows that aren't valid. Their other columns may point anywhere.
+ */
+import { closingQuote, hasEscape, skipSpace } from './json-tape';
+import { PATH_SLOTS_AT, WINDOW_AT } from './layout';
+
+// Answers and tests: `src/filter/engine/row-conditions.ts`.
+const NO_MATCH: i8 = 0;
+const MATCH: i8 = 1;
+const UNKNOWN: i8 = 2;
+const OPEN: i8 = 3;
+const TESTED: i8 = 4;
+const SEARCHED: i8 = 5;
+
+const TEST_NUMBER = 0;
+const TEST_EQUALS = 1;
+const TEST_SUFFIX = 3;
+const TEST_CONTAINS = 4;
+
+// Bits of the orders that match. A text test is negated unless they are exactly EQUAL.
+const BELOW = 1;
+const EQUAL = 2;
+const ABOVE = 4;
+
+/** Longer texts and arrays are not searched but left open, because the host can't check its clock during a batch. */
+const SEARCHED_BYTES_MAX: usize = 256;
+
+const KINDS: usize = memory.data(32, 16);
+
+let rowCount: usize = 0;
+let validRows: u32 = 0;
+let slotCount: usize = 0;
+let cellCount: usize = 0;
+/** The rows that the current condition leaves to the host. */
+let openRows: u32 = 0;
+
+/** Selects the first `rows` rows of a table that has `slots` slots in a row and `cells` in all. */
+export function beginRows(rows: usize, valid: u32, slots: usize, cells: usize): void {
+  rowCount = rows;
+  validRows = valid;
+  slotCount = slots;
+  cellCount = cells;
+}
+
+/** Tests the condition at `at` and stores its bounds (see `row-filters.ts`) at `into`. Returns where it ends. */
+export function testCondition(at: usize, into: usize): usize {
+  const slot = <usize>load<u32>(at, 16);
+  const test = load<i32>(at, 20);
+  const orders = load<i32>(at, 24);
+  const kinds = PATH_SLOTS_AT + cellCount * 24 + slot;
+  const step = slotCount;
+  for (let row: usize = 0, end = rowCount; row < end; row++) store<u8>(KINDS + row, load<u8>(kinds + row * step));
+  const low = i8x16.swizzle(v128.load(at), v128.load(KINDS));
+  const high = i8x16.swizzle(v128.load(at), v128.load(KINDS, 16));
+  const tested = rowsWith(low, high, TESTED);
+  const searched = rowsWith(low, high, SEARCHED);
+  let matches = rowsWith(low, high, MATCH);
+  openRows = rowsWith(low, high, OPEN);
+  let next = at + 32;
+  for (let left = load<i32>(at, 28); left > 0; left--) {
+    const length = <usize>load<u32>(next);
+    const literal = next + 4;
+    if (test == TEST_NUMBER) matches |= orderedRows(tested, slot, load<f64>(literal), orders);
+    else if (test == TEST_CONTAINS) matches |= containingRows(tested, searched, slot, literal, length);
+    else matches |= textRows(tested, slot, test, literal, length) ^ (orders == EQUAL ? 0 : tested);
+    next = literal + ((length + 3) & ~3);
+  }
+  const unrefuted = matches | rowsWith(low, high, UNKNOWN);
+  v128.store(into, i32x4(matches, matches | openRows, unrefuted, unrefuted | openRows));
+  return next;
+}
+
+function rowsWith(low: v128, high: v128, answer: i8): u32 {
+  const wanted = i8x16.splat(answer);
+  return (i8x16.bitmask(i8x16.eq(low, wanted)) | (i8x16.bitmask(i8x16.eq(high, wanted)) << 16)) & validRows;
+}
+
+/** JSON has no NaN, so every number is below, equal to or above the literal. */
+function orderedRows(rows: u32, slot: usize, literal: f64, orders: i32): u32 {
+  let below: u32 = 0;
+  let above: u32 = 0;
+  for (let left = rows; left != 0; left &= left - 1) {
+    const row = ctz(left);
+    const value = load<f64>(PATH_SLOTS_AT + ((<usize>row * slotCount + slot) << 3));
+    below |= u32(value < literal) << row;
+    above |= u32(value > literal) << row;
+  }
+  const equal = rows & ~(below | above);
+  return (orders & BELOW ? below : 0) | (orders & EQUAL ? equal : 0) | (orders & ABOVE ? above : 0);
+}
+
+/** The rows whose text equals the literal, starts with it or ends with it. */
+function textRows(rows: u32, slot: usize, test: i32, literal: usize, length: usize): u32 {
+  const starts = PATH_SLOTS_AT + (cellCount << 4) + (slot << 2);
+  const ends = starts + (cellCount << 2);
+  const step = slotCount << 2;
+  const spareMax: usize = test == TEST_EQUALS ? 0 : <usize>i32.MAX_VALUE;
+  const head = v128.load(literal);
+  const headBits = length < 16 ? (1 << (<i32>length)) - 1 : 0xffff;
+  let found: u32 = 0;
+  // PERF: for a literal of up to 16 bytes, no branch depends on the text.
+  for (let left = rows; left != 0; left &= left - 1) {
+    const row = ctz(left);
+    const start = <usize>load<u32>(starts + <usize>row * step);
+    // This wraps around if the text is too short.
+    const spare = <usize>load<u32>(ends + <usize>row * step) - start - length;
+    const fits = spare <= spareMax;
+    const from = WINDOW_AT + start + (test == TEST_SUFFIX ? spare * usize(fits) : 0);
+    let holds = u32(fits) & u32((i8x16.bitmask(i8x16.ne(v128.load(from), head)) & headBits) == 0);
+    if (length > 16 && holds != 0) holds = u32(isSame(from, literal, length));
+    found |= holds << row;
+  }
+  return found;
+}
+
+/** The rows of `texts` that contain the literal, and those of `arrays` that have it as an element. */
+function containingRows(texts: u32, arrays: u32, slot: usize, literal: usize, length: usize): u32 {
+  let found: u32 = 0;
+  for (let left = texts | arrays; left != 0; left &= left - 1) {
+    const row = ctz(left);
+    const cell = PATH_SLOTS_AT + (cellCount << 4) + ((<usize>row * slotCount + slot) << 2);
+    const start = WINDOW_AT + load<u32>(cell);
+    const end = WINDOW_AT + load<u32>(cell + (cellCount << 2));
+    let answer = OPEN;
+    if (end - start <= SEARCHED_BYTES_MAX) {
+      answer = (arrays >> row) & 1 ? findElement(start, literal, length) : i8(hasText(start, end, literal, length));
+    }
+    found |= u32(answer == MATCH) << row;
+    openRows |= u32(answer == OPEN) << row;
+  }
+  return found;
+}
+
+function hasText(start: usize, end: usize, literal: usize, length: usize): bool {
+  if (length == 0) return true;
+  const first = v128.load8_splat(literal);
+  for (let at = start; at + length <= end; at += 16) {
+    for (let places = i8x16.bitmask(i8x16.eq(v128.load(at), first)); places != 0; places &= places - 1) {
+      const from = at + <usize>ctz(places);
+      if (from + length <= end && isSame(from, literal, length)) return true;
+    }
+  }
+  return false;
+}
+
+/** Searches a valid JSON array. Gives up with OPEN at the first element that isn't a string without escapes. */
+function findElement(array: usize, literal: usize, length: usize): i8 {
+  let at = skipSpace(array + 1);
+  while (load<u8>(at) == 0x22) {
+    const close = closingQuote(at + 1);
+    if (hasEscape) return OPEN;
+    if (close - at - 1 == length && isSame(at + 1, literal, length)) return MATCH;
+    at = skipSpace(close + 1);
+    if (load<u8>(at) == 0x2c) at = skipSpace(at + 1);
+  }
+  return load<u8>(at) == 0x5d ? NO_MATCH : OPEN;
+}
+
+/** Compares `length` bytes, and loads up to 15 more. */
+function isSame(one: usize, other: usize, length: usize): bool {
+  for (let at: usize = 0; at < length; at += 16) {
+    const differences = i8x16.bitmask(i8x16.ne(v128.load(one + at), v128.load(other + at)));
+    if (differences != 0) return at + <usize>ctz(differences) >= length;
+  }
+  return true;
+}
