@@ -1,9 +1,11 @@
 /**
- * Many filters in one pass against one filter alone, through the worker's own scan loop on one thread.
+ * Many filters in one pass against one filter alone, through the worker's own scan loop on one thread. More filters
+ * also deliver more records, so one case leaves out the pages.
  */
 import { ORBIT_GROUPS, selectivityFilter, type FilterDocument } from '../datasets/orbit-filters.js';
 import { ORBIT_CARGO, ORBIT_SLOTS, orbitDataset } from '../datasets/orbit.js';
 import { sharedSegmentBytes } from '../datasets/write.js';
+import { framesSide } from '../frames.js';
 import { type Case, type Engine, once } from '../harness.js';
 import { ENGINES } from '../programs.js';
 import { sliceSide } from '../slices.js';
@@ -28,6 +30,13 @@ export function manyCases(scale: number): Case[] {
     return [
       manyAgainstOne('orbit, four groups in one pass, against one payload filter', groups, bars.groups),
       manyAgainstOne('orbit, 16 filters over 8 paths, against one', SIXTEEN, bars.sixteen),
+      {
+        ...manyAgainstOne('orbit, 16 filters over 8 paths, verdicts only, against one', SIXTEEN, bars.sixteen),
+        sides: () => [
+          framesSide(engine, '16 filters', new Uint8Array(segment()), ...SIXTEEN),
+          framesSide(engine, 'the first alone', new Uint8Array(segment()), SIXTEEN[0]!),
+        ],
+      },
       manyAgainstOne('orbit, 1,000 equality filters, against one', equalities, bars.equalities),
     ];
 

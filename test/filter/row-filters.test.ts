@@ -58,6 +58,12 @@ describe('filters judged in batches', () => {
     expect(new Set(waysOf(filters, payloads).flat())).toEqual(new Set(['selected', 'rejected']));
   });
 
+  it('tell apart lengths that differ by 256, and more than 16 paths', () => {
+    const filters = Array.from({ length: 20 }, (_, at) => laser(pred(`p${at}`, 'eq', text('x'))));
+    const payloads = filters.flatMap((_, at) => [`{"p${at}":"x"}`, `{"p${at}":"${'x'.repeat(257)}"}`]);
+    expect(new Set(waysOf(filters, payloads).flat())).toEqual(new Set(['selected', 'rejected']));
+  });
+
   it('order integers and doubles under every operator', () => {
     const filters = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte'].flatMap((op) =>
       [long(0), long(2 ** 53), { kind: 'double', value: 0.5 }].map((value) => laser(pred('a', op, value))),

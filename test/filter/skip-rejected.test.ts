@@ -1,8 +1,10 @@
 /** Records of a batch that headers alone make every filter reject are passed over, up to the first that some filter may not. */
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
+import { ROW_FILTERS_MIN } from '../../src/core/row-limits.js';
 import { NO_REASON, outcome, REJECTED } from '../../src/core/verdict.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
+import { readsHeaders } from '../../src/filter/ir.js';
 import { programInputs } from '../../src/scan/program-inputs.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { encodeIggySegment, type IggyRecord } from '../../src/segment/iggy/writer.js';
@@ -62,6 +64,8 @@ describe('passing over rows', () => {
         { length: 1 + random.below(4) },
         () => compileLaser(randomFilter(random), { strict: true, regex: cachedRegexEngine }).lowered,
       );
+      // The kernel rejects for these without an evaluation.
+      const isBatched = filters.filter(({ root }) => !readsHeaders(root)).length >= ROW_FILTERS_MIN;
       const wanted = compileProgram(filters, programInputs(cachedRegexEngine, DEFAULT_LIMITS));
       const program = compileProgram(filters, programInputs(cachedRegexEngine, DEFAULT_LIMITS, kernel));
       for (const filter of filters.keys()) {
@@ -85,8 +89,8 @@ describe('passing over rows', () => {
           }
           passed += 1;
         }
-        expect(program.evaluatedInSkipping).toBe(candidates);
-        evaluated += candidates;
+        expect(program.evaluatedInSkipping).toBe(isBatched ? 0 : candidates);
+        evaluated += program.evaluatedInSkipping;
         if (row === end) continue;
         // Whoever is evaluated now sees its own record, whatever was read on the way.
         frames.row = row;

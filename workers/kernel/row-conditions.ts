@@ -7,7 +7,7 @@
  *
  * A literal is its length in bytes and those bytes, padded to whole words. A number is the 8 bytes of a double.
  *
- * Invariant: only the kinds are read of rows that aren't valid. Their other columns may point anywhere.
+ * Invariant: text is read only for valid rows. The slots of the others may point anywhere.
  */
 import { closingQuote, hasEscape, skipSpace } from './json-tape';
 import { PATH_SLOTS_AT, WINDOW_AT } from './layout';
@@ -33,7 +33,9 @@ const ABOVE = 4;
 /** Longer texts and arrays are not searched but left open, because the host can't check its clock during a batch. */
 const SEARCHED_BYTES_MAX: usize = 256;
 
-const KINDS: usize = memory.data(32, 16);
+/** A cache of slots by their number modulo 16. An entry has a byte per row for the kind, then one for the length. */
+const GATHERED: usize = memory.data(16 * 64, 16);
+const GATHERED_SLOTS: usize = memory.data(16 * 4, 16);
 
 let rowCount: usize = 0;
 let validRows: u32 = 0;
@@ -48,6 +50,7 @@ export function beginRows(rows: usize, valid: u32, slots: usize, cells: usize): 
   validRows = valid;
   slotCount = slots;
   cellCount = cells;
+  for (let at: usize = 0; at < 64; at += 16) v128.store(GATHERED_SLOTS + at, i32x4.splat(-1));
 }
 
 /** Tests the condition at `at` and stores its bounds (see `row-filters.ts`) at `into`. Returns where it ends. */
@@ -55,11 +58,9 @@ export function testCondition(at: usize, into: usize): usize {
   const slot = <usize>load<u32>(at, 16);
   const test = load<i32>(at, 20);
   const orders = load<i32>(at, 24);
-  const kinds = PATH_SLOTS_AT + cellCount * 24 + slot;
-  const step = slotCount;
-  for (let row: usize = 0, end = rowCount; row < end; row++) store<u8>(KINDS + row, load<u8>(kinds + row * step));
-  const low = i8x16.swizzle(v128.load(at), v128.load(KINDS));
-  const high = i8x16.swizzle(v128.load(at), v128.load(KINDS, 16));
+  const entry = gather(slot);
+  const low = i8x16.swizzle(v128.load(at), v128.load(entry));
+  const high = i8x16.swizzle(v128.load(at), v128.load(entry, 16));
   const tested = rowsWith(low, high, TESTED);
   const searched = rowsWith(low, high, SEARCHED);
   let matches = rowsWith(low, high, MATCH);
@@ -70,7 +71,10 @@ export function testCondition(at: usize, into: usize): usize {
     const literal = next + 4;
     if (test == TEST_NUMBER) matches |= orderedRows(tested, slot, load<f64>(literal), orders);
     else if (test == TEST_CONTAINS) matches |= containingRows(tested, searched, slot, literal, length);
-    else matches |= textRows(tested, slot, test, literal, length) ^ (orders == EQUAL ? 0 : tested);
+    else {
+      const alike = test == TEST_EQUALS ? rowsWith(v128.load(entry, 32), v128.load(entry, 48), <i8>length) : tested;
+      matches |= textRows(tested & alike, slot, test, literal, length) ^ (orders == EQUAL ? 0 : tested);
+    }
     next = literal + ((length + 3) & ~3);
   }
   const unrefuted = matches | rowsWith(low, high, UNKNOWN);
@@ -78,8 +82,26 @@ export function testCondition(at: usize, into: usize): usize {
   return next;
 }
 
-function rowsWith(low: v128, high: v128, answer: i8): u32 {
-  const wanted = i8x16.splat(answer);
+/** Returns the slot's entry in GATHERED. Lengths are modulo 256. */
+function gather(slot: usize): usize {
+  const entry = GATHERED + ((slot & 15) << 6);
+  const tag = GATHERED_SLOTS + ((slot & 15) << 2);
+  if (load<usize>(tag) == slot) return entry;
+  store<usize>(tag, slot);
+  const starts = PATH_SLOTS_AT + cellCount * 16;
+  const ends = PATH_SLOTS_AT + cellCount * 20;
+  const kinds = PATH_SLOTS_AT + cellCount * 24;
+  const step = slotCount;
+  for (let to = entry, end = entry + rowCount, cell = slot; to < end; to++, cell += step) {
+    store<u8>(to, load<u8>(kinds + cell));
+    store<u8>(to, load<u32>(ends + (cell << 2)) - load<u32>(starts + (cell << 2)), 32);
+  }
+  return entry;
+}
+
+/** The valid rows whose byte among these 32 is `byte`. */
+function rowsWith(low: v128, high: v128, byte: i8): u32 {
+  const wanted = i8x16.splat(byte);
   return (i8x16.bitmask(i8x16.eq(low, wanted)) | (i8x16.bitmask(i8x16.eq(high, wanted)) << 16)) & validRows;
 }
 
