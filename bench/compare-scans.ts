@@ -15,6 +15,7 @@ import { webhooksDataset } from './datasets/webhooks.js';
 import { segmentBytes } from './datasets/write.js';
 import { framesSide } from './frames.js';
 import { type CaseResult, measure, type Sides, toMarkdown } from './harness.js';
+import { equalityFilters, SIXTEEN } from './micro/many-cases.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -32,19 +33,26 @@ for (const codec of ORBIT_CODECS) {
   await compare(`orbit ${codec}`, orbitInCodec(codec), 60_000, filters);
 }
 await compare('webhooks', webhooksDataset(), 6_000, { 'review queue': REVIEW_QUEUE });
+await compare('orbit json', orbitInCodec('json'), 30_000, {
+  'headers only': ORBIT_GROUPS.find(({ name }) => name === 'thruster-alarms')!.filter,
+  'four groups': ORBIT_GROUPS.map(({ filter }) => filter),
+  '16 filters': SIXTEEN,
+  '16 equality filters': equalityFilters().slice(0, 16),
+  '1,000 equality filters': equalityFilters(),
+});
 console.log(toMarkdown(results));
 
 async function compare(
   title: string,
   dataset: Dataset,
   records: number,
-  filters: Record<string, FilterDocument>,
+  filters: Record<string, FilterDocument | readonly FilterDocument[]>,
 ): Promise<void> {
   const segment = segmentBytes(dataset, 'iggy', records);
   for (const [name, filter] of Object.entries(filters)) {
     const sides = (): Sides => [
-      framesSide('kernel', 'this', segment, filter),
-      other.framesSide('kernel', 'other', segment, filter),
+      framesSide('kernel', 'this', segment, ...[filter].flat()),
+      other.framesSide('kernel', 'other', segment, ...[filter].flat()),
     ];
     const size = () => ({ records, bytes: segment.length });
     const one = { name: `${title}, ${name}`, engine: 'kernel', ratio: 'cost', isOneThread: true, size, sides } as const;

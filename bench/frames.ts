@@ -28,6 +28,17 @@ export function framesSide(
   segment: Uint8Array,
   ...filters: readonly FilterDocument[]
 ): Side {
+  return verdictsSide(engine, name, segment, filters, filters.length);
+}
+
+/** Like `framesSide`, but only the first `summed` filters count in the checksum. */
+export function verdictsSide(
+  engine: Engine,
+  name: string,
+  segment: Uint8Array,
+  filters: readonly FilterDocument[],
+  summed: number,
+): Side {
   const program = programOf(engine, ...filters);
   for (let filter = 0; filter < filters.length; filter++) program.setActive(filter, true);
   const { candidates } = program;
@@ -52,7 +63,8 @@ export function framesSide(
         const count = program.select();
         isQuiet = count === 0;
         for (let place = 0; place < count; place++) {
-          if (verdictOf(program.evaluate(candidates[place]!)) === SELECTED) checksum.add(frame.offset);
+          const filter = candidates[place]!;
+          if (verdictOf(program.evaluate(filter)) === SELECTED && filter < summed) checksum.add(frame.offset);
         }
       }
     },

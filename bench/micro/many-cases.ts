@@ -5,7 +5,7 @@
 import { ORBIT_GROUPS, selectivityFilter, type FilterDocument } from '../datasets/orbit-filters.js';
 import { ORBIT_CARGO, ORBIT_SLOTS, orbitDataset } from '../datasets/orbit.js';
 import { sharedSegmentBytes } from '../datasets/write.js';
-import { framesSide } from '../frames.js';
+import { verdictsSide } from '../frames.js';
 import { type Case, type Engine, once } from '../harness.js';
 import { ENGINES } from '../programs.js';
 import { sliceSide } from '../slices.js';
@@ -24,7 +24,7 @@ export function manyCases(scale: number): Case[] {
   const segment = once(() => sharedSegmentBytes(orbitDataset(), 'iggy', records));
   const group = ORBIT_GROUPS.find(({ name }) => name === 'safe-mode-updates')!.filter;
   const groups = [group, ...ORBIT_GROUPS.map(({ filter }) => filter).filter((filter) => filter !== group)];
-  const equalities = Array.from({ length: EQUALITIES }, (_, i) => slotFilter(i * (ORBIT_SLOTS / EQUALITIES)));
+  const equalities = equalityFilters();
   return ENGINES.flatMap((engine): Case[] => {
     const bars = BARS[engine];
     return [
@@ -33,8 +33,8 @@ export function manyCases(scale: number): Case[] {
       {
         ...manyAgainstOne('orbit, 16 filters over 8 paths, verdicts only, against one', SIXTEEN, bars.sixteen),
         sides: () => [
-          framesSide(engine, '16 filters', new Uint8Array(segment()), ...SIXTEEN),
-          framesSide(engine, 'the first alone', new Uint8Array(segment()), SIXTEEN[0]!),
+          verdictsSide(engine, '16 filters', new Uint8Array(segment()), SIXTEEN, 1),
+          verdictsSide(engine, 'the first alone', new Uint8Array(segment()), [SIXTEEN[0]!], 1),
         ],
       },
       manyAgainstOne('orbit, 1,000 equality filters, against one', equalities, bars.equalities),
@@ -65,12 +65,15 @@ function document(expr: unknown): FilterDocument {
   return { v: 1, evaluator_version: 1, expr, codec: 'json', fault_policy: 'drop' };
 }
 
-function slotFilter(slot: number): FilterDocument {
-  return document(pred('source.slot', 'eq', long(slot)));
+/** A thousand filters that the equality index tells apart. */
+export function equalityFilters(): FilterDocument[] {
+  return Array.from({ length: EQUALITIES }, (_, i) =>
+    document(pred('source.slot', 'eq', long(i * (ORBIT_SLOTS / EQUALITIES)))),
+  );
 }
 
 /** Sixteen filters as sixteen teams would write them; together they read eight paths. */
-const SIXTEEN: readonly FilterDocument[] = [
+export const SIXTEEN: readonly FilterDocument[] = [
   selectivityFilter(5),
   ...['safe', 'eclipse', 'slewing', 'imaging'].map((mode) =>
     document({ all: [pred('table', 'eq', text('satellites')), pred('after.mode', 'eq', text(mode))] }),

@@ -21,6 +21,7 @@ import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support
 import { programOf, shown } from '../support/program.js';
 import { compareWithBlockDecoder, RANDOM_HEADER_KEYS, randomBlock } from '../support/random-headers.js';
 import { ANY_DOCUMENT, breakJson, randomJson } from '../support/random-json.js';
+import { runRowDifferential } from '../support/row-differential.js';
 import { Seeded } from '../support/seeded.js';
 import { beginStaged, stageBatch } from '../support/staged-batch.js';
 import { RANDOM_PATHS } from '../support/walker-comparison.js';
@@ -126,5 +127,6 @@ documents(new Seeded(2), 6_000);
 headers(new Seeded(3), 6_000);
 numbers(new Seeded(4), 3_000);
 runGateDifferential(6, 60);
+runRowDifferential(7, 20);
 runDifferential(5, 18_000);
 console.log('agree');

@@ -67,6 +67,18 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'if (this.record.fault !== NO_REASON) return;',
     },
     {
+      rule: 'a batch never drops a mismatch that should be delivered',
+      file: 'src/filter/engine/row-image.ts',
+      from: "mismatchPolicy === 'reject' ? 0 : 1",
+      to: '0',
+    },
+    {
+      rule: 'a batch never gives a tombstone the answers of the record before it',
+      file: 'src/filter/engine/row-selector.ts',
+      from: 'if (record.isPayloadNull) return false;',
+      to: '',
+    },
+    {
       rule: 'one branch of `any` gives no required needle',
       file: 'src/filter/engine/needles.ts',
       from: "node.node === 'all' ? node.children",
