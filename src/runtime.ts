@@ -13,6 +13,7 @@ import type { IdentifiedSchema } from './codec/schema-source.js';
 import type { Config } from './config/config.js';
 import { PROCESS_CLOCK } from './core/clock.js';
 import { PageMemory } from './core/page-memory.js';
+import type { ColumnSetup } from './keeper/worker-view.js';
 import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
 import { checkSchemas } from './run/check-schemas.js';
 import { probeTask } from './run/probe.js';
@@ -22,7 +23,7 @@ import type { WorkerModules, WorkerTask } from './scan/task.js';
 
 export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
-  'metrics' | 'policies' | 'loopDelay'
+  'metrics' | 'policies' | 'loopDelay' | 'onSlice'
 > {
   readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'payloadBytesMax' | 'stores' | 'brokers'>;
   /** How many tasks run at once. */
@@ -32,6 +33,8 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   readonly schemas: readonly (IdentifiedSchema & Pick<RegisteredSchema, 'file' | 'bytes'>)[];
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
+  /** Where workers find columns. Without it they use none. */
+  readonly columns?: ColumnSetup | undefined;
   /** Starts the pool that runs tasks. It may run `probe`, a tiny scan, to find out early that a worker is broken. */
   startPool(options: Pick<PoolOptions, 'workers' | 'setup' | 'killAfterMs'>, probe: WorkerTask): Promise<Pool>;
 }
@@ -49,7 +52,7 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
  * compile. Threads started from here on can't generate code from strings.
  */
 export async function startRuntime<Pool extends TaskPool>(options: RuntimeOptions<Pool>): Promise<Runtime<Pool>> {
-  const { config, workers, modules, schemas, continuationKeys, startPool, ...runnerOptions } = options;
+  const { config, workers, modules, schemas, continuationKeys, columns, startPool, ...runnerOptions } = options;
   const brokers = clustersOf(config.brokers);
   const turns = new TurnsAwaited();
   const admission = createAdmission({ ...config.admission, workers }, (waiting) => turns.note(waiting));
@@ -63,6 +66,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     batchBytesMax: config.slice.batchBytesMax,
     modules,
     turns: turns.cells,
+    columns,
   };
   // Workers compile user input, so they refuse to start without this flag.
   v8.setFlagsFromString('--disallow-code-generation-from-strings');

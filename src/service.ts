@@ -28,6 +28,8 @@ import { buildApp } from './http/app.js';
 import { KeyRing } from './http/key-ring.js';
 import { Listener } from './http/listen.js';
 import { faultPlace, type Log } from './http/log.js';
+import { ColumnIndex } from './keeper/column-index.js';
+import { Keeper } from './keeper/keeper.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { engineOf, loadModules } from './pool/modules.js';
 import { usableProcessors } from './pool/processors.js';
@@ -110,6 +112,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   metrics.noteEngine(engine);
   const keys = new KeyRing(config.auth.keys);
   const groupWatch = options.catalog && groupWatchOf(options.catalog, log);
+  const keeper = new Keeper({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
   const app = await buildApp({
     groupWatch,
     config,
@@ -124,6 +127,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     log,
     ...(options.catalog === undefined ? {} : { catalog: options.catalog }),
     runner: () => runtime!.runner,
+    index: () => index,
     isReady: () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted,
   });
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
@@ -134,6 +138,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     schemas,
     continuationKeys: continuationKeys(config, log),
     metrics,
+    columns: keeper.setup,
+    onSlice: (...slice) => index.noteSlice(...slice),
     loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loopDelayMsMax),
     ...(options.catalog === undefined ? {} : { policies: policiesOf(options.catalog, config, metrics, log) }),
     startPool: (poolOptions, probe) =>
@@ -151,11 +157,21 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
         probe,
       ),
   });
+  const index: ColumnIndex = new ColumnIndex({
+    keeper,
+    metrics,
+    workers,
+    pool: runtime.pool,
+    turns: runtime.admission.turns,
+    clock: PROCESS_CLOCK,
+    stopped: runtime.runner.stopped,
+  });
   log.info({ workers, engine }, 'workers started');
   if (engine === 'walker') log.warn({}, slowEngineWarning(config.pool.engine));
   if (folder !== '') log.info({ schemas: schemas.length }, 'writer schemas compiled');
   loopDelays.enable();
   groupWatch?.start();
+  keeper.start();
   if (!isGuarded(config.auth) && !isLoopback(config.http.host)) {
     log.warn(
       { host: config.http.host },
@@ -167,6 +183,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     await stopService(app, listener, runtime, graceMs);
     groupWatch?.stop();
     await runtime.close();
+    await keeper.close();
     metrics.close();
     loopDelays.disable();
   };

@@ -82,10 +82,11 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   catalog: ['core', 'wire', 'segment', 'codec', 'filter', 'source'],
   pool: ['core', 'wire', 'segment', 'codec', 'filter', 'scan'],
   run: ['core', 'wire', 'source', 'broker', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
-  http: ['core', 'wire', 'run', 'catalog', 'admission', 'metrics', 'config'],
+  keeper: ['core', 'wire', 'config', 'metrics', 'source', 'columns', 'scan', 'run'],
+  http: ['core', 'wire', 'run', 'keeper', 'catalog', 'admission', 'metrics', 'config'],
   client: ['core', 'wire', 'filter'],
   guard: ['core', 'wire', 'segment', 'codec', 'filter', 'scan'],
-  workers: ['core', 'wire', 'segment', 'codec', 'filter', 'source', 'scan'],
+  workers: ['core', 'wire', 'segment', 'codec', 'filter', 'source', 'scan', 'keeper'],
 };
 
 /** A library lives in one folder, so that swapping it changes one folder. */
@@ -123,6 +124,7 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     why: 'a filter knows values and slots, never a codec',
   },
   { from: 'guard', to: 'scan', files: /^src\/scan\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
+  { from: 'keeper', to: 'columns', files: /^src\/columns\/exchange\.ts$/, why: 'to the keeper, a block is only bytes' },
   { from: 'pool', to: 'scan', files: /^src\/scan\/task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   {
     from: 'run',

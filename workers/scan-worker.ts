@@ -10,6 +10,7 @@ import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { Kernel } from '../src/core/kernel.js';
 import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/filter/rust-regex.js';
+import { columnDepsOf, type ColumnSetup } from '../src/keeper/worker-view.js';
 import { diffSlice } from '../src/scan/diff.js';
 import { listPartition } from '../src/scan/list-partition.js';
 import { defineFilter, testFilter, validateFilter } from '../src/scan/filter-tasks.js';
@@ -21,7 +22,7 @@ import { Stores } from '../src/source/store.js';
 
 refuseCodeGeneration();
 
-const setup = workerData as WorkerSetup;
+const setup = workerData as WorkerSetup & { readonly columns?: ColumnSetup };
 const stores = new Stores(setup.stores);
 const turns = setup.turns === undefined ? undefined : new Int32Array(setup.turns);
 
@@ -36,6 +37,7 @@ const runner = new SliceRunner({
   payloadBytesMax: setup.payloadBytesMax,
   openSegment: (...segment) => openPlace(stores, ...segment),
   ...(turns === undefined ? {} : { isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0 }),
+  ...(setup.columns === undefined ? {} : { columns: columnDepsOf(setup.columns, setup.stores) }),
   onFault: reportFault,
 });
 

@@ -7,6 +7,7 @@ import { Command, CommanderError } from 'commander';
 import { VERSION } from '../core/version.js';
 import { EXIT_TROUBLE } from './command-output.js';
 import { register as registerCatalog } from './catalog.js';
+import { register as registerIndex } from './column-index.js';
 import { register as registerCompletion } from './completion.js';
 import { register as registerConvert } from './convert.js';
 import { register as registerDiff } from './diff.js';
@@ -41,6 +42,7 @@ export async function runProgram(): Promise<void> {
     registerFilter,
     registerGroup,
     registerCatalog,
+    registerIndex,
     registerCompletion,
   ]) {
     register(program);

@@ -13,7 +13,13 @@ import { schemasOf } from './schemas-option.js';
 /** Reads the filter in `file` (`-` for standard input) for saving, with the options and the registry's schemas. */
 export function definitionOf(file: string, options: FilterArguments): FilterDefinition {
   const { filter_text: filter, ...beside } = filterOf(file, options);
-  const schemas = schemasOf(options).map(({ id, source, file: name }): SchemaInput => {
+  const schemas = sentSchemasOf(options);
+  return { ...beside, filter, ...(schemas.length === 0 ? {} : { schemas }) };
+}
+
+/** Reads the schemas of `--schemas` in the form that a request carries. */
+export function sentSchemasOf(options: FilterArguments): SchemaInput[] {
+  return schemasOf(options).map(({ id, source, file: name }): SchemaInput => {
     switch (source.kind) {
       case 'avro':
         return { id, source };
@@ -28,7 +34,6 @@ export function definitionOf(file: string, options: FilterArguments): FilterDefi
         );
     }
   });
-  return { ...beside, filter, ...(schemas.length === 0 ? {} : { schemas }) };
 }
 
 /** Resolves a filter's name or id to its id. Text that has only digits counts as an id. */

@@ -3,7 +3,7 @@ import type { EngineChoice } from '../core/engine.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { BrokerSettings } from './broker-url.js';
 import { JWT_ALGORITHMS, LOG_LEVELS } from './keys.js';
-import type { ApiKey } from './grant.js';
+import type { ApiKey, GrantPattern } from './grant.js';
 
 /** The effective configuration: bytes and milliseconds as numbers, deeply frozen. See `config/default.toml`. */
 export interface Config {
@@ -53,6 +53,15 @@ export interface Config {
   readonly continuation: { readonly keys: readonly Uint8Array[] };
   readonly stores: Readonly<Record<string, StoreRoot>>;
   readonly brokers: Readonly<Record<string, BrokerSettings>>;
+  /** Blocks of columns are kept in `folder`, or in memory if that is empty. */
+  readonly columns: {
+    readonly isEnabled: boolean;
+    readonly memoryBytesMax: number;
+    readonly folder: string;
+    readonly folderBytesMax: number;
+    /** `STREAM/TOPIC` patterns. */
+    readonly forbidden: readonly GrantPattern[];
+  };
   /** The folder of the schema registry, or empty for none. */
   readonly schemas: { readonly folder: string };
   /**

@@ -8,8 +8,11 @@
  */
 import { type Permission, readPermission } from './permission.js';
 
-/** `scan` allows reading records and trying out filters. `admin` allows reading the service's metrics. */
-export const SCOPES = ['scan', 'admin'] as const;
+/**
+ * `scan` allows reading records and trying out filters. `admin` allows reading the service's metrics. `index` allows
+ * building and deleting columns.
+ */
+export const SCOPES = ['scan', 'admin', 'index'] as const;
 export type Scope = (typeof SCOPES)[number];
 
 /** One half of a pattern, split at its wildcards. For example, `a*b` is `['a', 'b']`. */
@@ -90,7 +93,7 @@ export const API_KEYS_MAX = 256;
 
 /** How an entry of `auth.keys` is written, for messages. */
 export const API_KEY_FORM =
-  'NAME sha256:HEX followed by any of scan, admin, stream:STREAM/TOPIC, store:STORE/PATH, ' +
+  'NAME sha256:HEX followed by any of scan, admin, index, stream:STREAM/TOPIC, store:STORE/PATH, ' +
   'broker:BROKER/TOPIC, [deny:]ACTION:STREAM/TOPIC/GROUP, separated by spaces';
 
 const NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
@@ -142,7 +145,7 @@ function readApiKey(entry: string): ApiKey | { readonly fault: string } {
     given[kind].push(pattern);
   }
   if (scopes.length === 0 && permissions.every(({ isDenied }) => isDenied)) {
-    return { fault: 'the key allows nothing: add a scope (scan, admin) or an action' };
+    return { fault: 'the key allows nothing: add a scope (scan, admin, index) or an action' };
   }
   if (scopes.includes('scan') && given.stream.length === 0) {
     return { fault: 'a key with the scope scan must list its streams: add stream:STREAM/TOPIC, or stream:*/* for all' };

@@ -34,7 +34,7 @@ const GIB = 1024 * MIB;
 /**
  * The type of a value. For example, `bytes` accepts "64 MiB", `duration` "10s" and `flag` true. `folder` and `file` are
  * absolute paths or empty. `level` (of the log), `engine` and `algorithm` (of tokens) are enums. A `secret` is a string
- * that never appears in messages, and `secrets` is a list of them.
+ * that never appears in messages, and `secrets` is a list of them. `topics` is a list of `STREAM/TOPIC` patterns.
  */
 export type KeyKind =
   | 'integer'
@@ -47,6 +47,7 @@ export type KeyKind =
   | 'flag'
   | 'engine'
   | 'algorithm'
+  | 'topics'
   | 'secret'
   | 'secrets';
 
@@ -147,6 +148,11 @@ export const CONFIG_KEYS = [
   row('auth', 'jwt_audience', 'text', '', 'required `aud` claim of tokens'),
   row('auth', 'jwt_clock_tolerance', 'duration', '30s', 'how far clocks may differ for `exp` and `nbf`', 0, 300_000),
   row('auth', 'allow_anonymous', 'flag', false, 'allow a host other than loopback without authentication'),
+  row('columns', 'enabled', 'flag', true, 'keep columns of sealed segments, to scan them faster next time'),
+  row('columns', 'memory_max', 'bytes', '64 MiB', 'size of the columns in memory, without a folder', 16 * KIB, 2 * GIB),
+  row('columns', 'folder', 'folder', '', 'absolute folder in which columns survive a restart; empty for memory'),
+  row('columns', 'folder_max', 'bytes', '1 GiB', 'size of the columns in the folder', 16 * KIB, 64 * GIB),
+  row('columns', 'forbidden_topics', 'topics', [], 'STREAM/TOPIC patterns that never get columns'),
   row('schemas', 'folder', 'folder', '', 'absolute folder of the writer schemas that filters refer to; empty for none'),
   row('catalog', 'file', 'file', '', 'absolute path of the embedded catalog; empty for none'),
   row('catalog', 'url', 'secret', '', 'postgres:// URL of a catalog that replicas share, instead of a file'),

@@ -25,7 +25,7 @@ import {
   STORES_SECTION,
   STORE_NAME_PATTERN,
 } from './keys.js';
-import { readApiKeys } from './grant.js';
+import { readApiKeys, readPattern } from './grant.js';
 import { type Scalar, readValue, shown } from './read-value.js';
 import { readStoreRoot, STORE_ROOT_FORM } from './store-text.js';
 
@@ -224,6 +224,7 @@ function freeze(
 ): Config {
   const number = (name: string): number => values.get(name) as number;
   const keys = values.get('continuation.keys') as readonly string[];
+  const forbiddenTopics = values.get('columns.forbidden_topics') as readonly string[];
   return Object.freeze({
     http: Object.freeze({
       host: values.get('http.host') as string,
@@ -268,6 +269,13 @@ function freeze(
     continuation: Object.freeze({ keys: Object.freeze(keys.map((key) => new TextEncoder().encode(key))) }),
     stores: Object.freeze(stores),
     brokers: Object.freeze(brokers),
+    columns: Object.freeze({
+      isEnabled: values.get('columns.enabled') === true,
+      memoryBytesMax: number('columns.memory_max'),
+      folder: values.get('columns.folder') as string,
+      folderBytesMax: number('columns.folder_max'),
+      forbidden: Object.freeze(forbiddenTopics.map((text) => readPattern(text)!)),
+    }),
     schemas: Object.freeze({ folder: values.get('schemas.folder') as string }),
     catalog: Object.freeze({
       file: values.get('catalog.file') as string,

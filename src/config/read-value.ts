@@ -1,6 +1,7 @@
 /** Checks one setting's value against its row in the table of keys. */
 import { isAbsolute } from 'node:path';
 import { ENGINE_CHOICES } from '../core/engine.js';
+import { readPattern } from './grant.js';
 import { CONTINUATION_KEY_BYTES_MIN, JWT_ALGORITHMS, LOG_LEVELS } from './keys.js';
 import type { KeyRow } from './keys.js';
 import { BYTES_FORM, DURATION_FORM, INTEGER_FORM, readBytes, readDuration, readInteger } from './units.js';
@@ -40,6 +41,8 @@ export function readValue(row: KeyRow, value: unknown): Scalar | { readonly faul
         : { fault: `expected one of ${ENGINE_CHOICES.join(', ')}, given ${shown(value)}` };
     case 'flag':
       return { true: true, false: false }[String(value)] ?? { fault: `expected true or false, given ${shown(value)}` };
+    case 'topics':
+      return readTopics(value);
     case 'secrets':
       return readSecrets(value, row.section === 'continuation' ? CONTINUATION_KEY_BYTES_MIN : 0);
   }
@@ -59,11 +62,26 @@ function bounded(
   return value;
 }
 
-function readSecrets(value: unknown, bytesMin: number): readonly string[] | { readonly fault: string } {
+/** A variable gives a list as text with commas. */
+function readList(value: unknown): readonly string[] | { readonly fault: string } {
   const list = typeof value === 'string' ? (value === '' ? [] : value.split(',').map((item) => item.trim())) : value;
   if (!Array.isArray(list) || !list.every((item): item is string => typeof item === 'string' && !item.includes(','))) {
     return { fault: 'expected a list of strings that contain no commas' };
   }
+  return list;
+}
+
+function readTopics(value: unknown): readonly string[] | { readonly fault: string } {
+  const list = readList(value);
+  const wrong = 'fault' in list ? undefined : list.find((item) => readPattern(item) === undefined);
+  return wrong === undefined
+    ? list
+    : { fault: `expected STREAM/TOPIC, such as shop/cards or */cards, given ${shown(wrong)}` };
+}
+
+function readSecrets(value: unknown, bytesMin: number): readonly string[] | { readonly fault: string } {
+  const list = readList(value);
+  if ('fault' in list) return list;
   const short = list.findIndex((item) => Buffer.byteLength(item) < bytesMin);
   if (short >= 0) return { fault: `entry ${short} is shorter than ${bytesMin} bytes: use a longer key` };
   return list;

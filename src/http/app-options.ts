@@ -5,6 +5,7 @@ import type { Catalog } from '../catalog/catalog.js';
 import type { Config } from '../config/config.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { EngineName } from '../core/engine.js';
+import type { ColumnIndex } from '../keeper/column-index.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
 import type { GroupWatch } from '../run/group-watch.js';
@@ -53,6 +54,7 @@ export interface AppOptions {
   readonly groupWatch: GroupWatch | undefined;
   /** A function, because the routes are built before the runner exists (`service.ts` explains why). */
   readonly runner: () => Runner;
+  readonly index: () => ColumnIndex;
   /** Answers `/readyz`: true if the workers are up and have run a slice, and the service isn't shutting down. */
   readonly isReady: () => boolean;
 }

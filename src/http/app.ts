@@ -22,12 +22,14 @@ import { KnownPaths } from './known-paths.js';
 import { faultPlace } from './log.js';
 import { openApiOptions, securityOf, SHARED_SCHEMAS } from './openapi.js';
 import { CATALOG_SCHEMAS } from './openapi-catalog.js';
+import { INDEX_SCHEMAS } from './openapi-index.js';
 import { registerDocumentPage } from './openapi-page.js';
 import { problemOfError, replyWithProblem } from './problem-reply.js';
 import { registerCatalogRoutes } from './routes-catalog.js';
 import { registerFilterRoutes } from './routes-filters.js';
 import { registerConsumerRoutes } from './routes-consumers.js';
 import { registerGroupRoutes } from './routes-groups.js';
+import { registerIndexRoutes } from './routes-index.js';
 import { registerOperationRoutes } from './routes-operations.js';
 import { registerScanRoute } from './routes-scan.js';
 import { registerStatusRoute } from './routes-status.js';
@@ -81,7 +83,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   app.setValidatorCompiler(() => (value: unknown) => ({ value }));
   app.setSerializerCompiler(() => (data: unknown) => JSON.stringify(data));
   app.decorateRequest('trace', null as unknown as RequestTrace);
-  for (const schema of [...SHARED_SCHEMAS, ...CATALOG_SCHEMAS]) app.addSchema(schema);
+  for (const schema of [...SHARED_SCHEMAS, ...CATALOG_SCHEMAS, ...INDEX_SCHEMAS]) app.addSchema(schema);
 
   app.addHook('onRoute', (route) => paths.add(route));
   app.addHook('onRequest', async (request, reply) => {
@@ -123,6 +125,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   registerGroupRoutes(app, options);
   registerConsumerRoutes(app, options);
   registerStatusRoute(app, options);
+  registerIndexRoutes(app, options);
   registerOperationRoutes(app, options);
   await registerDocumentPage(app, NOTHING_HERE);
   await app.ready();

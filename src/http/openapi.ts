@@ -68,6 +68,7 @@ const TAGS = {
   'Saved filters': 'Keep filters and their revisions. Requires a catalog.',
   Groups: 'Manage consumer groups and their filters. Requires a catalog.',
   Offsets: 'Track how far a group has read. Requires a catalog.',
+  Columns: 'Manage the columns that make repeated scans of stored logs fast.',
   Service: 'Health, metrics and capabilities.',
 } as const;
 
@@ -214,7 +215,8 @@ export const serviceRouteSchemas = tagged('Service', {
   getOpenApi: get('Get this OpenAPI document', 'The document.', DOCUMENT_REPLY),
 });
 
-function post(summary: string, description: string, body: NamedSchema, reply: object): object {
+/** Describes a route with a body. */
+export function post(summary: string, description: string, body: NamedSchema, reply: object): object {
   return {
     summary,
     description,

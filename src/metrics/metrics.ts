@@ -11,7 +11,7 @@ import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom
 import type { EngineName } from '../core/engine.js';
 import type { GaugeSeries } from './group-figures.js';
 import { metricRows, METRICS, SHARD_LABELS_MAX } from './table.js';
-import type { MetricName, MetricRow, RouteLabel } from './table.js';
+import type { BlockMaker, BlockRemoval, MetricName, MetricRow, RouteLabel } from './table.js';
 
 /** Prefix of every metric of the table. */
 export const METRIC_PREFIX = 'winnow_';
@@ -36,6 +36,14 @@ export interface SliceFigures {
   readonly filterCacheHits: number;
   readonly filterCacheMisses: number;
   readonly sliceMs: number;
+}
+
+/** What a slice did with columns; the report that workers return has this shape. */
+export interface ColumnFigures {
+  readonly used: readonly unknown[];
+  readonly wanted: readonly unknown[];
+  readonly recordsSkipped: number;
+  readonly bytesSkipped: number;
 }
 
 /** Values that are read at each scrape rather than updated as they change. */
@@ -102,6 +110,34 @@ export class Metrics {
     this.add('filter_cache_total', { result: 'miss' }, figures.filterCacheMisses);
     if (figures.filterCacheMisses === 0) return;
     for (const dialect of dialects) this.observe('filter_compile_seconds', { dialect }, figures.compileMs);
+  }
+
+  recordColumnUse({ used, wanted, recordsSkipped, bytesSkipped }: ColumnFigures): void {
+    this.add('column_lookups_total', { result: 'hit' }, used.length);
+    this.add('column_lookups_total', { result: 'miss' }, wanted.length);
+    this.add('column_saved_records_total', {}, recordsSkipped);
+    this.add('column_saved_bytes_total', {}, bytesSkipped);
+  }
+
+  recordBlockBuilt(by: BlockMaker): void {
+    this.add('column_builds_total', { by }, 1);
+  }
+
+  recordBackgroundBuild(ms: number): void {
+    this.add('column_background_seconds_total', {}, ms / 1000);
+  }
+
+  recordBlockRemoved(reason: BlockRemoval): void {
+    this.add('column_removals_total', { reason }, 1);
+  }
+
+  recordColumnDiskFault(): void {
+    this.add('column_disk_faults_total', {}, 1);
+  }
+
+  noteBlocksKept(blocks: number, bytes: number): void {
+    this.gauges.get('column_blocks')!.set(blocks);
+    this.gauges.get('column_bytes')!.set(bytes);
   }
 
   /** Counts one finished page. */

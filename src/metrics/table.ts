@@ -29,6 +29,7 @@ export const ROUTE_LABELS = [
   'acks',
   'members',
   'operations',
+  'index',
   'capabilities',
   'livez',
   'readyz',
@@ -45,6 +46,12 @@ export const OUTCOME_LABELS = ['ok', ...Object.keys(ERROR_CATALOGUE), 'client_go
 const RECORD_OUTCOME_LABELS = ['matched', 'rejected', 'unevaluated', 'dropped'] as const;
 const STAGE_LABELS = ['read', 'decode', 'evaluate', 'encode'] as const;
 const PARTITION_LABELS = { stream: [], topic: [], group: [], partition: [] } as const;
+
+/** Why a block of columns was built, and why one was removed. */
+const BLOCK_MAKERS = ['scan', 'background', 'request'] as const;
+const BLOCK_REMOVALS = ['displaced', 'gone', 'stale', 'dropped', 'unwritten'] as const;
+export type BlockMaker = (typeof BLOCK_MAKERS)[number];
+export type BlockRemoval = (typeof BLOCK_REMOVALS)[number];
 
 /** Shards with a series of their own; the next ones share `other`. A series costs about 100 bytes a scrape. */
 export const SHARD_LABELS_MAX = 64;
@@ -94,6 +101,15 @@ export const METRICS = {
     },
   ),
   filter_cache_total: counter('Hits and misses of the cache of compiled filters', { result: ['hit', 'miss'] }),
+  column_lookups_total: counter('Blocks of columns that slices used or missed', { result: ['hit', 'miss'] }),
+  column_saved_records_total: counter('Records that columns rejected without evaluation'),
+  column_saved_bytes_total: counter('Frame bytes of the records that columns rejected'),
+  column_blocks: gauge('Blocks of columns that are kept'),
+  column_bytes: gauge('Space that the blocks of columns take'),
+  column_builds_total: counter('Blocks of columns built, kept or not', { by: BLOCK_MAKERS }),
+  column_background_seconds_total: counter('Time that workers spent on background builds'),
+  column_removals_total: counter('Blocks of columns removed', { reason: BLOCK_REMOVALS }),
+  column_disk_faults_total: counter('Failures to write or delete in the folder of columns'),
   catalog_reads_total: counter('Catalog calls made by scans', {
     kind: ['confirmation', 'lookup'],
     outcome: ['ok', 'refused', 'failed'],

@@ -53,7 +53,7 @@ import { type ScanMeans, type ScanSignals, sharedCopyOf } from './slice-driver.j
 import { TopicPartitions } from './topic-partitions.js';
 import { runWatch, type WatchTaskOf } from './watch-run.js';
 
-export interface RunnerOptions extends Pick<ScanMeans, 'pageMemory'> {
+export interface RunnerOptions extends Pick<ScanMeans, 'pageMemory' | 'onSlice'> {
   readonly pool: Pick<TaskPool, 'run'>;
   readonly admission: Admission;
   readonly metrics: RunMetrics;
@@ -286,12 +286,12 @@ export class Runner {
     gone: AbortSignal,
     start: (means: ScanMeans, signals: ScanSignals) => Promise<T>,
   ): Promise<T> {
-    const { admission, clock, pool, metrics, pageMemory } = this.options;
+    const { admission, clock, pool, metrics, pageMemory, onSlice } = this.options;
     const stop = new AbortController();
     const onGone = (): void => stop.abort();
     gone.addEventListener('abort', onGone, { once: true });
     if (gone.aborted || this.stopped.aborted) stop.abort();
-    const means = { pool, turns: admission.turns, metrics, clock, pageMemory, sent: this.sent };
+    const means = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, sent: this.sent };
     const run = start(means, { gone, stop: stop.signal });
     this.running.set(stop, run);
     try {

@@ -110,6 +110,7 @@ class ScanRun {
   private async slice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
     const { driver, piece, pageHolder } = this;
     const reply = await driver.run<SliceReply>({ ...driver.first, state, piece, pageHolder });
+    if (reply !== null && 'ok' in reply) this.means.onSlice?.(this.scan, driver.first, reply.ok.columns);
     if (reply === null || !('refusal' in reply)) return reply;
     const detail = 'All workers are busy. Try again later.';
     return { problem: { code: 'capacity_exhausted', detail, retry_after_s: reply.refusal.retryAfterS } };

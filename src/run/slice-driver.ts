@@ -16,11 +16,13 @@ import type { PageMemory } from '../core/page-memory.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../scan/spec.js';
 import {
+  type BlockTask,
   CONTROL_CANCEL,
   CONTROL_CELLS,
   type InlineBytes,
   type PageOut,
   type SliceBounds,
+  type SliceReply,
   type SliceTask,
   type WatchTask,
   type WorkerReply,
@@ -58,6 +60,8 @@ export interface ScanMeans {
   readonly clock: Clock;
   readonly pageMemory?: PageMemory | undefined;
   readonly sent?: Pick<SentIdentities, 'note'>;
+  /** Called after each slice of a scan, with what the slice did with columns. */
+  readonly onSlice?: ((scan: PlannedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
 }
 
 /** The two ways to stop a run from outside. */
@@ -78,7 +82,7 @@ export interface SliceDriver {
    * disconnected during the wait. By default the wait has no limit: a slice past the deadline still has pages to close.
    */
   run<T>(
-    task: SliceTask | WatchTask,
+    task: SliceTask | WatchTask | BlockTask,
     waitEndsAtMs?: number,
   ): Promise<WorkerReply<T> | { readonly refusal: GateRefusal } | null>;
 }
@@ -99,7 +103,7 @@ export async function driveSlices<Result>(
   const compileMs = compileMsOf(scan.spec);
   const driver: SliceDriver = {
     first: firstSliceTask(scan),
-    async run<T>(task: SliceTask | WatchTask, waitEndsAtMs = Infinity) {
+    async run<T>(task: SliceTask | WatchTask | BlockTask, waitEndsAtMs = Infinity) {
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs };
       const turn = await enterGate(turns, ask, clock, signals.gone);
       if (turn === null || 'refusal' in turn) return turn;
