@@ -4,12 +4,13 @@ import { SCAN_EXAMPLE } from './openapi-examples.js';
 import { type NamedSchema, objectReply, post, PROBLEMS, tagged } from './openapi.js';
 
 const { v, source, partition_id, filters } = SCAN_EXAMPLE;
-const SIZE = { segments: 2, blocks: 1024, bytes: 8_552_448 };
+const SIZE = { segments: 1, blocks: 1, bytes: 2088 };
+const SEGMENT = { store: 'data', path: 'changes.ndjson', sealed: true };
 const STATUS = { mode: 'memory', ...SIZE, bytes_max: 67_108_864, builds_waiting: 0, topics: [{ ...source, ...SIZE }] };
-const BUILT = { stop: 'done', ...SIZE, records: 2_728_000, segments_skipped: 1 };
+const BUILT = { stop: 'done', ...SIZE, records: 2, segments_skipped: 0 };
 
 export const INDEX_SCHEMAS: readonly NamedSchema[] = [
-  { ...IndexBuildRequestSchema, examples: [{ v, source, partition_id, store: 'data', filters }] },
+  { ...IndexBuildRequestSchema, examples: [{ v, source, partition_id, segments: [SEGMENT], filters }] },
   IndexBuiltSchema,
   IndexSizeSchema,
   IndexStatusSchema,

@@ -1,6 +1,7 @@
 /** Compares what the documentation says about permissions and tokens with a running service. */
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { SCOPES } from '../../src/config/grant.js';
 import { LIST_PAGE_MAX } from '../../src/core/catalog-limits.js';
 import { LIST_PAGE_DEFAULT } from '../../src/http/catalog-request.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
@@ -52,7 +53,7 @@ it('asks for the permissions that docs/groups.md lists for each route', async ()
   const asked = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods)
       .map(([method, { security }]) => [`${method.toUpperCase()} ${path}`, security.flatMap(({ caller }) => caller)])
-      .filter(([, scopes]) => scopes!.length > 0 && !scopes!.includes('scan') && !scopes!.includes('admin')),
+      .filter(([, scopes]) => scopes!.length > 0 && !SCOPES.some((scope) => scopes!.includes(scope))),
   ) as [string, string[]][];
   expect(asked.length).toBeGreaterThan(15);
   const sorted = (entries: Iterable<[string, readonly string[]]>): object =>

@@ -5,7 +5,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { EXAMPLE_FILTER, SCAN_EXAMPLE } from '../../src/http/openapi-examples.js';
 import { newCatalog } from '../support/catalog.js';
-import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';
+import {
+  ask,
+  framesOfText,
+  LATER_WORKER,
+  serviceWith,
+  stopServices,
+  type TestService,
+} from '../support/http-service.js';
 import { examplePath } from '../support/openapi-requests.js';
 
 interface Media {
@@ -35,7 +42,11 @@ beforeAll(async () => {
   );
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
-  service = await serviceWith({ WINNOW_SCHEMAS_FOLDER: folder, WINNOW_STORES_DATA: folder }, { catalog });
+  service = await serviceWith(
+    { WINNOW_SCHEMAS_FOLDER: folder, WINNOW_STORES_DATA: folder },
+    { catalog, workerUrl: LATER_WORKER },
+  );
+  writeFileSync(join(folder, 'changes.ndjson'), SCAN_EXAMPLE.segments[0]!.bytes, 'base64');
   document = (await send('GET', '/openapi.json')) as typeof document;
 });
 afterAll(async () => {
@@ -87,6 +98,7 @@ it('every route answers its first example request with its example reply', async
   await check('removeGroupFilter', 'resetOffset');
   await send('PUT', '/v1/groups/orbit/changes/old%20dashboard', {});
   await check('deleteGroup');
+  await check('buildIndex', 'getIndex', 'dropIndex');
 
   // These replies are too long to show, so their examples are excerpts.
   expect([...unchecked.keys()]).toEqual(['getMetrics', 'getStats', 'getOpenApi']);

@@ -6,6 +6,7 @@ import { VERSION } from '../../src/core/version.js';
 import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../src/wire/msgpack.js';
 import { newCatalog } from '../support/catalog.js';
 import { saveWhatExamplesSpeakOf } from '../support/catalog-examples.js';
+import { newFolder, removeFolders, writeUnder } from '../support/column-store.js';
 import { ask, serviceWith, stat, stopServices, type Reply, type TestService } from '../support/http-service.js';
 import { examplePath } from '../support/openapi-requests.js';
 
@@ -39,13 +40,16 @@ let document: OpenApi;
 beforeAll(async () => {
   const opened = await newCatalog();
   remove = opened.remove;
-  service = await serviceWith({ WINNOW_STORES_DATA: import.meta.dirname }, { catalog: opened.catalog });
+  const store = newFolder();
+  writeUnder(store, 'changes.ndjson', '{}\n');
+  service = await serviceWith({ WINNOW_STORES_DATA: store }, { catalog: opened.catalog });
   await saveWhatExamplesSpeakOf(service);
   document = JSON.parse((await ask(service, { method: 'GET', path: '/openapi.json' })).text) as OpenApi;
 });
 afterAll(async () => {
   await stopServices();
   await remove();
+  removeFolders();
 });
 
 it('names the version and the license of the package', () => {
@@ -90,6 +94,8 @@ it('has every route of the contract that is built', () => {
       '/v1/filters/preview',
       '/v1/filters/test',
       '/v1/filters/validate',
+      '/v1/index',
+      '/v1/index/build',
       '/v1/scan',
       '/v1/schemas',
     ].toSorted(),
@@ -169,7 +175,7 @@ it('its examples run as they stand, in both encodings, and every reply is what t
   for (const { path, method, operation, bodies } of operations()) {
     for (const body of bodies) {
       for (const [type, { schema }] of Object.entries(operation.responses['200']!.content!)) {
-        for (const encoding of body === undefined ? ['none'] : ['json', 'msgpack']) {
+        for (const encoding of body === undefined ? ['json'] : ['json', 'msgpack']) {
           const reply = await ask(service, {
             method,
             path,

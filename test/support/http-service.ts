@@ -7,6 +7,7 @@ import { startService, type Service } from '../../src/service.js';
 
 /** The compiled workers: `npm test` builds before it runs. */
 export const REAL_WORKER = new URL('../../dist/workers/scan-worker.js', import.meta.url);
+export const LATER_WORKER = new URL('../../dist/test/support/later-worker.js', import.meta.url);
 export const FAULTY_WORKER = new URL('../../dist/test/support/faulty-worker.js', import.meta.url);
 export const SCRIPTED_WORKER = new URL('../../dist/test/support/scripted-worker.js', import.meta.url);
 
