@@ -37,7 +37,6 @@ await compare('orbit json', orbitInCodec('json'), 30_000, {
   'headers only': ORBIT_GROUPS.find(({ name }) => name === 'thruster-alarms')!.filter,
   'four groups': ORBIT_GROUPS.map(({ filter }) => filter),
   '16 filters': SIXTEEN,
-  '16 equality filters': equalityFilters().slice(0, 16),
   '1,000 equality filters': equalityFilters(),
 });
 console.log(toMarkdown(results));

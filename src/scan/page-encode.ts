@@ -100,13 +100,13 @@ export function encodePage(
 
 function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Record<string, unknown> {
   if (page.form === 'count') return {};
-  const at = Array.from({ length: page.recordCount }, (_, i) => i);
-  const offsets = at.map((i) => page.offset(i));
+  const offsets: number[] = [];
+  for (let at = 0; at < page.recordCount; at += 1) offsets.push(page.offset(at));
   if (page.form === 'offsets') return { offsets };
-  const records = at.map((i) => {
+  const records = offsets.map((offset, i) => {
     const hasPayload = page.form === 'records';
     const [start, end] = [page.position(i), page.position(i + 1)];
-    return recordObject(REPLY_FORMATS[format], spec.encoding, offsets[i]!, page.bytes, start, end, hasPayload);
+    return recordObject(REPLY_FORMATS[format], spec.encoding, offset, page.bytes, start, end, hasPayload);
   });
   return { records };
 }

@@ -59,7 +59,7 @@ describe('filters judged in batches', () => {
   });
 
   it('tell apart lengths that differ by 256, and more than 16 paths', () => {
-    const filters = Array.from({ length: 20 }, (_, at) => laser(pred(`p${at}`, 'eq', text('x'))));
+    const filters = Array.from({ length: 20 }, (_, at) => laser(pred(`p${at}`, 'ne', text('x'))));
     const payloads = filters.flatMap((_, at) => [`{"p${at}":"x"}`, `{"p${at}":"${'x'.repeat(257)}"}`]);
     expect(new Set(waysOf(filters, payloads).flat())).toEqual(new Set(['selected', 'rejected']));
   });
@@ -113,9 +113,16 @@ describe('filters judged in batches', () => {
   });
 
   it('leave filters to the index if it tells them apart by many values', () => {
-    const filters = Array.from({ length: ROW_LITERALS_MAX + 1 }, (_, at) => laser(pred('a', 'eq', long(at))));
+    const filters = Array.from({ length: ROW_LITERALS_MAX + 1 }, (_, at) =>
+      laser({ all: [pred('a', 'eq', long(at)), { absent: 'b' }] }),
+    );
     expect(new Set(waysOf(filters, ['{"a":3}'])[0])).toEqual(new Set(['index']));
     expect(waysOf(filters.slice(1), ['{"a":3}'])[0]).not.toContain('index');
+  });
+
+  it('leave filters to the index if each is just one equality', () => {
+    const filters = [1, 2].map((value) => laser(pred('a', 'eq', long(value))));
+    expect(waysOf(filters, ['{"a":1}'])).toEqual([['index', 'index']]);
   });
 
   it('leave filters to the index once the image is full, and store a shared condition once', () => {

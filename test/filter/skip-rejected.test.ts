@@ -65,7 +65,8 @@ describe('passing over rows', () => {
         () => compileLaser(randomFilter(random), { strict: true, regex: cachedRegexEngine }).lowered,
       );
       // The kernel rejects for these without an evaluation.
-      const isBatched = filters.filter(({ root }) => !readsHeaders(root)).length >= ROW_FILTERS_MIN;
+      const readers = filters.filter(({ root }) => !readsHeaders(root));
+      const isBatched = readers.length >= ROW_FILTERS_MIN && readers.some(({ root }) => root.node === 'all');
       const wanted = compileProgram(filters, programInputs(cachedRegexEngine, DEFAULT_LIMITS));
       const program = compileProgram(filters, programInputs(cachedRegexEngine, DEFAULT_LIMITS, kernel));
       for (const filter of filters.keys()) {

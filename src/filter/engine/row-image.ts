@@ -9,7 +9,7 @@ import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../core/path.js';
 import { ROW_FILTERS_MAX, ROW_FILTERS_MIN, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from '../../core/row-limits.js';
 import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, readsHeaders, readsPayload } from '../ir.js';
-import { type Equality, equalitiesOf, literalKey } from './equality.js';
+import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource } from './record.js';
 import { conditionWords } from './row-conditions.js';
@@ -50,7 +50,8 @@ export function rowImage(
     ([, { codec, root }]) => codec === 'json' && readsPayload(root) && !readsHeaders(root),
   );
   const judge = readers.length < ROW_FILTERS_MIN ? undefined : payloadOf(readers[0]![1]).values.rowJudge;
-  if (judge === undefined) return null;
+  // If every filter is just one equality, the index alone finds their matches.
+  if (judge === undefined || readers.every(([, { root }]) => equalityOf(root) !== undefined)) return null;
   const isToldApart = toldApart(readers.map(([, filter]) => equalitiesOf(filter).onPayload));
   const writer = new ImageWriter();
   for (const [index, filter] of readers.filter((_, at) => !isToldApart[at]).slice(0, ROW_FILTERS_MAX)) {
