@@ -54,6 +54,8 @@ async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOp
     trace.outcome = await options.runner().scan(prepared, keeper, trace.gone).catch(reported(prepared));
     if (keeper.body === undefined) return reply.hijack();
     cutWhenNotTaken(reply.raw, options.config.http.replyTimeoutMs, () => trace.cut());
+    // Fastify doesn't recognize bytes in shared memory, and would encode them as a JSON object.
+    reply.serializer((bytes) => bytes);
     return reply.type(form.type).send(Buffer.from(keeper.body.buffer, keeper.body.byteOffset, keeper.body.byteLength));
   } finally {
     slot.release();

@@ -10,6 +10,7 @@ import {
   ask,
   eventually,
   FAULTY_WORKER,
+  framesOfText,
   open,
   scanBody,
   script,
@@ -93,6 +94,13 @@ describe.each([SINGLE, FRAMES])('with %s', (accept) => {
     expect(memory.heldCount).toBe(2);
     socket.destroy();
   });
+});
+
+it.each(['application/json', 'application/x-ndjson'])('a shared page is sent unchanged as %s', async (accept) => {
+  const { text, headers } = await ask(service, { headers: headersFor(accept), body: bodyOf('é', 30) });
+  const records = framesOfText(text).flatMap((frame) => (frame['records'] ?? []) as { payload: string }[]);
+  expect(headers['content-type']).toBe(accept);
+  expect(records.map(({ payload }) => Buffer.from(payload, 'base64').toString())).toEqual(Array(30).fill(line('é')));
 });
 
 it.each(['dies', 'hangs'])('the pages of a worker that %s are freed', async (topic) => {
