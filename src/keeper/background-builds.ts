@@ -104,7 +104,6 @@ export class BackgroundBuilds {
     // A problem, such as a file that is gone, is for the next scan to report.
     const made = 'ok' in reply && queue === this.queue ? reply.ok.made : undefined;
     if (made !== undefined) await keeper.keep(made, build.file, 'background', build.readBeforeAt);
-    queue.noteBuilt(build);
     this.running = 0;
   }
 }

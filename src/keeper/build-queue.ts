@@ -25,7 +25,6 @@ export interface BuildOrder {
 }
 
 export interface QueuedBuild extends BuildOrder {
-  readonly key: string;
   /** The read that queued it, and the one before. */
   readonly readAt: Moment;
   readonly readBeforeAt: Moment;
@@ -63,7 +62,7 @@ export class BuildQueue {
       this.planBytes += spec.byteLength;
     }
     this.holders.set(spec, holders + 1);
-    this.builds.set(key, { ...order, key, readAt, readBeforeAt });
+    this.builds.set(key, { ...order, readAt, readBeforeAt });
   }
 
   /** Takes the oldest build that is still useful, and discards those before it. */
@@ -71,14 +70,15 @@ export class BuildQueue {
     for (const [key, build] of this.builds) {
       this.builds.delete(key);
       this.release(build.task.spec);
-      if (isUseful(build)) return build;
+      if (!isUseful(build)) continue;
+      this.backOff(key);
+      return build;
     }
     return undefined;
   }
 
-  /** Call it when a build has ended, well or not. */
-  noteBuilt(build: QueuedBuild): void {
-    const reads = this.reads.get(build.key);
+  private backOff(key: string): void {
+    const reads = this.reads.get(key);
     if (reads === undefined) return;
     reads.count = 0;
     reads.needed = Math.min(2 * reads.needed, COLD_READS_MAX);
