@@ -13,7 +13,7 @@ import { orbitDataset } from './datasets/orbit.js';
 import { writeSegmentFile } from './datasets/write.js';
 import { spreadOf } from './harness.js';
 import { PageReader } from './macro/loads.js';
-import { ScanClient } from './macro/scan-client.js';
+import { PageClient } from './macro/page-client.js';
 import { LOG } from './macro/services.js';
 import { usageOf } from './process-usage.js';
 import { type ServiceProcess, startService } from './service-process.js';
@@ -23,7 +23,7 @@ const COLUMNS = ['p50', 'p99', 'CPU a page', 'of that, main thread'];
 
 interface Side {
   readonly service: ServiceProcess;
-  readonly client: ScanClient;
+  readonly client: PageClient;
   readonly reader: PageReader;
 }
 
@@ -61,7 +61,7 @@ async function round(pages: number): Promise<number[][]> {
   try {
     for (const main of [undefined, ...others.map((other) => join(other, 'dist/src/cli/main.js'))]) {
       const service = await startService({ WINNOW_STORES_DATA: folder, WINNOW_POOL_WORKERS: '1' }, [], main);
-      const client = new ScanClient(service.address);
+      const client = new PageClient(service.address);
       sides.push({ service, client, reader: new PageReader(client) });
     }
     await timePages(sides, pages / 2);

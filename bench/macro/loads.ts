@@ -38,13 +38,13 @@ export function inlineBody(scale: number): {
 
 /** Pages of a thousand records, one request each, from one continuation to the next over the log again and again. */
 export class PageReader {
-  private readonly client: ScanClient;
+  private readonly client: Pick<ScanClient, 'post'>;
   private readonly filters = [filterEntry(selectivityFilter(100))];
   private start: unknown = 'first';
   /** The latest page. */
   page: ReplyFrame = {};
 
-  constructor(client: ScanClient) {
+  constructor(client: Pick<ScanClient, 'post'>) {
     this.client = client;
   }
 

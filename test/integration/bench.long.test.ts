@@ -59,6 +59,11 @@ it('two builds are compared in turn', async () => {
   ).toEqual(['| tiny records (kernel)', '| tiny records (walker)']);
 });
 
+it('the pages of two builds are compared', async () => {
+  const { out } = await runBuilt([join(DIST, 'bench/compare-pages.js'), ROOT, '--rounds', '1', '--pages', '4']);
+  expect(out).toMatch(/^\| ratio \| \d+\.\d\d /m);
+});
+
 it('a case is profiled', async () => {
   const args = ['document records', '--engine', 'walker', '--seconds', '0.1'];
   const { out } = await runBuilt([join(DIST, 'bench/profile.js'), ...args]);
