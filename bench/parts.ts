@@ -6,6 +6,7 @@ import type { Figure } from './figures.js';
 import { type Case, type CaseResult, measure } from './harness.js';
 import { kafkaPart } from './kafka.js';
 import { CATALOG_FIGURES, catalogFigures } from './macro/catalog-figures.js';
+import { columnsPart } from './macro/column-cases.js';
 import { scanCases } from './macro/scan-cases.js';
 import { serviceFigures } from './macro/service-figures.js';
 import { Services } from './macro/services.js';
@@ -51,6 +52,7 @@ export function partsAt(scale: number): Part[] {
     ...casesAt(scale).map(casePart),
     ...ENGINES.map((engine) => tenantPart(engine, scale)),
     ...ENGINES.map((engine) => servicePart(engine, scale)),
+    columnsPart(scale),
     kafkaPart(scale),
     catalogPart(scale),
   ];

@@ -6,11 +6,11 @@ import { selectivityFilter } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { segmentBytes } from '../datasets/write.js';
 import { framesSide } from '../frames.js';
-import { type Case, Checksum, type Engine, once, type Side } from '../harness.js';
+import { type Case, type Engine, once, type Side } from '../harness.js';
 import { ENGINES } from '../programs.js';
 import { processNanoseconds } from '../process-usage.js';
 import type { ServiceProcess } from '../service-process.js';
-import { framesToEnd, scanBody, ScanClient } from './scan-client.js';
+import { scanBody, ScanClient, checksumOf } from './scan-client.js';
 import { LOG, type Services } from './services.js';
 
 /** Scans that run at once in the scaling case: two for each worker of the larger service. */
@@ -109,12 +109,4 @@ function httpSide(name: string, service: ServiceProcess, scans: number, entry: o
 /** The side, timed by what its service takes of the processors. */
 function byProcessor({ pid }: ServiceProcess, side: Side): Side {
   return { ...side, now: () => processNanoseconds(pid) };
-}
-
-function checksumOf(reply: Buffer): number {
-  const checksum = new Checksum();
-  for (const { records } of framesToEnd(reply)) {
-    for (const offset of records?.offsets ?? []) checksum.add(offset);
-  }
-  return checksum.value;
 }

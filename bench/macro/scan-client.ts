@@ -3,6 +3,7 @@
  */
 import { Agent, request } from 'node:http';
 import { decodeMsgpackFrames, encodeMsgpack } from '../../src/wire/msgpack.js';
+import { Checksum } from '../harness.js';
 
 /** What the measurements look at in a frame of a reply. */
 export interface ReplyFrame {
@@ -84,4 +85,13 @@ export function scanBody(parts: Record<string, unknown>): Uint8Array {
     pages: 10_000,
     ...parts,
   });
+}
+
+/** The checksum of the offsets in a reply for {@link framesToEnd}. */
+export function checksumOf(reply: Buffer): number {
+  const checksum = new Checksum();
+  for (const { records } of framesToEnd(reply)) {
+    for (const offset of records?.offsets ?? []) checksum.add(offset);
+  }
+  return checksum.value;
 }

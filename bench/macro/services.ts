@@ -1,5 +1,6 @@
 /**
  * The services and the log that the end-to-end measurements share: each is made when the first one asks for it.
+ * They keep no columns, so every scan reads every record.
  *
  * Invariant: the services and the folder made here are gone after `close`.
  */
@@ -50,6 +51,7 @@ export class Services {
         WINNOW_STORES_DATA: this.folder(),
         WINNOW_POOL_WORKERS: String(workers),
         WINNOW_POOL_ENGINE: engine,
+        WINNOW_COLUMNS_ENABLED: 'false',
       };
       service = startService(settings, this.nodeArguments);
       this.running.set(key, service);
@@ -65,6 +67,7 @@ export class Services {
         WINNOW_STORES_DATA: this.folder(),
         WINNOW_POOL_WORKERS: '1',
         WINNOW_POOL_ENGINE: engine,
+        WINNOW_COLUMNS_ENABLED: 'false',
         WINNOW_CATALOG_FILE: join(this.folder(), `${engine}.db`),
       },
       this.nodeArguments,

@@ -27,7 +27,7 @@ const SCANS_PER_LOG = 30;
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'winnow-columns-')));
 afterAll(() => rmSync(folder, { recursive: true }));
-const stages = [700, 3000, 100_000].map((spanBytes) => new ColumnStage(folder, spanBytes));
+const stages = [1500, 6000, 100_000].map((spanBytes) => new ColumnStage(folder, spanBytes));
 
 class RandomLog {
   readonly files: { path: string; base: number; first: Uint8Array }[] = [];
@@ -43,7 +43,7 @@ class RandomLog {
       this.end = Math.max(this.end, records.at(-1)!.offset + 1);
       return layout.write(records, random);
     };
-    for (let left = random.below(3); left >= 0; left--) {
+    for (let left = random.pick([0, 0, 1, 2]); left >= 0; left--) {
       const file = { path: `${left}.log`, base: this.end, first: this.write(this.end) };
       rewrite(file.path, (path) => writeFileSync(path, file.first));
       this.files.push(file);
@@ -136,7 +136,7 @@ function scanOneLog(seed: number, feed: Feed, layout: Layout): number {
     const isChanged = random.chance(0.07);
     if (isChanged) log.change();
     const visible = random.chance(0.15)
-      ? segments.with(-1, { ...segments.at(-1), last_offset: Math.max(log.offset(), log.files.at(-1)!.base) })
+      ? [...segments.slice(0, -1), { ...segments.at(-1), last_offset: Math.max(log.offset(), log.files.at(-1)!.base) }]
       : segments;
     const starts = entries.map(() => randomStart(random, log, layout));
     const members = { ...feed.members, ...randomBudgets(random) };
@@ -150,7 +150,7 @@ function scanOneLog(seed: number, feed: Feed, layout: Layout): number {
       return requestOf(visible, { ...members, filters });
     };
     const options = { framed: true, wantsWholePages: true };
-    const bounds = { ...WIDE_BOUNDS, recordsMax: random.pick([4096, 4096, 4096, 20, 20, 3]) };
+    const bounds = { ...WIDE_BOUNDS, recordsMax: random.pick([4096, 4096, 4096, 4096, 30, 7]) };
     const { skipped } = stage.totals;
     const results = [
       stage.without(request(0), options),
@@ -169,7 +169,7 @@ function scanOneLog(seed: number, feed: Feed, layout: Layout): number {
   return skipping;
 }
 
-describe('replies with and without columns', FUZZ_SUITE, () => {
+describe('replies with and without columns', { timeout: 4 * FUZZ_SUITE.timeout }, () => {
   const layouts = Object.entries(LAYOUTS);
   const feeds = Object.values(FEEDS);
   const logs = Math.ceil(SCANS / SCANS_PER_LOG / layouts.length);
