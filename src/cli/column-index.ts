@@ -47,7 +47,7 @@ export function register(program: Command): void {
     serviceCommand(parent, 'build', 'build the columns that a filter or a group reads')
       .argument('<stream>')
       .argument('<topic>')
-      .requiredOption('--store <name>', 'store that has the topic')
+      .requiredOption('--store <name>', 'store that has the partitions; for a single file, use POST /v1/index/build')
       .requiredOption('--partition <ids>', 'the partitions, such as 0 or 0,1,2')
       .option('--filter <file>', 'filter document (JSON), - for standard input')
       .addOption(new Option('--group <name>', "use this group's filter").conflicts('filter'))
@@ -61,8 +61,8 @@ export function register(program: Command): void {
     withService('index build', options, (access) => build(access, { stream, topic }, options)),
   );
   serviceCommand(parent, 'drop', 'delete the columns of a topic, of a stream, or all')
-    .argument('[stream]')
-    .argument('[topic]')
+    .argument('[stream]', 'exact name; default: all streams')
+    .argument('[topic]', 'exact name; default: all topics of the stream')
     .action((stream: Name, topic: Name, options: ServiceArguments) =>
       withService('index drop', options, async ({ connection, output }) => {
         const query = new URLSearchParams();
@@ -70,6 +70,10 @@ export function register(program: Command): void {
         if (topic !== undefined) query.set('topic', topic);
         const size = await connection.askAgain<IndexSize>({ method: 'DELETE', path: `/v1/index?${query}` });
         output.out(options.json === true ? JSON.stringify(size) : `dropped ${sizeText(size)}`);
+        if (size.blocks === 0 && /[/*]/.test([stream, topic].join('')))
+          output.error(
+            'winnow index drop: Nothing has that name. Give exact names as separate words, such as: shop orders',
+          );
         return EXIT_DONE;
       }),
     );
@@ -102,7 +106,8 @@ async function build({ connection, output }: ServiceAccess, source: object, opti
   }
   if (blocks > 0) return EXIT_DONE;
   output.error(
-    'winnow index build: Nothing was built. No segment is sealed yet, the topic is forbidden, or columns cannot help this filter.',
+    'winnow index build: Nothing was built. No segment is sealed yet (the newest file never is), the topic is in ' +
+      'columns.forbidden_topics, the group has no filter, or columns cannot help this filter.',
   );
   return EXIT_INCOMPLETE;
 }

@@ -196,5 +196,6 @@ it('is managed with winnow index', async () => {
   });
   expect(unsealed).toMatchObject({ code: 1, error: expect.stringContaining('Nothing was built') });
   expect((await index('status')).out).toMatch(/^mode +memory\n[^]*\nshop\/orders +2 +2 +4,176\n$/);
+  expect((await index('drop shop/orders')).error).toContain('Give exact names as separate words');
   expect((await index('drop shop orders')).out).toBe('dropped 2 blocks of 2 segments (4,176 bytes)\n');
 });
