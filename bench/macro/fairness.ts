@@ -34,7 +34,11 @@ export async function measureFairness(scale: number): Promise<Fairness> {
   writeSegmentFile(orbitDataset(), 'iggy', Math.max(20_000, Math.round(100_000 * scale)), join(folder, LOG));
   let service: ServiceProcess | undefined;
   try {
-    service = await startService({ WINNOW_STORES_DATA: folder, WINNOW_POOL_WORKERS: '1' });
+    service = await startService({
+      WINNOW_STORES_DATA: folder,
+      WINNOW_POOL_WORKERS: '1',
+      WINNOW_COLUMNS_ENABLED: 'false',
+    });
     const { address } = service;
     await narrowWaits(address, scans);
     const alone = spread(await narrowWaits(address, scans));

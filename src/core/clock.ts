@@ -9,8 +9,12 @@ export interface Clock {
   nowMs(): number;
 }
 
+// Both are getters, and a scan reads the clock around every read of a file.
+const timer = performance;
+const { timeOrigin } = timer;
+
 /** Never goes back, also when the wall clock is corrected. All threads of a process read the same time from it. */
-export const PROCESS_CLOCK: Clock = { nowMs: () => performance.timeOrigin + performance.now() };
+export const PROCESS_CLOCK: Clock = { nowMs: () => timeOrigin + timer.now() };
 
 /** Tells the time of day, for times that are stored or come from outside, such as a token's `exp`. */
 export interface WallClock {

@@ -8,7 +8,7 @@
  *
  * So a file that is cut, changed, renamed or from another release is no block. That is why files need no `fsync`.
  */
-import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { BlockName } from '../columns/exchange.js';
@@ -65,6 +65,8 @@ export function readBlockFile(folder: string, name: BlockName): BlockFile | unde
 }
 
 function readBounded(path: string): Buffer | undefined {
+  // Every slice of a first scan comes here, and an exception costs far more than this call.
+  if (!existsSync(path)) return undefined;
   // Don't follow a link, and don't block on a pipe.
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {

@@ -148,7 +148,8 @@ export class BlockJumps {
 
 /** Returns the first of `count` rows from which on `isReached` is true, or `count`. */
 function firstRow(count: number, isReached: (row: number) => boolean): number {
-  let [low, high] = [0, count];
+  let low = 0;
+  let high = count;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (isReached(middle)) high = middle;

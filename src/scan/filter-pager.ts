@@ -235,13 +235,12 @@ export class FilterPager {
 
   /** Counts one record. */
   private classify(column: CountColumn, frame: Frame, place: FramePlace): void {
-    const { table, index, context, entry } = this;
+    const { table, index, context } = this;
     const frameBytes = frame.frameEnd - frame.frameStart;
     table.classify(index, column, 1, frameBytes, frame.offset);
     table.hintAt(index, place.segment, place.position);
     const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
     table.stampAt(index, frame.offset, place.position, place.fingerprint, timestamp);
-    addTo(context.counters.examined, entry.lowered.codec, 1);
     context.counters.bytesExamined += frameBytes;
   }
 

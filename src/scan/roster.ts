@@ -20,7 +20,6 @@ import type { Program } from '../filter/engine/program.js';
 import type { Frame } from '../segment/frame.js';
 import type { PieceWanted } from '../source/log-piece.js';
 import type { CompiledFilterEntry } from './compile.js';
-import { addTo } from './counters.js';
 import { type Ending, FilterPager, type FramePlace, OVERHEAD_PER_RECORD, type SliceContext } from './filter-pager.js';
 import { REJECTED_COUNT, type ProgressTable } from './progress-table.js';
 import type { FilterChange, OpenPageState } from './task.js';
@@ -326,7 +325,6 @@ export class Roster {
     const { counters } = context;
     counters.rejected += records;
     counters.bytesExamined += bytes;
-    addTo(counters.examined, this.entries[filter]!.lowered.codec, records);
   }
 
   private stop(filter: number, ending: Ending): void {

@@ -72,7 +72,9 @@ export class SegmentBlocks {
     if (this.jumps?.fitsFrame() === false) this.distrust();
     if (byProduct === null || cursor.frame.offset <= byProduct.recorder.lastOffset || cursor.framePosition >= this.end)
       return;
-    if (!isBegun || !byProduct.recorder.add(cursor.frame, cursor.framePosition)) this.endByProduct();
+    if (isBegun && byProduct.recorder.add(cursor.frame, cursor.framePosition)) return;
+    if (isBegun) this.columns.worker.costly.set(this.costKey, true, 1);
+    this.endByProduct();
   }
 
   /** Call it when the cursor has skipped bytes that a crash left behind. No block may hide them. */
@@ -116,11 +118,16 @@ export class SegmentBlocks {
       });
       const hasMissedNone = !isCrossing || cursor.framePosition < index * worker.spanBytes;
       if (!plan.isByProduct || !hasMissedNone || cursor.skippedBytes > 0 || this.hidesNext) return;
+      if (worker.costly.get(this.costKey)) return;
       const recorder = new BlockRecorder(plan, filters.places, BY_PRODUCT_VALUES_MAX);
       this.byProduct = worker.byProduct = { ...name, filters, recorder, reachedOffset: cursor.reachedOffset };
     } else if (worker.byProduct !== null && this.continues(worker.byProduct, index)) {
       this.byProduct = worker.byProduct;
     }
+  }
+
+  private get costKey(): string {
+    return this.segment.segmentKey + this.columns.filters.key;
   }
 
   /** True if the cursor may leave out the next record, because no filter wants it. */

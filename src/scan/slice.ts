@@ -27,7 +27,7 @@ import { Window } from '../source/window.js';
 import { buildBlock } from './build-block.js';
 import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile.js';
 import { SliceControl } from './control.js';
-import { noCounters } from './counters.js';
+import { noCounters, addTo } from './counters.js';
 import { continuationOf, type SliceContext } from './filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { needsProof, proofOf, provenMark } from './hint-proof.js';
@@ -232,9 +232,14 @@ export class SliceRunner {
       },
       state.cursor,
     );
+    const examinedBefore = entries.map((_, filter) => table.examined(filter));
     pass.run();
     if (scan.spec.flushes && pass.isRunning) roster.flush(OPEN_PAGES_BYTES_MAX);
     roster.settleAll();
+    entries.forEach(({ lowered }, filter) => {
+      const examined = table.examined(filter) - examinedBefore[filter]!;
+      if (examined > 0) addTo(counters.examined, lowered.codec, examined);
+    });
     const { wanted } = pass;
     countSlice(counters, control, scan, clock.nowMs() - startedAtMs);
     return {

@@ -49,6 +49,8 @@ export class WorkerColumns {
   readonly spanBytes: number;
   /** It outlives a slice, in case the next one comes to this worker too. */
   byProduct: ByProduct | null = null;
+  /** Pairs of a segment and filters whose by-product was given up. The segment's other blocks would fare no better. */
+  readonly costly = new RecentlyUsed<true>(SIFTED_BLOCKS_MAX, SIFTED_BLOCKS_MAX);
   private readonly deps: ColumnDeps;
   private readonly clock: Clock;
   private readonly batchBytesMax: number;
