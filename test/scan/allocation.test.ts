@@ -7,6 +7,7 @@ import type { SliceTask } from '../../src/scan/task.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
+import { engineKernel } from '../support/kernel.js';
 import { newRunner, planOf } from '../support/scan-harness.js';
 
 const RECORDS = 50_000;
@@ -37,13 +38,11 @@ function shared(bytes: Uint8Array): SharedArrayBuffer {
 }
 
 const headers = encodeHeaders([{ key: 'h', value: { kind: 'u32', value: 5 } }]);
-const segment = encodeIggySegment(
-  Array.from({ length: RECORDS }, (_, offset) => ({
-    offset,
-    headers,
-    payload: Buffer.from(`{"n":${offset},"s":"some text ${offset % 7}","deep":{"list":[1,2.5,null]}}`),
-  })),
+const payloads = Array.from(
+  { length: RECORDS },
+  (_, offset) => `{"n":${offset},"s":"some text ${offset % 7}","deep":{"list":[1,2.5,null]}}`,
 );
+const SEGMENTS = { iggy: encodeIggySegment(payloads.map((text, offset) => ({ offset, headers, payload: Buffer.from(text) }))), ndjson: Buffer.from(`${payloads.join('\n')}\n`) };
 
 const filterOf = (expr: object) => JSON.stringify({ v: 1, evaluator_version: 1, expr, codec: 'json' });
 const numbered = (op: string, value: number) => filterOf({ pred: { field: 'n', op, value: { kind: 'long', value } } });
@@ -53,23 +52,41 @@ test.each([
   ['a header', { header: { key: 'h', op: 'eq', value: { kind: 'int', value: 4 } } }],
   ['a text', { text: { field: 's', kind: 'contains', pattern: 'nothing' } }],
   ['a field that is never there', { present: 'deep.map.key' }],
-])('records rejected by %s', (_, expr) => expectQuiet([filterOf(expr)]));
+])('records rejected by %s', (_, expr) => {expectQuiet([filterOf(expr)]);});
 
 test('records rejected by a thousand equalities, without being asked', () => {
   expectQuiet(Array.from({ length: 1000 }, (_, i) => numbered('eq', RECORDS + i)));
 });
 
-test('records rejected by sixteen filters that are all asked', () => {
+test('records rejected by sixteen ranges', () => {
   expectQuiet(Array.from({ length: 16 }, (_, i) => numbered('gt', RECORDS + i)));
 });
 
-/** A slice from the second record to the last but one, so that no page opens or closes in it. */
-function expectQuiet(filters: readonly string[]): void {
+test.each(['iggy', 'ndjson'] as const)('%s records rejected by forty filters that are judged in batches', (format) => {
+  const filters = Array.from({ length: 40 }, (_, i) =>
+    filterOf({
+      all: [
+        { text: { field: 's', kind: 'prefix', pattern: 'some' } },
+        { pred: { field: 'n', op: 'gt', value: { kind: 'long', value: RECORDS + i } } },
+      ],
+    }),
+  );
+  const unasked = expectQuiet(filters, format);
+  // The equality index can't rule these filters out, so only the kernel's answers spare their evaluation.
+  if (engineKernel()) expect(unasked).toBeGreaterThan(0.9 * RECORDS * filters.length);
+});
+
+/**
+ * Runs a slice from the second record to the last but one, so that no page opens or closes in it. Returns how many
+ * evaluations it was spared.
+ */
+function expectQuiet(filters: readonly string[], format: keyof typeof SEGMENTS = 'iggy'): number {
+  const segment = SEGMENTS[format];
   const { spec, inline } = planOf({
     v: 1,
     source: { stream: 's', topic: 't' },
     partition_id: 0,
-    segments: [{ format: 'iggy', bytes: segment }],
+    segments: [{ format, bytes: segment }],
     filters: filters.map((filter, i) => ({ id: `f${i}`, filter })),
   });
   const task: SliceTask = {
@@ -87,11 +104,14 @@ function expectQuiet(filters: readonly string[]): void {
   if ('problem' in first) throw new Error(first.problem.detail);
   const bounds = { ...task.bounds, recordsMax: RECORDS - 2 };
   let examined = 0;
+  let unasked = 0;
   const growth = quietestGrowth(() => {
     const state = { ...first.ok.state, table: first.ok.state.table.slice() };
     const reply = runner.run({ ...task, bounds, state });
     examined = 'ok' in reply ? reply.ok.counters.rejected : 0;
+    unasked = 'ok' in reply ? reply.ok.counters.skippedByIndex : 0;
   });
   expect(examined).toBe((RECORDS - 2) * filters.length);
   expect(growth).toBeLessThan(GROWTH_MAX + filters.length * FILTER_GROWTH_MAX);
+  return unasked;
 }
