@@ -124,7 +124,7 @@ export class ScanPass {
     const check = this.records.run(this.phase === 'locate');
     if (check !== CHECK_GO_ON) return this.halt(check);
     if (!this.isRunning) return false;
-    if (this.phase === 'scan') this.records.reach();
+    if (this.phase === 'scan' && !this.isAmongDeleted) this.records.reach();
     switch (this.records.cursorStatus) {
       case CURSOR_SKIPPED:
         control.skipped();
@@ -143,6 +143,15 @@ export class ScanPass {
     return true;
   }
 
+  /**
+   * True while the cursor is before the log's start. A filter that starts at `first` must not follow it there, or the
+   * next slice would report the remaining deleted offsets as missed.
+   */
+  private get isAmongDeleted(): boolean {
+    const { cursor, context } = this.deps;
+    return cursor.reachedOffset + 1 < (this.piece?.logStart ?? context.spec.log?.start ?? 0);
+  }
+
   /** Ends the slice, and stops all filters on cancellation or at the deadline. Always returns false. */
   private halt(check: CheckResult): boolean {
     if (check === CHECK_CANCELLED) this.deps.roster.stopAll({ stop: 'cancelled' });
@@ -157,7 +166,7 @@ export class ScanPass {
     if (this.isInPieces && this.piece === undefined) return false;
     const lowest = this.lowestWanted();
     let opened = this.opened[this.segment] ?? null;
-    while (this.segment < segments.length && (opened === null || isBelow(segments[this.segment]!, lowest))) {
+    while (this.segment < segments.length && (opened === null || this.maySkipSegment(lowest))) {
       // Move the offset past a skipped segment of a listing, so that skipping it isn't mistaken for a gap.
       const passed = (segments[this.segment]!.endsBefore ?? 0) - 1;
       this.segment += 1;
@@ -172,6 +181,17 @@ export class ScanPass {
     this.records.blocks = keyed ? new SegmentBlocks(columns!, keyed, cursor, this.mark, this.source.length) : null;
     context.frontier = Math.max(context.frontier, cursor.announcedOffset);
     return true;
+  }
+
+  /**
+   * True if no filter wants a record of the current segment. But if the slice before ended right after its last record,
+   * the rest is still read, because damage or the remains of a crash may follow.
+   */
+  private maySkipSegment(lowest: number): boolean {
+    const { context, roster } = this.deps;
+    const segment = context.spec.segments[this.segment]!;
+    const isAtTail = this.mark.previousOffset + 1 === segment.endsBefore && roster.someHasExamined;
+    return !isAtTail && isBelow(segment, lowest);
   }
 
   /** Closes a fully read segment. The next one continues after its last offset. */

@@ -14,6 +14,7 @@ import { KAFKA_PARTITIONS } from '../support/kafka-fixtures.js';
 import { layOut } from '../support/kafka-stores.js';
 import { kafkaBatch } from '../support/kafka-writer.js';
 import { listed } from '../support/listed-partition.js';
+import { WIDE_BOUNDS } from '../support/scan-harness.js';
 import { filterText, recordsOf, requestOf, segmentOf } from '../support/scan-requests.js';
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'winnow-columns-')));
@@ -149,7 +150,9 @@ describe('listed partitions give the same pages and log identities with columns'
           isolation,
           max_examined,
         };
-        expect(replyOf(stage.with(request, options)), root).toEqual(replyOf(stage.without(request, options)));
+        const expected = replyOf(stage.without(request, options));
+        for (const bounds of [WIDE_BOUNDS, { ...WIDE_BOUNDS, timeMaxMs: 0 }])
+          expect(replyOf(stage.with(request, { ...options, bounds })), root).toEqual(expected);
         stage.build();
       }
     }

@@ -42,7 +42,10 @@ const payloads = Array.from(
   { length: RECORDS },
   (_, offset) => `{"n":${offset},"s":"some text ${offset % 7}","deep":{"list":[1,2.5,null]}}`,
 );
-const SEGMENTS = { iggy: encodeIggySegment(payloads.map((text, offset) => ({ offset, headers, payload: Buffer.from(text) }))), ndjson: Buffer.from(`${payloads.join('\n')}\n`) };
+const SEGMENTS = {
+  iggy: encodeIggySegment(payloads.map((text, offset) => ({ offset, headers, payload: Buffer.from(text) }))),
+  ndjson: Buffer.from(`${payloads.join('\n')}\n`),
+};
 
 const filterOf = (expr: object) => JSON.stringify({ v: 1, evaluator_version: 1, expr, codec: 'json' });
 const numbered = (op: string, value: number) => filterOf({ pred: { field: 'n', op, value: { kind: 'long', value } } });
@@ -52,7 +55,9 @@ test.each([
   ['a header', { header: { key: 'h', op: 'eq', value: { kind: 'int', value: 4 } } }],
   ['a text', { text: { field: 's', kind: 'contains', pattern: 'nothing' } }],
   ['a field that is never there', { present: 'deep.map.key' }],
-])('records rejected by %s', (_, expr) => {expectQuiet([filterOf(expr)]);});
+])('records rejected by %s', (_, expr) => {
+  expectQuiet([filterOf(expr)]);
+});
 
 test('records rejected by a thousand equalities, without being asked', () => {
   expectQuiet(Array.from({ length: 1000 }, (_, i) => numbered('eq', RECORDS + i)));
