@@ -52,7 +52,7 @@ export async function writeBundle(): Promise<string[]> {
       tsconfig: false,
       external: (id) =>
         id.startsWith('node:') || installed.some((library) => id === library || id.startsWith(`${library}/`)),
-      plugins: [ENTRY_URLS, PLAIN_MSGPACKR],
+      plugins: [ENTRY_URLS, PLAIN_MSGPACKR, LINE_PER_STATEMENT],
       // No module is imported just for its side effects, so one whose exports are unused can be left out.
       treeshake: { moduleSideEffects: false },
       checks: { pluginTimings: false, ineffectiveDynamicImport: false },
@@ -68,7 +68,7 @@ export async function writeBundle(): Promise<string[]> {
         minify: {
           compress: false,
           mangle: { toplevel: true, keepNames: true },
-          codegen: { removeWhitespace: false, asciiOnly: true },
+          codegen: { removeWhitespace: true, asciiOnly: true },
         },
         comments: { legal: true, annotation: false, jsdoc: false },
       },
@@ -83,6 +83,19 @@ function installedLibraries(): string[] {
   const names = Object.keys({ ...manifest['dependencies'], ...manifest['optionalDependencies'] });
   return names.filter((name) => name !== INSTALLED_FOR_TYPES);
 }
+
+/** Node prints the source line of an uncaught error, so a file must not be one line. */
+const LINE_PER_STATEMENT: Plugin = {
+  name: 'line-per-statement',
+  generateBundle(_options, files) {
+    for (const file of Object.values(files)) {
+      if (file.type !== 'chunk') continue;
+      const { code } = file;
+      const starts = [0, ...this.parse(code).body.map(({ end }) => end)];
+      file.code = starts.map((start, at) => code.slice(start, starts[at + 1])).join('\n');
+    }
+  },
+};
 
 /** Points the URL of a file that is loaded at run time at its bundle: `../../workers/modules.js` → `modules.cjs`. */
 const ENTRY_URLS: Plugin = {

@@ -77,12 +77,12 @@ export class RecordLoop {
   run(isLocating: boolean): CheckResult {
     const { control, cursor, roster } = this.deps;
     const { frame } = cursor;
-    const { blocks } = this;
     for (;;) {
+      const blocks = this.blocks !== null && cursor.nextPosition >= this.blocks.idleUntil ? this.blocks : null;
       if (blocks?.follow() === true) this.changePace();
       const check = control.check();
       if (check !== CHECK_GO_ON) return check;
-      if (this.skip()) continue;
+      if (blocks === null ? this.isQuiet && this.skipRejected() : this.skipIn(blocks)) continue;
       this.cursorStatus = cursor.next();
       if (this.cursorStatus !== CURSOR_FRAME) return CHECK_GO_ON;
       control.passed(frame.frameEnd - frame.frameStart);
@@ -128,9 +128,7 @@ export class RecordLoop {
   }
 
   /** Moves past several rejected records at once, if that is possible. A block that is being made needs each one. */
-  private skip(): boolean {
-    const { blocks } = this;
-    if (blocks === null) return this.isQuiet && this.skipRejected();
+  private skipIn(blocks: SegmentBlocks): boolean {
     if (blocks.jumps !== null) return this.jump(blocks, blocks.jumps);
     return blocks.byProduct === null && this.isQuiet && this.skipRejected();
   }

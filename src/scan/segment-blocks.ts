@@ -34,6 +34,8 @@ export class SegmentBlocks {
   jumps: BlockJumps | null = null;
   /** Set while the cursor is in a block that this scan is making. */
   byProduct: ByProduct | null = null;
+  /** `follow` and `met` have nothing to do while the cursor is before this position. */
+  idleUntil = 0;
   readonly report: ColumnReport;
   private readonly columns: SliceColumns;
   private readonly segment: KeyedSegment;
@@ -63,6 +65,9 @@ export class SegmentBlocks {
     if (this.jumps?.isOver === true) this.jumps = null;
     if (this.byProduct !== null) this.byProduct.reachedOffset = cursor.reachedOffset;
     cursor.saveNext(this.before);
+    // A build begins at `before`, so that should be near the next block. A batch may be far longer than this margin.
+    const isIdle = this.jumps === null && this.byProduct === null && !cursor.unpacks;
+    this.idleUntil = isIdle ? this.end - this.columns.worker.spanBytes / 32 : 0;
     return this.jumps !== jumps;
   }
 
