@@ -9,8 +9,13 @@ import type { DecoderLimits } from './walker.js';
  */
 export type Value = null | boolean | bigint | number | string | Value[] | Map<string, Value>;
 
-/** The result of decoding a whole payload. */
-export type Decoded = { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly reason: Reason };
+/**
+ * The result of decoding a whole payload. `detail` tells a person what is wrong and where, for example
+ * `byte 21: expected , or }`. Bytes count from 1. It never quotes the payload, because it may end up in a log.
+ */
+export type Decoded =
+  | { readonly ok: true; readonly value: Value }
+  | { readonly ok: false; readonly reason: Reason; readonly detail?: string };
 
 /** Decodes a whole payload; reasons are `too_large`, `too_deep`, `malformed`, in the codec's order of checks. */
 export type PayloadDecoder = (payload: Uint8Array, limits: DecoderLimits) => Decoded;
