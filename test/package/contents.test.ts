@@ -63,7 +63,7 @@ it('has a client that imports nothing but its own files, so it loads in a browse
   const files = new Set(['./client.js']);
   for (const file of files) {
     expect(file).toMatch(/^\.\//);
-    for (const [, from] of read(`dist/bundle/${file}`).matchAll(/^import .*?["`](.+)["`];$/gm)) files.add(from!);
+    for (const [, from] of read(`dist/bundle/${file}`).matchAll(/^import\b.*?["`](.+)["`];$/gm)) files.add(from!);
   }
 });
 
