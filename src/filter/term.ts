@@ -1,0 +1,150 @@
+/**
+ * Terms: the small tree inside an `expression` leaf (docs/contract/expressions.md). It says what the other leaves
+ * can't, such as `before.state != after.state` or `items.exists(i, i.price * i.qty > 100)`.
+ *
+ * A term gives a value or an error. The values are those of payloads (null, boolean, integer in −2^63 … 2^64−1, double,
+ * text, list, object), and also NaN and the infinities, bytes (a header or key that is not UTF-8), times and durations.
+ *
+ * There are two errors, and both make the leaf unknown:
+ * - *absent*: a field, element or header is missing, or an operation that takes no null got one in any operand.
+ * - *mismatch*: every other failure, such as a wrong type, a text that is no number, or an overflow. A leaf whose
+ *   result is this error flags the record as a mismatch.
+ *
+ * Unless a term says otherwise, it evaluates its operands in the order they are declared here, and stops at the first
+ * that gives an error, which is then its result. Where a condition is needed, null is *absent* and any other value that
+ * is not a boolean is a *mismatch*.
+ *
+ * A fault is not an error: nothing absorbs it. `core/expression-limits.ts` says how work is counted.
+ * `term-values.ts` has the rules for values that are not containers.
+ */
+import type { Path } from '../core/path.js';
+
+/**
+ * The record's own data. `key` is text if it is UTF-8, bytes if not, and null if the record has none. `offset` is an
+ * integer and `time` is a time; they are missing if the record doesn't have them.
+ */
+export type RecordField = 'key' | 'offset' | 'time';
+
+/** What an expression reads from the record. The empty path is the whole payload. */
+export type TermInput =
+  | { readonly from: 'payload'; readonly path: Path; readonly written?: string }
+  | { readonly from: 'header'; readonly key: string }
+  | { readonly from: 'record'; readonly field: RecordField };
+
+/** A time in nanoseconds since 1970, or a duration in nanoseconds. */
+export interface Nanos {
+  readonly kind: 'time' | 'duration';
+  readonly nanos: bigint;
+}
+
+/** A `bigint` is an integer and a `number` is a double. */
+export type Constant = null | boolean | bigint | number | string | Nanos;
+
+export type Relation = 'eq' | 'ne' | 'lt' | 'lte' | 'gt' | 'gte';
+export type Arithmetic = 'add' | 'subtract' | 'multiply' | 'divide' | 'remainder';
+export type Quantifier = 'exists' | 'all' | 'exists_one';
+/** Functions of one value. For all of them a list or an object is a mismatch. */
+export type Conversion = 'negate' | 'int' | 'uint' | 'double' | 'string' | 'timestamp' | 'duration' | 'lowerAscii';
+
+export type Term =
+  | { readonly term: 'constant'; readonly value: Constant }
+  /** The leaf's input with this index. *Absent* if it is missing. */
+  | { readonly term: 'input'; readonly index: number }
+  /** Whether the leaf's input with this index is there. Never an error. */
+  | { readonly term: 'present'; readonly index: number }
+  /** The current element of an enclosing `quantify`. */
+  | { readonly term: 'variable'; readonly level: number }
+  /** A text key in an object, or a whole number (`1` or `1.0`) in a list. Every other pair of values is *absent*. */
+  | { readonly term: 'member'; readonly of: Term; readonly key: Term }
+  /** Whether an object has a key. It takes only objects. */
+  | { readonly term: 'has'; readonly of: Term; readonly key: string }
+  /** The code points of a text, or the length of bytes, a list or an object. */
+  | { readonly term: 'size'; readonly of: Term }
+  /**
+   * The value of the JSON in a text. Bad JSON is a mismatch. Nesting over `EMBEDDED_JSON_DEPTH_MAX` is a `too_deep`
+   * fault.
+   */
+  | { readonly term: 'json'; readonly of: Term }
+  | { readonly term: 'convert'; readonly to: Conversion; readonly of: Term }
+  | { readonly term: 'arithmetic'; readonly op: Arithmetic; readonly left: Term; readonly right: Term }
+  /**
+   * `eq` and `ne` take all values: different types are unequal, numbers compare by exact value, containers deeply. The
+   * others take two numbers, texts, booleans, bytes, times or durations. With NaN only `ne` is true.
+   */
+  | { readonly term: 'relation'; readonly op: Relation; readonly left: Term; readonly right: Term }
+  /** Whether `item` equals an element of a list, or a key of an object. `item` may be null. */
+  | { readonly term: 'in'; readonly item: Term; readonly of: Term }
+  /** Whether `item` equals one of `among`. All of them are evaluated, so an error in any is the result. */
+  | { readonly term: 'among'; readonly item: Term; readonly among: readonly Term[] }
+  /** Takes two texts. */
+  | { readonly term: 'text'; readonly kind: 'prefix' | 'suffix' | 'contains'; readonly of: Term; readonly part: Term }
+  /** Takes a text. The pattern is in the regex engine's syntax; a text over its bound is a `too_large` fault. */
+  | { readonly term: 'matches'; readonly of: Term; readonly pattern: string }
+  | { readonly term: 'not'; readonly of: Term }
+  /**
+   * Evaluates conditions in written order until one decides (false for `and`, true for `or`). If none does, an error
+   * among them is the result, and a mismatch wins over *absent*.
+   */
+  | { readonly term: 'and' | 'or'; readonly operands: readonly Term[] }
+  /** Evaluates the condition, then only the chosen branch, which may give any value. */
+  | { readonly term: 'choose'; readonly condition: Term; readonly ifTrue: Term; readonly ifFalse: Term }
+  /**
+   * Tests the elements of a list or the keys of an object, in order. `exists` works like `or` and `all` like `and`.
+   * `exists_one` stops only at an error. `level` counts the `where`s around this term, and names its variable.
+   */
+  | {
+      readonly term: 'quantify';
+      readonly quantifier: Quantifier;
+      readonly level: number;
+      readonly of: Term;
+      readonly where: Term;
+    };
+
+/**
+ * A condition over any number of inputs, which are distinct. If one of them is in the payload, the payload is read
+ * before the term is evaluated, so a bad payload is a fault whichever branch the term would take.
+ */
+export interface ExpressionLeaf {
+  readonly node: 'expression';
+  readonly inputs: readonly TermInput[];
+  readonly term: Term;
+  /** The condition as canonical CEL. Two leaves with the same text mean the same. */
+  readonly text: string;
+}
+
+/** The terms directly below a term, in evaluation order. */
+export function operandsOf(term: Term): readonly Term[] {
+  switch (term.term) {
+    case 'constant':
+    case 'input':
+    case 'present':
+    case 'variable':
+      return [];
+    case 'member':
+      return [term.of, term.key];
+    case 'arithmetic':
+    case 'relation':
+      return [term.left, term.right];
+    case 'in':
+      return [term.item, term.of];
+    case 'among':
+      return [term.item, ...term.among];
+    case 'text':
+      return [term.of, term.part];
+    case 'and':
+    case 'or':
+      return term.operands;
+    case 'choose':
+      return [term.condition, term.ifTrue, term.ifFalse];
+    case 'quantify':
+      return [term.of, term.where];
+    default:
+      return [term.of];
+  }
+}
+
+/** Calls `visit` on a term and on every term below it, parents first. */
+export function forEachTerm(term: Term, visit: (term: Term) => void): void {
+  visit(term);
+  for (const operand of operandsOf(term)) forEachTerm(operand, visit);
+}
