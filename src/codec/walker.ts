@@ -12,6 +12,8 @@ export interface DecoderLimits {
   readonly maxPayloadBytes: number;
   /** Deepest nesting, 0…127. */
   readonly maxDepth: number;
+  /** If true, payloads are read as encoders write them. Otherwise the stricter rules of `laser` apply. */
+  readonly isLenient?: boolean;
 }
 
 /** Non-empty UTF-8 strings. A condition can only be true if the payload contains at least one of them. */

@@ -165,6 +165,8 @@ export interface LoweredFilter {
   readonly depthMax: number;
   /** If false, the filter ignores all headers, including the content type. */
   readonly heedsHeaders: boolean;
+  /** If true, binary payloads are read as encoders write them. Otherwise the stricter rules of `laser` apply. */
+  readonly isLenient?: boolean;
   readonly root: Predicate;
 }
 
@@ -183,6 +185,7 @@ export const EVERYTHING: LoweredFilter = {
   payloadBytesMax: 0,
   depthMax: 0,
   heedsHeaders: false,
+  isLenient: true,
   root: { node: 'all', children: [] },
 };
 
@@ -197,7 +200,13 @@ export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): Deco
   return {
     maxPayloadBytes: Math.min(limits.maxPayloadBytes, filter.payloadBytesMax),
     maxDepth: limits.maxDepth ?? filter.depthMax,
+    ...(readsLeniently(filter) && { isLenient: true }),
   };
+}
+
+/** JSON has one set of rules, so filters of all languages share its walks and columns. */
+export function readsLeniently({ isLenient, codec }: LoweredFilter): boolean {
+  return isLenient === true && codec !== 'json';
 }
 
 /**

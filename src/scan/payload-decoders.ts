@@ -48,6 +48,7 @@ export function decodingOnce(decode: PayloadDecoder): PayloadDecoder {
     const isKnown =
       payload === last &&
       limits.maxDepth === lastLimits?.maxDepth &&
+      limits.isLenient === lastLimits.isLenient &&
       limits.maxPayloadBytes === lastLimits.maxPayloadBytes;
     if (!isKnown || decoded === undefined) decoded = decode(payload, limits);
     last = payload;

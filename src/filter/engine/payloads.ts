@@ -7,7 +7,7 @@
  * `SlotSource` on the same slots. Only limits that a walker has to check itself can cost another walk.
  */
 import type { SchemaFamily } from '../../codec/value.js';
-import type { PayloadWalker, RowJudge, SchemaWalker } from '../../codec/walker.js';
+import type { NeedleGate, PayloadWalker, RowJudge, SchemaWalker } from '../../codec/walker.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
 import { comparePaths, type Path, pathKey } from '../../core/path.js';
 import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, type Slots } from '../../core/slots.js';
@@ -21,7 +21,7 @@ import {
   TOO_DEEP,
   TOO_LARGE,
 } from '../../core/verdict.js';
-import { forEachLeaf, limitsFor, type LoweredFilter } from '../ir.js';
+import { forEachLeaf, limitsFor, type LoweredFilter, readsLeniently } from '../ir.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { needleGateOf } from './needles.js';
 import { NO_NEEDLES, type ProgramRecord, type Reading, SlotSource, Texts } from './record.js';
@@ -34,8 +34,9 @@ export interface Payload {
 }
 
 /** Filters with the same key read the payload from the same source. */
-export function payloadKey({ codec, schemaRefs, payloadBytesMax, depthMax, heedsHeaders }: LoweredFilter): string {
-  return `${codec} ${payloadBytesMax} ${depthMax} ${heedsHeaders} ${schemaRefs.join(' ')}`;
+export function payloadKey(filter: LoweredFilter): string {
+  const { codec, schemaRefs, payloadBytesMax, depthMax, heedsHeaders } = filter;
+  return `${codec} ${payloadBytesMax} ${depthMax} ${heedsHeaders} ${readsLeniently(filter)} ${schemaRefs.join(' ')}`;
 }
 
 /** Returns one source per `payloadKey`. The filters of a codec share a walker over the union of their paths. */
@@ -148,8 +149,8 @@ interface CodecReadings {
 }
 
 /**
- * Sets up reading for a codec without schemas. A payload is walked once with the smallest depth limit of all filters.
- * It is walked again only if it nests deeper and some filter allows that.
+ * Sets up reading for a codec without schemas. A payload is walked once with the smallest depth limit and the
+ * strictest rules of all filters. It is walked again only if that fails and some filter allows more.
  */
 function plainReadings<Schema extends FamilySchema>(
   codec: PlainCodec,
@@ -161,21 +162,24 @@ function plainReadings<Schema extends FamilySchema>(
 ): CodecReadings {
   const depths = new Set(readers.map((reader) => limitsFor(reader, deps.limits).maxDepth));
   const least = Math.min(...depths);
-  const walks = new Map<number, Walk>();
-  for (const maxDepth of depths) {
-    const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth };
-    const gate = isGated && maxDepth === least ? needleGateOf(readers) : null;
-    walks.set(maxDepth, walkBy(deps.makeWalker(codec, paths, limits, gate)));
-  }
-  const first = walks.get(least)!;
+  const areAllLenient = readers.every(readsLeniently);
+  const walks = new Map<string, Walk>();
+  const walkOf = (maxDepth: number, isLenient: boolean, gate: NeedleGate | null = null): Walk => {
+    const key = `${maxDepth} ${isLenient}`;
+    const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...(isLenient && { isLenient }) };
+    if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits, gate)));
+    return walks.get(key)!;
+  };
+  const first = walkOf(least, areAllLenient, isGated ? needleGateOf(readers) : null);
   const values = new PayloadValues(record, deps.tape, first.walker);
   const readingOf = (reader: LoweredFilter): Reading => {
     const { maxPayloadBytes, maxDepth } = limitsFor(reader, deps.limits);
-    const own = walks.get(maxDepth)!;
+    const own = walkOf(maxDepth, readsLeniently(reader));
+    const hasOtherRules = readsLeniently(reader) !== areAllLenient;
     return () => {
       if (record.payloadEnd - record.payloadStart > maxPayloadBytes) return TOO_LARGE;
       const reason = values.read(first);
-      if (reason === TOO_DEEP) return values.read(own);
+      if (reason === TOO_DEEP || (hasOtherRules && reason !== NO_REASON)) return values.read(own);
       return reason === NO_REASON && first.walker.isBarren ? NO_NEEDLES : reason;
     };
   };
@@ -206,7 +210,7 @@ function schemaReadings<Schema extends FamilySchema>(
   const walks = new Map<string, Walk<SchemaWalker>>();
   const walkOf = (reader: LoweredFilter): Walk<SchemaWalker> => {
     const limits = limitsFor(reader, deps.limits);
-    const key = `${limits.maxPayloadBytes} ${limits.maxDepth}`;
+    const key = `${limits.maxPayloadBytes} ${limits.maxDepth} ${limits.isLenient}`;
     if (!walks.has(key)) walks.set(key, walkBy(deps.makeSchemaWalker(codec, paths, limits, family)));
     return walks.get(key)!;
   };

@@ -49,6 +49,7 @@ export function lowerIii(filter: IiiFilter, digest: string, beside: BesideFilter
     payloadBytesMax: payloadBytesMaxOf(root),
     depthMax: DEPTH_MAX,
     heedsHeaders: true,
+    isLenient: true,
     root,
   };
 }
