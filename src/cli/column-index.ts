@@ -7,7 +7,7 @@ import { type Command, Option } from 'commander';
 import { refuse } from '../core/error-codes.js';
 import type { IndexBuilt, IndexSize, IndexStatus } from '../wire/column-index.js';
 import { countOf } from './command-output.js';
-import { type FilterArguments, filterOf, filterOptions, refuseWithoutFilter } from './filter-options.js';
+import { type FilterArguments, filterOf, filterOptions, hasFilter, refuseWithoutFilter } from './filter-options.js';
 import {
   EXIT_DONE,
   memberLines,
@@ -49,8 +49,8 @@ export function register(program: Command): void {
       .argument('<topic>')
       .requiredOption('--store <name>', 'store that has the partitions; for a single file, use POST /v1/index/build')
       .requiredOption('--partition <ids>', 'the partitions, such as 0 or 0,1,2')
-      .option('--filter <file>', 'filter document (JSON), - for standard input')
-      .addOption(new Option('--group <name>', "use this group's filter").conflicts('filter'))
+      .option('--filter <file>', 'filter file, - for standard input')
+      .addOption(new Option('--group <name>', "use this group's filter").conflicts(['filter', 'where']))
       .addOption(
         new Option('--isolation <level>', 'how scans read Kafka; default: committed').choices([
           'committed',
@@ -113,9 +113,9 @@ async function build({ connection, output }: ServiceAccess, source: object, opti
 }
 
 function entryOf(options: BuildArguments): object {
-  if (options.filter !== undefined) return filterOf(options.filter, options);
+  if (hasFilter(options.filter, options)) return filterOf(options.filter, options);
   if (options.group === undefined)
-    refuse('invalid_request', 'Columns are built for a filter. Give --filter or --group.');
+    refuse('invalid_request', 'Columns are built for a filter. Give --where, --filter or --group.');
   refuseWithoutFilter(options);
   return { group: options.group };
 }

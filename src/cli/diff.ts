@@ -1,5 +1,5 @@
 /**
- * `winnow diff FILE --filter A.json --with B.json` shows the records that only one of two filters delivers. It uses the
+ * `winnow diff FILE --where A --with-where B` shows the records that only one of two filters delivers. It uses the
  * same runner as the service.
  *
  * Exit codes, as in diff: 0 both deliver the same records, 1 they differ, 2 the comparison couldn't finish (a fault
@@ -10,7 +10,7 @@ import { refuse } from '../core/error-codes.js';
 import type { DiffReply } from '../wire/preview.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from './command-output.js';
 import { rethrowWithHints, unsealedHints } from './file-hints.js';
-import { filterPairOf } from './filter-options.js';
+import { filterPairOf, type PairArguments } from './filter-options.js';
 import { rangeCommand, type RangeArguments, rangeLine, rangeOf, troubleOf } from './range.js';
 import { schemasOf } from './schemas-option.js';
 import { storeOf } from './segment-argument.js';
@@ -19,10 +19,7 @@ import { aligned, figure, offsetsText, percent } from './terminal-text.js';
 const EXIT_SAME = 0;
 const EXIT_DIFFERENT = 1;
 
-interface DiffArguments extends RangeArguments {
-  readonly filter: string;
-  readonly with: string;
-  readonly withDialect?: string;
+interface DiffArguments extends RangeArguments, PairArguments {
   readonly json?: boolean;
 }
 
@@ -30,9 +27,10 @@ interface DiffArguments extends RangeArguments {
 export function register(program: Command): void {
   rangeCommand(program, 'diff')
     .description('show the records that only one of two filters delivers')
-    .requiredOption('--filter <file>', 'filter document A (JSON), - for standard input')
-    .requiredOption('--with <file>', 'filter document B (JSON), - for standard input')
-    .option('--with-dialect <name>', 'language of filter B, if it differs from that of A')
+    .option('--filter <file>', 'file with filter A, - for standard input')
+    .option('--with-where <expression>', 'filter B in CEL, instead of a file')
+    .option('--with <file>', 'file with filter B, - for standard input')
+    .option('--with-dialect <name>', 'language of the file with filter B, if it differs from --dialect')
     .option('--json', 'print the reply as one JSON object')
     .action(async (file: string, options: DiffArguments) => {
       process.exitCode = await guarded('diff', STANDARD_OUTPUT, () => runDiff(file, options, STANDARD_OUTPUT));
@@ -45,7 +43,7 @@ export async function runDiff(file: string, options: DiffArguments, output: Comm
     refuse('invalid_request', 'Only one of --filter and --with can be standard input.');
   }
   const request = {
-    ...(await filterPairOf({ a: options.filter, b: options.with }, options)),
+    ...(await filterPairOf(options)),
     ...rangeOf(file, options),
   };
   const { withLocalEngine } = await import('./local-engine.js');

@@ -1,6 +1,6 @@
 /**
- * The options of every command that takes a filter: its language, and the settings that some languages can't express in
- * the filter itself, such as the codec (docs/contract/scan-protocol.md §1 "Request").
+ * The options of every command that takes a filter: an expression or the language of a file, and the settings that
+ * stand beside a filter, such as the codec (docs/contract/scan-protocol.md §1 "Request").
  */
 import { type Command, Option } from 'commander';
 import { PAYLOAD_CODECS } from '../core/codecs.js';
@@ -9,8 +9,12 @@ import type { FilterEntryInput } from '../wire/scan-request.js';
 import { countOf, readText } from './command-output.js';
 import { type SchemasArgument, schemasOption } from './schemas-option.js';
 
+/** The language of `--where`. */
+const EXPRESSIONS = 'cel';
+
 /** The parsed options. Those with a list of choices have already been checked. */
 export interface FilterArguments extends SchemasArgument {
+  readonly where?: string;
   readonly dialect?: string;
   readonly codec?: Beside['codec'];
   readonly schemaRef?: readonly string[];
@@ -31,18 +35,19 @@ export type GivenFilter = Beside & Pick<FilterEntryInput, 'dialect'> & { readonl
 /** Adds the filter options and `--schemas` to a command. */
 export function filterOptions(command: Command): Command {
   return schemasOption(command)
-    .option('--dialect <name>', 'language of the filter, laser by default')
-    .addOption(new Option('--codec <name>', 'net, iii: codec of payloads').choices(PAYLOAD_CODECS))
-    .option('--schema-ref <id>', 'iii: id of a writer schema; repeat for several, in ascending order', collect)
+    .option('--where <expression>', `the filter in CEL, instead of a file: 'mode == "safe" && severity >= 2'`)
+    .option('--dialect <name>', 'language of a filter file: cel, net, iii or laser (the default)')
+    .addOption(new Option('--codec <name>', 'cel, net, iii: codec of payloads').choices(PAYLOAD_CODECS))
+    .option('--schema-ref <id>', 'cel, iii: id of a writer schema; repeat for several, in ascending order', collect)
     .addOption(
-      new Option('--fault-policy <policy>', "net, iii: what to do with payloads that can't be decoded").choices([
+      new Option('--fault-policy <policy>', "cel, net, iii: what to do with payloads that can't be decoded").choices([
         'stop',
         'pass',
         'drop',
       ]),
     )
     .addOption(
-      new Option('--foreign-policy <policy>', 'iii: what to do with records of another codec').choices([
+      new Option('--foreign-policy <policy>', 'cel, iii: what to do with records of another codec').choices([
         'reject',
         'pass',
       ]),
@@ -61,12 +66,28 @@ function collect(id: string, before: readonly string[] = []): readonly string[] 
   return [...before, id];
 }
 
-/** Reads the filter in `file` (`-` for standard input) and combines it with the options into a filter entry. */
-export function filterOf(file: string, options: FilterArguments): GivenFilter {
-  const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable } = options;
+/** Returns true if a command was given a filter, in a file or as `--where`. */
+export function hasFilter(file: string | undefined, { where }: FilterArguments): boolean {
+  return file !== undefined || where !== undefined;
+}
+
+function writtenFilter(file: string | undefined, { where, dialect }: FilterArguments): GivenFilter {
+  if (where === undefined) {
+    if (file === undefined)
+      refuse('invalid_request', `A filter is required. Give --where 'mode == "safe"', or a filter file (see --help).`);
+    return { filter_text: readText(file), ...(dialect === undefined ? {} : { dialect }) };
+  }
+  if (file !== undefined) refuse('invalid_request', 'Give either --where or a filter file, but not both.');
+  if (dialect !== undefined && dialect !== EXPRESSIONS)
+    refuse('invalid_request', `An expression is always CEL. Leave out the dialect ${dialect}, or give a filter file.`);
+  return { filter_text: where, dialect: EXPRESSIONS };
+}
+
+/** Makes a filter entry of the options and of either `--where` or the filter in `file` (`-` for standard input). */
+export function filterOf(file: string | undefined, options: FilterArguments): GivenFilter {
+  const { codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable } = options;
   return {
-    filter_text: readText(file),
-    ...(dialect === undefined ? {} : { dialect }),
+    ...writtenFilter(file, options),
     ...(codec === undefined ? {} : { codec }),
     ...(schemaRef === undefined ? {} : { schema_refs: schemaRef.map((id) => countOf(id, '--schema-ref')) }),
     ...(faultPolicy === undefined ? {} : { fault_policy: faultPolicy }),
@@ -84,8 +105,16 @@ export function refuseWithoutFilter(options: FilterArguments): void {
   if (given.every((value) => value === undefined)) return;
   refuse(
     'invalid_request',
-    'Filter options such as --dialect and --codec need a filter. Name its file, or leave them out.',
+    'Filter options such as --dialect and --codec need a filter. Give --where or a file, or leave them out.',
   );
+}
+
+/** Filter A is `filter` or `where`, and filter B is `with` or `withWhere`. */
+export interface PairArguments extends FilterArguments {
+  readonly filter?: string;
+  readonly with?: string;
+  readonly withWhere?: string;
+  readonly withDialect?: string;
 }
 
 /**
@@ -93,12 +122,18 @@ export function refuseWithoutFilter(options: FilterArguments): void {
  * option that neither knows stays with both, so that it is refused later.
  */
 export async function filterPairOf(
-  files: { readonly a: string; readonly b: string },
-  options: FilterArguments & { readonly withDialect?: string },
+  options: PairArguments,
 ): Promise<{ readonly a: GivenFilter; readonly b: GivenFilter }> {
-  const a = filterOf(files.a, options);
-  const dialect = options.withDialect ?? options.dialect;
-  const b = filterOf(files.b, dialect === undefined ? options : { ...options, dialect });
+  const { where: _where, dialect: dialectOfA, withWhere, ...shared } = options;
+  if ((options.with === undefined) === (withWhere === undefined))
+    refuse('invalid_request', 'Give filter B as either --with-where or --with, but not both.');
+  const a = filterOf(options.filter, options);
+  const dialect = options.withDialect ?? (withWhere === undefined ? dialectOfA : undefined);
+  const b = filterOf(options.with, {
+    ...shared,
+    ...(withWhere === undefined ? {} : { where: withWhere }),
+    ...(dialect === undefined ? {} : { dialect }),
+  });
   const { besideMembers } = await import('../scan/plan-beside.js');
   const { DEFAULT_DIALECT, dialectNamed } = await import('../filter/dialect/dialects.js');
   const known = (given: GivenFilter): readonly string[] =>

@@ -61,9 +61,9 @@ export function register(program: Command): void {
     );
   filterOptions(command('register', 'save a filter under a name'))
     .argument('<name>', 'name of the filter; it can never be used for another one')
-    .argument('<file>', 'filter document, - for standard input')
+    .argument('[file]', 'filter file, - for standard input')
     .option('--description <text>', 'what the filter is for')
-    .action((name: string, file: string, options: RegisterArguments) =>
+    .action((name: string, file: string | undefined, options: RegisterArguments) =>
       withService('filter register', options, async (access) => {
         const about = options.description === undefined ? { name } : { name, description: options.description };
         return printFilter(
@@ -74,9 +74,9 @@ export function register(program: Command): void {
       }),
     );
   filterOptions(named('revise', 'add a revision; groups keep the revision that they use'))
-    .argument('<file>', 'filter document, - for standard input')
+    .argument('[file]', 'filter file, - for standard input')
     .option('--after <revision>', 'fail unless this is still the latest revision')
-    .action((name: string, file: string, options: ReviseArguments) =>
+    .action((name: string, file: string | undefined, options: ReviseArguments) =>
       withService('filter revise', options, async (access) => {
         const { filters } = access.winnow;
         const definition = definitionOf(file, options);

@@ -15,7 +15,7 @@ import { refuse } from '../core/error-codes.js';
 import { JSON_BODY_BYTES_MAX } from '../core/service-limits.js';
 import { checkSegmentFormat } from '../segment/formats.js';
 import { countOf, readWhole } from './command-output.js';
-import { type FilterArguments, filterOptions, refuseWithoutFilter } from './filter-options.js';
+import { type FilterArguments, filterOptions, hasFilter, refuseWithoutFilter } from './filter-options.js';
 import { listCommand } from './group-list.js';
 import { skipCommand } from './group-skip.js';
 import { printPreview, shownOf, type ShownArguments, shownOptions } from './preview.js';
@@ -83,16 +83,17 @@ export function register(program: Command): void {
     changeGroup('show', [s, t, g], options, (one) => one.info()),
   );
   filterOptions(command('create', 'create a group unless it exists, optionally with its own filter'))
-    .argument('[file]', 'filter document, - for standard input')
+    .argument('[file]', 'filter file, - for standard input')
     .option('--generation <text>', 'generation of the source, the same as in scan requests')
     .action((...[s, t, g, file, options]: [...Names, string | undefined, GenerationArguments & FilterArguments]) =>
       changeGroup('create', [s, t, g], options, async (one) => {
-        if (file === undefined) refuseWithoutFilter(options);
-        return one.create(file === undefined ? {} : { filter: definitionOf(file, options) });
+        if (hasFilter(file, options)) return one.create({ filter: definitionOf(file, options) });
+        refuseWithoutFilter(options);
+        return one.create({});
       }),
     );
   filterOptions(command('configure', 'give a group a filter of its own, or a saved one'))
-    .argument('[file]', 'filter document, - for standard input')
+    .argument('[file]', 'filter file, - for standard input')
     .option('--saved <filter>', 'name or id of a saved filter, instead of a file')
     .option('--revision <number>', 'revision of the saved filter; default: the latest')
     .action((...[s, t, g, file, options]: [...Names, string | undefined, ConfigureArguments]) =>
@@ -193,16 +194,16 @@ async function configure(
   options: ConfigureArguments,
 ): Promise<GroupObject> {
   const { saved, revision } = options;
-  if ((file === undefined) === (saved === undefined))
-    refuse('invalid_request', 'Give either a file or --saved, but not both.');
-  if (file !== undefined) {
+  if (hasFilter(file, options) === (saved !== undefined))
+    refuse('invalid_request', 'Give either a file or --saved or --where, but only one of them.');
+  if (saved === undefined) {
     if (revision !== undefined)
-      refuse('invalid_request', '--revision goes with --saved. Leave it out when you give a file.');
+      refuse('invalid_request', '--revision goes with --saved. Leave it out when you give --where or a file.');
     return group.filter().configure(definitionOf(file, options));
   }
   refuseWithoutFilter(options);
   const number = revision === undefined ? undefined : countOf(revision, '--revision');
-  const id = await filterIdOf(filters, saved!);
+  const id = await filterIdOf(filters, saved);
   return group.filter().configureWith(id, number ?? (await filters.one(id)).revision);
 }
 

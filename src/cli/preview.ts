@@ -1,5 +1,5 @@
 /**
- * `winnow preview FILE --filter F.json` explains why nothing matched. It prints the expression as a tree, with counts
+ * `winnow preview FILE --where FILTER` explains why nothing matched. It prints the expression as a tree, with counts
  * for each node, and marks the node that rejected the most records. It uses the same runner as the service.
  *
  * Exit codes, as for `winnow scan`: 0 some record would be delivered, 1 none would, 2 the preview couldn't finish (a
@@ -30,7 +30,7 @@ export interface ShownArguments {
 }
 
 interface PreviewArguments extends RangeArguments, ShownArguments {
-  readonly filter: string;
+  readonly filter?: string;
   readonly json?: boolean;
 }
 
@@ -38,7 +38,7 @@ interface PreviewArguments extends RangeArguments, ShownArguments {
 export function register(program: Command): void {
   shownOptions(rangeCommand(program, 'preview'))
     .description('find out why nothing matched: count the records at each node of a filter')
-    .requiredOption('--filter <file>', 'filter document (JSON), - for standard input')
+    .option('--filter <file>', 'filter file, - for standard input')
     .option('--json', 'print the reply as one JSON object')
     .action(async (file: string, options: PreviewArguments) => {
       process.exitCode = await guarded('preview', STANDARD_OUTPUT, () => runPreview(file, options, STANDARD_OUTPUT));

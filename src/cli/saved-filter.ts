@@ -10,8 +10,8 @@ import { countOf } from './command-output.js';
 import { type FilterArguments, filterOf } from './filter-options.js';
 import { schemasOf } from './schemas-option.js';
 
-/** Reads the filter in `file` (`-` for standard input) for saving, with the options and the registry's schemas. */
-export function definitionOf(file: string, options: FilterArguments): FilterDefinition {
+/** Reads the filter of `--where` or in `file` for saving, with the options and the registry's schemas. */
+export function definitionOf(file: string | undefined, options: FilterArguments): FilterDefinition {
   const { filter_text: filter, ...beside } = filterOf(file, options);
   const schemas = sentSchemasOf(options);
   return { ...beside, filter, ...(schemas.length === 0 ? {} : { schemas }) };

@@ -23,15 +23,19 @@ interface TestArguments extends FilterArguments, RecordArguments {
 export function register(program: Command): void {
   recordOptions(filterOptions(program.command('test')))
     .description('run a filter on one record and explain every node')
-    .argument('<filter>', 'filter document (JSON)')
+    .argument('[filter]', 'filter file')
     .option('--json', 'print the reply as one JSON object')
-    .action(async (file: string, options: TestArguments) => {
+    .action(async (file: string | undefined, options: TestArguments) => {
       process.exitCode = await guarded('test', STANDARD_OUTPUT, () => runTest(file, options, STANDARD_OUTPUT));
     });
 }
 
 /** Runs the command and returns its exit code. */
-export async function runTest(file: string, options: TestArguments, output: CommandOutput): Promise<number> {
+export async function runTest(
+  file: string | undefined,
+  options: TestArguments,
+  output: CommandOutput,
+): Promise<number> {
   const request = { ...filterOf(file, options), record: wireText(recordOf(options)) };
   const { withLocalEngine } = await import('./local-engine.js');
   const reply = await withLocalEngine({ schemas: schemasOf(options) }, ({ runner, clock }) =>

@@ -24,18 +24,22 @@ interface ValidateArguments extends FilterArguments {
 export function register(program: Command): void {
   filterOptions(program.command('validate'))
     .description('check a filter: digest, what it reads, cost, warnings')
-    .argument('<filter>', 'filter document (JSON), - for standard input')
+    .argument('[filter]', 'filter file, - for standard input')
     .option('--strict', 'refuse unknown members instead of warning')
     .option('--input-schema <file>', 'iii: JSON Schema to check the paths of `input` against')
     .option('--output-schema <file>', 'iii: JSON Schema to check the paths of `output` against')
     .option('--json', 'print the reply, or the problem, as one JSON object')
-    .action(async (file: string, options: ValidateArguments) => {
+    .action(async (file: string | undefined, options: ValidateArguments) => {
       process.exitCode = await guarded('validate', STANDARD_OUTPUT, () => runValidate(file, options, STANDARD_OUTPUT));
     });
 }
 
 /** Runs the command and returns its exit code. */
-export async function runValidate(file: string, options: ValidateArguments, output: CommandOutput): Promise<number> {
+export async function runValidate(
+  file: string | undefined,
+  options: ValidateArguments,
+  output: CommandOutput,
+): Promise<number> {
   const { inputSchema, outputSchema } = options;
   const request = {
     ...filterOf(file, options),
