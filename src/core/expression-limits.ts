@@ -20,3 +20,12 @@ export const JSON_BYTE_WORK = 4;
 
 /** The nesting of the JSON that `json(text)` reads. It bounds the recursion of the decoder and of equality. */
 export const EMBEDDED_JSON_DEPTH_MAX = 64;
+
+/**
+ * How many texts of a pattern's greatest length use up the work. `matches` inside `exists` thus takes no longer than
+ * the patterns of a `laser` filter can.
+ */
+export const PATTERN_SEARCHES_MAX = 4;
+
+/** A longer text is no integer and no duration. Both have 64 bits, and reading big integers is slower than linear. */
+export const CONVERTED_TEXT_MAX = 64;

@@ -1,0 +1,150 @@
+/**
+ * The rules of expressions for values that are not containers: order, arithmetic and conversions
+ * (docs/contract/expressions.md). Both evaluators follow them.
+ *
+ * A function here returns undefined where the term is a *mismatch*. The caller deals with null first.
+ */
+import { CONVERTED_TEXT_MAX, EXPRESSION_WORK_MAX, PATTERN_SEARCHES_MAX } from '../core/expression-limits.js';
+import { compareByCodePoint } from '../core/text-order.js';
+import { nanosOf, nanosText, parseDuration, parseTime, SECOND_NANOS, secondsOf } from './term-times.js';
+import type { Arithmetic, Conversion, Nanos, Relation } from './term.js';
+
+/** A value that is neither null nor a container. */
+export type Atom = boolean | bigint | number | string | Uint8Array | Nanos;
+
+export const INT_MIN = -(2n ** 63n);
+export const INT_MAX = 2n ** 63n - 1n;
+export const UINT_MAX = 2n ** 64n - 1n;
+
+export function isNumber(value: unknown): value is bigint | number {
+  return typeof value === 'bigint' || typeof value === 'number';
+}
+
+export function isNanos(value: unknown): value is Nanos {
+  return typeof value === 'object' && value !== null && 'nanos' in value;
+}
+
+/** Returns a number below, at or above 0, or NaN if one is NaN. Returns undefined for two different types. */
+export function orderAtoms(a: Atom, b: Atom): number | undefined {
+  // JavaScript compares a bigint with a double by exact value.
+  if (isNumber(a) && isNumber(b)) return a < b ? -1 : a > b ? 1 : a <= b ? 0 : NaN;
+  if (typeof a === 'string' && typeof b === 'string') return compareByCodePoint(a, b);
+  if (typeof a === 'boolean' && typeof b === 'boolean') return Number(a) - Number(b);
+  if (a instanceof Uint8Array && b instanceof Uint8Array) return Buffer.compare(a, b);
+  return isNanos(a) && isNanos(b) && a.kind === b.kind ? orderAtoms(a.nanos, b.nanos) : undefined;
+}
+
+/** Applies a relation to the result of `orderAtoms`. */
+export function relationHolds(op: Relation, order: number): boolean {
+  switch (op) {
+    case 'eq':
+      return order === 0;
+    case 'ne':
+      return order !== 0;
+    case 'lt':
+      return order < 0;
+    case 'lte':
+      return order <= 0;
+    case 'gt':
+      return order > 0;
+    case 'gte':
+      return order >= 0;
+  }
+}
+
+export function calculate(op: Arithmetic, a: Atom, b: Atom): Atom | undefined {
+  if (typeof a === 'bigint' && typeof b === 'bigint') return calculateIntegers(op, a, b);
+  if (isNumber(a) && isNumber(b)) return calculateDoubles(op, Number(a), Number(b));
+  if (isNanos(a) && isNanos(b)) return calculateNanos(op, a, b);
+  return op === 'add' && typeof a === 'string' && typeof b === 'string' ? a + b : undefined;
+}
+
+function calculateIntegers(op: Arithmetic, a: bigint, b: bigint): bigint | number | undefined {
+  switch (op) {
+    case 'add':
+      return within(a + b);
+    case 'subtract':
+      return within(a - b);
+    case 'multiply':
+      return within(a * b);
+    case 'divide':
+      if (b === 0n) return undefined;
+      return a % b === 0n ? within(a / b) : Number(a) / Number(b);
+    case 'remainder':
+      return b === 0n ? undefined : a % b;
+  }
+}
+
+function within(integer: bigint | undefined, min = INT_MIN, max = UINT_MAX): bigint | undefined {
+  return integer === undefined || integer < min || integer > max ? undefined : integer;
+}
+
+function calculateDoubles(op: Arithmetic, a: number, b: number): number | undefined {
+  switch (op) {
+    case 'add':
+      return a + b;
+    case 'subtract':
+      return a - b;
+    case 'multiply':
+      return a * b;
+    case 'divide':
+      return a / b;
+    case 'remainder':
+      return undefined;
+  }
+}
+
+function calculateNanos(op: Arithmetic, a: Nanos, b: Nanos): Nanos | undefined {
+  const kind = a.kind === b.kind ? 'duration' : 'time';
+  if (op === 'add' && (a.kind === 'duration' || b.kind === 'duration')) return nanosOf(kind, a.nanos + b.nanos);
+  if (op === 'subtract' && (a.kind === 'time' || b.kind === 'duration')) return nanosOf(kind, a.nanos - b.nanos);
+  return undefined;
+}
+
+export function convert(to: Conversion, value: Atom): Atom | undefined {
+  switch (to) {
+    case 'negate':
+      return typeof value === 'bigint' ? within(-value) : typeof value === 'number' ? -value : undefined;
+    case 'int':
+      if (isNanos(value)) return value.kind === 'time' ? secondsOf(value.nanos) : undefined;
+      // CEL excludes the double −2^63, because smaller numbers round to it.
+      return value === Number(INT_MIN) ? undefined : within(integerOf(value), INT_MIN, INT_MAX);
+    case 'uint':
+      return typeof value === 'number' && value < 0 ? undefined : within(integerOf(value), 0n);
+    case 'double':
+      return isNumber(value) ? Number(value) : typeof value === 'string' ? parseDouble(value) : undefined;
+    case 'string':
+      return isNanos(value) ? nanosText(value) : value instanceof Uint8Array ? undefined : String(value);
+    case 'timestamp':
+      if (typeof value === 'string') return parseTime(value);
+      if (typeof value === 'bigint') return nanosOf('time', value * SECOND_NANOS);
+      return isNanos(value) && value.kind === 'time' ? value : undefined;
+    case 'duration':
+      if (typeof value === 'string') return parseDuration(value);
+      return isNanos(value) && value.kind === 'duration' ? value : undefined;
+    case 'lowerAscii':
+      return typeof value === 'string' ? value.replaceAll(/[A-Z]+/g, (upper) => upper.toLowerCase()) : undefined;
+  }
+}
+
+function integerOf(value: Atom): bigint | undefined {
+  if (typeof value === 'bigint') return value;
+  if (typeof value === 'number') return Number.isFinite(value) ? BigInt(Math.trunc(value)) : undefined;
+  if (typeof value !== 'string' || value.length > CONVERTED_TEXT_MAX) return undefined;
+  return /^[+-]?\d+$/.test(value) ? BigInt(value) : undefined;
+}
+
+/** Reads a decimal number that a double can hold, or `NaN`, `Inf` or `Infinity` in any case. */
+function parseDouble(text: string): number | undefined {
+  if (/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(text)) {
+    const value = Number(text);
+    return Number.isFinite(value) ? value : undefined;
+  }
+  if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
+  return /^nan$/i.test(text) ? NaN : undefined;
+}
+
+/** The work of one `matches` on a text of `bytes`, for a pattern that reads at most `subjectBytesMax`. */
+export function patternWork(bytes: number, subjectBytesMax: number): number {
+  return Math.floor((bytes * (EXPRESSION_WORK_MAX / PATTERN_SEARCHES_MAX)) / subjectBytesMax);
+}
