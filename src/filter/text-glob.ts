@@ -15,6 +15,9 @@
 import { refuse } from '../core/error-codes.js';
 import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 
+/** The advice of every message about a backslash. */
+export const GLOB_BACKSLASH = 'To match a backslash, write `\\\\`, which is `\\\\\\\\` in JSON text.';
+
 /** Represents `?` in a piece. All other entries are bytes. */
 const ANY = 256;
 
@@ -161,7 +164,7 @@ function cutAtStars(pattern: string, caseInsensitive: boolean): Piece[] {
     if (character === '\\') {
       i++;
       if (i === characters.length)
-        refuse('invalid_request', 'A glob must not end in a lone backslash. Write `\\\\` to match one.');
+        refuse('invalid_request', `A glob must not end in a lone backslash. ${GLOB_BACKSLASH}`);
       character = characters[i]!;
     }
     piece.push(...encoder.encode(caseInsensitive ? character.toLowerCase() : character));

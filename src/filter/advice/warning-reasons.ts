@@ -27,6 +27,7 @@ export const WARNING_REASONS = {
   in_repeated_item: 'an item of `in` that equals an earlier one',
   matches_any_text: 'a pattern that every text matches',
   glob_without_wildcards: 'a glob without `*` or `?`, which is the same as `equals`',
+  glob_idle_backslash: 'a backslash in a glob that escapes an ordinary character, and so matches no backslash',
   glob_never_its_own_text:
     'a case-insensitive glob that does not match its own text, because it is lowercased letter by letter',
   regex_literal: 'a regex that is plain text and needs no regex engine',

@@ -15,6 +15,7 @@ import {
   REGEX_PROGRAM_BYTES_MAX,
 } from '../../../core/limits.js';
 import { literalCoerces } from '../../coerce.js';
+import { GLOB_BACKSLASH } from '../../text-glob.js';
 import { regexProgramBytes } from '../../pattern-size.js';
 import { scalarOf } from './lower.js';
 import type { FilterReader } from '../filter-reader.js';
@@ -170,7 +171,7 @@ class Validation {
         this.reader.refuseInside(
           patternSpot,
           pattern.length - 1,
-          'A glob must not end in a lone backslash. Write `\\\\` to match one.',
+          `A glob must not end in a lone backslash. ${GLOB_BACKSLASH}`,
         );
       }
       return;

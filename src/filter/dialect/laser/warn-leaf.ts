@@ -10,6 +10,7 @@ import { PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { RegexEngine } from '../../regex.js';
 import { subjectBytesMaxOf } from '../../pattern-bound.js';
+import { GLOB_BACKSLASH } from '../../text-glob.js';
 import { compileText, TEXT_YES } from '../../text.js';
 import { scalarOf } from './lower.js';
 import { shown } from '../filter-reader.js';
@@ -136,10 +137,15 @@ function warnOfPattern(
     return;
   }
   if (kind === 'glob') {
+    const idle = pattern.match(/\\[\s\S]/gu)?.find((pair) => !'*?\\'.includes(pair.slice(1)));
+    if (idle !== undefined) {
+      say('glob_idle_backslash', `In a glob, \`${idle}\` matches just \`${idle.slice(1)}\`. ${GLOB_BACKSLASH}`);
+    }
     if (!/[*?]/.test(pattern.replaceAll(/\\[\s\S]/g, ''))) {
       say(
         'glob_without_wildcards',
-        'This glob has no `*` or `?`, so it only matches the exact text. Use kind `equals`.',
+        'This glob has no `*` or `?`, so it only matches the exact text. Use kind `equals`.' +
+          (/\\[*?]/.test(pattern) ? ` A wildcard after a backslash is plain text. ${GLOB_BACKSLASH}` : ''),
       );
     }
     if (caseInsensitive && !globMatchesItself(pattern, regex)) {

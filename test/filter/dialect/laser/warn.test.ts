@@ -154,6 +154,7 @@ const WARNS: Partial<Record<WarningReason, readonly (readonly [pointer: string, 
     ['/text/pattern', text('a', 'glob', 'abc')],
     ['/text/pattern', text('a', 'glob', 'a\\*c')],
   ],
+  glob_idle_backslash: [['/text/pattern', text('a', 'glob', 'C:\\Users*')]],
   regex_literal: [],
   regex_leading_any: [],
   heavy: [
@@ -331,6 +332,13 @@ describe('the advice about missing fields', () => {
     const mended = not(any(all(deleted, advised(not(any(deleted, other)))), other));
     expect(selectedBy(mended, { other: 'y' })).toEqual([true, false, true, true]);
     expect(selectedBy(mended, { other: 'x' })).toEqual([false, false, false, false]);
+  });
+});
+
+describe('a Windows path in a glob', () => {
+  it.each(['C:\\Users*', 'logs\\*'])('gets the way to write a backslash: %s', (pattern) => {
+    expect(warningsOf(text('a', 'glob', pattern))[0]!.hint).toContain('`\\\\\\\\` in JSON text');
+    expect(warningsOf(text('a', 'glob', pattern.replace('\\', '\\\\')))).toEqual([]);
   });
 });
 
