@@ -290,8 +290,9 @@ describe('the import table', () => {
 
 describe('a filter language', () => {
   const names = readdirSync(join(ROOT, 'src/filter/dialect')).filter((name) => !name.endsWith('.ts'));
-  /** The list of languages, examples for people, and the client, whose builders are the languages' own. */
-  const mayName = /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/openapi-examples\.ts|client\/)/;
+  /** The list of languages, examples for people, `--where`, and the client, whose builders are the languages' own. */
+  const mayName =
+    /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/openapi-examples\.ts|cli\/filter-options\.ts|client\/)/;
 
   it('is named nowhere outside its folder but in the list', () => {
     const name = `(?:${names.join('|')})`;

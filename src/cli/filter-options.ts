@@ -2,6 +2,7 @@
  * The options of every command that takes a filter: an expression or the language of a file, and the settings that
  * stand beside a filter, such as the codec (docs/contract/scan-protocol.md §1 "Request").
  */
+import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { PAYLOAD_CODECS } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
@@ -10,7 +11,7 @@ import { countOf, readText } from './command-output.js';
 import { type SchemasArgument, schemasOption } from './schemas-option.js';
 
 /** The language of `--where`. */
-const EXPRESSIONS = 'cel';
+export const EXPRESSION_DIALECT = 'cel';
 
 /** The parsed options. Those with a list of choices have already been checked. */
 export interface FilterArguments extends SchemasArgument {
@@ -75,12 +76,14 @@ function writtenFilter(file: string | undefined, { where, dialect }: FilterArgum
   if (where === undefined) {
     if (file === undefined)
       refuse('invalid_request', `A filter is required. Give --where 'mode == "safe"', or a filter file (see --help).`);
+    if (/[=!]=|[<>(]| in /.test(file) && !existsSync(file))
+      refuse('not_found', `There is no file ${JSON.stringify(file)}. If that is an expression, give it as --where.`);
     return { filter_text: readText(file), ...(dialect === undefined ? {} : { dialect }) };
   }
   if (file !== undefined) refuse('invalid_request', 'Give either --where or a filter file, but not both.');
-  if (dialect !== undefined && dialect !== EXPRESSIONS)
+  if (dialect !== undefined && dialect !== EXPRESSION_DIALECT)
     refuse('invalid_request', `An expression is always CEL. Leave out the dialect ${dialect}, or give a filter file.`);
-  return { filter_text: where, dialect: EXPRESSIONS };
+  return { filter_text: where, dialect: EXPRESSION_DIALECT };
 }
 
 /** Makes a filter entry of the options and of either `--where` or the filter in `file` (`-` for standard input). */
