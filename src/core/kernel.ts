@@ -116,9 +116,12 @@ export interface KernelExports {
    * filling CBOR_SLOTS.
    */
   walkCbor(start: number, end: number): number;
+  walkLenientCbor(start: number, end: number): number;
+  /** Writes the chunked text or the integer key at `start` to JSON_TEXT. Returns its length. */
+  unescapeCbor(start: number): number;
   /** Like the three functions for JSON. */
-  layCbor(start: number, first: number): number;
-  beginCborValue(start: number): void;
+  layCbor(start: number, first: number, isLenient: number): number;
+  beginCborValue(start: number, isLenient: number): void;
   layCborPart(base: number): number;
   /**
    * Walks the Protobuf payload at `start`…`end` of the window with a schema from PROTOBUF_IMAGE. Returns a reason,

@@ -209,6 +209,9 @@ export const FILTER_TEXT_BYTES_MAX = 1 * MIB;
 /** Writer schemas that a request brings or a filter refers to: a topic has tens; each has to be compiled. */
 export const SCHEMAS_PER_SCAN_MAX = 1024;
 
+/** Bytes of a CBOR bignum that is converted, which takes quadratic time. A longer one exceeds every double. */
+export const CBOR_BIGNUM_BYTES_MAX = 128;
+
 /**
  * Bytes of one writer schema (docs/contract/laser-filter.md §5): the text of an Avro schema or a `.proto` file, or a
  * descriptor set. Real ones are a few KiB; compiling the largest takes under a second, before a worker is killed for

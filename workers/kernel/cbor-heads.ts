@@ -1,7 +1,7 @@
 /**
  * Interprets the first byte of a CBOR item (RFC 8949 §3). One table covers all *plain* items: integers, floats, simple
  * values, short byte strings, and text of up to 16 bytes. They are validated and skipped without branching on their
- * type, as in `src/codec/cbor/plain-item.ts`.
+ * type.
  *
  * The table is filled when the module starts and never changes.
  */
@@ -13,7 +13,12 @@ export const BYTES: u32 = 0x40;
 export const TEXT: u32 = 0x60;
 export const ARRAY: u32 = 0x80;
 export const MAP: u32 = 0xa0;
+export const TAG: u32 = 0xc0;
 export const SIMPLE: u32 = 0xe0;
+
+/** The information of a string or container that has no length, and the byte that ends it. */
+export const INDEFINITE: u32 = 31;
+export const BREAK: u32 = 0xff;
 
 const FALSE: u32 = 0xf4;
 const UNDEFINED: u32 = 0xf7;

@@ -7,6 +7,7 @@
  */
 import { shortText, SHORT_TEXT_BYTES } from './cbor-heads';
 import { CBOR_IMAGE_AT } from './layout';
+import { clearSlots } from './slots';
 
 /** No node. */
 export const NO_NODE: usize = 0;
@@ -36,6 +37,10 @@ export function cellFactor(): u64 {
 /** Slot of the value at a node, or a negative number. */
 export function slotOf(node: usize): i32 {
   return load<i32>(node);
+}
+/** Empties the slots of the paths below a node. */
+export function clearSubtree(node: usize): void {
+  clearSlots(load<u16>(node, 44), load<u16>(node, 46));
 }
 /** A node's array-element children form a list in ascending order, which ends with NO_NODE. */
 export function firstIndexOf(node: usize): usize {

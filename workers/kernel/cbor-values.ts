@@ -32,9 +32,14 @@ export function putItem(node: usize, from: usize, past: usize): void {
   if (slot >= 0) putValue(slot, head, from, past);
   if (head < BYTES || head >= TEXT) return;
   const start = contentAt(from);
+  putBytes(node, start, past - start);
+}
+
+/** Fills the slots of the wanted elements of `node` from the `length` bytes at `start`. */
+export function putBytes(node: usize, start: usize, length: usize): void {
   for (let child = firstIndexOf(node); child != NO_NODE; child = nextIndexOf(child)) {
     const index = <usize>indexOf(child);
-    if (index >= past - start) return;
+    if (index >= length) return;
     const slotOfByte = slotOf(child);
     if (slotOfByte >= 0) putInteger(slotOfByte, false, load<u8>(start + index));
   }

@@ -61,6 +61,8 @@ export {
 export { walkAvro } from './avro';
 export { beginAvroValue, layAvro, layAvroPart } from './avro-tape';
 export { walkCbor } from './cbor';
+export { unescapeCbor } from './cbor-chunks';
+export { walkLenientCbor } from './cbor-lenient';
 export { beginCborValue, layCbor, layCborPart } from './cbor-tape';
 export { foldCrc32c } from './crc32c';
 export { readFrames } from './frames';

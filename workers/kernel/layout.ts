@@ -46,7 +46,7 @@ export const ROW_ANSWERS_BYTES: usize = 64 * KIB;
 /** Tables and scratch space of `json-decimals.ts`. */
 export const DECIMALS_AT: usize = ROW_ANSWERS_AT + ROW_ANSWERS_BYTES;
 export const DECIMALS_BYTES: usize = 48 * KIB;
-/** The JSON string that was unescaped last. */
+/** The JSON or CBOR string that was unescaped last. */
 export const JSON_TEXT_AT: usize = DECIMALS_AT + DECIMALS_BYTES;
 export const JSON_TEXT_BYTES: usize = PAYLOAD_BYTES;
 

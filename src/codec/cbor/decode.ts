@@ -1,6 +1,6 @@
 /**
  * The obvious CBOR decoder. It turns a whole payload into a `Value`, or returns why it can't
- * (docs/contract/laser-filter.md §4, §5).
+ * (docs/contract/laser-filter.md §4, §5; docs/contract/lenient-cbor.md).
  *
  * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares no code with them. It
  * checks the size first and then reports the first error in reading order. Depth is checked before a value's first
@@ -8,16 +8,18 @@
  *
  * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
  */
+import { isUtf8 } from 'node:buffer';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
+import { BIGNUM, bignumOf, DECIMAL, isReference, NEGATIVE_BIGNUM, numberOf } from './tags.js';
 
 /** Decodes the payload. Reasons: `too_large` before all others, then whichever of `too_deep`, `malformed` comes first. */
 export function decodeCbor(payload: Uint8Array, limits: DecoderLimits): Decoded {
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
   try {
-    return { ok: true, value: new Reader(payload, limits.maxDepth).readWhole() };
+    return { ok: true, value: new Reader(payload, limits).readWhole() };
   } catch (thrown) {
     if (thrown instanceof PayloadFault) return { ok: false, reason: thrown.reason };
     throw thrown;
@@ -43,6 +45,9 @@ const ARRAY = 4;
 const MAP = 5;
 const TAG = 6;
 
+const INDEFINITE = 31;
+const BREAK = 0xff;
+
 const INTEGER_MIN = -(2n ** 63n);
 
 /** Reads the subset of RFC 8949 that the contract allows. Throws PayloadFault. */
@@ -50,13 +55,15 @@ class Reader {
   readonly #payload: Uint8Array;
   readonly #view: DataView;
   readonly #maxDepth: number;
+  readonly #isLenient: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
 
-  constructor(payload: Uint8Array, maxDepth: number) {
+  constructor(payload: Uint8Array, { maxDepth, isLenient = false }: DecoderLimits) {
     this.#payload = payload;
     this.#view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
     this.#maxDepth = maxDepth;
+    this.#isLenient = isLenient;
   }
 
   readWhole(): Value {
@@ -67,59 +74,139 @@ class Reader {
 
   #item(depth: number): Value {
     if (depth > this.#maxDepth) throw new PayloadFault(TOO_DEEP, `depth ${depth}`);
-    const head = this.#view.getUint8(this.#skip(1));
+    this.#heap.addValues();
+    let head = this.#head();
+    for (; head >> 5 === TAG; head = this.#head()) {
+      this.#allow('a tag');
+      const tag = this.#argument(head & 31);
+      if (isReference(tag)) throw malformed(`tag ${tag} refers to data elsewhere`);
+      if (tag === DECIMAL) return this.#decimal();
+      if (tag === BIGNUM || tag === NEGATIVE_BIGNUM) {
+        const value = this.#bignum(tag);
+        return value === null ? null : numberOf(value);
+      }
+    }
     const major = head >> 5;
     const info = head & 31;
-    this.#heap.addValues();
     if (major === ARRAY || major === MAP) this.#heap.addContainers();
     switch (major) {
       case UNSIGNED:
         return this.#argument(info);
       case NEGATIVE: {
         const value = -1n - this.#argument(info);
-        if (value < INTEGER_MIN) throw malformed('integer below -2^63');
-        return value;
+        if (value < INTEGER_MIN) this.#allow('an integer below -2^63');
+        return numberOf(value);
       }
       case BYTES:
-        return this.#heap.integers(this.#bytes(info));
+        return this.#heap.integers(this.#string(BYTES, info));
       case TEXT:
         return this.#text(info);
       case ARRAY: {
         const items: Value[] = [];
-        for (let count = this.#count(info, 1); count > 0; count--) items.push(this.#item(depth + 1));
+        for (let left = this.#entries(info, 1); this.#hasMore(left); left--) items.push(this.#item(depth + 1));
         return items;
       }
       case MAP: {
         const entries = new Map<string, Value>();
-        for (let count = this.#count(info, 2); count > 0; count--) {
+        for (let left = this.#entries(info, 2); this.#hasMore(left); left--) {
           const key = this.#key();
-          if (entries.has(key)) throw malformed('repeated key');
+          if (entries.has(key)) this.#allow('a repeated key');
           entries.set(key, this.#item(depth + 1));
         }
         return entries;
       }
-      case TAG:
-        throw malformed('tag');
       default:
         return this.#simple(info);
     }
   }
 
+  /** Fails under the strict rules, which don't allow `what`. */
+  #allow(what: string): void {
+    if (!this.#isLenient) throw malformed(what);
+  }
+
+  #head(): number {
+    return this.#view.getUint8(this.#skip(1));
+  }
+
+  /** Reads a head that must be of the type `major`, and returns its additional information. */
+  #infoOf(major: number): number {
+    const head = this.#head();
+    if (head >> 5 !== major) throw malformed(`major type ${head >> 5} in place of ${major}`);
+    return head & 31;
+  }
+
+  /** Like `#count`, but returns Infinity for an indefinite length. */
+  #entries(info: number, bytesEach: number): number {
+    if (info !== INDEFINITE) return this.#count(info, bytesEach);
+    this.#allow('an indefinite length');
+    return Infinity;
+  }
+
+  /** True if another entry follows. Reads the break that ends an indefinite length. */
+  #hasMore(left: number): boolean {
+    if (left !== Infinity) return left > 0;
+    if (this.#head() === BREAK) return false;
+    this.#at--;
+    return true;
+  }
+
   #key(): string {
     this.#heap.addValues();
-    const head = this.#view.getUint8(this.#skip(1));
-    if (head >> 5 !== TEXT) throw malformed('key that is not text');
-    return this.#text(head & 31);
+    const head = this.#head();
+    if (head >> 5 === TEXT) return this.#text(head & 31);
+    this.#allow('a key that is not text');
+    return String(this.#integer(head));
+  }
+
+  #integer(head: number): bigint {
+    if (head >> 5 > NEGATIVE) throw malformed(`major type ${head >> 5} in place of an integer`);
+    const argument = this.#argument(head & 31);
+    return head >> 5 === UNSIGNED ? argument : -1n - argument;
+  }
+
+  #bignum(tag: bigint): bigint | null {
+    if (tag !== BIGNUM && tag !== NEGATIVE_BIGNUM) throw malformed(`tag ${tag} in place of a bignum`);
+    return bignumOf(tag, this.#bytes(this.#infoOf(BYTES)));
+  }
+
+  /** Reads the pair of exponent and mantissa (RFC 8949 §3.4.4). */
+  #decimal(): Value {
+    const count = this.#entries(this.#infoOf(ARRAY), 1);
+    const exponent = this.#integer(this.#head());
+    const head = this.#head();
+    const mantissa = head >> 5 === TAG ? this.#bignum(this.#argument(head & 31)) : this.#integer(head);
+    if (count < 2 || this.#hasMore(count - 2)) throw malformed('a decimal that is not a pair');
+    if (mantissa === null) throw malformed('a decimal with too many digits');
+    return numberOf(mantissa, exponent);
+  }
+
+  #float(value: number): Value {
+    if (Number.isFinite(value)) return value;
+    this.#allow('a float that is not finite');
+    return null;
   }
 
   #text(info: number): string {
-    try {
-      return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(this.#bytes(info));
-    } catch (thrown) {
-      // TextDecoder throws a TypeError for invalid UTF-8.
-      if (thrown instanceof TypeError) throw malformed('text that is not UTF-8');
-      throw thrown;
+    return Buffer.from(this.#string(TEXT, info)).toString();
+  }
+
+  /** Reads the bytes of a text or byte string, which may come in chunks. */
+  #string(major: number, info: number): Uint8Array {
+    if (info !== INDEFINITE) return this.#chunk(major, info);
+    this.#allow('an indefinite length');
+    const chunks: Uint8Array[] = [];
+    while (this.#hasMore(Infinity)) {
+      this.#heap.addContainers();
+      chunks.push(this.#chunk(major, this.#infoOf(major)));
     }
+    return Buffer.concat(chunks);
+  }
+
+  #chunk(major: number, info: number): Uint8Array {
+    const bytes = this.#bytes(info);
+    if (major === TEXT && !isUtf8(bytes)) throw malformed('text that is not UTF-8');
+    return bytes;
   }
 
   #bytes(info: number): Uint8Array {
@@ -165,11 +252,11 @@ class Reader {
       case 23:
         return null;
       case 25:
-        return finite(halfFloat(this.#view.getUint16(this.#skip(2))));
+        return this.#float(halfFloat(this.#view.getUint16(this.#skip(2))));
       case 26:
-        return finite(this.#view.getFloat32(this.#skip(4)));
+        return this.#float(this.#view.getFloat32(this.#skip(4)));
       case 27:
-        return finite(this.#view.getFloat64(this.#skip(8)));
+        return this.#float(this.#view.getFloat64(this.#skip(8)));
       default:
         throw malformed('simple value');
     }
@@ -186,11 +273,6 @@ class Reader {
 
 function malformed(message: string): PayloadFault {
   return new PayloadFault(MALFORMED, message);
-}
-
-function finite(value: number): number {
-  if (!Number.isFinite(value)) throw malformed('float that is not finite');
-  return value;
 }
 
 /** IEEE 754 binary16, from its bits. */

@@ -49,6 +49,8 @@ export function cborTree(trie: PathTrie, limits: DecoderLimits, count: number, i
       placeOf(nextInBucket[node]!),
       imageAt + keysAt + trie.keyStart[node]!,
       trie.keyLength[node]!,
+      // The kernel has room for fewer than 2^16 slots.
+      trie.below[node]! | (trie.belowEnd[node]! << 16),
     ]);
   }
   put(tableAt, Array.from(table, placeOf));

@@ -18,6 +18,8 @@ import { cborTree } from './kernel-tree.js';
 
 export class CborKernelWalker extends KernelWalker {
   private readonly image: Uint8Array;
+  private readonly isLenient: boolean;
+  private readonly text: Uint8Array;
   /** Made for the first value that needs it. */
   private parts: TapeParts | null = null;
 
@@ -29,6 +31,8 @@ export class CborKernelWalker extends KernelWalker {
     const slots = new Slots(count, fits ? { buffer: kernel.buffer, at: CBOR_SLOTS_AT.value, rows: 1 } : undefined);
     super(kernel, new Adapter(paths, limits, [decodeCbor], slots));
     this.image = image;
+    this.isLenient = limits.isLenient === true;
+    this.text = new Uint8Array(kernel.buffer, kernel.exports.JSON_TEXT_AT.value, kernel.exports.JSON_TEXT_BYTES.value);
   }
 
   protected walkWindow(start: number, end: number): Reason {
@@ -37,21 +41,25 @@ export class CborKernelWalker extends KernelWalker {
       new Uint8Array(kernel.buffer).set(this.image, kernel.exports.CBOR_IMAGE_AT.value);
       kernel.cborOwner = this;
     }
-    return kernel.exports.walkCbor(start, end) as Reason;
+    return (
+      this.isLenient ? kernel.exports.walkLenientCbor(start, end) : kernel.exports.walkCbor(start, end)
+    ) as Reason;
   }
 
-  protected unescapeWindow(): number {
-    throw new Error('CBOR text has no escapes');
+  protected unescapeWindow(start: number): number {
+    this.unescaped = this.text;
+    return this.kernel.exports.unescapeCbor(start);
   }
 
   protected layWindow(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     const { exports } = kernel;
     const start = this.slots.starts[slot]!;
-    const count = tape === kernel.tape && !tape.hasGrown ? exports.layCbor(start, tape.count) : 0;
+    const isLenient = Number(this.isLenient);
+    const count = tape === kernel.tape && !tape.hasGrown ? exports.layCbor(start, tape.count, isLenient) : 0;
     if (count > 0) tape.count = count;
     else {
-      exports.beginCborValue(start);
+      exports.beginCborValue(start, isLenient);
       (this.parts ??= new TapeParts(kernel, exports.layCborPart)).lay(tape);
     }
   }
