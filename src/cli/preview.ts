@@ -16,7 +16,7 @@ import { funnelLines } from './funnel-text.js';
 import { rangeLine, rangeOf, type RangeArguments, rangeCommand, troubleOf } from './range.js';
 import { schemasOf } from './schemas-option.js';
 import { storeOf } from './segment-argument.js';
-import { cut, figure, shown } from './terminal-text.js';
+import { cut, figure, shown, withDetail } from './terminal-text.js';
 
 const EXIT_DELIVERS = 0;
 const EXIT_NONE = 1;
@@ -112,8 +112,9 @@ function replyLines(reply: PreviewReply): string[] {
   ];
 }
 
-function recordLines({ offset, verdict, fault, payload_text: text, explanation }: PreviewRecord): string[] {
-  const reason = fault === undefined ? '' : ` (${fault})`;
+function recordLines(record: PreviewRecord): string[] {
+  const { offset, verdict, fault, payload_text: text, explanation } = record;
+  const reason = fault === undefined ? '' : ` (${withDetail(fault, record.fault_detail)})`;
   return [
     `offset ${offset}  ${verdict}${reason}  ${cut(text === null ? 'no payload' : shown(text), PAYLOAD_WIDTH)}`,
     ...(explanation === undefined ? [] : explanationLines(explanation.root, 1)),

@@ -9,7 +9,7 @@ import type { EndFrame, ErrorFrame, ProgressFrame } from '../wire/frames.js';
 import type { PageFrame } from '../wire/page.js';
 import type { PrintedRecord, RecordPrinter } from './scan-print.js';
 import type { ProgressLine } from './scan-progress.js';
-import { figure } from './terminal-text.js';
+import { figure, withDetail } from './terminal-text.js';
 
 /** The totals of one filter's scan over all requests. */
 export class ScanReport {
@@ -49,7 +49,7 @@ export class ScanReport {
 type FilterEnd = EndFrame['filters'][number];
 
 /** Normal stops: the end of one response, or of the log. */
-const NO_TROUBLE: readonly string[] = ['filled', 'budget', 'deadline', 'end_of_visible'];
+const NO_TROUBLE: readonly string[] = ['filled', 'budget', 'deadline', 'end_of_visible', 'until'];
 
 export class PageSink implements ScanSink {
   readonly report = new ScanReport();
@@ -119,8 +119,9 @@ export class PageSink implements ScanSink {
     const last = parseFrame<EndFrame>(frame).filters[0]!;
     this.last = last;
     if (!NO_TROUBLE.includes(last.stop)) {
-      const { offset, reason } = last.fault ?? {};
-      this.report.trouble = `stopped: ${reason ?? last.stop}${offset === undefined ? '' : ` at offset ${offset}`}`;
+      const { offset, reason, detail } = last.fault ?? {};
+      const place = offset === undefined ? '' : ` at offset ${offset}`;
+      this.report.trouble = withDetail(`stopped: ${reason ?? last.stop}${place}`, detail);
     }
   }
 

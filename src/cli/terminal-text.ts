@@ -57,3 +57,8 @@ export function offsetsText(offsets: readonly number[], total: number): string {
 }
 
 const EXAMPLES_SHOWN = 3;
+
+/** Appends what a decoder found wrong, if anything: `malformed: byte 21: expected , or }`. */
+export function withDetail(text: string, detail: string | undefined): string {
+  return detail === undefined ? text : `${text}: ${shown(detail)}`;
+}

@@ -11,6 +11,7 @@ import { explanationLines } from './explanation-text.js';
 import { type FilterArguments, filterOf, filterOptions } from './filter-options.js';
 import { type RecordArguments, recordOf, recordOptions } from './record-options.js';
 import { schemasOf } from './schemas-option.js';
+import { withDetail } from './terminal-text.js';
 
 const EXIT_SELECTED = 0;
 const EXIT_REJECTED = 1;
@@ -51,7 +52,7 @@ export function printTest(reply: TestReply, { json }: { readonly json?: boolean 
 }
 
 function replyLines({ policy, explanation }: TestReply): string[] {
-  const reason = explanation.fault === undefined ? '' : ` (${explanation.fault})`;
+  const reason = explanation.fault === undefined ? '' : ` (${withDetail(explanation.fault, explanation.fault_detail)})`;
   const lines = [`${explanation.verdict}${reason}  digest ${policy.digest}`];
   return [...lines, ...explanationLines(explanation.root)];
 }

@@ -74,12 +74,13 @@ export class FilterExecutionError extends WinnowError {
 export class FilterFaultError extends FilterExecutionError {
   override readonly name = 'FilterFaultError';
 
-  constructor(at: { reason: string; partitionId: number; offset: number }) {
+  constructor(at: { reason: string; partitionId: number; offset: number; detail?: string | undefined }) {
+    const why = at.detail === undefined ? at.reason : `${at.reason} (${at.detail})`;
     const limit =
       at.reason === 'too_large' ? " For a large payload, raise the service's limits.max_payload_bytes." : '';
     super(
       'conflict',
-      `Record ${at.offset} of partition ${at.partitionId} can't be evaluated: ${at.reason}. ${skipHint(at)}, or use a filter with the fault policy pass or drop.${limit}`,
+      `Record ${at.offset} of partition ${at.partitionId} can't be evaluated: ${why}. ${skipHint(at)}, or use a filter with the fault policy pass or drop.${limit}`,
       at,
     );
   }

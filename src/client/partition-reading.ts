@@ -266,8 +266,8 @@ function isOfPartition(error: unknown): error is WinnowError {
 
 /** Returns the error that blocks the partition after this page, if any. */
 function blockedOf({ partitionId, stop, fault }: ScanPage): WinnowError | undefined {
-  const { offset = -1, reason = stop, bytes } = fault ?? {};
-  if (stop === 'fault') return new FilterFaultError({ partitionId, offset, reason });
+  const { offset = -1, reason = stop, bytes, detail } = fault ?? {};
+  if (stop === 'fault') return new FilterFaultError({ partitionId, offset, reason, detail });
   if (stop === 'oversized_record') return new FilterOversizedRecordError({ partitionId, offset, bytes });
   if (stop !== 'corrupt') return undefined;
   const { segment, position, offset_before: before } = fault ?? {};

@@ -28,3 +28,6 @@ export const PAGE_TAIL_BYTES = 24 * KIB;
  */
 export const PREPARED_SCANS_MAX = 1024;
 export const PREPARED_TEXTS_MAX = 2 * MIB;
+
+/** The largest payload whose fault gets a `detail` in a scan. Decoding it takes up to 40 ms, on every retry. */
+export const FAULT_DETAIL_BYTES_MAX = 128 * 1024;

@@ -8,6 +8,7 @@ export const STOP_NAMES = [
   'deadline',
   'end_of_visible',
   'budget',
+  'until',
   'fault',
   'oversized_record',
   'filled',

@@ -30,6 +30,7 @@ import type { PageFault } from '../wire/page.js';
 import type { ScanBudgets } from './budgets.js';
 import type { CompiledFilterEntry } from './compile.js';
 import { addTo } from './counters.js';
+import type { FaultDetails } from './fault-detail.js';
 import type { PageBuffers } from './page-buffers.js';
 import { encodePage } from './page-encode.js';
 import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
@@ -49,6 +50,7 @@ export interface SliceContext {
   /** Finished pages of this slice, in the order they closed. */
   readonly pages: PageOut[];
   readonly buffers: PageBuffers;
+  readonly faultDetail: FaultDetails;
   /** Highest offset known so far, −1 if none. */
   frontier: number;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
@@ -128,7 +130,9 @@ export class FilterPager {
     const policy = isDataFault(reason) ? this.entry.lowered.faultPolicy : 'pass';
     if (policy === 'stop') {
       this.countFault(REASON_NAMES[reason]);
-      this.stopAt(frame, place, { stop: 'fault', fault: { offset: frame.offset, reason: REASON_NAMES[reason] } });
+      const detail = this.context.faultDetail(this.entry.lowered, bytes, frame);
+      const fault = { offset: frame.offset, reason: REASON_NAMES[reason], ...(detail === undefined ? {} : { detail }) };
+      this.stopAt(frame, place, { stop: 'fault', fault });
     } else if (policy === 'drop') {
       this.countFault(REASON_NAMES[reason]);
       this.classify(DROPPED, frame, place);

@@ -7,7 +7,7 @@
 import { DEPTH_CEILING } from '../core/limits.js';
 import { TRUTH_NAMES } from '../core/truth.js';
 import { NO_REASON, type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../core/verdict.js';
-import { type EvaluatedRecord, Evaluator } from '../filter/oracle/evaluate.js';
+import { type EvaluatedRecord, Evaluator, type Reading } from '../filter/oracle/evaluate.js';
 import { explain, type ExplainedNode } from '../filter/advice/explain.js';
 import type { EvaluationLimits } from '../filter/ir.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../wire/filter-request.js';
@@ -67,15 +67,17 @@ export function explanationOf(
   limits: EvaluationLimits,
 ): ExplanationReply {
   const { outcome, root } = explain(evaluator, record, limits);
-  return { ...verdictMembers(outcome), root: wireNode(root) };
+  return { ...verdictMembers(outcome, () => evaluator.read(record, limits)), root: wireNode(root) };
 }
 
-/** Verdict and reason, as replies carry them. */
-export function verdictMembers(outcome: Outcome): Omit<ExplanationReply, 'root'> {
+/** Verdict, reason and detail, as replies carry them. `read` is called only after a fault. */
+export function verdictMembers(outcome: Outcome, read: () => Reading | undefined): Omit<ExplanationReply, 'root'> {
   const reason = reasonOf(outcome);
+  const detail = reason === NO_REASON ? undefined : read()?.faultDetail;
   return {
     verdict: VERDICT_NAMES[verdictOf(outcome)],
     ...(reason === NO_REASON ? {} : { fault: REASON_NAMES[reason] }),
+    ...(detail === undefined ? {} : { fault_detail: detail }),
   };
 }
 

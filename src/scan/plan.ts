@@ -17,7 +17,7 @@ import {
   PAGES_DEFAULT,
   PROGRESS_MS_DEFAULT,
 } from '../core/limits.js';
-import { checkSegmentFormat, SEGMENT_FORMATS, type SegmentFormatName } from '../segment/formats.js';
+import { checkSegmentFormat, SEGMENT_FORMATS } from '../segment/formats.js';
 import type { ListedPartition } from '../source/listed-partition.js';
 import type { FilterEntryInput, ScanRequest, SegmentInput, StartInput } from '../wire/scan-request.js';
 import { frameFormatOf } from './open-segment.js';
@@ -26,6 +26,7 @@ import { type ResolvedEntry, catalogNameOf, nextStart, planResolvedFilter, start
 import { offsetOf } from './plan-offset.js';
 import { logStateOf, planPartition } from './plan-partition.js';
 import { planSchemas } from './plan-schemas.js';
+import { planTime, UNTIL_FIELD } from './plan-times.js';
 import { checkAbortedCount, planAborted } from './plan-transactions.js';
 import type { Budgets, FilterEntrySpec, ReplyEncoding, ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
@@ -92,6 +93,7 @@ export function planScan(input: PlanInput): ScanPlan {
       ...(partition === undefined ? {} : { log: logStateOf(partition) }),
       filters,
       schemas,
+      ...(request.until && { until: planTime(request.until.timestamp, segments[0]?.format, UNTIL_FIELD) }),
       reply: request.reply ?? 'records',
       encoding: input.encoding,
       framed: input.framed,
@@ -318,24 +320,8 @@ function planStart(start: StartInput, field: string, segments: readonly SegmentS
   if (start === 'first' || start === 'last') return { at: start, pointer: field };
   if ('offset' in start) return { at: 'offset', offset: offsetOf(start.offset, `${field}/offset`), pointer: field };
   if ('continue' in start) return { at: 'continue', token: start.continue, pointer: `${field}/continue` };
-  checkTimestampStart(segments[0]?.format, `${field}/timestamp`);
-  const timestamp = BigInt(start.timestamp);
-  if (timestamp > U64_MAX) {
-    refuse('invalid_request', `Timestamp ${timestamp} doesn't fit in 64 bits. Give microseconds since 1970.`, {
-      field: `${field}/timestamp`,
-      limit: String(U64_MAX),
-      given: String(timestamp),
-    });
-  }
-  return { at: 'timestamp', timestamp: String(timestamp), pointer: field };
-}
-
-const U64_MAX = 2n ** 64n - 1n;
-
-/** Throws `invalid_request` if records of this format have no timestamps to start from. */
-export function checkTimestampStart(format: SegmentFormatName | undefined, field: string): void {
-  if (format === undefined || SEGMENT_FORMATS[format].hasTimestamps) return;
-  refuse('invalid_request', `Records of format ${format} have no timestamps. Start at an offset instead.`, { field });
+  const timestamp = planTime(start.timestamp, segments[0]?.format, `${field}/timestamp`);
+  return { at: 'timestamp', timestamp, pointer: field };
 }
 
 function bytesOf(input: string | Uint8Array, field: string): Uint8Array {

@@ -157,7 +157,7 @@ class PreviewProgram extends WatchedProgram {
     return {
       offset,
       timestamp: numberOrBigint((BigInt(timestampHigh) << 32n) | BigInt(timestampLow)),
-      ...verdictMembers(outcome),
+      ...verdictMembers(outcome, () => this.evaluator.read(this.record, this.limits)),
       payload_text: payload === null ? null : lossyText(payload),
       payload_truncated: payload !== null && payload.length > PREVIEW_TEXT_BYTES,
       ...(this.explain ? { explanation: explanationOf(this.evaluator, this.record, this.limits) } : {}),

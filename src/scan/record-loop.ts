@@ -19,6 +19,7 @@ import type { SliceContext } from './filter-pager.js';
 import type { Roster } from './roster.js';
 import type { SegmentBlocks } from './segment-blocks.js';
 import type { ScanCursorState } from './task.js';
+import { Until } from './until.js';
 
 export interface RecordLoopDeps {
   readonly program: Program;
@@ -46,12 +47,15 @@ export class RecordLoop {
   private readonly isStamped: boolean;
   /** Null if the open segment can't have columns. */
   blocks: SegmentBlocks | null = null;
+  private readonly until: Until | null;
   private segment = 0;
   private isFile = false;
 
   constructor(deps: RecordLoopDeps, last: ScanCursorState['last']) {
     this.deps = deps;
     this.isStamped = deps.context.spec.log?.stamps !== undefined;
+    const { until } = deps.context.spec;
+    this.until = until === undefined ? null : new Until(until);
     this.last = { segment: 0, offset: NONE, ...last, mark: { ...(last?.mark ?? startMark()) } };
   }
 
@@ -101,6 +105,9 @@ export class RecordLoop {
     const { roster, program, cursor, control, context } = this.deps;
     const { frame, bytes } = cursor;
     roster.admit(frame);
+    if (this.until?.isReached(frame.timestampHigh, frame.timestampLow) === true && roster.activeCount > 0) {
+      roster.stopActive({ stop: 'until' });
+    }
     const taking = roster.activeCount;
     if (taking > 0) {
       this.noteFrame();
@@ -179,7 +186,8 @@ export class RecordLoop {
     const { table, next: from } = cursor.rows;
     const ahead = cursor.rowsAhead;
     if (table === null || ahead === 0) return false;
-    const end = roster.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
+    const most = roster.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
+    const end = this.until === null ? most : this.until.firstRow(table, from, most);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
     // If skipping stopped early, the next record needs a full evaluation.
     this.isQuiet = count > 0 && from + count === end;

@@ -219,6 +219,11 @@ export class Roster {
     }
   }
 
+  /** Stops the filters that would examine the current record. Those that start later go on waiting. */
+  stopActive(ending: Ending): void {
+    for (let filter = 0; filter < this.table.count; filter++) if (this.isActive[filter]) this.stop(filter, ending);
+  }
+
   /** Stops every running filter for damage; one that examined nothing ends without a page. */
   stopAtDamage(ending: Ending): void {
     for (let filter = 0; filter < this.table.count; filter++) {

@@ -28,6 +28,7 @@ import { buildBlock } from './build-block.js';
 import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile.js';
 import { SliceControl } from './control.js';
 import { noCounters, addTo } from './counters.js';
+import { faultDetails } from './fault-detail.js';
 import { continuationOf, type SliceContext } from './filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { needsProof, proofOf, provenMark } from './hint-proof.js';
@@ -37,7 +38,7 @@ import { pageBatches } from './page.js';
 import { Roster } from './roster.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInPieces, ScanPass } from './scan-loop.js';
-import { checkTimestampStart } from './plan.js';
+import { checkTimestamps } from './plan-times.js';
 import { SliceColumns } from './segment-blocks.js';
 import { SliceSources } from './slice-sources.js';
 import type { ScanSpec, SegmentSpec } from './spec.js';
@@ -208,6 +209,7 @@ export class SliceRunner {
         bufferedBytes += bytes;
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
       },
+      faultDetail: faultDetails(scan.schemas, this.compiler.limits, control),
       proofOf: this.prover(sources, scan, state.cursor.opened),
       nowMs: () => clock.nowMs(),
     };
@@ -216,9 +218,9 @@ export class SliceRunner {
     const roster = new Roster(entries, context, program, table, state.pages);
     // Pages left open by earlier slices count toward the memory limit too.
     bufferedBytes = roster.bufferedBytes;
-    // A watcher has to see the rejected records too.
-    const columns =
-      watch === undefined && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
+    // A watcher has to see the rejected records too, and `until` their times, which columns don't have.
+    const mayJump = watch === undefined && spec.until === undefined;
+    const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
     const pass = new ScanPass(
       {
         program,
@@ -291,7 +293,7 @@ export class SliceRunner {
     const opened = scan.spec.segments.map((segment, index) =>
       isBelow(segment, lowest) ? null : sources.look(index, null, (source) => identifySegment(source, segment, index)),
     );
-    checkTimestamps(scan, starts, opened);
+    checkTimestamps(scan.spec, starts, opened);
     const placed =
       seeksLast || isInPieces(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
     return {
@@ -354,13 +356,6 @@ export class SliceRunner {
       return proof;
     };
   }
-}
-
-/** Refuses a timestamp start if a segment turns out to be in a format without timestamps. */
-function checkTimestamps(scan: CompiledScan, starts: readonly RowStart[], opened: ScanCursorState['opened']): void {
-  const at = starts.findIndex(({ start }) => start.at === 'timestamp');
-  if (at < 0) return;
-  for (const segment of opened) checkTimestampStart(segment?.format, scan.spec.filters[at]!.start.pointer);
 }
 
 /** Copies the log's start, end and aborted transactions from a broker's piece into the spec's segment. */

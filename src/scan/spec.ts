@@ -105,6 +105,8 @@ export interface ScanSpec {
   readonly log?: LogState;
   readonly filters: readonly FilterEntrySpec[];
   readonly schemas: readonly SchemaSpec[];
+  /** Filters stop before their first record of this time or later. Microseconds as decimal text. */
+  readonly until?: string;
   readonly reply: ReplyForm;
   readonly encoding: ReplyEncoding;
   /** True: frames with a `frame` member (NDJSON lines or MessagePack back to back); false: one bare page object. */

@@ -6,6 +6,7 @@
  */
 import Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits.js';
+import { FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';
 
@@ -101,6 +102,7 @@ export const ExplanationSchema = Type.Object({
   fault: Type.Optional(
     Type.String({ description: 'Why the record could not be evaluated. Also set if a `reject` policy rejected it.' }),
   ),
+  fault_detail: Type.Optional(FaultDetailSchema),
   root: Type.Unsafe<ExplainNode>({
     type: 'object',
     description: 'The expression as a tree, with the result of each node. Children have the same shape.',

@@ -22,10 +22,15 @@ export const BudgetsSchema = Type.Object(
   { description: 'The effective budgets, lowered to the configured caps.' },
 );
 
+export const FaultDetailSchema = Type.String({
+  description: 'What is wrong with the payload and where, such as `byte 21: expected , or }`. The wording may change.',
+});
+
 /** Details for the stops `fault`, `oversized_record` and `corrupt`. The members present depend on the stop. */
 export const PageFaultSchema = Type.Object({
   offset: Type.Optional(Uint53),
   reason: Type.String(),
+  detail: Type.Optional(FaultDetailSchema),
   bytes: Type.Optional(Uint53),
   segment: Type.Optional(Uint53),
   position: Type.Optional(Uint53),

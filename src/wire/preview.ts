@@ -10,7 +10,7 @@ import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX, PREVIEW_TEXT_BYTES } from '../core/service-limits.js';
 import { ExplanationSchema } from './filter-request.js';
 import { STOP_NAMES } from '../core/stop-names.js';
-import { PageFaultSchema } from './page.js';
+import { FaultDetailSchema, PageFaultSchema } from './page.js';
 import { PagePolicySchema } from './policy.js';
 import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
 import {
@@ -147,6 +147,7 @@ export const PreviewRecordSchema = Type.Object({
   fault: Type.Optional(
     Type.String({ description: 'Why the record could not be evaluated. Also set if a `reject` policy rejected it.' }),
   ),
+  fault_detail: Type.Optional(FaultDetailSchema),
   payload_text: Type.Union([Type.String(), Type.Null()], {
     description: `The first ${PREVIEW_TEXT_BYTES} bytes of the payload, with U+FFFD for invalid UTF-8. Null for a tombstone.`,
   }),

@@ -275,6 +275,17 @@ export const ScanRequestSchema = Type.Object(
     filters: Type.Array(FilterEntrySchema, { minItems: 1, maxItems: FILTERS_PER_SCAN_MAX }),
     schemas: Type.Optional(SchemasSchema),
     start: Type.Optional(StartSchema),
+    until: Type.Optional(
+      Type.Object(
+        { timestamp: Uint64Input },
+        {
+          ...CLOSED,
+          description:
+            'Each filter stops with `until` before its first record at or after this time, in microseconds (not ' +
+            'for ndjson). Send it again with each continuation.',
+        },
+      ),
+    ),
     count: Type.Optional(Budget(1)),
     max_reply_bytes: Type.Optional(Budget(1)),
     large_records: Type.Optional(

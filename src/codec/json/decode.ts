@@ -12,20 +12,24 @@ import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
+import { encodingMistake, mistakeAt } from './mistakes.js';
 
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 /** Made once, because a stack trace takes longer than decoding a short payload. */
 const NOT_JSON = new SyntaxError('not JSON');
+const HALF_A_PAIR = 'half of a surrogate pair, as when text is cut inside an emoji';
 
 /** Decodes the payload. Reasons: `too_large`, `too_deep`, `malformed`, looked at in this order. */
 export function decodeJson(payload: Uint8Array, limits: DecoderLimits): Decoded {
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
   if (bracketDepth(payload) > limits.maxDepth) return { ok: false, reason: TOO_DEEP };
-  if (!isUtf8(payload)) return { ok: false, reason: MALFORMED };
+  const text = utf8.decode(payload);
+  if (!isUtf8(payload)) return { ok: false, reason: MALFORMED, detail: encodingMistake(payload, text) };
+  const parser = new Parser(text);
   try {
-    return { ok: true, value: new Parser(utf8.decode(payload)).parse() };
+    return { ok: true, value: parser.parse() };
   } catch (thrown) {
-    if (thrown === NOT_JSON) return { ok: false, reason: MALFORMED };
+    if (thrown === NOT_JSON) return { ok: false, reason: MALFORMED, detail: parser.mistake };
     throw thrown;
   }
 }
@@ -74,6 +78,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
 
 /** RFC 8259 by recursive descent; throws NOT_JSON. */
 class Parser {
+  /** What was wrong and where, once NOT_JSON is thrown. */
+  mistake = '';
   readonly #text: string;
   readonly #heap = new HeapBudget();
   #at = 0;
@@ -84,7 +90,7 @@ class Parser {
 
   parse(): Value {
     const value = this.#element();
-    if (this.#at !== this.#text.length) throw NOT_JSON;
+    if (this.#at !== this.#text.length) this.#fail('expected nothing after the value');
     return value;
   }
 
@@ -129,7 +135,7 @@ class Parser {
       this.#heap.addValues();
       members.set(key, this.#element());
     } while (this.#take(','));
-    this.#expect('}');
+    this.#expect('}', ', or }');
     return members;
   }
 
@@ -141,17 +147,17 @@ class Parser {
     if (this.#take(']')) return items;
     do items.push(this.#element());
     while (this.#take(','));
-    this.#expect(']');
+    this.#expect(']', ', or ]');
     return items;
   }
 
   #string(): string {
-    this.#expect('"');
+    this.#expect('"', 'a key');
     let text = '';
     let from = this.#at;
     while (!this.#take('"')) {
       const character = this.#next();
-      if (character < ' ') throw NOT_JSON; // control character in a string
+      if (character < ' ') this.#fail('a control character in a string must be escaped', this.#at - 1);
       if (character !== '\\') continue;
       // A joined string keeps its parts, so each escape takes memory.
       this.#heap.addValues(2);
@@ -162,25 +168,25 @@ class Parser {
   }
 
   #escape(): string {
+    const start = this.#at - 1;
     const letter = this.#next();
     if (letter !== 'u') {
       const meant = ESCAPES[letter];
-      if (meant === undefined) throw NOT_JSON;
+      if (meant === undefined) return this.#fail('unknown escape; a backslash is written twice', start);
       return meant;
     }
     const unit = this.#fourHex();
-    if (unit >= 0xdc00 && unit <= 0xdfff) throw NOT_JSON; // low surrogate without a high one
+    if (unit >= 0xdc00 && unit <= 0xdfff) this.#fail(HALF_A_PAIR, start);
     if (unit < 0xd800 || unit > 0xdbff) return String.fromCharCode(unit);
-    this.#expect('\\');
-    this.#expect('u');
+    if (!this.#take('\\') || !this.#take('u')) this.#fail(HALF_A_PAIR, start);
     const low = this.#fourHex();
-    if (low < 0xdc00 || low > 0xdfff) throw NOT_JSON; // high surrogate without a low one
+    if (low < 0xdc00 || low > 0xdfff) this.#fail(HALF_A_PAIR, start);
     return String.fromCharCode(unit, low);
   }
 
   #fourHex(): number {
     const digits = this.#text.slice(this.#at, this.#at + 4);
-    if (!/^[0-9a-fA-F]{4}$/.test(digits)) throw NOT_JSON;
+    if (!/^[0-9a-fA-F]{4}$/.test(digits)) this.#fail('expected four hex digits');
     this.#at += 4;
     return Number.parseInt(digits, 16);
   }
@@ -188,7 +194,7 @@ class Parser {
   #number(): Value {
     NUMBER.lastIndex = this.#at;
     const match = NUMBER.exec(this.#text);
-    if (match === null) throw NOT_JSON;
+    if (match === null) return this.#fail('expected a value');
     this.#at = NUMBER.lastIndex;
     const [literal, fraction, exponent] = match;
     const isWhole = fraction === undefined && exponent === undefined && literal !== '-0';
@@ -197,12 +203,13 @@ class Parser {
       if (integer >= INTEGER_MIN && integer <= INTEGER_MAX) return integer;
     }
     const double = Number(literal);
-    if (!Number.isFinite(double)) throw NOT_JSON;
+    if (!Number.isFinite(double)) this.#fail('the number is too large for a double', match.index);
     return double;
   }
 
   #word<T extends boolean | null>(word: string, value: T): T {
-    for (const character of word) this.#expect(character);
+    if (!this.#text.startsWith(word, this.#at)) this.#fail('expected a value');
+    this.#at += word.length;
     return value;
   }
 
@@ -216,14 +223,19 @@ class Parser {
     return true;
   }
 
-  #expect(character: string): void {
-    if (!this.#take(character)) throw NOT_JSON;
+  #expect(character: string, wanted = character): void {
+    if (!this.#take(character)) this.#fail(`expected ${wanted}`);
+  }
+
+  #fail(what: string, at = this.#at): never {
+    this.mistake = mistakeAt(this.#text, at, what);
+    throw NOT_JSON;
   }
 
   /** The next UTF-16 unit. */
   #next(): string {
     const character = this.#text[this.#at++];
-    if (character === undefined) throw NOT_JSON;
+    if (character === undefined) return this.#fail('expected a closing quote');
     return character;
   }
 }

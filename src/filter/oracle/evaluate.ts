@@ -107,9 +107,7 @@ export class Evaluator {
 
   /** Decodes the headers that the filter needs. Returns undefined if the header block is malformed. */
   read(record: EvaluatedRecord, limits: EvaluationLimits): Reading | undefined {
-    const need = headerNeed(this.filter);
-    const headers = need === 'nothing' ? new Map<string, HeaderValue>() : record.headers(need);
-    return headers && new Reading(this.filter, this.#decoders, limitsFor(this.filter, limits), headers, record.payload);
+    return readRecord(this.filter, this.#decoders, record, limits);
   }
 
   /** Evaluates one leaf, and flags any mismatch in `reading`. */
@@ -175,6 +173,18 @@ export class Evaluator {
   }
 }
 
+/** Like `Evaluator.read`, for callers that judge nothing. */
+export function readRecord(
+  filter: LoweredFilter,
+  decoders: PayloadDecoders,
+  record: EvaluatedRecord,
+  limits: EvaluationLimits,
+): Reading | undefined {
+  const need = headerNeed(filter);
+  const headers = need === 'nothing' ? new Map<string, HeaderValue>() : record.headers(need);
+  return headers && new Reading(filter, decoders, limitsFor(filter, limits), headers, record.payload);
+}
+
 /** The state of one record during evaluation. The payload is decoded on first use, and a mismatch stays flagged. */
 export class Reading {
   mismatched = false;
@@ -202,7 +212,7 @@ export class Reading {
   /** Returns the value at a source, or the reason why the payload can't be read. */
   find(source: ValueSource): { readonly subject: Subject } | Unjudged {
     if (source.from === 'header') return { subject: headerSubject(this.#headers.get(source.key)) };
-    const payload = this.#payload === null ? null : (this.#decoded ??= this.#lookIntoPayload(this.#payload));
+    const payload = this.decoded;
     if (payload?.ok === false) return { unjudged: payload.reason };
     const root = payload?.value;
     switch (source.from) {
@@ -215,6 +225,17 @@ export class Reading {
       case 'element':
         throw new Error('a leaf reads an element outside of `some`');
     }
+  }
+
+  /** The whole payload, or null for a tombstone. */
+  get decoded(): Decoded | null {
+    return this.#payload === null ? null : (this.#decoded ??= this.#lookIntoPayload(this.#payload));
+  }
+
+  /** What the decoder finds wrong with the payload, if the filter reads it. */
+  get faultDetail(): string | undefined {
+    const decoded = readsPayload(this.#filter.root) ? this.decoded : null;
+    return decoded?.ok === false ? decoded.detail : undefined;
   }
 
   /** Checks the content type, then the size, then the schema. The decoder makes the remaining checks. */

@@ -1,0 +1,30 @@
+/**
+ * Finds out what is wrong with a record that stopped a filter. The kernel only says "malformed", so the plain decoder
+ * reads that one payload again. Records that are passed or dropped don't pay for this.
+ */
+import { FAULT_DETAIL_BYTES_MAX } from '../core/page-limits.js';
+import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
+import { type EvaluatedRecord, readRecord } from '../filter/oracle/evaluate.js';
+import type { Frame } from '../segment/frame.js';
+import type { SliceControl } from './control.js';
+import { sharedDecoders } from './payload-decoders.js';
+import type { SeenSchemas } from './schema-shelf.js';
+import { watchedRecord } from './watched-record.js';
+
+export type FaultDetails = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame) => string | undefined;
+
+/** Makes the details of one slice. Filters that stop at the same record share its decoding. */
+export function faultDetails(schemas: SeenSchemas, limits: EvaluationLimits, control: SliceControl): FaultDetails {
+  let decodersOf: ReturnType<typeof sharedDecoders> | undefined;
+  let last: { readonly offset: number; readonly record: EvaluatedRecord } | undefined;
+  return (filter, bytes, { offset, payloadStart, payloadEnd, headersStart, headersEnd, marks }) => {
+    if (payloadEnd - payloadStart > FAULT_DETAIL_BYTES_MAX) return undefined;
+    if (last?.offset !== offset) {
+      const ranges = [payloadStart, payloadEnd, headersStart, headersEnd] as const;
+      last = { offset, record: watchedRecord(limits.maxPayloadBytes, bytes, ...ranges, marks) };
+    }
+    control.checkSoon();
+    decodersOf ??= sharedDecoders(schemas);
+    return readRecord(filter, decodersOf(filter), last.record, limits)?.faultDetail;
+  };
+}
