@@ -100,6 +100,7 @@ const LIBRARY_HOME: Record<string, string> = {
   'better-sqlite3': 'catalog',
   'close-with-grace': 'cli',
   commander: 'cli',
+  zstddec: 'cli',
   fastify: 'http',
   jose: 'http',
   msgpackr: 'wire',

@@ -84,7 +84,7 @@ export function printPreview(
   else for (const line of replyLines(reply)) output.out(line);
   const trouble = troubleOf(reply);
   if (trouble !== undefined) {
-    output.error(trouble);
+    output.error(withDetail(trouble, reply.fault?.detail));
     return EXIT_TROUBLE;
   }
   return reply.matched + reply.unevaluated_count > 0 ? EXIT_DELIVERS : EXIT_NONE;
@@ -114,9 +114,12 @@ function replyLines(reply: PreviewReply): string[] {
 
 function recordLines(record: PreviewRecord): string[] {
   const { offset, verdict, fault, payload_text: text, explanation } = record;
-  const reason = fault === undefined ? '' : ` (${withDetail(fault, record.fault_detail)})`;
+  const reason = fault === undefined ? '' : ` (${fault})`;
   return [
-    `offset ${offset}  ${verdict}${reason}  ${cut(text === null ? 'no payload' : shown(text), PAYLOAD_WIDTH)}`,
+    withDetail(
+      `offset ${offset}  ${verdict}${reason}  ${cut(text === null ? 'no payload' : shown(text), PAYLOAD_WIDTH)}`,
+      record.fault_detail,
+    ),
     ...(explanation === undefined ? [] : explanationLines(explanation.root, 1)),
   ];
 }

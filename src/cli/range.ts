@@ -9,7 +9,7 @@ import type { SegmentInput } from '../wire/scan-request.js';
 import { countOf } from './command-output.js';
 import { type FilterArguments, filterOptions } from './filter-options.js';
 import { type SegmentArguments, segmentCommand, segmentOf } from './segment-argument.js';
-import { figure, withDetail } from './terminal-text.js';
+import { figure } from './terminal-text.js';
 
 /** The parsed options. */
 export interface BoundsArguments {
@@ -82,5 +82,5 @@ export function troubleOf({ stop, fault }: Progress): string | undefined {
   const { reason, offset, segment, position } = fault ?? {};
   const place =
     offset !== undefined ? ` at offset ${offset}` : segment !== undefined ? ` at byte ${position} of the segment` : '';
-  return withDetail(`stopped: ${reason ?? stop}${place}`, fault?.detail);
+  return `stopped: ${reason ?? stop}${place}`;
 }

@@ -58,7 +58,7 @@ export function offsetsText(offsets: readonly number[], total: number): string {
 
 const EXAMPLES_SHOWN = 3;
 
-/** Appends what a decoder found wrong, if anything: `malformed: byte 21: expected , or }`. */
+/** Adds a line with what a decoder found wrong, if anything. */
 export function withDetail(text: string, detail: string | undefined): string {
-  return detail === undefined ? text : `${text}: ${shown(detail)}`;
+  return detail === undefined ? text : `${text}\n  ${shown(detail)}`;
 }

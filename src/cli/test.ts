@@ -52,7 +52,7 @@ export function printTest(reply: TestReply, { json }: { readonly json?: boolean 
 }
 
 function replyLines({ policy, explanation }: TestReply): string[] {
-  const reason = explanation.fault === undefined ? '' : ` (${withDetail(explanation.fault, explanation.fault_detail)})`;
-  const lines = [`${explanation.verdict}${reason}  digest ${policy.digest}`];
+  const reason = explanation.fault === undefined ? '' : ` (${explanation.fault})`;
+  const lines = [withDetail(`${explanation.verdict}${reason}  digest ${policy.digest}`, explanation.fault_detail)];
   return [...lines, ...explanationLines(explanation.root)];
 }

@@ -87,7 +87,7 @@ describe('winnow preview', () => {
     );
     expect(code).toBe(2);
     expect(out).toContain('examined 2 = 2 matched');
-    expect(error).toBe('stopped: malformed at offset 2\n');
+    expect(error).toMatch(/^stopped: malformed at offset 2\n {2}byte \d+: expected .*\n$/);
   });
 
   it('names what could not be judged under the other fault policies', async () => {

@@ -219,7 +219,11 @@ describe('fault policies', () => {
   it('stop: the preview ends before the record, which is shown among the faults and counted nowhere', () => {
     const reply = preview({ ...filterOf({ present: 'a' }), segments });
     expect(reply).toMatchObject({ examined: 1, matched: 1, stop: 'fault', next_scan_offset: 1 });
-    expect(reply.fault).toEqual({ offset: 1, reason: 'malformed' });
+    expect(reply.fault).toEqual({
+      offset: 1,
+      reason: 'malformed',
+      detail: 'byte 6: expected a value, but the payload ends',
+    });
     expect(reply.records.map(({ offset, verdict, fault }) => [offset, verdict, fault])).toEqual([
       [0, 'selected', undefined],
       [1, 'fault', 'malformed'],

@@ -47,8 +47,8 @@ it('gives each filter what it would get alone', () => {
 });
 
 it('stops inside a Kafka batch', () => {
-  const records = Array.from({ length: 50 }, (_, at) => ({ value: '{"n":1}', timestampDelta: at }));
-  const segments = [{ format: 'kafka', bytes: kafkaBatch({ baseOffset: 0, baseTimestamp: 1000, records }) }];
+  const records = Array.from({ length: 50 }, (_, at) => ({ value: '{"n":1}', timestamp: 1000 + at }));
+  const segments = [{ format: 'kafka', bytes: kafkaBatch({ baseOffset: 0, records }) }];
   expect(pageOf({ segments, filters: ON_HEADERS, until: { timestamp: 1_030_000 } })).toMatchObject({
     stop: 'until',
     examined: 30,
