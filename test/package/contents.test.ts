@@ -69,7 +69,7 @@ it('has a client that imports nothing but its own files, so it loads in a browse
 
 it('gives the client and the guard the same class of refusals', () => {
   const modules = packed.files.filter(({ path }) => path.endsWith('.js'));
-  expect(modules.filter(({ path }) => /\bRefusal = class\b/.test(read(path)))).toHaveLength(1);
+  expect(modules.filter(({ path }) => /\bRefusal=class\b/.test(read(path)))).toHaveLength(1);
 });
 
 it('loads no installed library but the thread pool to scan JSON lines', async () => {
