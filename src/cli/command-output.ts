@@ -62,7 +62,7 @@ export function problemLines(problem: Problem): string[] {
 /** Turns a pointer into the command's own request into the option behind it: `/filters/0/net_compat` is `--net-compat`. */
 function optionAt(field: string | undefined): string | undefined {
   const [, member] =
-    /^(?:\/filters\/0)?\/(dialect|codec|schema_ref|fault_policy|foreign_policy|net_compat|document|portable)s?(?:\/|$)/.exec(
+    /^(?:\/filters\/0)?\/(dialect|codec|schema_ref|reader_schema|fault_policy|foreign_policy|net_compat|document|portable)s?(?:\/|$)/.exec(
       field ?? '',
     ) ?? [];
   return member === undefined ? field : `--${member.replaceAll('_', '-')}`;

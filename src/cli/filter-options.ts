@@ -19,6 +19,7 @@ export interface FilterArguments extends SchemasArgument {
   readonly dialect?: string;
   readonly codec?: Beside['codec'];
   readonly schemaRef?: readonly string[];
+  readonly readerSchema?: string;
   readonly faultPolicy?: Beside['fault_policy'];
   readonly foreignPolicy?: Beside['foreign_policy'];
   readonly document?: Beside['document'];
@@ -29,7 +30,7 @@ export interface FilterArguments extends SchemasArgument {
 /** The members of a filter entry that come from options. */
 type Beside = Pick<
   FilterEntryInput,
-  'codec' | 'schema_refs' | 'fault_policy' | 'foreign_policy' | 'document' | 'net_compat' | 'portable'
+  'codec' | 'schema_refs' | 'reader_schema' | 'fault_policy' | 'foreign_policy' | 'document' | 'net_compat' | 'portable'
 >;
 export type GivenFilter = Beside & Pick<FilterEntryInput, 'dialect'> & { readonly filter_text: string };
 
@@ -40,6 +41,7 @@ export function filterOptions(command: Command): Command {
     .option('--dialect <name>', 'language of a filter file: cel, net, iii or laser (the default)')
     .addOption(new Option('--codec <name>', 'cel, net, iii: codec of payloads').choices(PAYLOAD_CODECS))
     .option('--schema-ref <id>', 'cel, iii: id of a writer schema; repeat for several, in ascending order', collect)
+    .option('--reader-schema <id>', 'cel, iii: id of the Avro schema whose fields, defaults and aliases apply')
     .addOption(
       new Option('--fault-policy <policy>', "cel, net, iii: what to do with payloads that can't be decoded").choices([
         'stop',
@@ -88,11 +90,12 @@ function writtenFilter(file: string | undefined, { where, dialect }: FilterArgum
 
 /** Makes a filter entry of the options and of either `--where` or the filter in `file` (`-` for standard input). */
 export function filterOf(file: string | undefined, options: FilterArguments): GivenFilter {
-  const { codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable } = options;
+  const { codec, schemaRef, readerSchema, faultPolicy, foreignPolicy, document, netCompat, portable } = options;
   return {
     ...writtenFilter(file, options),
     ...(codec === undefined ? {} : { codec }),
     ...(schemaRef === undefined ? {} : { schema_refs: schemaRef.map((id) => countOf(id, '--schema-ref')) }),
+    ...(readerSchema === undefined ? {} : { reader_schema: countOf(readerSchema, '--reader-schema') }),
     ...(faultPolicy === undefined ? {} : { fault_policy: faultPolicy }),
     ...(foreignPolicy === undefined ? {} : { foreign_policy: foreignPolicy }),
     ...(document === undefined ? {} : { document }),
@@ -105,7 +108,7 @@ export function filterOf(file: string | undefined, options: FilterArguments): Gi
 export function refuseWithoutFilter(options: FilterArguments): void {
   const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas } = options;
   const given = [dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas];
-  if (given.every((value) => value === undefined)) return;
+  if ([...given, options.readerSchema].every((value) => value === undefined)) return;
   refuse(
     'invalid_request',
     'Filter options such as --dialect and --codec need a filter. Give --where or a file, or leave them out.',

@@ -5,12 +5,15 @@
  * Scans, previews and the local guard all reach the codecs through the functions below.
  */
 import type { PlainCodec, SchemaCodec } from '../core/codecs.js';
+import { refuse } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
 import type { Path } from '../core/path.js';
 import { Adapter } from './adapter.js';
 import { avroDecoder } from './avro/decode.js';
 import { describePath as describeAvroPath } from './avro/describe-path.js';
+import { fingerprintOf } from './avro/fingerprint.js';
 import { AvroKernelWalker } from './avro/kernel-walker.js';
+import { resolveAvro } from './avro/resolve.js';
 import { type AvroSchema, compileAvro } from './avro/schema.js';
 import { decodeCbor } from './cbor/decode.js';
 import { CborKernelWalker } from './cbor/kernel-walker.js';
@@ -19,11 +22,13 @@ import { JsonKernelWalker } from './json/kernel-walker.js';
 import { protobufDecoder } from './protobuf/decode.js';
 import { describePath as describeProtobufPath } from './protobuf/describe-path.js';
 import { ProtobufKernelWalker } from './protobuf/kernel-walker.js';
+import type { IndexedMessage } from './protobuf/message.js';
 import { compileProtoText } from './protobuf/proto-text.js';
 import { compileProtobuf, type ProtobufSchema } from './protobuf/schema.js';
+import { SchemaPrefix } from './schema-prefix.js';
 import type { PathShape } from './schema-shape.js';
 import type { SchemaSource } from './schema-source.js';
-import type { PayloadDecoder } from './value.js';
+import type { PayloadDecoder, SchemaDecoder } from './value.js';
 import type { DecoderLimits, NeedleGate, PayloadWalker, SchemaWalker } from './walker.js';
 
 /** A compiled schema. Its `family` is the name of its codec. */
@@ -106,9 +111,34 @@ export function schemaDecoder(schema: WriterSchema): PayloadDecoder {
   return schemaRow(schema.family).decoder(schema);
 }
 
-/** Returns the two functions with which a program creates its walkers. Without a kernel they create adapters. */
+/** Returns all that the obvious evaluator needs to read payloads of `writer`, with or without a prefix. */
+export function decodersOfSchema(writer: WriterSchema, reader?: WriterSchema): SchemaDecoder {
+  const { family } = writer;
+  const decode = schemaDecoder(reader === undefined ? writer : resolveSchema(writer, reader));
+  if (family === 'avro') return { family, decode, fingerprint: () => fingerprintOf(writer) };
+  const messageAt = (indexes: readonly number[]): PayloadDecoder | undefined => {
+    let message: IndexedMessage | undefined = { schema: null, nested: writer.messages };
+    for (const index of indexes) message = message?.nested[index];
+    return message?.schema ? schemaDecoder(message.schema) : undefined;
+  };
+  return { family, decode, messageAt };
+}
+
+/**
+ * Returns a schema that reads the payloads of `writer` as `reader` sees them, or refuses with `invalid_request`. A
+ * writer of another codec stays as it is, because its records are foreign.
+ */
+export function resolveSchema(writer: WriterSchema, reader: WriterSchema): WriterSchema {
+  if (reader.family !== 'avro') refuse('invalid_request', 'A reader schema must be an Avro schema.');
+  return writer.family === 'avro' ? resolveAvro(writer, reader) : writer;
+}
+
+/** Returns the functions with which a program sets up its walkers. Without a kernel the walkers are adapters. */
 export function walkerMakers(kernel?: Kernel) {
   return {
+    resolveSchema,
+    makePrefixReader: (codec: SchemaCodec, schemas: ReadonlyMap<number, WriterSchema>) =>
+      new SchemaPrefix(codec, schemas),
     makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits, gate: NeedleGate | null = null) {
       const { decode, KernelWalker }: PlainRow = TABLE[codec];
       return kernel === undefined

@@ -27,6 +27,10 @@ export type SchemaFamily = SchemaCodec;
 export interface SchemaDecoder {
   readonly family: SchemaFamily;
   readonly decode: PayloadDecoder;
+  /** Avro: returns the eight bytes by which a single-object prefix names the schema. */
+  readonly fingerprint?: () => Uint8Array;
+  /** Protobuf: returns the decoder of the message that the indexes of a prefix name, if there is one. */
+  readonly messageAt?: (indexes: readonly number[]) => PayloadDecoder | undefined;
 }
 
 /** Either one decoder for all payloads, or one for each schema id. */

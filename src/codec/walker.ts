@@ -80,3 +80,11 @@ export interface SchemaWalker extends PayloadWalker {
   /** Selects the schema for the next payloads, by its index in the list that the walker was created with. */
   chooseSchema(index: number): void;
 }
+
+/** Reads the prefix with which a payload names its schema. */
+export interface PrefixReader<Schema> {
+  /** The position after the prefix, once `read` has returned a schema. */
+  readonly datumStart: number;
+  /** Returns the schema of the datum, or why there is none: MISSING_SCHEMA if the payload has no prefix. */
+  read(bytes: Uint8Array, start: number, end: number): Schema | Reason;
+}

@@ -61,6 +61,7 @@ export function planColumns(
 
   function columnOf(filter: LoweredFilter, source: ProbedSource, detail: Detail): number {
     const schemas = filter.schemaRefs.map((id) => [id, schemaHash(id)]);
+    if (filter.readerSchema !== undefined) schemas.push(['reader', schemaHash(filter.readerSchema)]);
     const what =
       source?.from === 'header'
         ? source.key

@@ -24,8 +24,10 @@ export const TYPE_MISMATCH = 5;
 export const MALFORMED = 6;
 export const TOO_LARGE = 7;
 export const TOO_DEEP = 8;
+/** The payload's prefix names a schema that the filter doesn't have. */
+export const UNKNOWN_SCHEMA = 9;
 
-export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8;
+export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
 
 /** Wire spelling of each reason, by its number. Index 0 is "no reason" and never leaves the process. */
 export const REASON_NAMES = [
@@ -38,6 +40,7 @@ export const REASON_NAMES = [
   'malformed',
   'too_large',
   'too_deep',
+  'unknown_schema',
 ] as const;
 
 /** True for the reasons that `fault_policy` decides (`stop`, `pass`, `drop`); the others obey a record policy. */

@@ -159,6 +159,8 @@ export interface LoweredFilter {
   readonly foreignPolicy: RecordPolicy;
   readonly mismatchPolicy: RecordPolicy;
   readonly schemaRefs: readonly number[];
+  /** The id of the Avro schema through which the filter sees every payload. */
+  readonly readerSchema?: number;
   /** The largest payload in bytes that the filter reads, even if the caller allows more. */
   readonly payloadBytesMax: number;
   /** The deepest payload nesting that the filter reads, unless the caller sets its own limit. */
@@ -188,6 +190,14 @@ export const EVERYTHING: LoweredFilter = {
   isLenient: true,
   root: { node: 'all', children: [] },
 };
+
+/** Returns the ids of all schemas that a filter needs: those of the writers, then that of the reader. */
+export function schemaIdsOf({
+  schemaRefs,
+  readerSchema,
+}: Pick<LoweredFilter, 'schemaRefs' | 'readerSchema'>): readonly number[] {
+  return readerSchema === undefined ? schemaRefs : [...schemaRefs, readerSchema];
+}
 
 /** The caller's limits on payloads. Without `maxDepth`, the filter's own `depthMax` applies. */
 export interface EvaluationLimits {

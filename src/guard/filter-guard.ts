@@ -8,7 +8,7 @@ import type { Kernel } from '../core/kernel.js';
 import { besideDefaults } from '../filter/dialect/beside.js';
 import type { BesideFilter, Dialect } from '../filter/dialect/compiled-filter.js';
 import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
-import { EVERYTHING, type LoweredFilter } from '../filter/ir.js';
+import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
 import type { RegexEngine } from '../filter/regex.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
 import { RecordJudge } from './record-judge.js';
@@ -98,14 +98,15 @@ export class FilterGuard {
     return dialect.compile(typeof filter === 'string' ? filter : textOf(filter), options);
   }
 
-  private schemasOf({ schemaRefs }: LoweredFilter): ReadonlyMap<number, WriterSchema> {
+  private schemasOf(filter: LoweredFilter): ReadonlyMap<number, WriterSchema> {
     return new Map(
-      schemaRefs.map((id) => {
+      schemaIdsOf(filter).map((id) => {
         const schema = this.schemas.get(id);
+        const role = filter.schemaRefs.includes(id) ? 'writer' : 'reader';
         return [
           id,
           schema ??
-            refuse('invalid_request', `its filter needs writer schema ${id}. Add it to the guard's "schemas" option.`),
+            refuse('invalid_request', `its filter needs ${role} schema ${id}. Add it to the guard's "schemas" option.`),
         ];
       }),
     );
@@ -129,6 +130,7 @@ function besideOf({ name, beside: rules }: Dialect, members: Beside): BesideFilt
   return {
     codec,
     schemaRefs: members.schema_refs ?? byDefault.schemaRefs,
+    ...(members.reader_schema === undefined ? {} : { readerSchema: members.reader_schema }),
     faultPolicy: members.fault_policy ?? byDefault.faultPolicy,
     foreignPolicy: members.foreign_policy ?? byDefault.foreignPolicy,
     mismatchPolicy: members.mismatch_policy ?? byDefault.mismatchPolicy,

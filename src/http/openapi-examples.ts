@@ -177,6 +177,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
         'input_schema',
         'output_schema',
         'portable',
+        'reader_schema',
       ],
       limits: {
         source_bytes_max: 16384,

@@ -19,7 +19,7 @@ import { PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX } from '../core/page-limits.js';
 import { ValueTape } from '../core/value-tape.js';
 import { BESIDE_FIELD, type CompiledFilter, type FilterWarning } from '../filter/dialect/compiled-filter.js';
 import { compileFilter, dialectNamed } from '../filter/dialect/dialects.js';
-import { type EvaluationLimits, EVERYTHING, forEachLeaf, type LoweredFilter } from '../filter/ir.js';
+import { type EvaluationLimits, EVERYTHING, forEachLeaf, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../wire/continuation.js';
@@ -133,7 +133,7 @@ export class ScanCompiler {
     let ofSchemas: readonly FilterWarning[] = [];
     let compiled: CompiledFilter;
     try {
-      if (beside !== undefined) ofSchemas = checkBesideSchemas(beside, known, `${BESIDE_FIELD}schema_refs`);
+      if (beside !== undefined) ofSchemas = checkBesideSchemas(beside, known);
       compiled = compileFilter(filter.dialect, filter.text, {
         strict: filter.strict,
         regex: this.patterns,
@@ -246,7 +246,7 @@ function besidePointer({ pointer }: FilterTextSpec, name: string): string {
 
 /** Collects the schemas that the filters refer to. Unknown ids have already been refused. */
 function referredSchemas(filters: readonly RunnableFilter[], schemas: SeenSchemas): ReadonlyMap<number, WriterSchema> {
-  const ids = new Set(filters.flatMap(({ lowered }) => lowered.schemaRefs));
+  const ids = new Set(filters.flatMap(({ lowered }) => schemaIdsOf(lowered)));
   return new Map([...ids].map((id) => [id, schemas.find(id)!.schema]));
 }
 
@@ -306,6 +306,7 @@ function policyOf({ dialect, resolved }: FilterEntrySpec, digest: string): PageP
 export function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schemas: SeenSchemas): string {
   const { codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs } = lowered;
   const hashes = schemaRefs.map((id) => [id, schemas.find(id)!.hash]);
+  if (lowered.readerSchema !== undefined) hashes.push(['reader', schemas.find(lowered.readerSchema)!.hash]);
   return JSON.stringify([codec, faultPolicy, foreignPolicy, mismatchPolicy, hashes, ...ownOptions(filter)]);
 }
 

@@ -2,7 +2,7 @@
  * Gives the obvious evaluator its payload decoders, which `filter/` knows only as interfaces. Each decoder remembers its
  * last result, so that a record isn't decoded twice.
  */
-import { plainDecoder, schemaDecoder } from '../codec/codecs.js';
+import { decodersOfSchema, plainDecoder } from '../codec/codecs.js';
 import type { Decoded, PayloadDecoder, PayloadDecoders, SchemaDecoder } from '../codec/value.js';
 import type { DecoderLimits } from '../codec/walker.js';
 import { needsSchema, type PlainCodec } from '../core/codecs.js';
@@ -15,18 +15,19 @@ import type { SeenSchemas } from './schema-shelf.js';
  */
 export function sharedDecoders(schemas: SeenSchemas): (filter: LoweredFilter) => PayloadDecoders {
   const byCodec = new Map<PlainCodec, PayloadDecoder>();
-  const byId = new Map<number, SchemaDecoder>();
-  const bySchema = (id: number): SchemaDecoder => {
-    const known = byId.get(id);
-    if (known !== undefined) return known;
-    // Unknown ids were refused when the filter was compiled.
-    const { family, schema } = schemas.find(id)!;
-    const decoder = { family, decode: decodingOnce(schemaDecoder(schema)) };
-    byId.set(id, decoder);
-    return decoder;
+  const byIds = new Map<string, SchemaDecoder>();
+  const bySchema = (id: number, readerId: number | undefined): SchemaDecoder => {
+    const key = `${id} ${readerId}`;
+    if (!byIds.has(key)) {
+      // Unknown ids were refused when the filter was compiled.
+      const reader = readerId === undefined ? undefined : schemas.find(readerId)!.schema;
+      const decoders = decodersOfSchema(schemas.find(id)!.schema, reader);
+      byIds.set(key, { ...decoders, decode: decodingOnce(decoders.decode) });
+    }
+    return byIds.get(key)!;
   };
-  return ({ codec, schemaRefs }) => {
-    if (needsSchema(codec)) return new Map(schemaRefs.map((id) => [id, bySchema(id)]));
+  return ({ codec, schemaRefs, readerSchema }) => {
+    if (needsSchema(codec)) return new Map(schemaRefs.map((id) => [id, bySchema(id, readerSchema)]));
     // A filter that reads only headers never calls its decoder, so any will do.
     const name = codec === 'headers_only' ? 'json' : codec;
     const decoder = byCodec.get(name) ?? decodingOnce(plainDecoder(name));

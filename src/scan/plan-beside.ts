@@ -16,14 +16,16 @@ import type { ValidateRequest } from '../wire/filter-request.js';
 const COMMON_MEMBERS = ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy'] as const;
 
 /** Options that only some dialects have. */
-const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema', 'portable'] as const;
+const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema', 'portable', 'reader_schema'] as const;
 
 /** The members of an entry, or of a `validate` request, that may appear next to a filter. */
 export type BesideMembers = Pick<ValidateRequest, (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number]>;
 
 /** Returns the members that a dialect allows next to its filters. */
 export function besideMembers({ beside }: Dialect): readonly (keyof BesideMembers)[] {
-  return beside === null ? [] : [...COMMON_MEMBERS, ...beside.members];
+  if (beside === null) return [];
+  const members = [...COMMON_MEMBERS, ...beside.members];
+  return beside.codecs.includes('avro') ? [...members, 'reader_schema'] : members;
 }
 
 /**
@@ -44,9 +46,15 @@ export function planBeside(dialect: Dialect, entry: BesideMembers, field: string
   if (rules === null) return undefined;
   const byDefault = besideDefaults(rules);
   const codec = planCodec(language, rules, entry.codec ?? byDefault.codec, field);
+  if (entry.reader_schema !== undefined && codec !== 'avro') {
+    refuse('invalid_request', `Only codec avro takes a reader schema, but the filter reads ${codec}.`, {
+      field: `${field}/reader_schema`,
+    });
+  }
   return {
     codec,
     schemaRefs: planSchemaRefs(codec, entry.schema_refs ?? [], `${field}/schema_refs`),
+    ...(entry.reader_schema === undefined ? {} : { readerSchema: entry.reader_schema }),
     faultPolicy: entry.fault_policy ?? byDefault.faultPolicy,
     foreignPolicy: entry.foreign_policy ?? byDefault.foreignPolicy,
     mismatchPolicy: entry.mismatch_policy ?? byDefault.mismatchPolicy,

@@ -70,6 +70,7 @@ export function besideWritten({ dialect, beside }: FilterTextSpec): Readonly<Rec
   const members: BesideMembers = {
     codec: beside.codec,
     ...(beside.schemaRefs.length === 0 ? {} : { schema_refs: [...beside.schemaRefs] }),
+    ...(beside.readerSchema === undefined ? {} : { reader_schema: beside.readerSchema }),
     fault_policy: beside.faultPolicy,
     foreign_policy: beside.foreignPolicy,
     mismatch_policy: beside.mismatchPolicy,

@@ -133,6 +133,13 @@ export const FILTER_MEMBERS = {
       description: `The ids of the Avro or Protobuf writer schemas, in ascending order. ${BESIDE}`,
     }),
   ),
+  reader_schema: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      maximum: SCHEMA_ID_MAX,
+      description: 'Only for cel and iii: the id of an Avro schema whose fields, defaults and aliases the filter sees.',
+    }),
+  ),
   fault_policy: Type.Optional(
     words(['stop', 'pass', 'drop'], `What to do with a payload that cannot be decoded. ${BESIDE}`),
   ),

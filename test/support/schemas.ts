@@ -1,11 +1,9 @@
 /** Compiles the writer schemas of a test once, by id, and provides the oracle's decoders for them. */
-import { avroDecoder } from '../../src/codec/avro/decode.js';
 import { decodeCbor } from '../../src/codec/cbor/decode.js';
 import { decodeJson } from '../../src/codec/json/decode.js';
-import { protobufDecoder } from '../../src/codec/protobuf/decode.js';
 import { type SchemaSource, schemaHash } from '../../src/codec/schema-source.js';
 import type { PayloadDecoders } from '../../src/codec/value.js';
-import { compileSchema, type WriterSchema } from '../../src/codec/codecs.js';
+import { compileSchema, decodersOfSchema, type WriterSchema } from '../../src/codec/codecs.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
 
 export type Sources = ReadonlyMap<number, SchemaSource>;
@@ -27,15 +25,10 @@ function compiledOnce(source: SchemaSource): WriterSchema {
 }
 
 /** The decoders of a filter's codec. */
-export function decodersOf({ codec, schemaRefs }: LoweredFilter, sources: Sources): PayloadDecoders {
+export function decodersOf({ codec, schemaRefs, readerSchema }: LoweredFilter, sources: Sources): PayloadDecoders {
   if (codec === 'cbor') return decodeCbor;
   if (codec !== 'avro' && codec !== 'protobuf') return decodeJson;
   const schemas = compiledSchemas(sources);
-  return new Map(
-    schemaRefs.map((id) => {
-      const schema = schemas.get(id)!;
-      const decode = schema.family === 'avro' ? avroDecoder(schema) : protobufDecoder(schema);
-      return [id, { family: schema.family, decode }];
-    }),
-  );
+  const reader = readerSchema === undefined ? undefined : schemas.get(readerSchema);
+  return new Map(schemaRefs.map((id) => [id, decodersOfSchema(schemas.get(id)!, reader)]));
 }

@@ -27,6 +27,11 @@ export const BYTES: i32 = 23;
 export const FIXED: i32 = 24;
 export const ENUM: i32 = 26;
 export const OBJECT: i32 = 27;
+export const CONSTANT: i32 = 30;
+export const TUPLE: i32 = 31;
+export const PROMOTED: i32 = 32;
+export const PRUNED: i32 = 33;
+export const HIDDEN: i32 = 34;
 
 /** The address of word 0 of the program. */
 export const CODE_AT: usize = AVRO_IMAGE_AT + 32;

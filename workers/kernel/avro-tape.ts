@@ -9,22 +9,28 @@ import {
   ARRAY,
   BOOLEAN,
   BYTES,
+  CONSTANT,
   DOUBLE,
   ENUM,
   FIXED,
   FLOAT,
+  HIDDEN,
   INT,
   LONG,
   MAP,
   nameAt,
   NULL,
   OBJECT,
+  PROMOTED,
+  PRUNED,
   STRING,
+  TUPLE,
   typeAt,
   UNION,
 } from './avro-image';
 import { long, readLong } from './avro-scalars';
-import { putDouble, putLong, putSymbol, RAW_BYTES } from './avro-values';
+import { skipValue } from './avro-skip';
+import { putConstant, putDouble, putLong, putPromoted, putSymbol, RAW_BYTES } from './avro-values';
 import { WINDOW_AT } from './layout';
 import {
   putKind,
@@ -95,8 +101,8 @@ function layCells(first: i32, cells: i32): i32 {
 
 /** True if the container at `level` has more children. Reads the head of its next block if necessary. */
 function hasChild(level: usize): bool {
-  if (load<i32>(level) != 0) return true;
   const code = load<i32>(load<u32>(level, 4));
+  if (load<i32>(level) != 0) return code != PRUNED || hasShownField(level);
   if (code != ARRAY && code != MAP) return false;
   const items = readInt();
   // A negative count is followed by the block's size.
@@ -105,13 +111,25 @@ function hasChild(level: usize): bool {
   return items != 0;
 }
 
+/** Steps over the hidden fields that come next in the record at `level`. True if another field follows. */
+function hasShownField(level: usize): bool {
+  const record: usize = load<u32>(level, 4);
+  for (let left = load<i32>(level); left != 0; left--) {
+    const type = typeAt(load<i32>(record + ((<usize>(load<i32>(record, 4) - left)) << 2), 12));
+    if (load<i32>(type) != HIDDEN) return true;
+    p = skipValue(p, typeAt(load<i32>(type, 4)));
+    store<i32>(level, left - 1);
+  }
+  return false;
+}
+
 /** Gives `cell` the key, if any, of the next child at `level`. Returns the child's type, or 0 for a byte. */
 function enterChild(cell: i32, level: usize): usize {
   const left = load<i32>(level);
   store<i32>(level, left - 1);
   const parent: usize = load<u32>(level, 4);
   const code = load<i32>(parent);
-  if (code == OBJECT) {
+  if (code == OBJECT || code == PRUNED) {
     const field = load<i32>(parent, 4) - left;
     const name = nameAt(load<i32>(parent, 8) + field);
     putMemberKey(cell, SLOT_STRING_ESCAPED, load<u32>(name), load<u32>(name, 4));
@@ -120,7 +138,9 @@ function enterChild(cell: i32, level: usize): usize {
   if (code == MAP) {
     const start = readText();
     putMemberKey(cell, SLOT_STRING, start, p - WINDOW_AT);
-  } else if (code != ARRAY) return 0;
+  } else if (code != ARRAY) {
+    return code == TUPLE ? typeAt(load<i32>(parent + ((<usize>(load<i32>(parent, 4) - left)) << 2), 8)) : 0;
+  }
   return typeAt(load<i32>(parent, 4));
 }
 
@@ -164,9 +184,16 @@ function layValue(cell: i32, declared: usize): void {
     case ENUM:
       putSymbol(cell, load<i32>(type, 4) + readInt());
       return;
+    case CONSTANT:
+      putConstant(cell, type);
+      return;
+    case PROMOTED:
+      p = readLong(p, usize.MAX_VALUE);
+      putPromoted(cell, load<i32>(type, 4));
+      return;
     default:
-      putKind(cell, code == OBJECT || code == MAP ? SLOT_OBJECT : SLOT_ARRAY);
-      if (code == OBJECT || code == FIXED) store<i32>(top, load<i32>(type, 4));
+      putKind(cell, code == OBJECT || code == MAP || code == PRUNED ? SLOT_OBJECT : SLOT_ARRAY);
+      if (code == OBJECT || code == FIXED || code == PRUNED || code == TUPLE) store<i32>(top, load<i32>(type, 4));
       else store<i32>(top, code == BYTES ? readInt() : 0);
       store<u32>(top, <u32>type, 4);
       store<i32>(top, onTape(cell), 8);

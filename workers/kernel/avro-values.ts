@@ -2,7 +2,7 @@
  * Stores validated Avro values in slots and tape cells (docs/contract/laser-filter.md §5). The slot of an array or object
  * keeps its entry of the type table in its low word, so that it can be laid on the tape later.
  */
-import { nameAt } from './avro-image';
+import { BOOLEAN, FLOAT, LONG, nameAt, STRING } from './avro-image';
 import { long, readLong } from './avro-scalars';
 import { WINDOW_AT } from './layout';
 import {
@@ -13,6 +13,7 @@ import {
   putWords,
   SLOT_ARRAY,
   SLOT_DOUBLE,
+  SLOT_FALSE,
   SLOT_INTEGER,
   SLOT_INTEGER_WIDE,
   SLOT_NEGATIVE_WIDE,
@@ -37,13 +38,32 @@ export function putText(slot: i32, from: usize, past: usize): void {
 
 /** Stores the integer that `readLong` has read. */
 export function putLong(slot: i32): void {
-  if (long >= -SAFE_MAX && long <= SAFE_MAX) {
+  inline.always(putInteger(slot, long));
+}
+
+function putInteger(slot: i32, value: i64): void {
+  if (value >= -SAFE_MAX && value <= SAFE_MAX) {
     putKind(slot, SLOT_INTEGER);
-    putNumber(slot, <f64>long);
+    putNumber(slot, <f64>value);
     return;
   }
-  putKind(slot, long < 0 ? SLOT_NEGATIVE_WIDE : SLOT_INTEGER_WIDE);
-  putWords(slot, <u64>long);
+  putKind(slot, value < 0 ? SLOT_NEGATIVE_WIDE : SLOT_INTEGER_WIDE);
+  putWords(slot, <u64>value);
+}
+
+/** Stores the integer that `readLong` has read as a FLOAT or DOUBLE. */
+export function putPromoted(slot: i32, code: i32): void {
+  const value = <f64>long;
+  putDouble(slot, code == FLOAT ? <f64>(<f32>value) : value);
+}
+
+/** Stores the value of the CONSTANT at the address `type`. */
+export function putConstant(slot: i32, type: usize): void {
+  const code = load<i32>(type, 4);
+  if (code == STRING) putSymbol(slot, load<i32>(type, 8));
+  else if (code == BOOLEAN) putKind(slot, SLOT_FALSE + load<u8>(type, 8));
+  else if (code == LONG) putInteger(slot, load<i64>(type, 8));
+  else putDouble(slot, load<f64>(type, 8));
 }
 
 export function putDouble(slot: i32, value: f64): void {

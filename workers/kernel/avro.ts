@@ -6,7 +6,8 @@
  * fixed-size stack, bounded by the depth limit. Every value is counted before the next loop or call, so the payload's
  * size and the value budget bound the work.
  */
-import { budgetFor, codeAt, codeByKey, depthMax, entryOf, MAP, NONE, slotCount } from './avro-image';
+import { blockEnd, blockItems, itemsAt, MALFORMED, NO_REASON, readBlock, TOO_DEEP, TOO_LARGE } from './avro-blocks';
+import { budgetFor, codeAt, codeByKey, depthMax, entryOf, MAP, NONE, slotCount, typeAt } from './avro-image';
 import {
   isInt,
   long,
@@ -20,7 +21,17 @@ import {
   skipStrings,
   valuesLeft,
 } from './avro-scalars';
-import { openSlot, putDouble, putLong, putSpan, putSymbol, putText, textStart } from './avro-values';
+import {
+  openSlot,
+  putConstant,
+  putDouble,
+  putLong,
+  putPromoted,
+  putSpan,
+  putSymbol,
+  putText,
+  textStart,
+} from './avro-values';
 import { AVRO_SLOTS_AT, WINDOW_AT } from './layout';
 import {
   clearSlots,
@@ -34,12 +45,6 @@ import {
   SLOT_NULL,
   SLOT_OBJECT,
 } from './slots';
-
-// Reasons: `src/core/verdict.ts`.
-const NO_REASON: i32 = 0;
-const MALFORMED: i32 = 6;
-const TOO_LARGE: i32 = 7;
-const TOO_DEEP: i32 = 8;
 
 // The operands of ARRAY and MAP, in bytes from the start of the instruction.
 const HEADER_SLOT: usize = 8;
@@ -59,11 +64,6 @@ const STACK_AT: usize = memory.data(STACK_LEVELS * 24, 16);
 
 /** The most values that the current datum may have. */
 let budget: i32 = 0;
-
-/** Results of `readBlock`: the number of items, the address of the first, and the block's declared end or 0. */
-let blockItems: i32 = 0;
-let itemsAt: usize = 0;
-let blockEnd: usize = 0;
 
 /**
  * Walks the payload at `start`…`end` of the window with one of the image's schemas. Returns a reason, or NO_REASON
@@ -259,6 +259,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
         if (slot != NONE) openSlot(slot, SLOT_ARRAY, p, load<i32>(pc, 12));
         for (;;) {
           let items = <i32>load<u8>(p);
+          let ends: usize = 0;
           // PERF: nearly all block heads are one byte, and calling `readBlock` would cost more than the rest of the
           // loop.
           if ((items & 0x81) == 0 && p < end) {
@@ -266,17 +267,17 @@ function run(entry: usize, start: usize, end: usize): i32 {
             items >>= 1;
             if (items == 0) break;
             if (items > budget - count) return TOO_LARGE;
-            blockEnd = 0;
           } else {
             const reason = readBlock(p, end, budget - count);
             if (reason != NO_REASON) return reason;
             p = itemsAt;
             items = blockItems;
+            ends = blockEnd;
             if (items == 0) break;
           }
           count += items;
           p = skipScalars(load<i32>(pc, 16), p, end, items);
-          if (p == 0 || (blockEnd != 0 && blockEnd != p)) return MALFORMED;
+          if (p == 0 || (ends != 0 && ends != p)) return MALFORMED;
         }
         if (slot != NONE) putEnd(slot, p - WINDOW_AT);
         pc += 20;
@@ -358,6 +359,18 @@ function run(entry: usize, start: usize, end: usize): i32 {
         putEnd(load<i32>(pc, 8), p - WINDOW_AT);
         pc += 12;
         continue;
+      case 30: // CONSTANT
+        putConstant(load<i32>(pc, 8), typeAt(load<i32>(pc, 12)));
+        pc += 16;
+        continue;
+      case 31: // TUPLE
+        openSlot(load<i32>(pc, 8), SLOT_ARRAY, p, load<i32>(pc, 12));
+        pc += 16;
+        continue;
+      case 32: // PROMOTED
+        putPromoted(load<i32>(pc, 8), load<i32>(pc, 12));
+        pc += 16;
+        continue;
       default: // CLEAR
         clearSlots(load<i32>(pc, 8), load<i32>(pc, 12));
         pc += 16;
@@ -374,21 +387,4 @@ function fault(count: i32): i32 {
 /** Like `fault`, inside a span of values of which `valuesLeft` were not read. */
 function faultIn(pc: usize, values: i32, count: i32): i32 {
   return fault(count + load<i32>(pc + ((<usize>(values - valuesLeft)) << 2), 8));
-}
-
-/** Reads a block head. `left` is the remaining value budget. Returns a reason or NO_REASON. */
-function readBlock(from: usize, end: usize, left: i32): i32 {
-  blockEnd = 0;
-  itemsAt = readLong(from, end);
-  if (itemsAt == 0) return MALFORMED;
-  const isSized = long < 0;
-  const items = isSized ? <u64>-long : <u64>long;
-  if (items > <u64>left) return TOO_LARGE;
-  blockItems = <i32>items;
-  if (isSized) {
-    itemsAt = readLong(itemsAt, end);
-    if (itemsAt == 0 || <u64>long > <u64>(end - itemsAt)) return MALFORMED;
-    blockEnd = itemsAt + <usize>long;
-  }
-  return NO_REASON;
 }

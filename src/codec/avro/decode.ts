@@ -72,9 +72,14 @@ class Datum {
       if (branch === undefined) throw new Fault(MALFORMED);
       return this.#value(branch, depth + 1, isCounted);
     }
+    if (type.kind === 'hidden') return this.#value(type.type, depth, isCounted);
+    if (type.kind === 'promoted') {
+      const value = Number(this.#value({ kind: type.from }, depth, isCounted));
+      return type.to === 'float' ? Math.fround(value) : value;
+    }
     if (!isCounted) this.#count(1n);
     this.#heap.addValues();
-    if (type.kind === 'record' || type.kind === 'array' || type.kind === 'map') this.#heap.addContainers();
+    if (type.kind === 'record' || type.kind === 'map' || 'items' in type) this.#heap.addContainers();
     switch (type.kind) {
       case 'null':
         return null;
@@ -107,8 +112,18 @@ class Datum {
         if (symbol === undefined) throw new Fault(MALFORMED);
         return symbol;
       }
-      case 'record':
-        return new Map(type.fields.map((field) => [field.name, this.#value(field.type, depth + 1, false)]));
+      case 'constant':
+        return type.value;
+      case 'tuple':
+        return type.items.map((item) => this.#value(item, depth + 1, false));
+      case 'record': {
+        const members = new Map<string, Value>();
+        for (const field of type.fields) {
+          const value = this.#value(field.type, depth + 1, false);
+          if (field.type.kind !== 'hidden') members.set(field.name, value);
+        }
+        return members;
+      }
       case 'array': {
         const items: Value[] = [];
         this.#blocks(() => items.push(this.#value(type.items, depth + 1, true)));

@@ -26,6 +26,9 @@
  *     OBJECT     begun slot type          a wanted record begins
  *     OBJECT_END begun slot
  *     CLEAR      begun from to            slots that an earlier entry under the same key may have filled
+ *     CONSTANT   begun slot type          a wanted scalar of a default
+ *     TUPLE      begun slot type          a wanted array of a default
+ *     PROMOTED   begun slot to            turns the INT or LONG that was just read into a FLOAT or DOUBLE
  *
  * `type` is the value's entry in the type table (`type-table.ts`). In ARRAY, MAP and LEAVES, `slot` and `type` are NONE
  * if the value itself is not wanted.
@@ -60,6 +63,12 @@ export const ENUM = 26;
 export const OBJECT = 27;
 export const OBJECT_END = 28;
 export const CLEAR = 29;
+export const CONSTANT = 30;
+export const TUPLE = 31;
+export const PROMOTED = 32;
+/** These two only occur in the type table. */
+export const PRUNED = 33;
+export const HIDDEN = 34;
 
 /** The instruction that reads each scalar type. The code also serves as the scalar's kind. */
 export const SCALARS = {

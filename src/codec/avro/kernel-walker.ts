@@ -4,7 +4,7 @@
  * Enum symbols and field names aren't in the payload. Slots and cells point into the plan's table of names instead, and
  * `unescape` copies them from there.
  *
- * Invariant: if another walker has used the kernel, this one reloads its image before walking.
+ * Invariant: if another walker has used the kernel, this one reloads its image before it walks or lays.
  */
 import type { Kernel } from '../../core/kernel.js';
 import { DEPTH_CEILING } from '../../core/limits.js';
@@ -28,6 +28,9 @@ export class AvroKernelWalker extends KernelWalker {
   private readonly names: NameTable;
   /** Made for the first value that needs it. */
   private parts: TapeParts | null = null;
+  /** The last payload. */
+  private start = 0;
+  private end = 0;
 
   /** Refuses with `invalid_request` and `limit` if the schemas and paths together make too large a plan. */
   constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, schemas: readonly AvroSchema[]) {
@@ -49,6 +52,8 @@ export class AvroKernelWalker extends KernelWalker {
       new Uint8Array(kernel.buffer).set(this.image, kernel.exports.AVRO_IMAGE_AT.value);
       kernel.avroOwner = this;
     }
+    this.start = start;
+    this.end = end;
     return kernel.exports.walkAvro(start, end, this.schema) as Reason;
   }
 
@@ -61,6 +66,7 @@ export class AvroKernelWalker extends KernelWalker {
   protected layWindow(tape: ValueTape, slot: number): void {
     const { kernel, slots } = this;
     const { exports } = kernel;
+    if (kernel.avroOwner !== this) this.walkWindow(this.start, this.end);
     const start = slots.starts[slot]!;
     const end = slots.ends[slot]!;
     const type = slots.low[slot]! | 0;

@@ -13,7 +13,7 @@ import { refuse } from '../../core/error-codes.js';
 import { AVRO_PLAN_WORDS_MAX } from '../../core/limits.js';
 import { NONE, type PathTrie } from '../path-trie.js';
 import * as op from './instructions.js';
-import type { AvroArray, AvroMap, AvroRecord, AvroSchema, AvroType, AvroUnion } from './schema.js';
+import type { AvroArray, AvroMap, AvroRecord, AvroSchema, AvroTuple, AvroType, AvroUnion } from './schema.js';
 import { SchemaSurvey } from './survey.js';
 import { TypeTable } from './type-table.js';
 
@@ -108,6 +108,7 @@ class Planner {
     if (this.isDepthAsked(level)) this.read(op.DEPTH, level);
     this.checked = Math.max(this.checked, level);
     if (type.kind === 'union') return this.union(type, node, level, isCounted);
+    if (type.kind === 'hidden') return this.value(type.type, NONE, level, isCounted);
     if (!isCounted) this.pending++;
     const slot = this.slotOf(node);
     switch (type.kind) {
@@ -126,6 +127,15 @@ class Planner {
         return this.map(type, node, slot, level);
       case 'enum':
         return this.read(op.ENUM, slot, type.symbols.length, slot === NONE ? NONE : this.types.namesOf(type));
+      case 'constant':
+        if (slot !== NONE) this.read(op.CONSTANT, slot, this.types.entryOf(type));
+        return;
+      case 'tuple':
+        return this.tuple(type, node, slot, level);
+      case 'promoted':
+        if (slot === NONE) return this.skip(op.SCALARS[type.from]);
+        this.read(op.SCALARS[type.from], slot);
+        return this.read(op.PROMOTED, slot, op.SCALARS[type.to]);
       case 'null':
         if (slot !== NONE) this.read(op.NULL, slot);
         return;
@@ -157,6 +167,12 @@ class Planner {
     if (slot !== NONE) this.read(op.OBJECT, slot, this.types.entryOf(type));
     for (const field of type.fields) this.value(field.type, this.childByKey(node, field.name), level + 1, false);
     if (slot !== NONE) this.read(op.OBJECT_END, slot);
+  }
+
+  private tuple(type: AvroTuple, node: number, slot: number, level: number): void {
+    if (slot !== NONE) this.read(op.TUPLE, slot, this.types.entryOf(type));
+    const children = new Map(this.indexChildren(node).map((child) => [this.trie.indexAt[child]!, child]));
+    for (const [index, item] of type.items.entries()) this.value(item, children.get(index) ?? NONE, level + 1, false);
   }
 
   private union(type: AvroUnion, node: number, level: number, isCounted: boolean): void {

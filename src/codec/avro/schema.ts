@@ -3,8 +3,9 @@
  * docs/contract/laser-filter.md §5).
  *
  * Names follow the specification: a name without a dot belongs to the enclosing namespace, and must be defined before
- * it is used. Attributes that don't affect the encoding are ignored: aliases, defaults, orders, docs, logical types and
- * unknown ones. A type may be wrapped, as in `{"type": {"type": "int"}}`.
+ * it is used. It may also contain hyphens, which tools take from host and table names. Aliases and defaults are kept
+ * unchecked, for use in a reader schema. Orders, docs, logical types and unknown attributes are ignored.
+ * A type may be wrapped, as in `{"type": {"type": "int"}}`.
  *
  * Invariants: types are shared by reference, so a recursive type is a cycle. A union contains neither another union nor
  * two indistinguishable branches. The schema depth limit bounds recursion.
@@ -15,64 +16,10 @@ import { pointerToken } from '../../core/json-pointer.js';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits.js';
 import type { ProblemExtras } from '../../core/text-place.js';
+import type { Aliased, AvroEnum, AvroField, AvroFixed, AvroNamed, AvroPrimitive, AvroRecord } from './types.js';
+import { type AvroSchema, type AvroType, type AvroUnion, PRIMITIVES } from './types.js';
 
-const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
-
-export interface AvroPrimitive {
-  readonly kind: (typeof PRIMITIVES)[number];
-}
-
-/** A byte string of fixed length. `size` is 0…2^53−1. */
-export interface AvroFixed {
-  readonly kind: 'fixed';
-  readonly name: string;
-  readonly size: number;
-}
-
-/** The symbols are distinct. The list may be empty. */
-export interface AvroEnum {
-  readonly kind: 'enum';
-  readonly name: string;
-  readonly symbols: readonly string[];
-}
-
-export interface AvroArray {
-  readonly kind: 'array';
-  readonly items: AvroType;
-}
-
-export interface AvroMap {
-  readonly kind: 'map';
-  readonly values: AvroType;
-}
-
-/** No branch is itself a union. The list may be empty. */
-export interface AvroUnion {
-  readonly kind: 'union';
-  readonly branches: readonly AvroType[];
-}
-
-export interface AvroField {
-  readonly name: string;
-  readonly type: AvroType;
-}
-
-/** The fields have distinct names and are listed in the order they are encoded. */
-export interface AvroRecord {
-  readonly kind: 'record';
-  /** Full name. */
-  readonly name: string;
-  readonly fields: readonly AvroField[];
-}
-
-type AvroNamed = AvroFixed | AvroEnum | AvroRecord;
-export type AvroType = AvroPrimitive | AvroNamed | AvroArray | AvroMap | AvroUnion;
-
-/** A compiled writer schema. */
-export interface AvroSchema {
-  readonly family: 'avro';
-  readonly root: AvroType;
-}
+export type * from './types.js';
 
 /**
  * Compiles a schema, or throws a `Refusal` with `invalid_request`. Its `field` is the JSON pointer of the error and
@@ -95,8 +42,8 @@ export function compileAvro(text: string): AvroSchema {
   return { family: 'avro', root: new SchemaReader(document).read(document.root) };
 }
 
-const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
-const FULL_NAME = /^[A-Za-z_][A-Za-z0-9_]*(?:\.[A-Za-z_][A-Za-z0-9_]*)*$/;
+const NAME = /^[A-Za-z_][A-Za-z0-9_-]*$/;
+const FULL_NAME = /^[A-Za-z_][A-Za-z0-9_-]*(?:\.[A-Za-z_][A-Za-z0-9_-]*)*$/;
 /** Error messages quote at most this many characters of a name. */
 const SHOWN_MAX = 64;
 
@@ -205,7 +152,7 @@ class SchemaReader {
   private record(node: JsonObject, around: Around): AvroRecord {
     const { name, namespace } = this.newName(node, around);
     const fields: AvroField[] = [];
-    const record: AvroRecord = { kind: 'record', name, fields };
+    const record: AvroRecord = { kind: 'record', name, fields, ...aliasesOf(node) };
     // Register the record first, because its fields may refer to it.
     this.named.set(name, record);
     const { items, pointer } = this.list(node, 'fields', around.pointer);
@@ -222,7 +169,9 @@ class SchemaReader {
         namespace,
         level: around.level + 1,
       });
-      fields.push({ name: fieldName, type });
+      const byDefault = lastMember(item, 'default');
+      const defaulted = byDefault && { defaultText: this.document.sourceOf(byDefault) };
+      fields.push({ name: fieldName, type, ...aliasesOf(item), ...defaulted });
     }
     return record;
   }
@@ -232,7 +181,9 @@ class SchemaReader {
     const { items, pointer } = this.list(node, 'symbols', around.pointer);
     const seen = new Set<string>();
     const symbols = items.map((item, index) => this.plainName(item, `${pointer}/${index}`, 'A symbol', seen));
-    const type: AvroEnum = { kind: 'enum', name, symbols };
+    const byDefault = lastMember(node, 'default');
+    const defaulted = byDefault?.kind === 'string' && { defaultSymbol: byDefault.value };
+    const type: AvroEnum = { kind: 'enum', name, symbols, ...aliasesOf(node), ...defaulted };
     this.named.set(name, type);
     return type;
   }
@@ -251,7 +202,7 @@ class SchemaReader {
         },
       );
     }
-    const type: AvroFixed = { kind: 'fixed', name, size: value };
+    const type: AvroFixed = { kind: 'fixed', name, size: value, ...aliasesOf(node) };
     this.named.set(name, type);
     return type;
   }
@@ -332,7 +283,7 @@ class SchemaReader {
     return this.fail(
       node,
       pointer,
-      `${what} must start with a letter or underscore, followed by letters, digits or underscores, but got ${quoted(node.value)}.`,
+      `${what} must start with a letter or underscore, followed by letters, digits, underscores or hyphens, but got ${quoted(node.value)}.`,
       { given: shown(node.value) },
     );
   }
@@ -345,6 +296,16 @@ class SchemaReader {
   }
 }
 
+function lastMember({ members }: JsonObject, name: string): JsonNode | undefined {
+  return members.findLast(({ key }) => key.value === name)?.value;
+}
+
+function aliasesOf(node: JsonObject): Aliased {
+  const list = lastMember(node, 'aliases');
+  if (list?.kind !== 'array') return {};
+  return { aliases: new Set(list.items.flatMap((item) => (item.kind === 'string' ? [item.value] : []))) };
+}
+
 function inside(around: Around, token: string): Around {
   return { pointer: `${around.pointer}/${token}`, namespace: around.namespace, level: around.level + 1 };
 }
@@ -353,6 +314,7 @@ function shown(name: string): string {
   return name.length > SHOWN_MAX ? `${name.slice(0, SHOWN_MAX)}…` : name;
 }
 
-function quoted(name: string): string {
+/** Quotes a name for a message. */
+export function quoted(name: string): string {
   return JSON.stringify(shown(name));
 }

@@ -39,6 +39,10 @@ export class SchemaSurvey {
         return 1 + this.heightOf(type.values);
       case 'union':
         return this.heightAbove(type.branches);
+      case 'tuple':
+        return this.heightAbove(type.items);
+      case 'hidden':
+        return this.heightOf(type.type);
       default:
         return 0;
     }
@@ -68,6 +72,10 @@ export class SchemaSurvey {
         return 1 + this.typesIn(type.values);
       case 'union':
         return type.branches.reduce((size, branch) => size + this.typesIn(branch), 1);
+      case 'tuple':
+        return type.items.reduce((size, item) => size + this.typesIn(item), 1);
+      case 'hidden':
+        return this.typesIn(type.type);
       default:
         return 1;
     }

@@ -10,11 +10,19 @@
  *     UNION   type…
  *     OBJECT  fields names type…
  *
+ * With a reader schema there are also:
+ *
+ *     PRUNED    fields names type…  an OBJECT with HIDDEN fields
+ *     HIDDEN    type
+ *     TUPLE     items type…
+ *     CONSTANT  code low high       a BOOLEAN, LONG or DOUBLE by its bits, or a STRING by the index of its name
+ *     PROMOTED  code                an integer that is shown as a FLOAT or DOUBLE
+ *
  * Invariant: a type has at most one entry, so the table grows with the schemas and not with the paths.
  */
 import { NameTable } from '../name-table.js';
 import * as op from './instructions.js';
-import type { AvroEnum, AvroRecord, AvroType } from './schema.js';
+import type { AvroConstant, AvroEnum, AvroRecord, AvroType } from './schema.js';
 
 export class TypeTable {
   readonly words: number[] = [];
@@ -50,11 +58,23 @@ export class TypeTable {
     if (!this.firstNames.has(type)) {
       this.firstNames.set(type, this.nameStarts.length - 1);
       for (const name of type.kind === 'enum' ? type.symbols : type.fields.map((field) => field.name)) {
-        this.names.add(name);
-        this.nameStarts.push(this.names.length);
+        this.addName(name);
       }
     }
     return this.firstNames.get(type)!;
+  }
+
+  /** Returns the index of the new name. */
+  private addName(name: string): number {
+    this.names.add(name);
+    return this.nameStarts.push(this.names.length) - 2;
+  }
+
+  private constantWords({ value }: AvroConstant): number[] {
+    if (typeof value === 'string') return [op.STRING, this.addName(value), 0];
+    if (typeof value === 'boolean') return [op.BOOLEAN, Number(value), 0];
+    if (typeof value === 'bigint') return [op.LONG, ...new Int32Array(BigInt64Array.of(value).buffer)];
+    return [op.DOUBLE, ...new Int32Array(Float64Array.of(value).buffer)];
   }
 
   private partsOf(type: AvroType): (number | AvroType)[] {
@@ -73,8 +93,19 @@ export class TypeTable {
         return [op.MAP, type.values];
       case 'union':
         return [op.UNION, ...type.branches];
-      case 'record':
-        return [op.OBJECT, type.fields.length, this.namesOf(type), ...type.fields.map((field) => field.type)];
+      case 'record': {
+        const types = type.fields.map((field) => field.type);
+        const code = types.some(({ kind }) => kind === 'hidden') ? op.PRUNED : op.OBJECT;
+        return [code, types.length, this.namesOf(type), ...types];
+      }
+      case 'hidden':
+        return [op.HIDDEN, type.type];
+      case 'tuple':
+        return [op.TUPLE, type.items.length, ...type.items];
+      case 'constant':
+        return [op.CONSTANT, ...this.constantWords(type)];
+      case 'promoted':
+        return [op.PROMOTED, op.SCALARS[type.to]];
       default:
         return [op.SCALARS[type.kind]];
     }

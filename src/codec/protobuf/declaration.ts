@@ -56,6 +56,8 @@ export interface DeclaredEnum {
 }
 
 export interface DeclaredMessage {
+  /** True if `messages` may be in another order than in a descriptor, so that an index can't name one of them. */
+  readonly isUnordered?: boolean;
   readonly name: string;
   readonly isMapEntry: boolean;
   readonly oneofCount: number;

@@ -8,6 +8,14 @@ import type { FieldType, Presence } from './declaration.js';
 export interface ProtobufSchema {
   readonly family: 'protobuf';
   readonly root: ProtobufMessage;
+  /** The top-level messages of the file that declares `root`. The indexes in a registry's prefix start here. */
+  readonly messages: readonly IndexedMessage[];
+}
+
+export interface IndexedMessage {
+  /** The schema that has this message as its root. Null for a map entry, and for a message that can contain a group. */
+  readonly schema: ProtobufSchema | null;
+  readonly nested: readonly IndexedMessage[];
 }
 
 export interface ProtobufMessage {

@@ -200,6 +200,8 @@ function declaredMessage(type: protobuf.Type, features: Features): DeclaredMessa
       ...messagesAmong(type.nestedArray).map((nested) => declaredMessage(nested, featuresOf(nested, features))),
       ...fields.filter((field) => field instanceof parser().MapField).map(mapEntry),
     ],
+    // A descriptor has map entries among the nested messages, but the parser doesn't say where.
+    isUnordered: fields.some((field) => field instanceof parser().MapField),
     enums: enumsAmong(type.nestedArray),
   };
 }

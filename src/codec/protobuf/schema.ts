@@ -10,7 +10,7 @@ import { refuse } from '../../core/error-codes.js';
 import { MESSAGE_TYPE_BYTES_MAX, SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits.js';
 import type { DeclaredEnum, DeclaredField, DeclaredFile, DeclaredMessage, FieldType } from './declaration.js';
 import { readDescriptorSet } from './descriptor-set.js';
-import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';
+import type { IndexedMessage, ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';
 import { shown } from './shown.js';
 
 export type { ProtobufSchema } from './message.js';
@@ -33,7 +33,7 @@ export function compileProtobuf(descriptorSet: Uint8Array, messageType: string):
 
 /** Links files that import each other into the schema of one message; refuses as `compileProtobuf` does. */
 export function linkSchema(files: readonly DeclaredFile[], messageType: string): ProtobufSchema {
-  return { family: 'protobuf', root: new Linker(files).link(messageType.replace(/^\./, '')) };
+  return new Linker(files).link(messageType.replace(/^\./, ''));
 }
 
 interface LinkedMessage extends ProtobufMessage {
@@ -54,11 +54,13 @@ type Named =
 type NamedMessage = Named & { readonly kind: 'message' };
 
 class Linker {
+  private readonly files: readonly DeclaredFile[];
   private readonly named = new Map<string, Named>();
   /** The error text for each message that contains a group. */
   private readonly groups = new Map<ProtobufMessage, string>();
 
   constructor(files: readonly DeclaredFile[]) {
+    this.files = files;
     const names = new Set<string>();
     for (const file of files) {
       if (names.has(file.name))
@@ -81,7 +83,7 @@ class Linker {
     for (const named of this.named.values()) if (named.kind === 'message') this.linkMessage(named);
   }
 
-  link(messageType: string): ProtobufMessage {
+  link(messageType: string): ProtobufSchema {
     const root = this.named.get(messageType);
     if (root?.kind !== 'message') {
       return refuse(
@@ -102,7 +104,35 @@ class Linker {
       );
     }
     this.refuseGroups(root.linked);
-    return root.linked;
+    return this.schemaOf(root);
+  }
+
+  /** Returns the schema of `root`, with all messages of its file in the order that indexes count them. */
+  private schemaOf(root: NamedMessage): ProtobufSchema {
+    const messages: IndexedMessage[] = [];
+    const schema: ProtobufSchema = { family: 'protobuf', root: root.linked, messages };
+    const withGroups = this.messagesWithGroups();
+    const indexed = (scope: string, declared: DeclaredMessage): IndexedMessage => {
+      const { linked } = this.named.get(scope === '' ? declared.name : `${scope}.${declared.name}`) as NamedMessage;
+      const nested = declared.isUnordered ? [] : declared.messages.map((inner) => indexed(linked.name, inner));
+      if (linked.isMapEntry || withGroups.has(linked)) return { schema: null, nested };
+      return { schema: linked === root.linked ? schema : { ...schema, root: linked }, nested };
+    };
+    const file = this.files.find(({ name }) => name === root.file)!;
+    for (const declared of file.messages) messages.push(indexed(file.package, declared));
+    return schema;
+  }
+
+  /** Returns the messages from which a group can be reached. */
+  private messagesWithGroups(): ReadonlySet<ProtobufMessage> {
+    const all = [...this.named.values()].flatMap((named) => (named.kind === 'message' ? [named.linked] : []));
+    const holders = new Map<ProtobufMessage, ProtobufMessage[]>(all.map((message) => [message, []]));
+    for (const holder of all) {
+      for (const { message } of holder.fields) if (message !== null) holders.get(message)!.push(holder);
+    }
+    const found = new Set(this.groups.keys());
+    for (const message of found) for (const holder of holders.get(message)!) found.add(holder);
+    return found;
   }
 
   private declare(

@@ -17,6 +17,8 @@ import type { KnownSchemas } from './known-schemas.js';
 export interface BesideFilter {
   readonly codec: CodecName;
   readonly schemaRefs: readonly number[];
+  /** The id of the Avro schema through which the filter sees every payload. */
+  readonly readerSchema?: number;
   readonly faultPolicy: FaultPolicy;
   readonly foreignPolicy: RecordPolicy;
   readonly mismatchPolicy: RecordPolicy;

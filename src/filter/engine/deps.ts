@@ -3,7 +3,7 @@
  * only through interfaces.
  */
 import type { SchemaFamily } from '../../codec/value.js';
-import type { DecoderLimits, NeedleGate, PayloadWalker, SchemaWalker } from '../../codec/walker.js';
+import type { DecoderLimits, NeedleGate, PayloadWalker, PrefixReader, SchemaWalker } from '../../codec/walker.js';
 import type { PlainCodec } from '../../core/codecs.js';
 import type { Path } from '../../core/path.js';
 import type { Slots } from '../../core/slots.js';
@@ -57,6 +57,10 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
     limits: DecoderLimits,
     schemas: readonly Schema[],
   ): SchemaWalker;
+  /** Creates a reader of the prefixes that name one of `schemas`. */
+  makePrefixReader(codec: SchemaFamily, schemas: ReadonlyMap<number, Schema>): PrefixReader<Schema>;
+  /** Returns a schema that reads the payloads of `writer` as `reader` sees them. */
+  resolveSchema(writer: Schema, reader: Schema): Schema;
   readonly layHeaders: LayHeaders;
   /** Called once; the keys are distinct. */
   makeHeaders(keys: readonly string[]): HeaderReader;

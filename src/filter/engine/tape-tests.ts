@@ -19,6 +19,7 @@ import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, type Step, 
 import { comparisonOf, containsTest } from './compare-tests.js';
 import type { ProgramDeps } from './deps.js';
 import type { Test } from './leaf-tests.js';
+import { valuesKey } from './payload-values.js';
 import type { Payload } from './payloads.js';
 import type { ProgramRecord, Texts } from './record.js';
 import { type CellTest, elementAt, lastUnder, type MemberKey, memberKey, NOWHERE } from './values.js';
@@ -191,8 +192,8 @@ export class TapeTests {
   }
 }
 
-function laidKey({ codec }: LoweredFilter, path: Path): string {
-  return `${codec} ${pathKey(path)}`;
+function laidKey(filter: LoweredFilter, path: Path): string {
+  return `${valuesKey(filter)} ${pathKey(path)}`;
 }
 
 /** A path step, with a cache of its last search among the members that objects share. */

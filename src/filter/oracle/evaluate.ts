@@ -10,9 +10,9 @@
  * child. This matters because a mismatch, once flagged, stays flagged. A record that can't be evaluated gives a result,
  * never an exception.
  */
-import type { Decoded, PayloadDecoders, SchemaDecoder, Value } from '../../codec/value.js';
+import type { Decoded, PayloadDecoders, Value } from '../../codec/value.js';
 import type { DecoderLimits } from '../../codec/walker.js';
-import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY, SCHEMA_ID_MAX } from '../../core/header-value.js';
+import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY } from '../../core/header-value.js';
 import type { HeaderValue } from '../../core/header-value.js';
 import type { Path } from '../../core/path.js';
 import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/truth.js';
@@ -22,12 +22,9 @@ import {
   FOREIGN_CODEC,
   isDataFault,
   MALFORMED,
-  MISSING_SCHEMA,
   NO_REASON,
   outcome,
   REJECTED,
-  SCHEMA_MISMATCH,
-  SCHEMA_NOT_ALLOWED,
   SELECTED,
   TOO_LARGE,
   TYPE_MISMATCH,
@@ -36,6 +33,7 @@ import type { Outcome, Reason } from '../../core/verdict.js';
 import { forEachLeaf, headerFirst, limitsFor, readsHeaders, readsPayload } from '../ir.js';
 import type { EvaluationLimits, Leaf, LoweredFilter, Predicate, ValueSource } from '../ir.js';
 import type { RegexEngine } from '../regex.js';
+import { decodeBySchema } from './decode-by-schema.js';
 import { stepInto } from './evaluate-element.js';
 import { leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
 import type { LeafJudge, Subject } from './evaluate-leaf.js';
@@ -243,19 +241,8 @@ export class Reading {
     if (this.#isForeign()) return { ok: false, reason: FOREIGN_CODEC };
     const decoders = this.#decoders;
     if (typeof decoders === 'function') return decoders(payload, this.#limits);
-    if (payload.length > this.#limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
-    const decoder = this.#schemaDecoder(decoders);
-    return typeof decoder === 'number' ? { ok: false, reason: decoder } : decoder.decode(payload, this.#limits);
-  }
-
-  /** Returns the decoder for the schema in `agdx.sid`, or why there is none. Every allowed id has a decoder. */
-  #schemaDecoder(decoders: ReadonlyMap<number, SchemaDecoder>): SchemaDecoder | Reason {
-    const header = this.#headers.get(SCHEMA_ID_KEY);
-    if (header?.kind !== 'uint' || header.value > SCHEMA_ID_MAX) return MISSING_SCHEMA;
-    const id = Number(header.value);
-    if (!this.#filter.schemaRefs.includes(id)) return SCHEMA_NOT_ALLOWED;
-    const decoder = decoders.get(id)!;
-    return decoder.family === this.#filter.codec ? decoder : SCHEMA_MISMATCH;
+    const reading = { filter: this.#filter, decoders, limits: this.#limits };
+    return decodeBySchema(payload, this.#headers.get(SCHEMA_ID_KEY), reading);
   }
 
   /** True if `agdx.ct` is an integer that names another codec than the filter's. */

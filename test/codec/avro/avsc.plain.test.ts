@@ -90,6 +90,8 @@ function randomValue(random: Seeded, type: AvroType, levels: number): Pair {
         ours: new Map(fields.map(([name, { ours }]) => [name, ours])),
       };
     }
+    default:
+      throw new Error(`no schema declares the type ${type.kind}`);
   }
 }
 

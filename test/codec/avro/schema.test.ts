@@ -30,7 +30,7 @@ describe('a schema', () => {
     },
   );
 
-  it('says of its types what the bytes depend on, and nothing else', () => {
+  it('says of its types what the bytes depend on, and keeps aliases and defaults unchecked', () => {
     const schema = compile({
       type: 'record',
       name: 'Nest',
@@ -47,9 +47,13 @@ describe('a schema', () => {
     expect(schema.root).toEqual({
       kind: 'record',
       name: 'aviary.Nest',
+      aliases: new Set(['Old']),
       fields: [
-        { name: 'day', type: { kind: 'int' } },
-        { name: 'stage', type: { kind: 'enum', name: 'aviary.Stage', symbols: ['EGG', 'CHICK'] } },
+        { name: 'day', type: { kind: 'int' }, defaultText: '"no int"' },
+        {
+          name: 'stage',
+          type: { kind: 'enum', name: 'aviary.Stage', symbols: ['EGG', 'CHICK'], defaultSymbol: 'NONE' },
+        },
         { name: 'sum', type: { kind: 'fixed', name: 'aviary.Sum', size: 16 } },
         {
           name: 'tally',
@@ -165,7 +169,7 @@ describe('a refusal', () => {
     ['no name', '{"type":"fixed","size":1}', '', undefined],
     ['a type of another kind', '{"type":null}', '/type', 'null'],
     ['a name that is no text', '{"type":"fixed","name":1,"size":1}', '/name', 'number'],
-    ['a name with a dash', JSON.stringify(fixed('a-b')), '/name', 'a-b'],
+    ['a name that begins with a dash', JSON.stringify(fixed('-b')), '/name', '-b'],
     ['a name that begins with a digit', JSON.stringify(fixed('1a')), '/name', '1a'],
     ['a name with an empty part', JSON.stringify(fixed('a..b')), '/name', 'a..b'],
     ['an empty name', JSON.stringify(fixed('')), '/name', ''],

@@ -46,6 +46,7 @@ export function lowerIii(filter: IiiFilter, digest: string, beside: BesideFilter
     foreignPolicy,
     mismatchPolicy,
     schemaRefs,
+    ...(beside.readerSchema === undefined ? {} : { readerSchema: beside.readerSchema }),
     payloadBytesMax: payloadBytesMaxOf(root),
     depthMax: DEPTH_MAX,
     heedsHeaders: true,

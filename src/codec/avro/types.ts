@@ -1,0 +1,95 @@
+/** The types of a compiled Avro schema. They are shared by reference, so a recursive type is a cycle. */
+
+export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
+
+export interface AvroPrimitive {
+  readonly kind: (typeof PRIMITIVES)[number];
+}
+
+/** Earlier names, as written. They only count in a reader schema, as do defaults. */
+export interface Aliased {
+  readonly aliases?: ReadonlySet<string>;
+}
+
+/** A byte string of fixed length. `size` is 0…2^53−1. */
+export interface AvroFixed extends Aliased {
+  readonly kind: 'fixed';
+  readonly name: string;
+  readonly size: number;
+}
+
+/** The symbols are distinct, unless a reader schema has replaced some. The list may be empty. */
+export interface AvroEnum extends Aliased {
+  readonly kind: 'enum';
+  readonly name: string;
+  readonly symbols: readonly string[];
+  readonly defaultSymbol?: string;
+}
+
+export interface AvroArray {
+  readonly kind: 'array';
+  readonly items: AvroType;
+}
+
+export interface AvroMap {
+  readonly kind: 'map';
+  readonly values: AvroType;
+}
+
+/** No branch is itself a union. The list may be empty. */
+export interface AvroUnion {
+  readonly kind: 'union';
+  readonly branches: readonly AvroType[];
+}
+
+export interface AvroField extends Aliased {
+  readonly name: string;
+  readonly type: AvroType;
+  /** The default as JSON. It is only checked if it is needed. */
+  readonly defaultText?: string;
+}
+
+/** The fields have distinct names and are listed in the order they are encoded. */
+export interface AvroRecord extends Aliased {
+  readonly kind: 'record';
+  /** Full name. */
+  readonly name: string;
+  readonly fields: readonly AvroField[];
+}
+
+/** A scalar in a default. It takes no bytes. */
+export interface AvroConstant {
+  readonly kind: 'constant';
+  readonly value: boolean | bigint | number | string;
+}
+
+/** An array in a default. It takes no bytes. */
+export interface AvroTuple {
+  readonly kind: 'tuple';
+  readonly items: readonly AvroType[];
+}
+
+/** An integer that the reader sees as a floating-point number. */
+interface AvroPromoted {
+  readonly kind: 'promoted';
+  readonly from: 'int' | 'long';
+  readonly to: 'float' | 'double';
+}
+
+/** The type of a field that the reader lacks. Its value is validated, and then left out. */
+interface AvroHidden {
+  readonly kind: 'hidden';
+  readonly type: AvroType;
+}
+
+/** No schema declares these. They come from combining a writer schema with a reader schema (`resolve.ts`). */
+type AvroResolved = AvroConstant | AvroTuple | AvroPromoted | AvroHidden;
+
+export type AvroNamed = AvroFixed | AvroEnum | AvroRecord;
+export type AvroType = AvroPrimitive | AvroNamed | AvroArray | AvroMap | AvroUnion | AvroResolved;
+
+/** A compiled writer schema. */
+export interface AvroSchema {
+  readonly family: 'avro';
+  readonly root: AvroType;
+}
