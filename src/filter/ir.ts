@@ -14,6 +14,7 @@ import type { DecoderLimits } from '../codec/walker.js';
 import type { CodecName } from '../core/codecs.js';
 import type { Path } from '../core/path.js';
 import type { Truth } from '../core/truth.js';
+import type { ExpressionLeaf, TermInput } from './term.js';
 
 export type FaultPolicy = 'stop' | 'pass' | 'drop';
 export type RecordPolicy = 'reject' | 'pass';
@@ -140,7 +141,15 @@ export interface ConstantLeaf {
   readonly truth: Truth;
 }
 
-export type Leaf = CompareLeaf | CoerceLeaf | PresenceLeaf | TextLeaf | SomeLeaf | ConstantLeaf;
+/** A leaf that tests one value. */
+export type ValueLeaf = CompareLeaf | CoerceLeaf | PresenceLeaf | TextLeaf | SomeLeaf | ConstantLeaf;
+
+export type Leaf = ValueLeaf | ExpressionLeaf;
+
+/** Everything that a leaf reads. */
+export function sourcesOf(leaf: Leaf): readonly (ValueSource | TermInput)[] {
+  return leaf.node === 'expression' ? leaf.inputs : [leaf.source];
+}
 
 export type Predicate =
   | { readonly node: 'all'; readonly children: readonly Predicate[] }
@@ -231,15 +240,15 @@ export function readsPayload(predicate: Predicate): boolean {
     case 'not':
       return readsPayload(predicate.child);
     default:
-      return predicate.source.from !== 'header';
+      return sourcesOf(predicate).some(({ from }) => from !== 'header' && from !== 'record');
   }
 }
 
 /** Returns true if some leaf reads a single header or the whole header block. */
 export function readsHeaders(predicate: Predicate): boolean {
   let found = false;
-  forEachLeaf(predicate, ({ source }) => {
-    found ||= source.from === 'header' || source.from === 'metadata';
+  forEachLeaf(predicate, (leaf) => {
+    found ||= sourcesOf(leaf).some(({ from }) => from === 'header' || from === 'metadata');
   });
   return found;
 }

@@ -6,7 +6,7 @@
  * The logic here is two-valued: no result is unknown, and no record causes a fault.
  */
 import type { Value } from '../../codec/value.js';
-import type { Leaf, Literal, NumberRule, Predicate, Step } from '../ir.js';
+import type { ValueLeaf, Literal, NumberRule, Predicate, Step } from '../ir.js';
 
 /** Follows the steps, using the key in an object and the index in an array. Returns undefined if there is no value. */
 export function stepInto(value: Value | undefined, steps: readonly Step[]): Value | undefined {
@@ -56,7 +56,7 @@ export function isSameNumber(a: bigint | number, b: bigint | number, numbers: Nu
 export function someElement(
   value: Value,
   where: Predicate | null,
-  holds: (leaf: Leaf, subject: Value | undefined) => boolean,
+  holds: (leaf: ValueLeaf, subject: Value | undefined) => boolean,
 ): boolean {
   if (!Array.isArray(value)) return false;
   const satisfies = (node: Predicate, element: Value): boolean => {
@@ -69,7 +69,8 @@ export function someElement(
         return !satisfies(node.child, element);
       default:
         if (node.node === 'constant') return holds(node, element);
-        if (node.source.from !== 'element') throw new Error('a condition inside `some` must read from the element');
+        if (node.node === 'expression' || node.source.from !== 'element')
+          throw new Error('a condition inside `some` must read from the element');
         return holds(node, stepInto(element, node.source.steps));
     }
   };

@@ -41,7 +41,7 @@ import {
   type CoerceLeaf,
   type CompareLeaf,
   forEachLeaf,
-  type Leaf,
+  type ValueLeaf,
   type Literal,
   type SomeLeaf,
   type TextLeaf,
@@ -69,7 +69,7 @@ export const SUBJECT_TOO_LARGE = Symbol('subject too large');
 export type LeafJudge = (subject: Subject) => Judgement | typeof SUBJECT_TOO_LARGE;
 
 /** Creates the judge for a leaf. Throws a `Refusal` if its pattern doesn't compile. */
-export function leafJudge(leaf: Leaf, regex: RegexEngine): LeafJudge {
+export function leafJudge(leaf: ValueLeaf, regex: RegexEngine): LeafJudge {
   switch (leaf.node) {
     case 'presence':
       return (subject) => decided((subject !== undefined) === leaf.wanted);
@@ -90,11 +90,15 @@ export function leafJudge(leaf: Leaf, regex: RegexEngine): LeafJudge {
 
 /** Conditions on elements are two-valued: their leaves are never unknown, mismatched or too large. */
 function someJudge(leaf: SomeLeaf, regex: RegexEngine): LeafJudge {
-  const judges = new Map<Leaf, LeafJudge>();
-  if (leaf.where !== null) forEachLeaf(leaf.where, (inner) => judges.set(inner, leafJudge(inner, regex)));
+  const judges = new Map<ValueLeaf, LeafJudge>();
+  if (leaf.where !== null) {
+    forEachLeaf(leaf.where, (inner) => {
+      if (inner.node !== 'expression') judges.set(inner, leafJudge(inner, regex));
+    });
+  }
   return (subject) => {
     if (subject === undefined || subject instanceof Uint8Array) return decided(false);
-    const holds = (inner: Leaf, value: Subject): boolean => {
+    const holds = (inner: ValueLeaf, value: Subject): boolean => {
       const judgement = judges.get(inner)!(value);
       return judgement !== SUBJECT_TOO_LARGE && judgement.truth === MATCH;
     };

@@ -33,10 +33,12 @@ import type { Outcome, Reason } from '../../core/verdict.js';
 import { forEachLeaf, headerFirst, limitsFor, readsHeaders, readsPayload } from '../ir.js';
 import type { EvaluationLimits, Leaf, LoweredFilter, Predicate, ValueSource } from '../ir.js';
 import type { RegexEngine } from '../regex.js';
+import type { ExpressionLeaf, RecordField } from '../term.js';
 import { decodeBySchema } from './decode-by-schema.js';
 import { stepInto } from './evaluate-element.js';
 import { leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
 import type { LeafJudge, Subject } from './evaluate-leaf.js';
+import { type ExpressionJudge, expressionJudge, type TermValue } from './evaluate-term.js';
 
 /** How much of a header block a filter needs (docs/contract/laser-filter.md §4). */
 export type HeaderNeed = 'all' | 'content_type' | 'nothing';
@@ -50,6 +52,10 @@ export interface EvaluatedRecord {
   headers(need: Exclude<HeaderNeed, 'nothing'>): ReadonlyMap<string, HeaderValue> | undefined;
   /** Null for a tombstone. Every path is then missing, which is not a fault in any codec. */
   readonly payload: Uint8Array | null;
+  /** The record's own data, which only expressions read. Each is left out if the record doesn't have it. */
+  readonly key?: Uint8Array | null | undefined;
+  readonly offset?: bigint | undefined;
+  readonly timeNanos?: bigint | undefined;
 }
 
 /** The result of a node if the record can't be evaluated, with the reason. */
@@ -79,6 +85,7 @@ export class Evaluator {
   readonly filter: LoweredFilter;
   readonly #decoders: PayloadDecoders;
   readonly #judges = new Map<Leaf, LeafJudge>();
+  readonly #expressions = new Map<Leaf, ExpressionJudge>();
 
   /**
    * `decoders` must be for the filter's codec, keyed by schema id if the codec has schemas. A `headers_only` filter
@@ -87,7 +94,10 @@ export class Evaluator {
   constructor(filter: LoweredFilter, decoders: PayloadDecoders, regex: RegexEngine) {
     this.filter = filter;
     this.#decoders = decoders;
-    forEachLeaf(filter.root, (leaf) => this.#judges.set(leaf, leafJudge(leaf, regex)));
+    forEachLeaf(filter.root, (leaf) => {
+      if (leaf.node === 'expression') this.#expressions.set(leaf, expressionJudge(leaf, regex));
+      else this.#judges.set(leaf, leafJudge(leaf, regex));
+    });
   }
 
   /**
@@ -110,10 +120,24 @@ export class Evaluator {
 
   /** Evaluates one leaf, and flags any mismatch in `reading`. */
   truthOfLeaf(leaf: Leaf, reading: Reading): Truth | Unjudged {
+    if (leaf.node === 'expression') return this.#truthOfExpression(leaf, reading);
     const found = reading.find(leaf.source);
     if ('unjudged' in found) return found;
     const judgement = this.#judges.get(leaf)!(found.subject);
     if (judgement === SUBJECT_TOO_LARGE) return { unjudged: TOO_LARGE };
+    if (judgement.mismatch) reading.mismatched = true;
+    return judgement.truth;
+  }
+
+  #truthOfExpression(leaf: ExpressionLeaf, reading: Reading): Truth | Unjudged {
+    const inputs: (TermValue | undefined)[] = [];
+    for (const input of leaf.inputs) {
+      const found = input.from === 'record' ? { subject: reading.field(input.field) } : reading.find(input);
+      if ('unjudged' in found) return found;
+      inputs.push(found.subject);
+    }
+    const judgement = this.#expressions.get(leaf)!(inputs);
+    if (typeof judgement === 'number') return { unjudged: judgement };
     if (judgement.mismatch) reading.mismatched = true;
     return judgement.truth;
   }
@@ -180,7 +204,7 @@ export function readRecord(
 ): Reading | undefined {
   const need = headerNeed(filter);
   const headers = need === 'nothing' ? new Map<string, HeaderValue>() : record.headers(need);
-  return headers && new Reading(filter, decoders, limitsFor(filter, limits), headers, record.payload);
+  return headers && new Reading(filter, decoders, limitsFor(filter, limits), headers, record);
 }
 
 /** The state of one record during evaluation. The payload is decoded on first use, and a mismatch stays flagged. */
@@ -191,6 +215,7 @@ export class Reading {
   readonly #limits: DecoderLimits;
   readonly #headers: ReadonlyMap<string, HeaderValue>;
   readonly #payload: Uint8Array | null;
+  readonly #record: EvaluatedRecord;
   #decoded: Decoded | undefined;
 
   constructor(
@@ -198,13 +223,22 @@ export class Reading {
     decoders: PayloadDecoders,
     limits: DecoderLimits,
     headers: ReadonlyMap<string, HeaderValue>,
-    payload: Uint8Array | null,
+    record: EvaluatedRecord,
   ) {
     this.#filter = filter;
     this.#decoders = decoders;
     this.#limits = limits;
     this.#headers = headers;
-    this.#payload = payload;
+    this.#payload = record.payload;
+    this.#record = record;
+  }
+
+  /** Returns a part of the record's own data, or undefined if it is missing. */
+  field(field: RecordField): TermValue | undefined {
+    const { key = null, offset, timeNanos } = this.#record;
+    if (field === 'key') return key && headerSubject({ kind: 'raw', value: key });
+    if (field === 'offset') return offset;
+    return timeNanos === undefined ? undefined : { kind: 'time', nanos: timeNanos };
   }
 
   /** Returns the value at a source, or the reason why the payload can't be read. */
