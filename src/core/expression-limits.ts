@@ -29,3 +29,22 @@ export const PATTERN_SEARCHES_MAX = 4;
 
 /** A longer text is no integer and no duration. Both have 64 bits, and reading big integers is slower than linear. */
 export const CONVERTED_TEXT_MAX = 64;
+
+/** The bounds on the text of an expression, under the names that `GET /v1/capabilities` gives them. */
+export const CEL_LIMITS = {
+  /** The text as written, with its comments. It is only split into tokens, which is cheap. */
+  source_bytes_max: 64 * 1024,
+  /** The canonical text, and the tokens that the parser is given. It takes up to 20 µs for each byte. */
+  canonical_bytes_max: 16 * 1024,
+  /** The nesting of brackets, and that of operations. It bounds the recursion of the parser and of all later steps. */
+  depth_max: 64,
+  /** Names, literals and operations, without the literals of lists: about as many conditions as `iii` allows. */
+  nodes_max: 1024,
+  /** The items of one list. So many ids of a dozen characters fill the canonical text. */
+  in_items_max: 1024,
+  /** Calls of `exists`, `all` and `exists_one`. Each can use up `EXPRESSION_WORK_MAX`, so this bounds a whole record. */
+  loops_max: 16,
+} as const;
+
+/** RE2's own bound on the counts in `x{n,m}`. */
+export const RE2_REPEAT_MAX = 1000;

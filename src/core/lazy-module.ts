@@ -6,8 +6,15 @@
  */
 import { createRequire } from 'node:module';
 
-/** Returns a function that returns the module. That function throws if the module is not installed. */
-export function lazyModule<Module>(name: string): () => Module {
+/**
+ * Returns a function that returns the module. That function throws if the module is not installed. With `file`, it loads
+ * only that file of the library, given relative to its main file.
+ */
+export function lazyModule<Module>(name: string, file?: string): () => Module {
   let loaded: Module | undefined;
-  return () => (loaded ??= createRequire(import.meta.url)(name) as Module);
+  const load = (): Module => {
+    const fromHere = createRequire(import.meta.url);
+    return file === undefined ? fromHere(name) : createRequire(fromHere.resolve(name))(file);
+  };
+  return () => (loaded ??= load());
 }

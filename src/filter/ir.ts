@@ -179,6 +179,15 @@ export interface LoweredFilter {
   /** If true, binary payloads are read as encoders write them. Otherwise the stricter rules of `laser` apply. */
   readonly isLenient?: boolean;
   readonly root: Predicate;
+  /** Where each node is written, for a language that is not JSON. Filters with one digest may differ in this. */
+  readonly spans?: ReadonlyMap<Predicate, Span>;
+}
+
+/** A piece of a filter as it was written. `start` and `end` count UTF-8 bytes of the filter's text. */
+export interface Span {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
 }
 
 /**

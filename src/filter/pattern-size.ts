@@ -15,6 +15,10 @@ import { matchAt, PatternClasses, refuseDeeper } from './pattern-classes.js';
 
 const { state, alternate } = REGEX_PROGRAM_COSTS;
 
+/** The openings of groups that capture nothing. Flags alone, as in `(?i)`, count as an empty group. */
+const PLAIN_GROUP = /\(\?:/y;
+const FLAGGED_GROUP = /\(\?[imsUu-]*(?::|(?=\)))/y;
+
 /** The size of a piece of a pattern. A piece that matches only the empty text is built once, however often repeated. */
 interface Piece {
   readonly bytes: number;
@@ -31,21 +35,29 @@ export function regexProgramBytes(pattern: string, caseInsensitive: boolean, ref
   return Math.min(new PatternWalk(pattern, caseInsensitive, refuseAt).whole().bytes, Number.MAX_SAFE_INTEGER);
 }
 
+/** Like `regexProgramBytes`, for a pattern that may set flags. If a part ignores case, the whole is counted so. */
+export function flaggedProgramBytes(pattern: string, refuseAt: RefuseAt): number {
+  const { bytes } = new PatternWalk(pattern, /\(\?[msU]*i/.test(pattern), refuseAt, FLAGGED_GROUP).whole();
+  return Math.min(bytes, Number.MAX_SAFE_INTEGER);
+}
+
 /** Returns the most steps that a search takes per byte of text. The pattern must have been validated. */
 export function regexSteps(pattern: string): number {
   // Ignoring case turns a character into a class, which is one step too.
-  return REGEX_STEPS.search + new PatternWalk(pattern, false, refuseIn(pattern)).whole().steps;
+  return REGEX_STEPS.search + new PatternWalk(pattern, false, refuseIn(pattern), FLAGGED_GROUP).whole().steps;
 }
 
 class PatternWalk {
   private readonly pattern: string;
   private readonly classes: PatternClasses;
   private readonly refuseAt: RefuseAt;
+  private readonly plainGroup: RegExp;
   private at = 0;
   private depth = 0;
 
-  constructor(pattern: string, caseInsensitive: boolean, refuseAt: RefuseAt) {
+  constructor(pattern: string, caseInsensitive: boolean, refuseAt: RefuseAt, plainGroup = PLAIN_GROUP) {
     this.pattern = pattern;
+    this.plainGroup = plainGroup;
     this.refuseAt = refuseAt;
     this.classes = new PatternClasses(pattern, caseInsensitive, refuseAt);
   }
@@ -151,7 +163,8 @@ class PatternWalk {
 
   private group(): Piece {
     const open = this.at;
-    const isPlain = this.pattern.startsWith('(?:', open);
+    const opening = matchAt(this.plainGroup, this.pattern, open);
+    const isPlain = opening !== null;
     if (this.pattern[open + 1] === '?' && !isPlain) {
       this.refuseAt(
         open,
@@ -161,7 +174,7 @@ class PatternWalk {
     }
     this.depth += 1;
     refuseDeeper(this.depth, open, this.refuseAt);
-    this.at += isPlain ? 3 : 1;
+    this.at += opening?.[0].length ?? 1;
     const inner = this.alternation();
     if (this.pattern[this.at] === ')') this.at += 1;
     this.depth -= 1;

@@ -69,7 +69,7 @@ function calculateIntegers(op: Arithmetic, a: bigint, b: bigint): bigint | numbe
       return within(a * b);
     case 'divide':
       if (b === 0n) return undefined;
-      return a % b === 0n ? within(a / b) : Number(a) / Number(b);
+      return a % b === 0n ? within(a / b, INT_MIN, a < 0n ? INT_MAX : UINT_MAX) : Number(a) / Number(b);
     case 'remainder':
       return b === 0n ? undefined : a % b;
   }

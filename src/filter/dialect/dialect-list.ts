@@ -2,3 +2,4 @@
 export { laser } from './laser/dialect.js';
 export { net } from './net/dialect.js';
 export { iii } from './iii/dialect.js';
+export { cel } from './cel/dialect.js';

@@ -1,0 +1,91 @@
+/**
+ * Writes the canonical text of an expression (docs/contract/expressions.md). It has one spelling for each literal,
+ * field and call, no comments, and only the brackets that are needed. Conditions keep their order, because it decides
+ * which mismatches and faults are met.
+ */
+import {
+  type CelNode,
+  FUNCTIONS,
+  isRoot,
+  KEYWORDS,
+  type LiteralValue,
+  type NodeOf,
+  RESERVED,
+  ROOTS,
+  textOf,
+} from './tree.js';
+
+/** The operators, from those that bind least to those that bind most. */
+const RANKS = [
+  ['?:'],
+  ['||'],
+  ['&&'],
+  ['==', '!=', '<', '<=', '>', '>=', 'in'],
+  ['+', '-'],
+  ['*', '/', '%'],
+  ['!', 'negate'],
+];
+const TIGHTEST = RANKS.length;
+
+/** `variables` are the names of the loops around the node. They hide payload fields of the same name. */
+export function canonicalText(node: CelNode, variables: readonly string[] = []): string {
+  switch (node.kind) {
+    case 'literal':
+      return literalText(node.value) + (node.isUnsigned === true ? 'u' : '');
+    case 'root':
+    case 'variable':
+      return node.name;
+    case 'member':
+      return memberText(node, variables);
+    case 'list':
+      return `[${listText(node.items, variables)}]`;
+    case 'call':
+      return callText(node, variables);
+    case 'loop': {
+      const where = canonicalText(node.where, [...variables, node.variable]);
+      return `${operandText(node.of, TIGHTEST, variables)}.${node.quantifier}(${node.variable}, ${where})`;
+    }
+  }
+}
+
+function literalText(value: LiteralValue): string {
+  if (typeof value === 'string') return JSON.stringify(value);
+  const text = Object.is(value, -0) ? '-0' : String(value);
+  return typeof value === 'number' && !/[.e]/.test(text) ? `${text}.0` : text;
+}
+
+function memberText({ of, key }: NodeOf<'member'>, variables: readonly string[]): string {
+  const owner = operandText(of, TIGHTEST, variables);
+  const name = textOf(key) ?? '';
+  if (!/^[A-Za-z_]\w*$/.test(name) || KEYWORDS.has(name) || RESERVED.has(name))
+    return `${owner}[${canonicalText(key, variables)}]`;
+  return isRoot(of, 'payload') && !ROOTS.has(name) && !variables.includes(name) ? name : `${owner}.${name}`;
+}
+
+function callText(node: NodeOf<'call'>, variables: readonly string[]): string {
+  const { name, args } = node;
+  const rank = rankOf(node);
+  const operand = (index: number, least: number): string => operandText(args[index]!, least, variables);
+  if (FUNCTIONS.get(name)?.isMethod === true)
+    return `${operand(0, TIGHTEST)}.${name}(${listText(args.slice(1), variables)})`;
+  if (rank === TIGHTEST) return `${name}(${listText(args, variables)})`;
+  if (name === '?:') return `${operand(0, rank + 1)} ? ${operand(1, rank + 1)} : ${operand(2, rank)}`;
+  if (name === '!') return `!${operand(0, TIGHTEST)}`;
+  // Without brackets, the sign would become part of a literal.
+  if (name === 'negate') return `-${operand(0, args[0]!.kind === 'literal' ? Infinity : TIGHTEST)}`;
+  return args.map((_, index) => operand(index, index === 0 ? rank : rank + 1)).join(` ${name} `);
+}
+
+function listText(items: readonly CelNode[], variables: readonly string[]): string {
+  return items.map((item) => canonicalText(item, variables)).join(', ');
+}
+
+function operandText(node: CelNode, leastRank: number, variables: readonly string[]): string {
+  const text = canonicalText(node, variables);
+  return rankOf(node) < leastRank ? `(${text})` : text;
+}
+
+function rankOf(node: CelNode): number {
+  const rank = node.kind === 'call' ? RANKS.findIndex((names) => names.includes(node.name)) : -1;
+  return rank < 0 ? TIGHTEST : rank;
+}

@@ -1,0 +1,60 @@
+/**
+ * Compiles a CEL expression: parses and checks the text, then builds the canonical text, the digest and the IR
+ * (docs/contract/expressions.md).
+ */
+import { CODEC_NAMES } from '../../../core/codecs.js';
+import { domainDigest } from '../../../core/digest.js';
+import { CEL_LIMITS } from '../../../core/expression-limits.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
+import { byteOffset, type RefuseAt, refuseIn } from '../../../core/text-place.js';
+import { summarize } from '../../advice/summary.js';
+import type { LoweredFilter, Span } from '../../ir.js';
+import { besideDefaults } from '../beside.js';
+import type { BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
+import { canonicalText } from './canonical.js';
+import { checkCel } from './check.js';
+import { lowerCel } from './lower.js';
+import { parseCel } from './parse.js';
+import { Patterns } from './patterns.js';
+import { type Place, refuseOver } from './tree.js';
+
+/** Hashed with the text, so that the same text in another language gets another digest. */
+const DIGEST_DOMAIN = 'winnow.cel-filter.v1';
+
+/** The settings that a request may give beside an expression (docs/contract/scan-protocol.md §1). */
+export const CEL_BESIDE: BesideRules = { codecs: CODEC_NAMES, faultPolicy: 'stop', members: [] };
+
+/**
+ * Throws an `invalid_request` refusal with `position` (UTF-8 bytes into `text`), plus `limit` and `given` if a limit
+ * was exceeded.
+ */
+export function compileCel(text: string, options: CompileOptions): CompiledFilter {
+  const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy } =
+    options.beside ?? besideDefaults(CEL_BESIDE);
+  const refuseAt: RefuseAt = (index, detail, more) => refuseIn(text)(index, detail, { field: '', ...more });
+  const tree = parseCel(text, refuseAt);
+  checkCel(tree, codec === 'headers_only', refuseAt);
+  const canonical = canonicalText(tree);
+  refuseOver(refuseAt, 0, Buffer.byteLength(canonical), CEL_LIMITS.canonical_bytes_max, 'bytes in its canonical text');
+  const digest = domainDigest(DIGEST_DOMAIN, canonical);
+  const { root, origins } = lowerCel(tree, new Patterns(text, options.regex, refuseAt));
+  const lowered: LoweredFilter = {
+    digest,
+    codec,
+    faultPolicy,
+    foreignPolicy,
+    mismatchPolicy,
+    schemaRefs,
+    payloadBytesMax: PAYLOAD_BYTES_CEILING,
+    depthMax: DEPTH_MAX,
+    heedsHeaders: true,
+    isLenient: true,
+    root,
+    spans: new Map(Array.from(origins, ([predicate, node]) => [predicate, spanOf(text, node)])),
+  };
+  return { lowered, canonical, digest, warnings: [], summary: summarize(root) };
+}
+
+function spanOf(text: string, { start, end }: Place): Span {
+  return { start: byteOffset(text, start), end: byteOffset(text, end), text: text.slice(start, end) };
+}

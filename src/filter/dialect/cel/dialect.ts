@@ -1,0 +1,25 @@
+/** Describes the `cel` language for the table of dialects (docs/contract/expressions.md). */
+import { CEL_LIMITS } from '../../../core/expression-limits.js';
+import {
+  COMPILED_PATTERNS_MAX,
+  FILTER_HEADER_KEY_BYTES_MAX,
+  PATTERN_BYTES_MAX,
+  REGEX_PROGRAM_BYTES_MAX,
+} from '../../../core/limits.js';
+import type { Dialect } from '../compiled-filter.js';
+import { CEL_BESIDE, compileCel } from './compile.js';
+
+export const cel: Dialect = {
+  name: 'cel',
+  code: 4,
+  versions: [1],
+  limits: {
+    ...CEL_LIMITS,
+    header_key_bytes_max: FILTER_HEADER_KEY_BYTES_MAX,
+    pattern_bytes_max: PATTERN_BYTES_MAX,
+    compiled_patterns_max: COMPILED_PATTERNS_MAX,
+    regex_program_bytes_max: REGEX_PROGRAM_BYTES_MAX,
+  },
+  beside: CEL_BESIDE,
+  compile: compileCel,
+};

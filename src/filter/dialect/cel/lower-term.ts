@@ -1,0 +1,154 @@
+/** Lowers any checked condition to one `expression` leaf. Parts that read nothing are worked out here, once. */
+import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits.js';
+import { pathText } from '../../paths.js';
+import { calculate, convert, INT_MAX } from '../../term-values.js';
+import {
+  type Constant,
+  type Conversion,
+  type ExpressionLeaf,
+  operandsOf,
+  type RecordField,
+  type Term,
+  type TermInput,
+} from '../../term.js';
+import { canonicalText } from './canonical.js';
+import type { Patterns } from './patterns.js';
+import { ARITHMETIC, type CelNode, isRoot, type NodeOf, pathOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
+
+export function expressionLeaf(node: CelNode, patterns: Patterns): ExpressionLeaf {
+  const lowering = new TermLowering(patterns);
+  const term = lowering.term(node);
+  return { node: 'expression', inputs: lowering.inputs, term, text: canonicalText(node) };
+}
+
+/** What a node reads, if the walkers can fetch it. The rest of a longer path is followed by `member` terms. */
+export function inputOf(node: CelNode): TermInput | undefined {
+  if (node.kind === 'member' && isRoot(node.of, 'headers')) return { from: 'header', key: textOf(node.key)! };
+  if (node.kind === 'member' && isRoot(node.of, 'record'))
+    return { from: 'record', field: textOf(node.key) as RecordField };
+  const path = pathOf(node);
+  if (path === undefined || path.length > PATH_SEGMENTS_MAX || Buffer.byteLength(pathText(path)) > PATH_BYTES_MAX)
+    return undefined;
+  if (path.some((step) => typeof step === 'number' && step > PATH_INDEX_MAX)) return undefined;
+  return { from: 'payload', path, written: canonicalText(node) };
+}
+
+/** The input that `has(name)`, `has(headers.name)` or `"name" in headers` asks for. These are never errors. */
+export function soughtInput({ name, args: [first, second] }: NodeOf<'call'>): TermInput | undefined {
+  if (name === 'in' && isRoot(second!, 'headers')) return { from: 'header', key: textOf(first!)! };
+  return name === 'has' && first!.kind === 'member' && first!.of.kind === 'root' ? inputOf(first!) : undefined;
+}
+
+class TermLowering {
+  readonly inputs: TermInput[] = [];
+  private readonly indexes = new Map<string, number>();
+  private readonly patterns: Patterns;
+
+  constructor(patterns: Patterns) {
+    this.patterns = patterns;
+  }
+
+  term(node: CelNode): Term {
+    const input = inputOf(node);
+    if (input !== undefined) return { term: 'input', index: this.indexOf(input) };
+    switch (node.kind) {
+      case 'literal':
+        return { term: 'constant', value: node.value };
+      case 'variable':
+        return { term: 'variable', level: node.level };
+      case 'member':
+        return { term: 'member', of: this.term(node.of), key: this.term(node.key) };
+      case 'loop': {
+        const { quantifier, level } = node;
+        return { term: 'quantify', quantifier, level, of: this.term(node.of), where: this.term(node.where) };
+      }
+      case 'call':
+        return this.call(node);
+      default:
+        throw new Error(`a checked expression has no ${node.kind} here`);
+    }
+  }
+
+  private call(node: NodeOf<'call'>): Term {
+    const { name, args } = node;
+    const [first, second] = args as [CelNode, CelNode];
+    const sought = soughtInput(node);
+    if (sought?.from === 'record' && sought.field === 'key') {
+      return { term: 'relation', op: 'ne', left: this.term(first), right: { term: 'constant', value: null } };
+    }
+    if (sought !== undefined) return { term: 'present', index: this.indexOf(sought) };
+    if (name === 'has' && first.kind === 'member')
+      return { term: 'has', of: this.term(first.of), key: textOf(first.key)! };
+    if (name === 'matches') return { term: 'matches', of: this.term(first), pattern: this.patterns.forTerm(second) };
+    if (name === 'in' && second.kind === 'list') {
+      return { term: 'among', item: this.term(first), among: second.items.map((item) => this.term(item)) };
+    }
+    const term = folded(
+      operation(
+        name,
+        args.map((arg) => this.term(arg)),
+      ),
+    );
+    const range = keepsIntegerType(name) ? integerTypeOf(node) : undefined;
+    return range === undefined ? term : folded({ term: 'convert', to: range, of: term });
+  }
+
+  private indexOf(input: TermInput): number {
+    const key = JSON.stringify(input.from === 'payload' ? input.path : input);
+    if (!this.indexes.has(key)) this.indexes.set(key, this.inputs.push(input) - 1);
+    return this.indexes.get(key)!;
+  }
+}
+
+function operation(name: string, operands: readonly Term[]): Term {
+  const [first, second, third] = operands as [Term, Term, Term];
+  if (name in RELATIONS) return { term: 'relation', op: RELATIONS[name]!, left: first, right: second };
+  if (name in ARITHMETIC) return { term: 'arithmetic', op: ARITHMETIC[name]!, left: first, right: second };
+  if (name in TEXT_TESTS) return { term: 'text', kind: TEXT_TESTS[name]!, of: first, part: second };
+  switch (name) {
+    case '&&':
+      return { term: 'and', operands };
+    case '||':
+      return { term: 'or', operands };
+    case '!':
+      return { term: 'not', of: first };
+    case '?:':
+      return { term: 'choose', condition: first, ifTrue: second, ifFalse: third };
+    case 'in':
+      return { term: 'in', item: first, of: second };
+    case 'size':
+    case 'json':
+      return { term: name, of: first };
+    case 'dyn':
+      return first;
+    default:
+      return { term: 'convert', to: name as Conversion, of: first };
+  }
+}
+
+/** An operation on constants that fails, such as `1 / 0`, stays as it is: `||` and `&&` may absorb its error. */
+function folded(term: Term): Term {
+  if (term.term !== 'convert' && term.term !== 'arithmetic') return term;
+  const values = operandsOf(term).map((operand) => (operand.term === 'constant' ? operand.value : null));
+  if (values.includes(null)) return term;
+  const value = term.term === 'convert' ? convert(term.to, values[0]!) : calculate(term.op, values[0]!, values[1]!);
+  return value === undefined ? term : { term: 'constant', value: value as Constant };
+}
+
+function keepsIntegerType(name: string): boolean {
+  return name === 'negate' || (name in ARITHMETIC && name !== '/');
+}
+
+/**
+ * A payload doesn't say whether an integer is signed, so its sums may use both ranges. Where the text does say it, as
+ * in `int(a) + 1`, the result overflows as in CEL.
+ */
+function integerTypeOf(node: CelNode): 'int' | 'uint' | undefined {
+  if (node.kind === 'literal' && typeof node.value === 'bigint')
+    return node.isUnsigned === true || node.value > INT_MAX ? 'uint' : 'int';
+  if (node.kind !== 'call') return undefined;
+  if (node.name === 'int' || node.name === 'uint') return node.name;
+  if (!keepsIntegerType(node.name)) return undefined;
+  const types = node.args.map(integerTypeOf);
+  return types[0] === types.at(-1) ? types[0] : undefined;
+}

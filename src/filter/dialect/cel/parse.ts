@@ -1,0 +1,189 @@
+/**
+ * Parses an expression with `@bufbuild/cel`, and turns its tree into ours: names are resolved, functions are checked,
+ * and each node gets its place in the written text.
+ *
+ * The library is given the tokens without comments, and `_` for each name. It would otherwise stumble over a comment
+ * in the last line and over names such as `true_count`, and would expand `exists` into a general loop.
+ */
+import type { parse } from '@bufbuild/cel';
+import { CEL_LIMITS } from '../../../core/expression-limits.js';
+import { lazyModule } from '../../../core/lazy-module.js';
+import type { RefuseAt } from '../../../core/text-place.js';
+import { INT_MIN, UINT_MAX } from '../../term-values.js';
+import { shown } from '../filter-reader.js';
+import { nearestWord } from '../nearest-word.js';
+import { type Token, tokensOf } from './tokens.js';
+import { type CelNode, FUNCTIONS, type LiteralValue, type Place, refuseOver, ROOTS } from './tree.js';
+
+/** The parser alone loads ten times as fast as the whole library with its evaluator. */
+const library = lazyModule<{ parse: typeof parse }>('@bufbuild/cel', './parse.js');
+
+type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
+type Part<Case> = (Expr['exprKind'] & { case: Case })['value'];
+
+/** What to write instead of the functions that people know from CEL or from elsewhere. */
+const INSTEAD: readonly (readonly [RegExp, string])[] = [
+  [/^(?:map|filter|any|some|every)$/, 'Test elements with `exists`, `all` or `exists_one`.'],
+  [/^(?:len|length|count)$/, 'Use `size(x)`.'],
+  [/^(?:to)?(?:lower|upper)/i, 'Use `x.lowerAscii()`.'],
+  [/^(?:now$|get[A-Z])/, 'Compare with a time, such as `timestamp("2026-01-31T08:00:00Z")`.'],
+  [/^not$/i, 'Write `!(…)`.'],
+];
+
+export function parseCel(text: string, refuseAt: RefuseAt): CelNode {
+  refuseOver(refuseAt, 0, Buffer.byteLength(text), CEL_LIMITS.source_bytes_max, 'bytes');
+  const tokens = tokensOf(text, refuseAt);
+  const tokenAtOffset = new Map<number, number>();
+  let compact = '';
+  for (const [index, token] of tokens.entries()) {
+    tokenAtOffset.set(compact.length, index);
+    compact += token.kind === 'name' ? '_' : token.text === 'in' ? ' in' : isPlainText(token) ? '""' : token.text;
+  }
+  refuseOver(refuseAt, 0, compact.length, CEL_LIMITS.canonical_bytes_max, 'bytes without white space');
+  const { expr, sourceInfo } = library().parse(compact);
+  const tokenOf = ({ id }: Expr): number => tokenAtOffset.get(sourceInfo!.positions[String(id)]!)!;
+  return new TreeBuilder(tokens, tokenOf, refuseAt).node(expr!, 1);
+}
+
+/** A text in plain quotes without escapes is its own value. The library would take 10 µs for each character. */
+function isPlainText({ text }: Token): boolean {
+  return /^(?:"[^"\\]*"|'[^'\\]*')$/.test(text);
+}
+
+class TreeBuilder {
+  private readonly tokens: readonly Token[];
+  /** Gives the index of the token that starts a name, a literal, a list or a function, or of an operator. */
+  private readonly tokenOf: (expr: Expr) => number;
+  private readonly refuseAt: RefuseAt;
+  private readonly variables: string[] = [];
+
+  constructor(tokens: readonly Token[], tokenOf: (expr: Expr) => number, refuseAt: RefuseAt) {
+    this.tokens = tokens;
+    this.tokenOf = tokenOf;
+    this.refuseAt = refuseAt;
+  }
+
+  node(expr: Expr, depth: number): CelNode {
+    const index = this.tokenOf(expr);
+    refuseOver(this.refuseAt, this.tokens[index]!.start, depth, CEL_LIMITS.depth_max, 'levels of nesting');
+    const { exprKind: part } = expr;
+    switch (part.case) {
+      case 'constExpr':
+        return this.literal(part.value, index);
+      case 'identExpr':
+        return this.name(index);
+      case 'selectExpr':
+        return this.field(this.node(part.value.operand!, depth + 1), index + 1);
+      case 'listExpr':
+        return {
+          kind: 'list',
+          items: part.value.elements.map((item) => this.node(item, depth + 1)),
+          ...this.place(index),
+        };
+      case 'callExpr':
+        return part.value.function === '_'
+          ? this.call(part.value, index, depth)
+          : this.operator(part.value, index, depth);
+      default:
+        throw new Error(`checked tokens cannot give a ${part.case}`);
+    }
+  }
+
+  private literal({ constantKind: constant }: Part<'constExpr'>, index: number): CelNode {
+    const token = this.tokens[index]!;
+    const place = this.place(index, token.text === '-' ? [this.place(index + 1)] : []);
+    if (isPlainText(token)) return { kind: 'literal', value: token.text.slice(1, -1), ...place };
+    const value = constant.case === 'nullValue' ? null : (constant.value as LiteralValue);
+    if (typeof value === 'bigint' && (value < INT_MIN || value > UINT_MAX)) {
+      this.refuseAt(place.at, 'This integer does not fit in 64 bits. Add `.0` to make it a double.');
+    }
+    if (value === Infinity || value === -Infinity) this.refuseAt(place.at, 'This number is too large for a double.');
+    return { kind: 'literal', value, isUnsigned: constant.case === 'uint64Value', ...place };
+  }
+
+  private name(index: number): CelNode {
+    const name = this.tokens[index]!.text;
+    const place = this.place(index);
+    const level = this.variables.lastIndexOf(name);
+    if (level >= 0) return { kind: 'variable', name, level, ...place };
+    return ROOTS.has(name)
+      ? { kind: 'root', name, ...place }
+      : this.field({ kind: 'root', name: 'payload', ...place }, index);
+  }
+
+  private field(of: CelNode, index: number): CelNode {
+    const key: CelNode = { kind: 'literal', value: this.tokens[index]!.text, ...this.place(index) };
+    return { kind: 'member', of, key, ...this.place(index, [of]) };
+  }
+
+  private operator(call: Part<'callExpr'>, index: number, depth: number): CelNode {
+    const name = call.function === '-_' ? 'negate' : call.function.replaceAll(/[_@]/g, '');
+    const operands = name === '&&' || name === '||' ? chainOf(call) : call.args;
+    const args = operands.map((operand) => this.node(operand, depth + 1));
+    const place = this.place(index, args);
+    return name === '[]'
+      ? { kind: 'member', of: args[0]!, key: args[1]!, ...place }
+      : { kind: 'call', name, args, ...place };
+  }
+
+  private call({ target, args: given }: Part<'callExpr'>, first: number, depth: number): CelNode {
+    const args = target === undefined ? [] : [this.node(target, depth + 1)];
+    // A method starts at its dot.
+    const index = first + args.length;
+    const name = this.tokens[index]!.text;
+    const place = this.place(index, [...args, this.place(index + 1)]);
+    const signature =
+      FUNCTIONS.get(name) ?? this.refuseAt(place.at, `A filter has no function \`${shown(name)}\`. ${insteadOf(name)}`);
+    const isCalledRight = signature.isCalledBothWays === true || signature.isMethod === (target !== undefined);
+    if (!isCalledRight || args.length + given.length !== signature.args) {
+      this.refuseAt(place.at, `Call \`${name}\` as in \`${signature.example}\`.`);
+    }
+    if (name !== 'exists' && name !== 'all' && name !== 'exists_one') {
+      return { kind: 'call', name, args: [...args, ...given.map((arg) => this.node(arg, depth + 1))], ...place };
+    }
+    const { text: variable, start, kind } = this.tokens[index + 2]!;
+    if (kind !== 'name' || given[0]!.exprKind.case !== 'identExpr' || ROOTS.has(variable)) {
+      this.refuseAt(start, `\`${name}\` first needs a new name for the element, as in \`${signature.example}\`.`);
+    }
+    const level = this.variables.push(variable) - 1;
+    const where = this.node(given[1]!, depth + 1);
+    this.variables.pop();
+    return { kind: 'loop', quantifier: name, variable, level, of: args[0]!, where, ...place };
+  }
+
+  /** The shortest stretch that holds a token and some other places, and in which all brackets pair up. */
+  private place(index: number, others: readonly Place[] = []): Place {
+    const { tokens } = this;
+    let first = index;
+    let last = index;
+    for (const { start, end } of others) {
+      while (tokens[first]!.start > start) first -= 1;
+      while (tokens[last + 1]!.start < end) last += 1;
+    }
+    for (const { partner = index } of tokens.slice(first, last + 1)) {
+      first = Math.min(first, partner);
+      last = Math.max(last, partner);
+    }
+    return {
+      start: tokens[first]!.start,
+      end: tokens[last]!.start + tokens[last]!.text.length,
+      at: tokens[index]!.start,
+    };
+  }
+}
+
+/** The operands of `a && b && c`, which the library gives as a balanced tree. */
+function chainOf(call: Part<'callExpr'>): Expr[] {
+  return call.args.flatMap((arg) =>
+    arg.exprKind.case === 'callExpr' && arg.exprKind.value.function === call.function
+      ? chainOf(arg.exprKind.value)
+      : [arg],
+  );
+}
+
+function insteadOf(name: string): string {
+  const names = [...FUNCTIONS.keys()];
+  const nearest = nearestWord(name, names);
+  const known = INSTEAD.find(([pattern]) => pattern.test(name))?.[1];
+  return known ?? (nearest === undefined ? `It has ${names.join(', ')}.` : `Did you mean \`${nearest}\`?`);
+}

@@ -1,0 +1,138 @@
+/** A parsed CEL expression, with its names resolved (docs/contract/expressions.md). */
+import type { Path } from '../../../core/path.js';
+import type { RefuseAt } from '../../../core/text-place.js';
+import type { Arithmetic, Quantifier, Relation } from '../../term.js';
+
+/** Where a node is written, in UTF-16 indices. `at` is its operator or name, to which a refusal points. */
+export interface Place {
+  readonly start: number;
+  readonly end: number;
+  readonly at: number;
+}
+
+export type LiteralValue = null | boolean | bigint | number | string;
+
+export type CelNode = Place &
+  (
+    | { readonly kind: 'literal'; readonly value: LiteralValue; readonly isUnsigned?: boolean }
+    /** One of `ROOTS`. The plain name `a` is a member of the root `payload`. */
+    | { readonly kind: 'root'; readonly name: string }
+    | { readonly kind: 'variable'; readonly name: string; readonly level: number }
+    /** Both `a.b` and `a["b"]`. */
+    | { readonly kind: 'member'; readonly of: CelNode; readonly key: CelNode }
+    | { readonly kind: 'list'; readonly items: readonly CelNode[] }
+    /**
+     * A function or an operator. The target of a method is its first argument. Operators are named as written, except
+     * `negate` and `?:`. `&&` and `||` have two or more arguments.
+     */
+    | { readonly kind: 'call'; readonly name: string; readonly args: readonly CelNode[] }
+    | {
+        readonly kind: 'loop';
+        readonly quantifier: Quantifier;
+        readonly variable: string;
+        readonly level: number;
+        readonly of: CelNode;
+        readonly where: CelNode;
+      }
+  );
+
+export type NodeOf<Kind extends CelNode['kind']> = CelNode & { readonly kind: Kind };
+
+export const ROOTS: ReadonlySet<string> = new Set(['payload', 'headers', 'record']);
+/** Words that are never names. */
+export const KEYWORDS: ReadonlySet<string> = new Set(['true', 'false', 'null', 'in']);
+/** Words that are names only after a dot. */
+export const RESERVED: ReadonlySet<string> = new Set(
+  'as break const continue else for function if import let loop namespace package return var void while'.split(' '),
+);
+
+export const RELATIONS: Readonly<Record<string, Relation>> = {
+  '==': 'eq',
+  '!=': 'ne',
+  '<': 'lt',
+  '<=': 'lte',
+  '>': 'gt',
+  '>=': 'gte',
+};
+export const ARITHMETIC: Readonly<Record<string, Arithmetic>> = {
+  '+': 'add',
+  '-': 'subtract',
+  '*': 'multiply',
+  '/': 'divide',
+  '%': 'remainder',
+};
+export const TEXT_TESTS: Readonly<Record<string, 'prefix' | 'suffix' | 'contains'>> = {
+  startsWith: 'prefix',
+  endsWith: 'suffix',
+  contains: 'contains',
+};
+
+interface Signature {
+  /** Counts the target of a method too. */
+  readonly args: number;
+  /** How the canonical text calls it. */
+  readonly isMethod: boolean;
+  readonly isCalledBothWays?: boolean;
+  readonly example: string;
+}
+
+export const FUNCTIONS: ReadonlyMap<string, Signature> = new Map<string, Signature>([
+  ['has', { args: 1, isMethod: false, example: 'has(order.refund)' }],
+  ['size', { args: 1, isMethod: false, isCalledBothWays: true, example: 'size(items)' }],
+  ['int', { args: 1, isMethod: false, example: 'int(count)' }],
+  ['uint', { args: 1, isMethod: false, example: 'uint(id)' }],
+  ['double', { args: 1, isMethod: false, example: 'double(price)' }],
+  ['string', { args: 1, isMethod: false, example: 'string(code)' }],
+  ['timestamp', { args: 1, isMethod: false, example: 'timestamp("2026-01-31T08:00:00Z")' }],
+  ['duration', { args: 1, isMethod: false, example: 'duration("1h30m")' }],
+  ['json', { args: 1, isMethod: false, example: 'json(after).status' }],
+  ['dyn', { args: 1, isMethod: false, example: 'dyn(count)' }],
+  ['startsWith', { args: 2, isMethod: true, example: 'name.startsWith("a")' }],
+  ['endsWith', { args: 2, isMethod: true, example: 'name.endsWith("a")' }],
+  ['contains', { args: 2, isMethod: true, example: 'name.contains("a")' }],
+  ['matches', { args: 2, isMethod: true, isCalledBothWays: true, example: 'name.matches("^a+$")' }],
+  ['lowerAscii', { args: 1, isMethod: true, example: 'name.lowerAscii()' }],
+  ['exists', { args: 3, isMethod: true, example: 'items.exists(i, i.qty > 1)' }],
+  ['all', { args: 3, isMethod: true, example: 'items.all(i, i.qty > 1)' }],
+  ['exists_one', { args: 3, isMethod: true, example: 'items.exists_one(i, i.qty > 1)' }],
+]);
+
+export function childrenOf(node: CelNode): readonly CelNode[] {
+  switch (node.kind) {
+    case 'member':
+      return [node.of, node.key];
+    case 'list':
+      return node.items;
+    case 'call':
+      return node.args;
+    case 'loop':
+      return [node.of, node.where];
+    default:
+      return [];
+  }
+}
+
+export function isRoot(node: CelNode, name: string): boolean {
+  return node.kind === 'root' && node.name === name;
+}
+
+/** The value of a text literal, or undefined for any other node. */
+export function textOf(node: CelNode): string | undefined {
+  return node.kind === 'literal' && typeof node.value === 'string' ? node.value : undefined;
+}
+
+/** The path of a payload field whose keys and indexes are all literals, or undefined for any other node. */
+export function pathOf(node: CelNode): Path | undefined {
+  if (node.kind !== 'member') return isRoot(node, 'payload') ? [] : undefined;
+  const { key } = node;
+  const isIndex = key.kind === 'literal' && typeof key.value === 'bigint' && key.value >= 0n;
+  const step = isIndex ? Number(key.value) : textOf(key);
+  const above = pathOf(node.of);
+  return above === undefined || step === undefined ? undefined : [...above, step];
+}
+
+/** Refuses an expression that has more of `what` than the limit allows. */
+export function refuseOver(refuseAt: RefuseAt, index: number, given: number, limit: number, what: string): void {
+  if (given > limit)
+    refuseAt(index, `An expression may have at most ${limit} ${what}; this one has ${given}.`, { limit, given });
+}
