@@ -1,5 +1,5 @@
 /**
- * The options that describe one record to test a filter on: `--payload` and `--header`.
+ * The options that describe one record to test a filter on, such as `--payload` and `--header`.
  */
 import type { Command } from 'commander';
 import type { TestRecord } from '../client/filters.js';
@@ -12,18 +12,30 @@ const HEADER_KINDS = ['string', 'int', 'uint', 'float', 'bool'] as const;
 export interface RecordArguments {
   readonly payload?: string;
   readonly header: readonly string[];
+  readonly key?: string;
+  readonly offset?: string;
+  readonly timestamp?: string;
 }
 
 /** Adds the options to a command. */
 export function recordOptions(command: Command): Command {
   return command
     .option('--payload <file>', "file with the record's payload, - for standard input; default: empty")
-    .option('--header <key[:kind]=value>', `a header; kinds ${HEADER_KINDS.join(', ')}, default string`, collect, []);
+    .option('--header <key[:kind]=value>', `a header; kinds ${HEADER_KINDS.join(', ')}, default string`, collect, [])
+    .option('--key <text>', "the record's key")
+    .option('--offset <n>', "the record's offset")
+    .option('--timestamp <microseconds>', "the record's time, in microseconds since 1970");
 }
 
 /** Builds the record from the options. Refuses a malformed `--header`. */
-export function recordOf({ payload, header }: RecordArguments): TestRecord {
-  return { payload: payload === undefined ? new Uint8Array() : readWhole(payload), headers: header.map(headerOf) };
+export function recordOf({ payload, header, key, offset, timestamp }: RecordArguments): TestRecord {
+  return {
+    payload: payload === undefined ? new Uint8Array() : readWhole(payload),
+    headers: header.map(headerOf),
+    ...(key !== undefined && { key_text: key }),
+    ...(offset !== undefined && { offset }),
+    ...(timestamp !== undefined && { timestamp }),
+  };
 }
 
 function collect(value: string, before: readonly string[]): string[] {

@@ -41,7 +41,7 @@ export async function readSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
   try {
     while (sink.left > 0) {
       // Lines before `--from` must not be judged. After it, one span more than threads keeps all of them busy.
-      const readsAhead = firstOffset >= from;
+      const readsAhead = firstOffset >= from && !mayReadOffsets(request);
       while (queue.length <= (readsAhead ? threads : 0)) {
         const { done, value: span } = spans.next();
         if (done === true) break;
@@ -61,6 +61,16 @@ export async function readSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
   } finally {
     await Promise.all(queue.map(async ({ ahead }) => ahead?.cancel()));
   }
+}
+
+/**
+ * True if a filter might read `record.offset`, which is not known ahead. Filters are only compiled in workers, so this
+ * looks for the name `record`, which CEL can write in no other way.
+ */
+function mayReadOffsets({ filters }: ScanRequest): boolean {
+  return filters.some(
+    ({ dialect, filter, filter_text: text = JSON.stringify(filter) }) => dialect === 'cel' && /record\b/.test(text),
+  );
 }
 
 /** Reads a span ahead of its turn, as far as one request gets, and holds the pages. */

@@ -38,6 +38,11 @@ export interface TestRecord {
     readonly value: { readonly kind: string; readonly value: unknown } | null;
   }[];
   readonly header_block?: Uint8Array;
+  readonly key?: Uint8Array | null;
+  readonly key_text?: string;
+  readonly offset?: number | string;
+  /** Microseconds since 1970. */
+  readonly timestamp?: number | bigint | string;
 }
 
 export class SavedFilters {

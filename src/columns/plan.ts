@@ -17,6 +17,7 @@ import {
   type LoweredFilter,
   type Predicate,
   readsHeaders,
+  sourcesOf,
 } from '../filter/ir.js';
 import type { Detail } from './value-bytes.js';
 
@@ -116,10 +117,12 @@ const OVER_KEPT_VALUES = {
 } as const;
 
 /** Returns the one value that decides the leaf, or undefined if there is no such value. */
-function probedSource({ node, source }: Leaf): ProbedSource | undefined {
+function probedSource(leaf: Leaf): ProbedSource | undefined {
+  const [source, second] = sourcesOf(leaf);
+  if (source === undefined || second !== undefined) return undefined;
   if (source.from === 'header') return source;
   if (source.from !== 'payload' && source.from !== 'within') return undefined;
-  return node === 'constant' ? null : { from: 'payload', path: source.path };
+  return leaf.node === 'constant' ? null : { from: 'payload', path: source.path };
 }
 
 function detailOf(leaf: Leaf): Detail {
@@ -129,6 +132,7 @@ function detailOf(leaf: Leaf): Detail {
 }
 
 function onWholePayload(leaf: Leaf): Leaf {
+  if (leaf.node === 'expression') return { ...leaf, inputs: [{ from: 'payload', path: [] }] };
   return {
     ...leaf,
     source: leaf.source.from === 'within' ? { ...leaf.source, path: [] } : { from: 'payload', path: [] },

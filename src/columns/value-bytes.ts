@@ -50,6 +50,11 @@ export class ValueWriter {
     const { kind } = probe;
     if (detail === 'presence') return this.byte(kind === SLOT_MISSING ? SLOT_MISSING : SLOT_NULL);
     if (kind < SLOT_ARRAY) return this.scalar(probe.slots, probe.index, probe.texts);
+    if (detail === 'whole' && probe.isHeader) {
+      // Bytes that are no text have no encoding here, so the record is asked.
+      this.length = COLUMN_VALUE_BYTES_MAX + 1;
+      return;
+    }
     if (detail === 'whole') return this.cell(probe.tape, probe.lay(), probe.texts);
     this.byte(kind);
     this.byte(END);

@@ -48,3 +48,6 @@ export const CEL_LIMITS = {
 
 /** RE2's own bound on the counts in `x{n,m}`. */
 export const RE2_REPEAT_MAX = 1000;
+
+/** A buffer that expressions work in is freed once it is larger. Smaller ones are reused, so records allocate nothing. */
+export const TERM_MEMORY_BYTES_KEPT = 4 * 1024 * 1024;

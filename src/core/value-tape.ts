@@ -124,6 +124,11 @@ export class ValueTape {
     if (owner === this.owner && serial === this.serial) return;
     this.owner = owner;
     this.serial = serial;
+    this.shrink();
+  }
+
+  /** Clears the tape. A large one that was hardly used is freed. */
+  shrink(): void {
     if (this.past.length > CELLS_KEPT && this.count < CELLS_KEPT / 2) this.takeColumns(this.first);
     this.clear();
   }

@@ -5,7 +5,7 @@ import type { Nanos } from './term.js';
 export const SECOND_NANOS = 1_000_000_000n;
 
 /** CEL's times are those of the years 1 to 9999, and its durations fit in 64 bits. */
-const RANGES = {
+export const RANGES = {
   time: [-62_135_596_800n * SECOND_NANOS, 253_402_300_800n * SECOND_NANOS - 1n],
   duration: [-(2n ** 63n), 2n ** 63n - 1n],
 } as const;

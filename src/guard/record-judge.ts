@@ -10,10 +10,11 @@ import type { WriterSchema } from '../codec/codecs.js';
 import type { HeaderValue } from '../core/header-value.js';
 import type { Kernel } from '../core/kernel.js';
 import { DEPTH_CEILING, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits.js';
-import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
+import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
 import { FAULT, isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
+import type { LogEntry } from '../filter/engine/record.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { commonSubjectBytesMax } from '../filter/pattern-bound.js';
 import { programInputs } from '../scan/program-inputs.js';
@@ -23,6 +24,8 @@ import type { Page } from '../wire/page.js';
 
 export interface GuardedRecord {
   readonly offset: number;
+  /** Microseconds since 1970. Absent or 0 if the log has none. */
+  readonly timestamp?: bigint;
   readonly payload: Uint8Array;
   readonly headers: readonly { readonly key: string | Uint8Array; readonly value: HeaderValue }[];
   /** The stored header block, if it could not be decoded. */
@@ -95,7 +98,7 @@ export class RecordJudge {
     const bytes = window !== undefined && end <= window.length ? window : new Uint8Array(end);
     bytes.set(payload);
     bytes.set(block, payload.length);
-    program.begin(bytes, 0, payload.length, payload.length, end, marksOf(record));
+    program.begin(bytes, 0, payload.length, payload.length, end, marksOf(record), entryOf(record));
     const delivered = this.deliveredAs(program.evaluate(0));
     this.kernel?.tape.release();
     if (delivered === null) return 'was delivered, but the filter does not select it';
@@ -148,8 +151,13 @@ function blockOf({ headers, key: recordKey }: GuardedRecord): Uint8Array | undef
 }
 
 /** Returns the facts about a record that its bytes can't express (see `core/record-marks.ts`). */
-function marksOf({ key, isTombstone = false }: GuardedRecord): number {
-  return (isTombstone ? MARK_NULL_PAYLOAD : 0) | (key === undefined ? 0 : MARK_ODD_HEADERS);
+function marksOf({ key, headerBlock, isTombstone = false }: GuardedRecord): number {
+  const keyMark = key && headerBlock === undefined ? MARK_KEY_LAST : 0;
+  return keyMark | (isTombstone ? MARK_NULL_PAYLOAD : 0) | (key === undefined ? 0 : MARK_ODD_HEADERS);
+}
+
+function entryOf({ offset, timestamp = 0n }: GuardedRecord): LogEntry {
+  return { offset, timestampHigh: Number(timestamp >> 32n), timestampLow: Number(BigInt.asUintN(32, timestamp)) };
 }
 
 /** Widens numbers to 64 bits. Filters can't tell the widths apart. */

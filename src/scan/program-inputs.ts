@@ -8,6 +8,7 @@ import type { EvaluationLimits } from '../filter/ir.js';
 import type { ProgramDeps } from '../filter/engine/deps.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { HeaderTape } from '../segment/header-tape.js';
+import { recordKeyStart } from '../segment/kafka/stored-record.js';
 import { headerReader } from '../segment/kernel-headers.js';
 
 /** Returns what `compileProgram` needs, using the kernel if one is given. A worker's programs share one `tape`. */
@@ -24,6 +25,7 @@ export function programInputs(
     tape,
     ...walkerMakers(kernel),
     layHeaders: (...block) => headers.lay(...block),
+    recordKeyStart,
     makeHeaders: (keys) => headerReader(keys, kernel),
   };
 }

@@ -112,7 +112,7 @@ export class RecordLoop {
     if (taking > 0) {
       this.noteFrame();
       const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
-      program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks);
+      program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, frame);
       const { candidates } = program;
       const count = program.select();
       context.counters.skippedByIndex += taking - count;

@@ -4,15 +4,18 @@
  *
  * The record has `payload` or `payload_text`, and `headers` or `header_block`; all are optional. A null payload is a
  * tombstone. `headers` is a list of `{key, value: {kind, value} | null}` and is used as given. A `header_block` is
- * decoded like a stored one, as far as the filter needs it. Every refusal points below `/record`.
+ * decoded like a stored one, as far as the filter needs it. It may also have `key` or `key_text`, `offset` and
+ * `timestamp`. Every refusal points below `/record`.
  */
 import { readJson } from '../core/exact-json.js';
 import { refuse } from '../core/error-codes.js';
 import type { HeaderValue } from '../core/header-value.js';
 import { pointerToken } from '../core/json-pointer.js';
+import { OFFSET_MAX } from '../core/limits.js';
 import { plainJson, type PlainJson } from '../core/plain-json.js';
 import type { EvaluatedRecord } from '../filter/oracle/evaluate.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../segment/header-block.js';
+import { RECORD_KEY_HEADER } from '../segment/kafka/stored-record.js';
 
 const ROOT = '/record';
 
@@ -29,22 +32,41 @@ export function readTestRecord(text: string): EvaluatedRecord {
     'payload_text',
     'headers',
     'header_block',
+    'key',
+    'key_text',
+    'offset',
+    'timestamp',
   ]);
-  return { payload: payloadOf(record), headers: headersOf(record) };
+  const payload = contentOf(record, 'payload');
+  const headers = headersOf(record);
+  const key = contentOf(record, 'key');
+  const micros = countOf(record, 'timestamp', 2n ** 64n - 1n) ?? 0n;
+  return {
+    payload: payload === undefined ? new Uint8Array(0) : payload,
+    headers(need) {
+      const found = headers(need);
+      // As in a Kafka log, filters see the key as a header too.
+      return found && key ? new Map(found).set(RECORD_KEY_HEADER, { kind: 'raw', value: key }) : found;
+    },
+    key,
+    offset: countOf(record, 'offset', BigInt(OFFSET_MAX)),
+    timeNanos: micros === 0n ? undefined : micros * 1000n,
+  };
 }
 
-function payloadOf({ payload, payload_text: text }: Members): Uint8Array | null {
-  if (payload !== undefined && text !== undefined) {
-    refuse('invalid_request', 'The record has both `payload` and `payload_text`. Remove one of them.', {
-      field: `${ROOT}/payload_text`,
-    });
-  }
-  if (payload === null) return null;
-  if (payload !== undefined) return bytesOf(payload, `${ROOT}/payload`);
-  if (text === undefined) return new Uint8Array(0);
-  if (typeof text !== 'string')
-    refuse('invalid_request', '`payload_text` must be a string.', { field: `${ROOT}/payload_text` });
+/** Reads the member `name` as bytes or null, or `name_text` as text. */
+function contentOf(record: Members, name: 'payload' | 'key'): Uint8Array | null | undefined {
+  const { [name]: bytes, [`${name}_text`]: text } = record;
+  if (text === undefined) return bytes === undefined || bytes === null ? bytes : bytesOf(bytes, `${ROOT}/${name}`);
+  const field = `${ROOT}/${name}_text`;
+  if (bytes !== undefined)
+    refuse('invalid_request', `The record has both \`${name}\` and \`${name}_text\`. Remove one of them.`, { field });
+  if (typeof text !== 'string') refuse('invalid_request', `\`${name}_text\` must be a string.`, { field });
   return Buffer.from(text, 'utf8');
+}
+
+function countOf(record: Members, name: 'offset' | 'timestamp', max: bigint): bigint | undefined {
+  return record[name] === undefined ? undefined : integerOf(record[name], 0n, max, `${ROOT}/${name}`, name);
 }
 
 function headersOf({ headers, header_block: block }: Members): EvaluatedRecord['headers'] {
@@ -115,18 +137,18 @@ function headerValueOf(input: PlainJson, field: string): HeaderValue {
   );
 }
 
-function integerOf(value: PlainJson | undefined, min: bigint, max: bigint, field: string): bigint {
+function integerOf(value: PlainJson | undefined, min: bigint, max: bigint, field: string, name = 'value'): bigint {
   const isInteger =
     typeof value === 'bigint' ||
     (typeof value === 'number' && Number.isInteger(value)) ||
     (typeof value === 'string' && /^-?\d{1,20}$/.test(value));
   if (!isInteger) {
-    refuse('invalid_request', '`value` must be an integer, such as 42 or "42".', { field });
+    refuse('invalid_request', `\`${name}\` must be an integer, such as 42 or "42".`, { field });
   }
   const integer = BigInt(value);
   if (integer < min || integer > max) {
     const limit = String(integer < min ? min : max);
-    refuse('invalid_request', `\`value\` is out of range for its kind. It must be from ${min} to ${max}.`, {
+    refuse('invalid_request', `\`${name}\` is out of range for its kind. It must be from ${min} to ${max}.`, {
       field,
       limit,
       given: String(integer),

@@ -62,6 +62,8 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   /** Returns a schema that reads the payloads of `writer` as `reader` sees them. */
   resolveSchema(writer: Schema, reader: Schema): Schema;
   readonly layHeaders: LayHeaders;
+  /** Returns where the key begins in the header block of a record with MARK_KEY_LAST. It ends with the block. */
+  readonly recordKeyStart: (bytes: Uint8Array, start: number, end: number) => number;
   /** Called once; the keys are distinct. */
   makeHeaders(keys: readonly string[]): HeaderReader;
 }

@@ -5,9 +5,9 @@
  * `all`. For example, `all(mode eq "safe", …)` can't match if `mode` is any other text, even if a sibling is unknown or
  * flags a mismatch. The record is therefore rejected, unless evaluation would hit a fault before the leaf:
  *
- * - Children that don't read the payload run first and can't fault, so a header equality is always usable.
- * - Once the payload has been read, only a `regex` can fault (its text may be too long). An equality that is evaluated
- *   after a regex is therefore left out.
+ * - Children that don't read the payload run first, so no bad payload comes before a header equality.
+ * - On a valid record, only a `regex` or an expression can fault (a text may be too long, or the work too much). An
+ *   equality that is evaluated after one is therefore left out.
  * - The caller must check that the header block and the payload are valid.
  */
 import { MATCH, NO_MATCH } from '../../core/truth.js';
@@ -18,10 +18,13 @@ import {
   type LoweredFilter,
   type Predicate,
   readsHeaders,
+  readsPayload,
   type Scalar,
+  sourcesOf,
   type Undecided,
   type ValueSource,
 } from '../ir.js';
+import { expressionMayFault } from './term-faults.js';
 
 export type LiteralKind = Scalar['kind'];
 
@@ -37,7 +40,7 @@ export interface FilterEqualities {
   readonly onHeaders: readonly Equality[];
   readonly onPayload: readonly Equality[];
   /**
-   * The number of leaves that read a header. If an equality is the only one, it alone decides whether the payload is
+   * The number of leaves that read no payload. If an equality is the only one, it alone decides whether the payload is
    * read.
    */
   readonly headerLeaves: number;
@@ -57,18 +60,15 @@ export function equalitiesOf(filter: LoweredFilter): FilterEqualities {
   const { root } = filter;
   const onHeaders: Equality[] = [];
   const onPayload: Equality[] = [];
-  let isBehindBound = false;
   for (const child of root.node === 'all' ? headerFirst(root.children) : [root]) {
     const equality = equalityOf(child);
     if (equality?.source.from === 'header') onHeaders.push(equality);
-    else if (equality !== undefined && !isBehindBound) onPayload.push(equality);
-    isBehindBound ||= hasBoundedText(child);
+    else if (equality !== undefined) onPayload.push(equality);
+    if (hasBoundedText(child)) break;
   }
   let headerLeaves = 0;
-  let payloadLeaves = 0;
-  forEachLeaf(root, ({ source }) => {
-    if (source.from === 'header') headerLeaves += 1;
-    else payloadLeaves += 1;
+  forEachLeaf(root, (leaf) => {
+    if (!readsPayload(leaf)) headerLeaves += 1;
   });
   // A record whose root is at best unknown is rejected, unless a mismatch is flagged and the policy lets that pass.
   const rejectsUnknown = filter.mismatchPolicy === 'reject';
@@ -77,7 +77,7 @@ export function equalitiesOf(filter: LoweredFilter): FilterEqualities {
     onPayload,
     headerLeaves,
     judgesHeaders: readsHeaders(root) || filter.schemaRefs.length > 0,
-    headerUndecidedRejects: rejectsUnknown && payloadLeaves === 0,
+    headerUndecidedRejects: rejectsUnknown && !readsPayload(root) && !hasBoundedText(root),
     payloadUndecidedRejects: rejectsUnknown && !hasBoundedText(root),
     passesForeign: filter.foreignPolicy === 'pass',
   };
@@ -116,11 +116,21 @@ export function mayMatchUndecided({ missing, nullValue, incomparable }: Undecide
   return missing === MATCH || nullValue === MATCH || incomparable === MATCH;
 }
 
-/** Returns true if the subtree runs a regex on payload text, which may be too long. Header values never are. */
+/** Returns true if the subtree may fault on a valid record: in a regex on payload text, or in an expression. */
 export function hasBoundedText(node: Predicate): boolean {
   let found = false;
   forEachLeaf(node, (leaf) => {
     found ||= leaf.node === 'text' && leaf.kind === 'regex' && leaf.source.from === 'payload';
+    found ||= leaf.node === 'expression' && expressionMayFault(leaf);
   });
   return found;
+}
+
+/** Returns true if the slots of the headers are all that the subtree needs. */
+export function readsOnlyHeaders(node: Predicate): boolean {
+  let holds = true;
+  forEachLeaf(node, (leaf) => {
+    holds &&= sourcesOf(leaf).every(({ from }) => from === 'header');
+  });
+  return holds;
 }

@@ -125,7 +125,7 @@ const HASH_START = randomBytes(4).readInt32LE();
 const HASH_FACTOR = randomBytes(4).readInt32LE() | 1;
 
 /** Hashes byte by byte like FNV-1a, but with random constants. */
-function hashOf(bytes: Uint8Array, start: number, end: number): number {
+export function hashOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = HASH_START;
   for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, HASH_FACTOR);
   return spread(hash);

@@ -8,8 +8,9 @@
  * record is rejected, unless a fault comes first or a mismatch is delivered:
  *
  * - A filter with `mismatch_policy: pass` has no legs, because an undecided leaf may deliver the record.
- * - In a valid payload only a `regex` can fault, and never on text within REGEX_SUBJECT_BYTES_FLOOR. The gate only
+ * - In a valid payload a `regex` can fault, but never on text within REGEX_SUBJECT_BYTES_FLOOR. The gate only
  *   applies to payloads that are too small to contain longer text.
+ * - A filter has no legs if one of its expressions may fault on a payload of that size.
  * - The caller must check the header block, the content type and the validity of the payload.
  *
  * Needles contain no character that has a short JSON escape, apart from the quotes around the text. A needle therefore
@@ -17,8 +18,10 @@
  */
 import type { NeedleGate, Needles } from '../../codec/walker.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits.js';
-import { type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
+import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
+import type { Term } from '../term.js';
 import { mayMatchUndecided } from './equality.js';
+import { expressionMayFault } from './term-faults.js';
 
 /** Returns the gate for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
 export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | null {
@@ -28,7 +31,11 @@ export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | nu
 }
 
 function legsOf({ mismatchPolicy, root }: LoweredFilter): Needles[] {
-  return mismatchPolicy === 'reject' ? conjunctsOf(root).flatMap(needlesOf) : [];
+  let mayFault = false;
+  forEachLeaf(root, (leaf) => {
+    mayFault ||= leaf.node === 'expression' && expressionMayFault(leaf, REGEX_SUBJECT_BYTES_FLOOR);
+  });
+  return mismatchPolicy === 'reject' && !mayFault ? conjunctsOf(root).flatMap(needlesOf) : [];
 }
 
 /** Returns the nodes that must all match for this node to match. */
@@ -36,11 +43,45 @@ function conjunctsOf(node: Predicate): readonly Predicate[] {
   return node.node === 'all' ? node.children.flatMap(conjunctsOf) : [node];
 }
 
-/** Returns the node's needles as a single leg, or an empty list if the node is not a leg. */
+/** Returns the node's legs. Only an expression can have several. */
 function needlesOf(node: Predicate): Needles[] {
   if (node.node === 'all' || node.node === 'any' || node.node === 'not') return [];
-  if (node.source.from !== 'payload') return [];
-  const needles = textsOf(node).map(({ text, isStart, isEnd }) => needleOf(text, isStart, isEnd));
+  if (node.node === 'expression') return legsOfTerm(node.term);
+  return node.source.from === 'payload' ? legOf(textsOf(node)) : [];
+}
+
+/**
+ * Returns the legs of a term that must be true: `items.exists(i, i.sku == "A-1")` needs `"A-1"`. An expression that
+ * can't fault reads no header, key or JSON in a text, so each text that it finds is a string of the payload.
+ */
+function legsOfTerm(term: Term): Needles[] {
+  switch (term.term) {
+    case 'and':
+      return term.operands.flatMap(legsOfTerm);
+    case 'quantify':
+      return term.quantifier === 'all' ? [] : legsOfTerm(term.where);
+    case 'relation':
+      return term.op === 'eq' ? [...legIn(term.left, [term.right]), ...legIn(term.right, [term.left])] : [];
+    case 'among':
+      return legIn(term.item, term.among);
+    case 'in':
+      return legIn(term.of, [term.item]);
+    case 'text':
+      return legIn(term.of, [term.part], term.kind === 'prefix', term.kind === 'suffix');
+    default:
+      return [];
+  }
+}
+
+/** Returns a leg if the subject is found rather than computed, and all that it is compared with are constant texts. */
+function legIn({ term }: Term, others: readonly Term[], isStart = true, isEnd = true): Needles[] {
+  if (term !== 'input' && term !== 'member' && term !== 'variable') return [];
+  const texts = others.flatMap((one) => (one.term === 'constant' && typeof one.value === 'string' ? [one.value] : []));
+  return texts.length === others.length ? legOf(texts.map((text) => ({ text, isStart, isEnd }))) : [];
+}
+
+function legOf(texts: readonly RequiredText[]): Needles[] {
+  const needles = texts.map(({ text, isStart, isEnd }) => needleOf(text, isStart, isEnd));
   return needles.length > 0 && needles.every((needle) => needle !== null) ? [needles] : [];
 }
 

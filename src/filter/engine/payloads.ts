@@ -10,7 +10,7 @@ import type { NeedleGate } from '../../codec/walker.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
 import { comparePaths, type Path, pathKey } from '../../core/path.js';
 import { NO_REASON, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
-import { forEachLeaf, limitsFor, type LoweredFilter, readsLeniently } from '../ir.js';
+import { forEachLeaf, limitsFor, type LoweredFilter, readsLeniently, sourcesOf } from '../ir.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { needleGateOf } from './needles.js';
 import { type CodecReadings, PayloadValues, type Walk, walkBy } from './payload-values.js';
@@ -100,8 +100,9 @@ function plainReadings<Schema extends FamilySchema>(
 function wantedPaths(filters: readonly LoweredFilter[]): Path[] {
   const paths: Path[] = [];
   for (const { root } of filters) {
-    forEachLeaf(root, ({ node, source }) => {
-      if (node !== 'constant' && (source.from === 'payload' || source.from === 'within')) paths.push(source.path);
+    forEachLeaf(root, (leaf) => {
+      if (leaf.node === 'constant') return;
+      for (const source of sourcesOf(leaf)) if ('path' in source) paths.push(source.path);
     });
   }
   paths.sort(comparePaths);

@@ -63,6 +63,10 @@ export class ValueProbe {
     return this.slots.base + this.slot;
   }
 
+  get isHeader(): boolean {
+    return this.payload === null;
+  }
+
   get kind(): number {
     return this.slot < 0 ? SLOT_MISSING : this.slots.kinds[this.index]!;
   }

@@ -31,21 +31,23 @@ import {
 import {
   forEachLeaf,
   headerFirst,
-  type Leaf,
   type LoweredFilter,
   type Predicate,
   readsHeaders,
   readsPayload,
   type RecordPolicy,
+  sourcesOf,
+  type ValueLeaf,
 } from '../ir.js';
-import type { RegexEngine } from '../regex.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
+import { readsOnlyHeaders } from './equality.js';
+import { expressionTest, type ProgramParts } from './expression-test.js';
 import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex, type PlaceOf } from './prefilter.js';
 import type { ProgramPlaces } from './probe.js';
-import { BARREN, FAULTED, ProgramRecord, SlotSource } from './record.js';
+import { BARREN, FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { rowImage } from './row-image.js';
 import { NOT_JUDGED, RowSelector } from './row-selector.js';
 import { needsTape, TapeTests } from './tape-tests.js';
@@ -56,7 +58,8 @@ export interface Program {
   readonly count: number;
   /**
    * Moves to a record. Its payload and its header block (empty if it has none) are half-open ranges of `bytes`. `marks`
-   * flags what the bytes can't show, such as a null payload (`core/record-marks.ts`), and defaults to none.
+   * flags what the bytes can't show, such as a null payload (`core/record-marks.ts`), and defaults to none. Without
+   * `entry`, the record has no offset and no time.
    */
   begin(
     bytes: Uint8Array,
@@ -65,6 +68,7 @@ export interface Program {
     headersStart: number,
     headersEnd: number,
     marks?: number,
+    entry?: LogEntry,
   ): void;
   /**
    * Evaluates filter `i` on the current record and returns the packed verdict and reason. A barren payload (see
@@ -138,11 +142,8 @@ export function compileProgram<Schema extends FamilySchema>(
     return [payload.source, slot ?? NO_SLOT];
   };
   const tapeTests = new TapeTests(filters, payloadOf, record, deps);
-  const compiled = filters.map((filter) => {
-    const place = (leaf: Leaf) => placeOf(filter, leaf.source);
-    const onTape = (leaf: Leaf) => tapeTests.test(filter, leaf);
-    return new RunnableFilter(filter, compileNode(filter.root, place, deps.regex, onTape));
-  });
+  const parts = { record, placeOf, tapeTests, deps };
+  const compiled = filters.map((filter) => new RunnableFilter(filter, compileNode(filter, filter.root, parts)));
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => compiled[filter]!.rejectsByHeaders(record, bytes);
   const indexOf = (members: Iterable<number>) =>
     new EqualityIndex(record, headers, filters, placeOf, rejectsByHeaders, isIndexed, members);
@@ -161,8 +162,8 @@ function wantedKeys(filters: readonly LoweredFilter[]): string[] {
   const keys = new Set<string>([CONTENT_TYPE_KEY]);
   for (const { root, schemaRefs } of filters) {
     if (schemaRefs.length > 0) keys.add(SCHEMA_ID_KEY);
-    forEachLeaf(root, ({ source }) => {
-      if (source.from === 'header') keys.add(source.key);
+    forEachLeaf(root, (leaf) => {
+      for (const source of sourcesOf(leaf)) if (source.from === 'header') keys.add(source.key);
     });
   }
   return [...keys];
@@ -170,10 +171,10 @@ function wantedKeys(filters: readonly LoweredFilter[]): string[] {
 
 const NO_SLOT = -1;
 
-type Place = (leaf: Leaf) => readonly [source: SlotSource, slot: number];
-
-function compileNode(node: Predicate, place: Place, regex: RegexEngine, onTape: (leaf: Leaf) => Test): Test {
-  const compile = (child: Predicate) => compileNode(child, place, regex, onTape);
+function compileNode(filter: LoweredFilter, node: Predicate, parts: ProgramParts): Test {
+  const compile = (child: Predicate) => compileNode(filter, child, parts);
+  const place = (leaf: ValueLeaf) => parts.placeOf(filter, leaf.source);
+  const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
   switch (node.node) {
     case 'all':
       return allTest(headerFirst(node.children).map(compile));
@@ -188,11 +189,13 @@ function compileNode(node: Predicate, place: Place, regex: RegexEngine, onTape: 
     case 'presence':
       return needsTape(node) ? onTape(node) : presenceTest(...place(node), node);
     case 'text':
-      return textTest(...place(node), node, regex);
+      return textTest(...place(node), node, parts.deps.regex);
     case 'some':
       return onTape(node);
     case 'constant':
       return constantTest(place(node)[0], node);
+    case 'expression':
+      return expressionTest(filter, node, parts);
   }
 }
 
@@ -246,20 +249,20 @@ class RunnableFilter {
   readonly needsContentType: boolean;
   private readonly foreignPolicy: RecordPolicy;
   private readonly mismatchOutcome: Outcome;
-  private readonly readsPayload: boolean;
+  private readonly readsOnlyHeaders: boolean;
 
   constructor(filter: LoweredFilter, test: Test) {
     this.test = test;
     this.needsAllHeaders = judgesHeaders(filter);
-    this.readsPayload = readsPayload(filter.root);
-    this.needsContentType = filter.heedsHeaders && this.readsPayload;
+    this.readsOnlyHeaders = readsOnlyHeaders(filter.root);
+    this.needsContentType = filter.heedsHeaders && readsPayload(filter.root);
     this.foreignPolicy = filter.foreignPolicy;
     this.mismatchOutcome = outcome(filter.mismatchPolicy === 'pass' ? FAULT : REJECTED, TYPE_MISMATCH);
   }
 
-  /** Returns true if the current header slots give no match. Always false for a filter that reads the payload. */
+  /** Returns true if the current header slots give no match. Always false for a filter that reads more. */
   rejectsByHeaders(record: ProgramRecord, bytes: Uint8Array): boolean {
-    if (this.readsPayload) return false;
+    if (!this.readsOnlyHeaders) return false;
     record.bytes = bytes;
     return this.test() === NO_MATCH;
   }
@@ -356,8 +359,9 @@ class FilterProgram implements OpenProgram {
     headersStart: number,
     headersEnd: number,
     marks = 0,
+    entry?: LogEntry,
   ): void {
-    this.record.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks);
+    this.record.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
     for (let index = 0; index < this.sources.length; index++) this.sources[index]!.begin();
   }
 

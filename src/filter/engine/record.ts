@@ -22,6 +22,13 @@ const HEADERS_KEY = { unescaped: new TextEncoder().encode('headers'), unescape: 
 /** `agdx.ct` codes that name a codec run 0…8 (docs/contract/laser-filter.md §4). */
 const CONTENT_TYPE_CODE_MAX = 8;
 
+/** Where and when a record was logged. The time is in microseconds, and 0 if the log has none. A `Frame` fits. */
+export interface LogEntry {
+  readonly offset: number;
+  readonly timestampHigh: number;
+  readonly timestampLow: number;
+}
+
 const UNREAD = 0;
 const READ = 1;
 const BROKEN = 2;
@@ -44,6 +51,8 @@ export class ProgramRecord {
   headersEnd = 0;
   /** True for a tombstone, which has no payload at all, not even an empty one. Every path is then missing. */
   isPayloadNull = false;
+  marks = 0;
+  entry: LogEntry | undefined;
   private hasOddHeaders = false;
   private allState = UNREAD;
   private contentTypeState = UNREAD;
@@ -71,7 +80,10 @@ export class ProgramRecord {
     headersStart: number,
     headersEnd: number,
     marks: number,
+    entry: LogEntry | undefined,
   ): void {
+    this.marks = marks;
+    this.entry = entry;
     this.serial += 1;
     this.bytes = bytes;
     this.payloadStart = payloadStart;

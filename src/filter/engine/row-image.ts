@@ -8,11 +8,20 @@
 import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../core/path.js';
 import { ROW_FILTERS_MAX, ROW_FILTERS_MIN, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from '../../core/row-limits.js';
-import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, readsHeaders, readsPayload } from '../ir.js';
+import {
+  forEachLeaf,
+  headerFirst,
+  type Leaf,
+  type LoweredFilter,
+  type Predicate,
+  readsHeaders,
+  readsPayload,
+} from '../ir.js';
 import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.js';
 import type { Payload } from './payloads.js';
 import type { SlotSource } from './record.js';
 import { conditionWords } from './row-conditions.js';
+import { expressionMayFault } from './term-faults.js';
 
 const NODE_CONDITION = 0;
 const NODE_ALL = 1;
@@ -80,7 +89,8 @@ function toldApart(equalities: readonly (readonly Equality[])[]): boolean[] {
 function mayFault(predicate: Predicate): boolean {
   let found = false;
   forEachLeaf(predicate, (leaf) => {
-    found ||= !KNOWN_LEAVES.has(leaf.node) || !KNOWN_SOURCES.has(leaf.source.from);
+    if (leaf.node === 'expression') found ||= expressionMayFault(leaf);
+    else found ||= !KNOWN_LEAVES.has(leaf.node) || !KNOWN_SOURCES.has(leaf.source.from);
     found ||= leaf.node === 'text' && leaf.kind === 'regex';
     found ||= leaf.node === 'some' && leaf.where !== null && mayFault(leaf.where);
   });
@@ -121,13 +131,12 @@ class ImageWriter {
     return Int32Array.from([conditions.length, ...conditions.flat(), bands.length, ...bands.flat()]);
   }
 
-  /** No child reads a header, so the written order is the order of evaluation. */
   private nodeWords(node: Predicate, payload: Payload): number[] {
     switch (node.node) {
       case 'all':
       case 'any': {
         const head = (node.node === 'all' ? NODE_ALL : NODE_ANY) + 8 * node.children.length;
-        return [head, ...node.children.flatMap((child) => this.nodeWords(child, payload))];
+        return [head, ...headerFirst(node.children).flatMap((child) => this.nodeWords(child, payload))];
       }
       case 'not':
         return [NODE_NOT, ...this.nodeWords(node.child, payload)];
@@ -137,8 +146,9 @@ class ImageWriter {
   }
 
   private leafWord(leaf: Leaf, payload: Payload): number {
-    const { source } = leaf;
     if (mayFault(leaf)) return NODE_MAY_FAULT;
+    if (leaf.node === 'expression') return NODE_OPEN;
+    const { source } = leaf;
     const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : undefined;
     const words = slot === undefined ? null : conditionWords(leaf, slot, payload.source.texts);
     if (words === null) return NODE_OPEN;

@@ -15,7 +15,16 @@ import { type Path, pathKey } from '../../core/path.js';
 import { SLOT_ARRAY, SLOT_OBJECT } from '../../core/slots.js';
 import { MATCH, NO_MATCH } from '../../core/truth.js';
 import type { ValueTape } from '../../core/value-tape.js';
-import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, type Step, type ValueSource } from '../ir.js';
+import {
+  forEachLeaf,
+  type Leaf,
+  type LoweredFilter,
+  type Predicate,
+  sourcesOf,
+  type Step,
+  type ValueLeaf,
+  type ValueSource,
+} from '../ir.js';
 import { comparisonOf, containsTest } from './compare-tests.js';
 import type { ProgramDeps } from './deps.js';
 import type { Test } from './leaf-tests.js';
@@ -29,6 +38,7 @@ const NO_EPOCH = -1;
 
 /** Returns true if the leaf may need the tape, and false if its slot is enough. */
 export function needsTape(leaf: Leaf): boolean {
+  if (leaf.node === 'expression') return true;
   const { node, source } = leaf;
   if (source.from !== 'payload' && source.from !== 'header') return true;
   if (node === 'compare' && leaf.op === 'contains') return source.from === 'payload';
@@ -53,12 +63,12 @@ class LaidValue {
     this.lay = lay;
   }
 
-  /** Returns the value's cell, or NOWHERE. */
-  find(): number {
+  /** Returns the value's cell, or NOWHERE. With `keepsCells`, the cells that were found before stay valid. */
+  find(keepsCells: boolean): number {
     const { record, tape } = this;
     tape.beginFor(record, record.serial);
     if (this.epoch === tape.epoch) return this.cell;
-    tape.makeRoom(record.payloadEnd - record.payloadStart);
+    if (!keepsCells) tape.makeRoom(record.payloadEnd - record.payloadStart);
     const cell = tape.count;
     this.lay();
     this.cell = tape.count > cell ? cell : NOWHERE;
@@ -89,22 +99,24 @@ export class TapeTests {
     );
     for (const filter of filters) {
       forEachLeaf(filter.root, (leaf) => {
-        const { node, source } = leaf;
-        if (node === 'constant' || !needsTape(leaf) || (source.from !== 'payload' && source.from !== 'within')) return;
-        const { values, slots } = payloadOf(filter);
-        const slot = slots.get(pathKey(source.path))!;
-        this.laid.set(laidKey(filter, source.path), new LaidValue(record, tape, () => values.lay(slot)));
+        if (leaf.node === 'constant' || !needsTape(leaf)) return;
+        for (const source of sourcesOf(leaf)) {
+          if (!('path' in source)) continue;
+          const { values, slots } = payloadOf(filter);
+          const slot = slots.get(pathKey(source.path))!;
+          this.laid.set(laidKey(filter, source.path), new LaidValue(record, tape, () => values.lay(slot)));
+        }
       });
     }
   }
 
   /** Compiles a leaf of `filter` for which `needsTape` is true. */
-  test(filter: LoweredFilter, leaf: Leaf): Test {
+  test(filter: LoweredFilter, leaf: ValueLeaf): Test {
     const { tape } = this;
     const { source, slots } = this.payloadOf(filter);
     const texts = leaf.source.from === 'metadata' ? source.record.headerTexts : source.texts;
     const [value, steps] = this.placeOf(filter, leaf.source);
-    const cellOf = (): number => stepInto(tape, texts, value.find(), steps);
+    const cellOf = (): number => stepInto(tape, texts, value.find(false), steps);
     if (leaf.source.from === 'payload' && leaf.node === 'compare' && leaf.op === 'contains') {
       return containsTest(source, slots.get(pathKey(leaf.source.path))!, leaf, tape, cellOf);
     }
@@ -115,6 +127,13 @@ export class TapeTests {
     };
   }
 
+  /** Returns what finds the cell of an expression's input, as `LaidValue.find` does. Its slot must not be missing. */
+  finder(filter: LoweredFilter, input: ValueSource): (keepsCells: boolean) => number {
+    const { texts } = this.payloadOf(filter).source;
+    const [value, steps] = this.placeOf(filter, input);
+    return (keepsCells) => stepInto(this.tape, texts, value.find(keepsCells), steps);
+  }
+
   /** Returns the outermost laid value that contains the source, and the steps from there. */
   private placeOf(filter: LoweredFilter, source: ValueSource): readonly [LaidValue, readonly PreparedStep[]] {
     if (source.from === 'metadata') return [this.headers, stepsOf(source.steps)];
@@ -123,7 +142,7 @@ export class TapeTests {
       for (let length = 0; length <= path.length; length++) {
         const value = this.laid.get(laidKey(filter, path.slice(0, length)));
         if (value === undefined) continue;
-        // A step with an index would also take a key. Only `contains` has indexes here, and it checks its slot first.
+        // A step with an index would also take a key. But the leaves that have indexes here check their slot first.
         const steps = path
           .slice(length)
           .map((key) => ({ key: String(key), index: typeof key === 'number' ? key : -1 }));
@@ -182,7 +201,8 @@ export class TapeTests {
       }
       default: {
         if (node.node === 'constant') return this.cellTest(node, texts);
-        if (node.source.from !== 'element') throw new Error('a condition inside `some` must read from the element');
+        if (node.node === 'expression' || node.source.from !== 'element')
+          throw new Error('a condition inside `some` must read from the element');
         const steps = stepsOf(node.source.steps);
         const test = this.cellTest(node, texts);
         const { tape } = this;

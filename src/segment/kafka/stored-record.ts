@@ -11,7 +11,7 @@ import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/header-value.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { copyPiece } from '../copy-piece.js';
 import { TEXT_KEY_KIND } from '../header-block.js';
-import { writeU32 } from '../little-endian.js';
+import { readU32, writeU32 } from '../little-endian.js';
 import {
   MARK_KEY_LAST,
   MARK_NO_TIMESTAMP,
@@ -142,6 +142,13 @@ export class PlainFrameWriter {
     this.#at += FIELD_PREFIX_BYTES;
     for (let shift = 0; shift < width * 8; shift += 8) this.#into[this.#at++] = value >>> shift;
   }
+}
+
+/** Returns where the key begins in the header block of a record with MARK_KEY_LAST. It ends with the block. */
+export function recordKeyStart(bytes: Uint8Array, start: number, end: number): number {
+  let last = start;
+  for (let at = start; at < end; at += FIELD_PREFIX_BYTES + readU32(bytes, at + 1)) last = at;
+  return last + FIELD_PREFIX_BYTES;
 }
 
 function isNumberKey(bytes: Uint8Array, start: number, length: number): boolean {
