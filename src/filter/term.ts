@@ -56,7 +56,7 @@ export type Term =
   | { readonly term: 'variable'; readonly level: number }
   /** A text key in an object, or a whole number (`1` or `1.0`) in a list. Every other pair of values is *absent*. */
   | { readonly term: 'member'; readonly of: Term; readonly key: Term }
-  /** Whether an object has a key. It takes only objects. */
+  /** Whether a value is an object with this key. */
   | { readonly term: 'has'; readonly of: Term; readonly key: string }
   /** The code points of a text, or the length of bytes, a list or an object. */
   | { readonly term: 'size'; readonly of: Term }

@@ -128,7 +128,7 @@ class Evaluation {
         if (a instanceof Map && typeof b === 'string') return orAbsent(a.get(b));
         return Array.isArray(a) && isNumber(b) ? orAbsent(a[Number(b)]) : ABSENT;
       case 'has':
-        return a instanceof Map ? a.has(term.key) : undefined;
+        return a instanceof Map && a.has(term.key);
       case 'size':
         if (typeof a === 'string') return BigInt(Array.from(a).length);
         if (a instanceof Map) return BigInt(a.size);

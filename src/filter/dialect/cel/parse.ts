@@ -15,7 +15,7 @@ import { nearestWord } from '../nearest-word.js';
 import { type Token, tokensOf } from './tokens.js';
 import { type CelNode, FUNCTIONS, type LiteralValue, type Place, refuseOver, ROOTS } from './tree.js';
 
-/** The parser alone loads ten times as fast as the whole library with its evaluator. */
+/** The whole library, with its evaluator and Protobuf types, takes over 100 ms to load. */
 const library = lazyModule<{ parse: typeof parse }>('@bufbuild/cel', './parse.js');
 
 type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
@@ -37,6 +37,8 @@ export function parseCel(text: string, refuseAt: RefuseAt): CelNode {
   let compact = '';
   for (const [index, token] of tokens.entries()) {
     tokenAtOffset.set(compact.length, index);
+    // The library places `in` before or after the space that it needs.
+    if (token.text === 'in') tokenAtOffset.set(compact.length + 1, index);
     compact += token.kind === 'name' ? '_' : token.text === 'in' ? ' in' : isPlainText(token) ? '""' : token.text;
   }
   refuseOver(refuseAt, 0, compact.length, CEL_LIMITS.canonical_bytes_max, 'bytes without white space');

@@ -13,7 +13,9 @@ type Expr = NonNullable<ReturnType<typeof parse>['expr']>;
 
 /** The cases under names such as `logic/AND/all_true`. */
 export const CASES: readonly (readonly [string, Case])[] = getConformanceSuite().suites.flatMap((file) =>
-  file.suites.flatMap((section) => section.tests.map(({ name, original }) => [`${file.name}/${section.name}/${name}`, original] as const)),
+  file.suites.flatMap((section) =>
+    section.tests.map(({ name, original }) => [`${file.name}/${section.name}/${name}`, original] as const),
+  ),
 );
 
 /** Returns why a case doesn't hold, or undefined if it does. */
@@ -28,7 +30,11 @@ export function failureOf(test: Case): string | undefined {
   return fields.length === 0 ? failure : failureWith(test, unparse(parsed).replaceAll('.macro_', '.'), fields);
 }
 
-function failureWith({ bindings, resultMatcher: result, checkOnly }: Case, expr: string, fields: string[]): string | undefined {
+function failureWith(
+  { bindings, resultMatcher: result, checkOnly }: Case,
+  expr: string,
+  fields: string[],
+): string | undefined {
   if (checkOnly) return 'the case asks for a type';
   for (const [name, { kind }] of Object.entries(bindings)) {
     const json = kind.case === 'value' ? jsonOf(kind.value) : undefined;
@@ -36,7 +42,8 @@ function failureWith({ bindings, resultMatcher: result, checkOnly }: Case, expr:
     fields.push(`"${name}":${json}`);
   }
   const isError = result.case === 'evalError' || result.case === 'anyEvalErrors';
-  const value = result.case === 'value' ? result.value : result.case === 'typedResult' ? result.value.result : undefined;
+  const value =
+    result.case === 'value' ? result.value : result.case === 'typedResult' ? result.value.result : undefined;
   const json = value === undefined ? 'true' : jsonOf(value);
   const isOddDouble = json === undefined && value?.kind.case === 'doubleValue';
   fields.push(`"wanted":${isOddDouble ? `"${String(value.kind.value)}"` : (json ?? 'null')}`);
@@ -68,7 +75,9 @@ function constantJson({ exprKind: part }: Expr): string | undefined {
   if (part.case === 'constExpr') return scalarJson(part.value.constantKind);
   if (part.case === 'listExpr') return arrayJson(part.value.elements.map(constantJson));
   if (part.case !== 'structExpr' || part.value.messageName !== '') return undefined;
-  return objectJson(part.value.entries.map(({ keyKind, value }) => [constantJson(keyKind.value as Expr), constantJson(value!)]));
+  return objectJson(
+    part.value.entries.map(({ keyKind, value }) => [constantJson(keyKind.value as Expr), constantJson(value!)]),
+  );
 }
 
 function jsonOf({ kind }: Value): string | undefined {

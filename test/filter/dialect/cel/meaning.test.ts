@@ -36,10 +36,18 @@ describe('an expression', () => {
     ['json(a).b != 1', '{"a":"{"}', 'mismatch'],
     ['json(a) == 1 || has(a)', `{"a":"${'['.repeat(65)}${']'.repeat(65)}"}`, 'too_deep'],
     [`a${'.a'.repeat(19)} == 1`, `${'{"a":'.repeat(20)}1${'}'.repeat(20)}`, true],
-    ['timestamp(a) - timestamp(b) == duration("1ns")', '{"a":"2026-01-31 08:00:00.000000001+0000","b":"2026-01-31T09:30:00+01:30"}', true],
+    [
+      'timestamp(a) - timestamp(b) == duration("1ns")',
+      '{"a":"2026-01-31 08:00:00.000000001+0000","b":"2026-01-31T09:30:00+01:30"}',
+      true,
+    ],
     ['string(timestamp(a)) == "1970-01-02T00:00:00Z"', '{"a":86400}', true],
     ['int(timestamp(a)) == -1', '{"a":"1969-12-31T23:59:59.5Z"}', true],
-    ['a.exists(t, timestamp(t) > timestamp(0))', '{"a":["2026-02-29T00:00:00Z","2026-01-31T08:00:00","2026-01-31T08:00:00.0000000001Z"]}', 'mismatch'],
+    [
+      'a.exists(t, timestamp(t) > timestamp(0))',
+      '{"a":["2026-02-29T00:00:00Z","2026-01-31T08:00:00","2026-01-31T08:00:00.0000000001Z"]}',
+      'mismatch',
+    ],
   ])('%s on %s is %s', (text, payload, wanted) => {
     expect(answerOf(text, payload)).toBe(wanted);
   });
@@ -71,7 +79,21 @@ describe('an expression', () => {
 });
 
 describe('a test against literals', () => {
-  const LITERALS = ['null', 'true', '""', '"a"', '1', '1.0', '0.5', '9007199254740992', '9007199254740993', '9007199254740992.0', '18446744073709551615', '-9223372036854775807', '1e30'];
+  const LITERALS = [
+    'null',
+    'true',
+    '""',
+    '"a"',
+    '1',
+    '1.0',
+    '0.5',
+    '9007199254740992',
+    '9007199254740993',
+    '9007199254740992.0',
+    '18446744073709551615',
+    '-9223372036854775807',
+    '1e30',
+  ];
   const HEADERS: HeaderValueInput[] = [
     { kind: 'bool', value: true },
     { kind: 'string', value: 'a' },
@@ -82,33 +104,69 @@ describe('a test against literals', () => {
   ];
 
   it('uses the leaves that the index and columns know', () => {
-    const { root } = compiled('a == "x" && 20.5 > b.c && d in [9007199254740993] && headers.e >= 2 && f && has(g) && h.matches("a")').lowered;
-    expect(root).toMatchObject({ children: ['compare', 'compare', 'compare', 'compare', 'compare', 'presence', 'text'].map((node) => ({ node })) });
+    const { root } = compiled(
+      'a == "x" && 20.5 > b.c && d in [9007199254740993] && headers.e >= 2 && f && has(g) && h.matches("a")',
+    ).lowered;
+    expect(root).toMatchObject({
+      children: ['compare', 'compare', 'compare', 'compare', 'compare', 'presence', 'text'].map((node) => ({ node })),
+    });
   });
 
-  it.each(['a', 'headers.a'])('on %s means the same in the program as the general leaf does in the reference', (name) => {
-    const tests = LITERALS.flatMap((one, index) => [
-      ...(one === 'null' ? ['==', '!='] : ['==', '!=', '<', '>=']).map((op) => `${one} ${op} ${name}`),
-      ...LITERALS.slice(index).map((other) => `${name} in [${one}, ${other}]`),
-    ]);
-    const texts = [...tests, name, `has(${name})`, `${name}.contains("")`].flatMap((text) => [text, `!(${text})`]);
-    const program = compileProgram(texts.map((text) => compiled(text).lowered), ADAPTER_ENGINE.programInputs(DEFAULT_LIMITS), { isGated: false });
-    const general = texts.map((text) => new Evaluator(compiled(`dyn(${text})`).lowered, decodeJson, cachedRegexEngine));
-    for (const [index, json] of [...[...LITERALS, '[1]', '{}'].map((one) => `{"a":${one}}`), '{}'].entries()) {
-      const block = encodeHeaders(HEADERS.slice(index, index + 1).map((value) => ({ key: 'a', value })));
-      const record = storedRecord(block, Buffer.from(json));
-      beginRecord(program, record.payload!, block);
-      const differing = texts.filter((_, at) => program.evaluate(at) !== general[at]!.evaluate(record, DEFAULT_LIMITS));
-      expect(differing, json).toEqual([]);
-    }
-  });
+  it.each(['a', 'headers.a'])(
+    'on %s means the same in the program as the general leaf does in the reference',
+    (name) => {
+      const tests = LITERALS.flatMap((one, index) => [
+        ...(one === 'null' ? ['==', '!='] : ['==', '!=', '<', '>=']).map((op) => `${one} ${op} ${name}`),
+        ...LITERALS.slice(index).map((other) => `${name} in [${one}, ${other}]`),
+      ]);
+      const texts = [...tests, name, `has(${name})`, `${name}.contains("")`].flatMap((text) => [text, `!(${text})`]);
+      const program = compileProgram(
+        texts.map((text) => compiled(text).lowered),
+        ADAPTER_ENGINE.programInputs(DEFAULT_LIMITS),
+        { isGated: false },
+      );
+      const general = texts.map(
+        (text) => new Evaluator(compiled(`dyn(${text})`).lowered, decodeJson, cachedRegexEngine),
+      );
+      for (const [index, json] of [...[...LITERALS, '[1]', '{}'].map((one) => `{"a":${one}}`), '{}'].entries()) {
+        const block = encodeHeaders(HEADERS.slice(index, index + 1).map((value) => ({ key: 'a', value })));
+        const record = storedRecord(block, Buffer.from(json));
+        beginRecord(program, record.payload!, block);
+        const differing = texts.filter(
+          (_, at) => program.evaluate(at) !== general[at]!.evaluate(record, DEFAULT_LIMITS),
+        );
+        expect(differing, json).toEqual([]);
+      }
+    },
+  );
 });
 
 describe('`matches`', () => {
   it("takes the same patterns as the library's RE2, and finds the same texts", () => {
     const random = new Seeded(fuzzSeed(20));
-    const pieces = String.raw`a B é . ^ $ | * +? {2} {,2} { } ] ( ) (a|b) (?i) (?s:.) (?m) (?P<n>a) (?=a) \d \D \w \W \s \b \B \< \z \1 \141 \x{e9} \Q.*\E \pL \p{^Lu} [a&&b] [[a] []a] [^\d] [\w-.] [+--] [b-a] [[:upper:]]`.split(' ');
-    const texts = ['', 'a', 'aa', 'Ab', 'é', 'É a', '٣', '1', '\v', '\u00a0', 'a\nB', '&', '[', ',', '<a', '.*', 'a{,2}'];
+    const pieces =
+      String.raw`a B é . ^ $ | * +? {2} {,2} { } ] ( ) (a|b) (?i) (?s:.) (?m) (?P<n>a) (?=a) \d \D \w \W \s \b \B \< \z \1 \141 \x{e9} \Q.*\E \pL \p{^Lu} [a&&b] [[a] []a] [^\d] [\w-.] [+--] [b-a] [[:upper:]]`.split(
+        ' ',
+      );
+    const texts = [
+      '',
+      'a',
+      'aa',
+      'Ab',
+      'é',
+      'É a',
+      '٣',
+      '1',
+      '\v',
+      '\u00a0',
+      'a\nB',
+      '&',
+      '[',
+      ',',
+      '<a',
+      '.*',
+      'a{,2}',
+    ];
     for (let round = 0; round < fuzzScale(1000, 5000); round++) {
       const pattern = [...new Set(Array.from({ length: 1 + random.below(3) }, () => random.pick(pieces)))].join('');
       const text = `a.matches(r"${pattern}")`;
@@ -118,7 +176,10 @@ describe('`matches`', () => {
         continue;
       }
       const filter = compiled(text);
-      expect(texts.filter((a) => answerOf(filter, JSON.stringify({ a })) !== theirs({ a })), text).toEqual([]);
+      expect(
+        texts.filter((a) => answerOf(filter, JSON.stringify({ a })) !== theirs({ a })),
+        text,
+      ).toEqual([]);
     }
   });
 });

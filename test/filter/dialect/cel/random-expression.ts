@@ -8,22 +8,79 @@ const VALUES = {
   n: ['0', '1', '2', '-1', '3', '7', '20', '1.0', '2.5', '-0.5', '20.0'],
   s: ['""', '"a"', '"ab"', '"Ab c"', '"é"', '"😀a"', '"12"', '"-3"', '"2.5"', '"n"', '"a\\n"'],
   b: ['true', 'false'],
-  t: ['"2026-01-31T08:00:00Z"', '"2026-01-31T09:00:00+01:00"', '"2026-01-31T08:05:00.000000001Z"', '"1969-12-31T23:59:59.5Z"'],
+  t: [
+    '"2026-01-31T08:00:00Z"',
+    '"2026-01-31T09:00:00+01:00"',
+    '"2026-01-31T08:05:00.000000001Z"',
+    '"1969-12-31T23:59:59.5Z"',
+  ],
 };
 
 /** A capital letter after `$` stands for another rule. `@` is the start of a path. The first forms don't recurse. */
 const RULES: Readonly<Record<string, { readonly flat: readonly string[]; readonly deep: readonly string[] }>> = {
   C: {
-    flat: ['@b', '@n $R $1', '$1 $R @n', '@s $R $2', '$F == $K', '$F != $K', '$F in [$K, $K]', 'has(o.n)', 'has(o.o.s)', 'has(headers.s)', '"n" in headers'],
-    deep: ['$C && $C', '$C || $C', '($C || $C) && $C', '!($C)', '($C ? ($C) : $C)', '$N $R $N', '$S $R $S', '$T $R $T', '$D $R $D', '$F $R $F', '($C) $R @b', '$F in $L', '$S in o', '$N in [$N, $K]', '$S.startsWith($S)', '$S.endsWith($S)', '$S.contains($S)', '$S.matches($P)', 'items.$Q(i, $I)', '$L.$Q(e, e $R $F)', '$L.$Q(e, $L.$Q(f, e $R f) || $C)'],
+    flat: [
+      '@b',
+      '@n $R $1',
+      '$1 $R @n',
+      '@s $R $2',
+      '$F == $K',
+      '$F != $K',
+      '$F in [$K, $K]',
+      'has(o.n)',
+      'has(o.o.s)',
+      'has(headers.s)',
+      '"n" in headers',
+    ],
+    deep: [
+      '$C && $C',
+      '$C || $C',
+      '($C || $C) && $C',
+      '!($C)',
+      '($C ? ($C) : $C)',
+      '$N $R $N',
+      '$S $R $S',
+      '$T $R $T',
+      '$D $R $D',
+      '$F $R $F',
+      '($C) $R @b',
+      '$F in $L',
+      '$S in o',
+      '$N in [$N, $K]',
+      '$S.startsWith($S)',
+      '$S.endsWith($S)',
+      '$S.contains($S)',
+      '$S.matches($P)',
+      'items.$Q(i, $I)',
+      '$L.$Q(e, e $R $F)',
+      '$L.$Q(e, $L.$Q(f, e $R f) || $C)',
+    ],
   },
   N: {
     flat: ['$1', '@n', '@n', 'ns[0]', 'headers.n', 'size($L)'],
-    deep: ['($N + $N)', '$N - $N', '$N * $N', '(double($N) / $N)', '(int($N) % @n)', '(-@n)', 'int($S)', 'double($S)', 'size($S)', 'ns[int($N)]', '($C ? $N : $N)'],
+    deep: [
+      '($N + $N)',
+      '$N - $N',
+      '$N * $N',
+      '(double($N) / $N)',
+      '(int($N) % @n)',
+      '(-@n)',
+      'int($S)',
+      'double($S)',
+      'size($S)',
+      'ns[int($N)]',
+      '($C ? $N : $N)',
+    ],
   },
-  S: { flat: ['$2', '@s', '@s', 'ss[1]', 'headers["s"]'], deep: ['($S + $S)', '$S.lowerAscii()', 'string(int($N))', 'string(@n)', 'o[$S]'] },
+  S: {
+    flat: ['$2', '@s', '@s', 'ss[1]', 'headers["s"]'],
+    deep: ['($S + $S)', '$S.lowerAscii()', 'string(int($N))', 'string(@n)', 'o[$S]'],
+  },
   T: { flat: ['timestamp($3)', 'timestamp(t)', 'timestamp(u)'], deep: ['($T + $D)', '($T - $D)'] },
-  D: { flat: ['duration("5m")', 'duration("0s")', 'duration("-1.5h")', 'duration("300s1ns")'], deep: ['($T - $T)', '($D + $D)'] },
+  D: {
+    flat: ['duration("5m")', 'duration("0s")', 'duration("-1.5h")', 'duration("300s1ns")'],
+    deep: ['($T - $T)', '($D + $D)'],
+  },
 };
 
 const WORDS: Readonly<Record<string, readonly string[]>> = {
@@ -55,7 +112,8 @@ export function randomScalar(random: Seeded, kind: keyof typeof VALUES): string 
 }
 
 export function randomPayload(random: Seeded): string {
-  const odd = (usual: string): string => (random.chance(0.08) ? random.pick(['null', 'true', '1', '"a"', '[]', '{}']) : usual);
+  const odd = (usual: string): string =>
+    random.chance(0.08) ? random.pick(['null', 'true', '1', '"a"', '[]', '{}']) : usual;
   const list = (item: () => string): string => `[${Array.from({ length: random.below(4) }, () => odd(item())).join()}]`;
   const object = (more: Record<string, string> = {}): string => {
     const all = { n: randomScalar(random, 'n'), s: randomScalar(random, 's'), b: randomScalar(random, 'b'), ...more };

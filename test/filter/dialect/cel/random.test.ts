@@ -58,8 +58,14 @@ describe('random expressions', FUZZ_SUITE, () => {
         { key: 'n', value: { kind: 'int', value: BigInt(random.below(4)) } } as const,
         { key: 's', value: { kind: 'string', value: random.pick(['a', '12', '2.5']) } } as const,
       ].filter(() => random.chance(0.8));
-      const { value: payload } = decodeJson(json, DEFAULT_LIMITS) as { value: unknown } as { value: Map<string, CelInput> };
-      const scope = { ...Object.fromEntries(payload), payload, headers: new Map(headers.map(({ key, value }) => [key, value.value])) };
+      const { value: payload } = decodeJson(json, DEFAULT_LIMITS) as { value: unknown } as {
+        value: Map<string, CelInput>;
+      };
+      const scope = {
+        ...Object.fromEntries(payload),
+        payload,
+        headers: new Map(headers.map(({ key, value }) => [key, value.value])),
+      };
       const result = plan(ENV, parse(forLibrary(text)))(scope);
       const wanted = typeof result === 'boolean' ? result : 'error';
       const answer = celAnswerOf(text, givenRecord(headers, json));
