@@ -72,7 +72,7 @@ export type Term =
    * others take two numbers, texts, booleans, bytes, times or durations. With NaN only `ne` is true.
    */
   | { readonly term: 'relation'; readonly op: Relation; readonly left: Term; readonly right: Term }
-  /** Whether `item` equals an element of a list, or a key of an object. `item` may be null. */
+  /** Whether `item` equals an element of a list, or a key of an object. For an object, it takes no null or container. */
   | { readonly term: 'in'; readonly item: Term; readonly of: Term }
   /** Whether `item` equals one of `among`. All of them are evaluated, so an error in any is the result. */
   | { readonly term: 'among'; readonly item: Term; readonly among: readonly Term[] }

@@ -4,7 +4,7 @@ import { MATCH } from '../../src/core/truth.js';
 import type { Value } from '../../src/codec/value.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { leafJudge, type Subject } from '../../src/filter/oracle/evaluate-leaf.js';
-import { forEachLeaf, type Leaf } from '../../src/filter/ir.js';
+import { forEachLeaf, type ValueLeaf } from '../../src/filter/ir.js';
 import { exclusionOf, isAlwaysDecided, matchesMissing } from '../../src/filter/advice/leaf-overlap.js';
 import { FILTER_TEXTS, randomFilter } from '../support/random-filter.js';
 import { cachedRegexEngine } from '../support/regex-engine.js';
@@ -26,8 +26,8 @@ const SUBJECTS: readonly Subject[] = [
   Uint8Array.of(0xff),
 ];
 
-function leavesOf(rounds: number, seeded: Seeded): Leaf[] {
-  const leaves: Leaf[] = [];
+function leavesOf(rounds: number, seeded: Seeded): ValueLeaf[] {
+  const leaves: ValueLeaf[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const { lowered } = compileLaser(randomFilter(seeded), { strict: true, regex: cachedRegexEngine });
     forEachLeaf(lowered.root, (leaf) => leaves.push(leaf));
@@ -36,7 +36,7 @@ function leavesOf(rounds: number, seeded: Seeded): Leaf[] {
 }
 
 /** All literals of the two as values too, with their neighbours, so that equalities meet something. */
-function subjectsOf(leaves: readonly Leaf[]): Subject[] {
+function subjectsOf(leaves: readonly ValueLeaf[]): Subject[] {
   const values: Subject[] = [...SUBJECTS];
   for (const leaf of leaves) {
     if (leaf.node === 'text') values.push(leaf.pattern);

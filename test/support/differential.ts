@@ -37,6 +37,7 @@ class CountingOracle extends Evaluator {
 
   override truthOfLeaf(leaf: Leaf, reading: Reading): Truth | Unjudged {
     const truth = super.truthOfLeaf(leaf, reading);
+    if (leaf.node === 'expression') return truth;
     const found = reading.find(leaf.source);
     if (!isUnjudged(truth) && 'subject' in found) {
       for (const name of leafNames(leaf))

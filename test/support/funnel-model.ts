@@ -88,7 +88,7 @@ function inOrder(tree: Judged): Judged[] {
 function reads(node: Predicate): boolean {
   if (node.node === 'not') return reads(node.child);
   if (node.node === 'all' || node.node === 'any') return node.children.some(reads);
-  return node.source.from === 'payload';
+  return (node.node === 'expression' ? node.inputs : [node.source]).some(({ from }) => from === 'payload');
 }
 
 function judged(evaluator: Evaluator, node: Predicate, record: EvaluatedRecord, limits: DecoderLimits): Judged {

@@ -15,11 +15,13 @@ import {
   readsPayload,
   type CompareLeaf,
   type Leaf,
+  sourcesOf,
   type Predicate,
   type Literal,
   type TextLeaf,
 } from '../ir.js';
 import { pathText } from '../paths.js';
+import { operandsOf, type Term } from '../term.js';
 
 /**
  * The rough cost of a filter.
@@ -109,7 +111,12 @@ export function filterClass(root: Predicate): CostClass {
 
 /** Returns true if the leaf costs far more than a comparison on a long text or array. */
 export function isHeavyLeaf(leaf: Leaf): boolean {
+  if (leaf.node === 'expression') return isHeavyTerm(leaf.term);
   return leaf.node === 'some' || (leaf.node === 'text' && (leaf.kind === 'regex' || leaf.caseInsensitive));
+}
+
+function isHeavyTerm(term: Term): boolean {
+  return ['quantify', 'matches', 'json'].includes(term.term) || operandsOf(term).some(isHeavyTerm);
 }
 
 /** Adds up the expected cost of the nodes in one evaluation. */
@@ -135,7 +142,8 @@ class Estimate {
         return 1 - this.visit(node.child, reach);
       default:
         this.leafUnits += reach * leafUnits(node);
-        if (node.source.from === 'payload') this.payloadReach = Math.max(this.payloadReach, reach);
+        if (sourcesOf(node).some(({ from }) => from === 'payload'))
+          this.payloadReach = Math.max(this.payloadReach, reach);
         return matchesOften(node);
     }
   }
@@ -143,10 +151,13 @@ class Estimate {
   total(root: Predicate): number {
     let readsHeaders = false;
     const steps = new Set<string>();
-    forEachLeaf(root, ({ source }) => {
-      if (source.from === 'header' || source.from === 'metadata') readsHeaders = true;
-      else if (source.from !== 'element') {
-        for (let length = 1; length <= source.path.length; length++) steps.add(pathText(source.path.slice(0, length)));
+    forEachLeaf(root, (leaf) => {
+      for (const source of sourcesOf(leaf)) {
+        if (source.from === 'header' || source.from === 'metadata') readsHeaders = true;
+        else if ('path' in source) {
+          for (let length = 1; length <= source.path.length; length++)
+            steps.add(pathText(source.path.slice(0, length)));
+        }
       }
     });
     const payload = this.payloadReach * (VALIDATE_UNITS + PATH_STEP_UNITS * steps.size);
@@ -170,7 +181,24 @@ function leafUnits(leaf: Leaf): number {
       return LAY_UNITS + ELEMENTS_EXPECTED * (leaf.where === null ? 0 : elementUnits(leaf.where));
     case 'constant':
       return 0;
+    case 'expression':
+      return termUnits(leaf.term);
   }
+}
+
+/** A term is priced like the leaf that does similar work. */
+function termUnits(term: Term): number {
+  if (term.term === 'quantify') return termUnits(term.of) + LAY_UNITS + ELEMENTS_EXPECTED * termUnits(term.where);
+  const own: Partial<Record<Term['term'], number>> = {
+    matches: REGEX_UNITS,
+    json: VALIDATE_UNITS,
+    convert: DECIMAL_UNITS,
+    in: LAY_UNITS,
+  };
+  return operandsOf(term).reduce(
+    (units, operand) => units + termUnits(operand),
+    own[term.term] ?? INTEGER_LITERAL_UNITS,
+  );
 }
 
 /**
@@ -211,8 +239,8 @@ function elementUnits(where: Predicate): number {
   return units;
 }
 
-function stepsOf({ source }: Leaf): number {
-  return source.from === 'payload' || source.from === 'header' ? 0 : source.steps.length;
+function stepsOf(leaf: Leaf): number {
+  return leaf.node !== 'expression' && 'steps' in leaf.source ? leaf.source.steps.length : 0;
 }
 
 function textUnits({ kind, pattern, caseInsensitive, source }: TextLeaf): number {
@@ -249,6 +277,7 @@ function matchesOften(leaf: Leaf): number {
   if (leaf.node === 'presence') return leaf.wanted ? MATCHES.present : 1 - MATCHES.present;
   if (leaf.node === 'text' || leaf.node === 'some') return MATCHES.text;
   if (leaf.node === 'constant') return leaf.truth === MATCH ? 1 : 0;
+  if (leaf.node === 'expression') return MATCHES.range;
   switch (leaf.op) {
     case 'eq':
     case 'in':

@@ -29,6 +29,8 @@ export function labelOf(predicate: Predicate): string {
       return `${subjectText(predicate.source)} has an element${predicate.where === null ? '' : ` where ${whereText(predicate.where)}`}`;
     case 'constant':
       return predicate.truth === MATCH ? 'every record' : 'no record';
+    case 'expression':
+      return predicate.text;
   }
 }
 

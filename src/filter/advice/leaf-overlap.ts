@@ -12,7 +12,7 @@
 import type { Value } from '../../codec/value.js';
 import type { Path } from '../../core/path.js';
 import { MATCH } from '../../core/truth.js';
-import type { CoerceLeaf, CompareLeaf, Leaf, Literal, Step, TextLeaf, ValueSource } from '../ir.js';
+import type { CoerceLeaf, CompareLeaf, ValueLeaf, Literal, Step, TextLeaf, ValueSource } from '../ir.js';
 import { leafJudge } from '../oracle/evaluate-leaf.js';
 import type { RegexEngine } from '../regex.js';
 
@@ -43,7 +43,7 @@ const INTEGER_LEAST = -(2n ** 63n);
 const INTEGER_MOST = 2n ** 64n - 1n;
 
 /** The kinds of value that the leaf can match, as bits. */
-export function kindsMatched(leaf: Leaf): number {
+export function kindsMatched(leaf: ValueLeaf): number {
   switch (leaf.node) {
     case 'presence':
       return leaf.wanted ? ALL_KINDS & ~KIND_MISSING : KIND_MISSING;
@@ -67,12 +67,12 @@ export function kindsMatched(leaf: Leaf): number {
 }
 
 /** True if the leaf can match a record that has no such field or header. */
-export function matchesMissing(leaf: Leaf): boolean {
+export function matchesMissing(leaf: ValueLeaf): boolean {
   return (kindsMatched(leaf) & KIND_MISSING) !== 0;
 }
 
 /** True if the leaf is never unknown: presence, and comparison with null. */
-export function isAlwaysDecided(leaf: Leaf): boolean {
+export function isAlwaysDecided(leaf: ValueLeaf): boolean {
   if (leaf.node === 'some' || leaf.node === 'constant') return true;
   return leaf.node === 'presence' || (leaf.node === 'compare' && leaf.literals.every(({ kind }) => kind === 'null'));
 }
@@ -99,7 +99,7 @@ function undecidedKinds({ undecided }: CompareLeaf | CoerceLeaf | TextLeaf, read
  * - `kinds`: they need different kinds of value. For example, one needs `a` to be a number and the other needs `a.b`.
  * - `values`: they accept the same kind, but no value satisfies both.
  */
-export function exclusionOf(a: Leaf, b: Leaf, regex: RegexEngine): 'kinds' | 'values' | undefined {
+export function exclusionOf(a: ValueLeaf, b: ValueLeaf, regex: RegexEngine): 'kinds' | 'values' | undefined {
   if (!isSameSource(a.source, b.source)) {
     return excludesMember(a, b) || excludesMember(b, a) ? 'kinds' : undefined;
   }
@@ -130,7 +130,7 @@ function startsWith(path: Path, start: Path): boolean {
 }
 
 /** Returns true if `inner` needs a member of the value that `outer` tests, and `outer` matches no such container. */
-function excludesMember(outer: Leaf, inner: Leaf): boolean {
+function excludesMember(outer: ValueLeaf, inner: ValueLeaf): boolean {
   if (outer.source.from !== 'payload' || inner.source.from !== 'payload' || matchesMissing(inner)) return false;
   const { path } = outer.source;
   const step = inner.source.path[path.length];
@@ -139,7 +139,7 @@ function excludesMember(outer: Leaf, inner: Leaf): boolean {
 }
 
 /** Returns every value that the leaf can match, or undefined if that is not a short list. */
-function witnessesOf(leaf: Leaf): readonly Value[] | undefined {
+function witnessesOf(leaf: ValueLeaf): readonly Value[] | undefined {
   if (leaf.node === 'text') return leaf.kind === 'equals' && !leaf.caseInsensitive ? [leaf.pattern] : undefined;
   if (leaf.node !== 'compare' || matchesMissing(leaf)) return undefined;
   const [first] = leaf.literals;
@@ -169,7 +169,7 @@ function valuesEqualTo(literal: Literal): readonly Value[] {
   }
 }
 
-function noneMatches(values: readonly Value[] | undefined, leaf: Leaf, regex: RegexEngine): boolean {
+function noneMatches(values: readonly Value[] | undefined, leaf: ValueLeaf, regex: RegexEngine): boolean {
   if (values === undefined) return false;
   const judge = leafJudge(leaf, regex);
   return values.every((value) => isNo(judge(value)));
@@ -181,7 +181,7 @@ function isNo(judgement: ReturnType<ReturnType<typeof leafJudge>>): boolean {
 }
 
 /** Leaves with the same coercion treat equal values alike, so it is enough to try an equality's own literals. */
-function coercedApart(a: Leaf, b: Leaf, regex: RegexEngine): boolean {
+function coercedApart(a: ValueLeaf, b: ValueLeaf, regex: RegexEngine): boolean {
   if (a.node !== 'coerce' || b.node !== 'coerce' || !isSameCoercion(a, b)) return false;
   const one = a.op === 'eq' || a.op === 'in' ? a : b;
   if (one.op !== 'eq' && one.op !== 'in') return false;
@@ -209,16 +209,16 @@ function plainValue(literal: Literal): Value {
 type Range = CompareLeaf | CoerceLeaf;
 
 /** Returns true if a lower bound is above an upper bound, or if they are equal and one is exclusive. */
-function rangesApart(a: Leaf, b: Leaf, regex: RegexEngine): boolean {
+function rangesApart(a: ValueLeaf, b: ValueLeaf, regex: RegexEngine): boolean {
   if (isLower(a) && isUpper(b)) return isEmptyRange(a, b, regex);
   return isLower(b) && isUpper(a) && isEmptyRange(b, a, regex);
 }
 
-function isLower(leaf: Leaf): leaf is Range {
+function isLower(leaf: ValueLeaf): leaf is Range {
   return (leaf.node === 'compare' || leaf.node === 'coerce') && (leaf.op === 'gt' || leaf.op === 'gte');
 }
 
-function isUpper(leaf: Leaf): leaf is Range {
+function isUpper(leaf: ValueLeaf): leaf is Range {
   return (leaf.node === 'compare' || leaf.node === 'coerce') && (leaf.op === 'lt' || leaf.op === 'lte');
 }
 
@@ -235,7 +235,7 @@ function isEmptyRange(lower: Range, upper: Range, regex: RegexEngine): boolean {
 }
 
 /** Returns true for two prefixes, or two suffixes, if neither extends the other. */
-function affixesApart(a: Leaf, b: Leaf): boolean {
+function affixesApart(a: ValueLeaf, b: ValueLeaf): boolean {
   const [start, otherStart] = [affixOf(a, 'prefix'), affixOf(b, 'prefix')];
   if (start !== undefined && otherStart !== undefined) {
     return !start.startsWith(otherStart) && !otherStart.startsWith(start);
@@ -244,7 +244,7 @@ function affixesApart(a: Leaf, b: Leaf): boolean {
   return end !== undefined && otherEnd !== undefined && !end.endsWith(otherEnd) && !otherEnd.endsWith(end);
 }
 
-function affixOf(leaf: Leaf, side: 'prefix' | 'suffix'): string | undefined {
+function affixOf(leaf: ValueLeaf, side: 'prefix' | 'suffix'): string | undefined {
   if (leaf.node === 'text') return isLiteral(leaf, side) ? leaf.pattern : undefined;
   const [literal] = leaf.node === 'compare' && leaf.op === side ? leaf.literals : [];
   return literal?.kind === 'string' ? literal.value : undefined;

@@ -1,5 +1,5 @@
 /** Summarises what a filter reads and costs, for the reply of `validate` (docs/contract/scan-protocol.md §2). */
-import { forEachLeaf, type Predicate, readsHeaders, readsPayload } from '../ir.js';
+import { forEachLeaf, type Predicate, readsHeaders, readsPayload, sourcesOf } from '../ir.js';
 import { type FilterCost, filterCost } from './cost.js';
 import { sourceText } from './labels.js';
 
@@ -17,9 +17,11 @@ export interface FilterSummary {
 export function summarize(root: Predicate): FilterSummary {
   const paths = new Set<string>();
   const headerKeys = new Set<string>();
-  forEachLeaf(root, ({ node, source }) => {
-    if (source.from === 'header') headerKeys.add(source.key);
-    else if (node !== 'constant') paths.add(sourceText(source));
+  forEachLeaf(root, (leaf) => {
+    for (const source of sourcesOf(leaf)) {
+      if (source.from === 'header') headerKeys.add(source.key);
+      else if (source.from !== 'record' && leaf.node !== 'constant') paths.add(sourceText(source));
+    }
   });
   return {
     readsPayload: readsPayload(root),

@@ -89,9 +89,10 @@ export class TermCompiler {
       case 'relation':
         return this.binary(term.left, term.right, relationOf(run, term.op));
       case 'in':
-        return this.binary(term.item, term.of, (item, of) =>
-          of.kind >= LIST ? booleanOf(run.contains(of, item)) : refused(of),
-        );
+        return this.binary(term.item, term.of, (item, of) => {
+          if (of.kind === OBJECT && (item.kind === NULL || item.kind >= LIST)) return refused(item);
+          return of.kind >= LIST ? booleanOf(run.contains(of, item)) : refused(of);
+        });
       case 'among':
         return this.among(term);
       case 'text':

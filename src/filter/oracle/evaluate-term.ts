@@ -183,7 +183,8 @@ class Evaluation {
   }
 
   #isIn(item: TermValue, container: TermValue): boolean | Failure {
-    if (container instanceof Map) return typeof item === 'string' && container.has(item);
+    if (container instanceof Map)
+      return isAtom(item) ? typeof item === 'string' && container.has(item) : failureOf([item]);
     if (!Array.isArray(container)) return failureOf([container]);
     return container.some((element) => {
       if (typeof item === 'string' && typeof element === 'string') this.#spend(sizeWork(element));

@@ -16,7 +16,7 @@ import { DEPTH_MAX } from '../../../core/limits.js';
 import { MATCH, NO_MATCH, type Truth } from '../../../core/truth.js';
 import type { BesideFilter } from '../compiled-filter.js';
 import { payloadBytesMaxOf } from '../../advice/cost.js';
-import type { CompareOp, Leaf, LoweredFilter, Predicate, Undecided, ValueSource } from '../../ir.js';
+import type { CompareOp, ValueLeaf, LoweredFilter, Predicate, Undecided, ValueSource } from '../../ir.js';
 import { payloadSource } from '../steps.js';
 import { type CompareName, ELEMENT, type IiiClause, type IiiFilter, type IiiOperator, type IiiPath } from './tree.js';
 
@@ -56,7 +56,7 @@ export function lowerIii(filter: IiiFilter, digest: string, beside: BesideFilter
 }
 
 /** Returns the leaf that an operator lowers to, or undefined if it is not a single test. */
-export function operatorLeaf(operator: IiiOperator): Leaf | undefined {
+export function operatorLeaf(operator: IiiOperator): ValueLeaf | undefined {
   const predicate = new Lowering('payload').operator(operator, THE_ELEMENT, THE_ELEMENT);
   return predicate.node === 'compare' || predicate.node === 'presence' || predicate.node === 'some'
     ? predicate

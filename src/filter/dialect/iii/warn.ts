@@ -8,7 +8,7 @@
 import type { JsonDocument } from '../../../core/exact-json.js';
 import { PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
 import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
-import type { Leaf, LoweredFilter } from '../../ir.js';
+import type { ValueLeaf, LoweredFilter } from '../../ir.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { RegexEngine } from '../../regex.js';
 import { clauseText, normalForm } from './canonical.js';
@@ -107,7 +107,7 @@ class WarningWalk {
   }
 
   private operators(operators: readonly IiiOperator[]): void {
-    const before: { readonly name: string; readonly leaf: Leaf }[] = [];
+    const before: { readonly name: string; readonly leaf: ValueLeaf }[] = [];
     let isPossible = true;
     for (const operator of operators) {
       const { name, spot } = operator;

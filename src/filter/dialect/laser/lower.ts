@@ -12,7 +12,7 @@
  */
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
 import { MATCH, NO_MATCH, UNKNOWN, negate } from '../../../core/truth.js';
-import type { Leaf, LoweredFilter, Predicate, Scalar, Undecided, ValueSource } from '../../ir.js';
+import type { ValueLeaf, LoweredFilter, Predicate, Scalar, Undecided, ValueSource } from '../../ir.js';
 import type { Comparison, LaserFilter, LaserNode, LeafNode, PathRef, ScalarLiteral, TextMatch } from './tree.js';
 
 const UNDECIDED: Undecided = { missing: UNKNOWN, nullValue: UNKNOWN, incomparable: UNKNOWN, flagsMismatch: true };
@@ -71,7 +71,7 @@ export function lowerNode(node: LaserNode): Predicate {
 }
 
 /** Lowers a validated leaf. */
-export function lowerLeaf(node: LeafNode): Leaf {
+export function lowerLeaf(node: LeafNode): ValueLeaf {
   switch (node.node) {
     case 'pred':
       return lowerComparison(payload(node.field), node.comparison);
@@ -101,13 +101,13 @@ export function lowerLeaf(node: LeafNode): Leaf {
   }
 }
 
-function lowerComparison(source: ValueSource, comparison: Comparison): Leaf {
+function lowerComparison(source: ValueSource, comparison: Comparison): ValueLeaf {
   const { op, value } = comparison;
   const undecided = value.kind !== 'null' ? UNDECIDED : op === 'eq' ? EQUALS_NULL : DIFFERS_FROM_NULL;
   return { node: 'compare', source, op, literals: literalsOf(comparison), numbers: 'exact', undecided };
 }
 
-function lowerText(source: ValueSource, { kind, pattern, caseInsensitive }: TextMatch): Leaf {
+function lowerText(source: ValueSource, { kind, pattern, caseInsensitive }: TextMatch): ValueLeaf {
   return { node: 'text', source, kind, pattern, caseInsensitive, undecided: UNDECIDED };
 }
 

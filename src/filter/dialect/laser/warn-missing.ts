@@ -6,7 +6,7 @@
  */
 import { sourceText } from '../../advice/labels.js';
 import { isAlwaysDecided, kindsMatched, matchesMissing, VALUE_KINDS } from '../../advice/leaf-overlap.js';
-import type { Leaf } from '../../ir.js';
+import type { ValueLeaf } from '../../ir.js';
 import { shown } from '../filter-reader.js';
 import { lowerLeaf } from './lower.js';
 import { isLeaf, type LaserNode } from './tree.js';
@@ -14,18 +14,18 @@ import { isLeaf, type LaserNode } from './tree.js';
 type Group = LaserNode & { readonly node: 'all' | 'any' };
 
 /** Returns a key that is the same for leaves with the same source. */
-export function sourceKey({ source }: Leaf): string {
+export function sourceKey({ source }: ValueLeaf): string {
   return `${source.from} ${sourceText(source)}`;
 }
 
 /** Names a leaf's source for a hint. */
-export function sourceName({ source }: Leaf): string {
+export function sourceName({ source }: ValueLeaf): string {
   return source.from === 'header' ? `header \`${shown(source.key)}\`` : `\`${shown(sourceText(source))}\``;
 }
 
 /** Returns the sources that a group settles for its children. `absent` in an `any` doesn't, since it leaves out null. */
 export function settledBy({ node, children }: Group): string[] {
-  const settles = (leaf: Leaf): boolean =>
+  const settles = (leaf: ValueLeaf): boolean =>
     node === 'any' ? matchesMissing(leaf) && matchesNull(leaf) : !matchesMissing(leaf) && !isOpenNe(leaf);
   return children.filter(isLeaf).map(lowerLeaf).filter(settles).map(sourceKey);
 }
@@ -50,16 +50,16 @@ export function missingHint(node: LaserNode, settled: ReadonlySet<string>): stri
   return `If ${sourceName(leaf)} is missing or null, ${effect} ${advice}`;
 }
 
-function matchesNull(leaf: Leaf): boolean {
+function matchesNull(leaf: ValueLeaf): boolean {
   return (kindsMatched(leaf) & VALUE_KINDS.null) !== 0;
 }
 
-function isOpenNe(leaf: Leaf): boolean {
+function isOpenNe(leaf: ValueLeaf): boolean {
   return (leaf.node === 'compare' || leaf.node === 'coerce') && leaf.op === 'ne' && !isAlwaysDecided(leaf);
 }
 
 /** Returns the first leaf that is unknown if its field has no value, ignoring the sources in `settled`. */
-function openLeaf(node: LaserNode, settled: ReadonlySet<string>, isNegated: boolean): Leaf | undefined {
+function openLeaf(node: LaserNode, settled: ReadonlySet<string>, isNegated: boolean): ValueLeaf | undefined {
   if (isLeaf(node)) {
     const leaf = lowerLeaf(node);
     return isAlwaysDecided(leaf) || settled.has(sourceKey(leaf)) ? undefined : leaf;
@@ -73,7 +73,7 @@ function openLeaf(node: LaserNode, settled: ReadonlySet<string>, isNegated: bool
 function decidedWhereMissing({ node, children }: Group, isNegated: boolean): string[] {
   const isAny = node === 'any';
   const selects = isAny !== isNegated;
-  const decides = (leaf: Leaf): boolean =>
+  const decides = (leaf: ValueLeaf): boolean =>
     isAlwaysDecided(leaf) && matchesMissing(leaf) === isAny && (!selects || matchesNull(leaf) === isAny);
   return children.filter(isLeaf).map(lowerLeaf).filter(decides).map(sourceKey);
 }

@@ -8,7 +8,7 @@
  */
 import type { FilterWarning } from '../compiled-filter.js';
 import { filterClass, isHeavyLeaf } from '../../advice/cost.js';
-import { type Leaf, readsPayload } from '../../ir.js';
+import { type ValueLeaf, readsPayload } from '../../ir.js';
 import {
   ALL_KINDS,
   exclusionOf,
@@ -42,7 +42,7 @@ export function warnLaser(filter: LaserFilter, regex: RegexEngine): readonly Fil
 /** A lowered leaf and its pointer in the filter. */
 interface PlacedLeaf {
   readonly pointer: string;
-  readonly leaf: Leaf;
+  readonly leaf: ValueLeaf;
 }
 
 /** What the enclosing groups tell us about a node. */
@@ -195,7 +195,7 @@ class WarningWalk {
     }
   }
 
-  private warnOfNever(pointer: string, leaf: Leaf, { required }: Surroundings): void {
+  private warnOfNever(pointer: string, leaf: ValueLeaf, { required }: Surroundings): void {
     for (const other of required) {
       const exclusion = exclusionOf(other.leaf, leaf, this.regex);
       if (exclusion === undefined) continue;
@@ -234,7 +234,7 @@ function isCheapPayload({ leaf }: PlacedLeaf): boolean {
   return leaf.source.from === 'payload' && !isHeavyLeaf(leaf);
 }
 
-function areNumberAndText(a: Leaf, b: Leaf): boolean {
+function areNumberAndText(a: ValueLeaf, b: ValueLeaf): boolean {
   const kinds = kindsMatched(a) | kindsMatched(b);
   return kinds === (KIND_NUMBER | KIND_TEXT);
 }

@@ -39,6 +39,7 @@ describe('random filters', () => {
   it('cover every operator with every literal it allows, on payload and header', () => {
     const met = new Set<string>();
     const meet = (leaf: Leaf): void => {
+      if (leaf.node === 'expression') throw new Error('a laser filter has no expressions');
       const from = leaf.source.from;
       if (leaf.node === 'presence') met.add(`presence ${leaf.wanted}`);
       else if (leaf.node === 'text') met.add(`${from} text ${leaf.kind} ${leaf.caseInsensitive}`);
