@@ -30,7 +30,7 @@ function leavesOf(rounds: number, seeded: Seeded): ValueLeaf[] {
   const leaves: ValueLeaf[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const { lowered } = compileLaser(randomFilter(seeded), { strict: true, regex: cachedRegexEngine });
-    forEachLeaf(lowered.root, (leaf) => leaves.push(leaf));
+    forEachLeaf(lowered.root, (leaf) => leaf.node !== 'expression' && leaves.push(leaf));
   }
   return leaves;
 }
