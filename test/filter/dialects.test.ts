@@ -31,6 +31,7 @@ describe('the table of dialects', () => {
       ['laser', 1],
       ['net', 2],
       ['iii', 3],
+      ['cel', 4],
     ]);
     const older = { ...laser, name: 'older', code: 7 };
     expect([...dialectTable([older, laser]).keys()]).toEqual(['laser', 'older']);

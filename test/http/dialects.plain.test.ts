@@ -37,7 +37,7 @@ describe('the capabilities', () => {
       dialects: string[];
       dialect_details: { name: string; limits: Record<string, number | string> }[];
     };
-    expect(dialects).toEqual(['laser', 'net', 'iii']);
+    expect(dialects).toEqual(['laser', 'net', 'iii', 'cel']);
     expect(details).toMatchObject([
       { name: 'laser', versions: [1], beside: [], limits: { canonical_bytes_max: 8192 } },
       { name: 'net', versions: [1], codecs: ['json'], limits: { canonical_bytes_max: 8192 } },
