@@ -7,9 +7,6 @@ import { type BrokerSettings, readBrokerUrl } from '../config/broker-url.js';
 import { refuse } from '../core/error-codes.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
-/** The cluster's name in the local engine. */
-const NAME = 'kafka';
-
 const PATTERN = /^(kafkas?:\/\/[^/?]+)\/([^/?]+)\/([0-9]{1,9})(\?.*)?$/;
 
 /** The cluster's settings, and the request members that refer to it. */
@@ -18,8 +15,11 @@ export interface BrokerArgument {
   readonly request: Pick<ScanRequest, 'broker' | 'source' | 'partition_id'>;
 }
 
-/** Returns undefined for a file name. Refuses a broker address that is malformed or has no partition. */
-export function brokerOf(argument: string): BrokerArgument | undefined {
+/**
+ * Returns undefined for a file name. Refuses a broker address that is malformed or has no partition. `name` is the
+ * cluster's name in the local engine.
+ */
+export function brokerOf(argument: string, name = 'kafka'): BrokerArgument | undefined {
   if (!/^kafkas?:\/\//.test(argument)) return undefined;
   const [, cluster, topic, partition, options = ''] = PATTERN.exec(argument) ?? [];
   if (cluster === undefined) {
@@ -31,7 +31,7 @@ export function brokerOf(argument: string): BrokerArgument | undefined {
   const settings = readBrokerUrl(cluster + options);
   if ('fault' in settings) return refuse('invalid_request', `Invalid broker address: ${settings.fault}.`);
   return {
-    brokers: { [NAME]: settings },
-    request: { broker: NAME, source: { stream: NAME, topic: topic! }, partition_id: Number(partition) },
+    brokers: { [name]: settings },
+    request: { broker: name, source: { stream: name, topic: topic! }, partition_id: Number(partition) },
   };
 }

@@ -65,7 +65,8 @@ export function filterOptions(command: Command): Command {
     .option('--net-compat', 'net: accept filters that the strict form refuses');
 }
 
-function collect(id: string, before: readonly string[] = []): readonly string[] {
+/** Gathers the values of an option that may be repeated. */
+export function collect(id: string, before: readonly string[] = []): readonly string[] {
   return [...before, id];
 }
 

@@ -20,6 +20,9 @@ export interface LocalEngine {
   readonly clock: Clock;
   /** The cap on `max_reply_bytes`. */
   readonly replyBytesMax: number;
+  /** What a command needs to compile a filter as the workers do. */
+  readonly payloadBytesMax: number;
+  readonly regex: WebAssembly.Module;
 }
 
 /** The stores, brokers and schemas that a command's requests may refer to. */
@@ -66,7 +69,13 @@ export async function withLocalEngine<T>(
       startPool: (options, probe) => ScanPool.start({ ...options, onRestart, onFault }, probe),
     });
     try {
-      return await use({ runner: runtime.runner, clock: PROCESS_CLOCK, replyBytesMax: config.limits.max_reply_bytes });
+      return await use({
+        runner: runtime.runner,
+        clock: PROCESS_CLOCK,
+        replyBytesMax: config.limits.max_reply_bytes,
+        payloadBytesMax: config.limits.max_payload_bytes,
+        regex: modules.regex,
+      });
     } finally {
       await runtime.close();
     }

@@ -12,6 +12,7 @@ import { register as registerCompletion } from './completion.js';
 import { register as registerConvert } from './convert.js';
 import { register as registerDiff } from './diff.js';
 import { register as registerFilter } from './filter.js';
+import { register as registerGrep } from './grep.js';
 import { register as registerGroup } from './group.js';
 import { register as registerInspect } from './inspect.js';
 import { register as registerPreview } from './preview.js';
@@ -30,6 +31,7 @@ export async function runProgram(): Promise<void> {
   // This must come first, because commands inherit it when they are created.
   program.exitOverride();
   for (const register of [
+    registerGrep,
     registerServe,
     registerScan,
     registerPreview,

@@ -27,8 +27,11 @@ export interface RecordPrinter {
 /** Prints records as the service returns them. A UTF-8 payload or key becomes `payload_text` or `key_text`. */
 export class NdjsonPrinter implements RecordPrinter {
   private readonly output: CommandOutput;
+  private readonly file: string | undefined;
 
-  constructor(output: CommandOutput) {
+  /** `file` names the input, if the command has several. */
+  constructor(output: CommandOutput, file?: string) {
+    this.file = file;
     this.output = output;
   }
 
@@ -36,6 +39,7 @@ export class NdjsonPrinter implements RecordPrinter {
     const { key, payload = '', ...rest } = record;
     this.output.out(
       JSON.stringify({
+        file: this.file,
         ...rest,
         ...(key === undefined ? {} : bytesAs('key', key)),
         ...bytesAs('payload', payload),
@@ -46,7 +50,7 @@ export class NdjsonPrinter implements RecordPrinter {
 }
 
 /** Null and bytes that aren't UTF-8 stay unchanged. */
-function bytesAs(name: 'key' | 'payload', base64: string | null): Record<string, string | null> {
+export function bytesAs(name: 'key' | 'payload', base64: string | null): Record<string, string | null> {
   const text = base64 === null ? undefined : textOf(base64);
   return text === undefined ? { [name]: base64 } : { [`${name}_text`]: text };
 }
@@ -72,12 +76,16 @@ const PAYLOAD_WIDTH = 96;
 export class TablePrinter implements RecordPrinter {
   private readonly output: CommandOutput;
   private isFirst = true;
+  private readonly file: string | undefined;
 
-  constructor(output: CommandOutput) {
+  /** `file` names the input, if the command has several. */
+  constructor(output: CommandOutput, file?: string) {
+    this.file = file;
     this.output = output;
   }
 
   print(record: PrintedRecord, unevaluated: string | undefined): void {
+    if (this.isFirst && this.file !== undefined) this.output.out(`${shown(this.file)}:`);
     if (this.isFirst) this.output.out(row('offset', 'time', 'headers', 'payload'));
     this.isFirst = false;
     const { key = null, headers: sent = [], payload: base64 = '' } = record;

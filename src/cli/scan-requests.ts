@@ -22,7 +22,7 @@ export const BUDGETS = {
 } as const;
 
 /** These stops end only one response. The scan continues with another request. */
-const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
+export const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 
 export interface Reading {
   readonly request: ScanRequest;
@@ -76,3 +76,12 @@ function narrowed({ planned, ...rest }: PreparedScan, { start, end, identity }: 
   const segments = [{ ...spec.segments[0]!, startsAt: start, listed: { length: end, identity } }];
   return { ...rest, planned: { ...planned, spec: { ...spec, segments }, scanKey: `${scanKey}@${start}` } };
 }
+
+export const IGNORES_FRAMES: Omit<ScanSink, 'page'> = {
+  begin: () => undefined,
+  progress: () => undefined,
+  end: () => undefined,
+  error: () => undefined,
+  isDrained: true,
+  drained: () => Promise.resolve(),
+};

@@ -15,7 +15,7 @@ import type { ScanRequest } from '../wire/scan-request.js';
 import type { LineSpan } from './line-spans.js';
 import type { LocalEngine } from './local-engine.js';
 import { type PageSink, parseFrame } from './scan-pages.js';
-import { type Reading, readToTheEnd, sendRequest } from './scan-requests.js';
+import { IGNORES_FRAMES, type Reading, readToTheEnd, sendRequest } from './scan-requests.js';
 
 export interface SpanScan {
   /** A request for one whole file, starting at its first line or at an offset. */
@@ -117,12 +117,3 @@ class HeldPages {
     await this.ended;
   }
 }
-
-const IGNORES_FRAMES: Omit<ScanSink, 'page'> = {
-  begin: () => undefined,
-  progress: () => undefined,
-  end: () => undefined,
-  error: () => undefined,
-  isDrained: true,
-  drained: () => Promise.resolve(),
-};

@@ -5,6 +5,7 @@
  * Exit codes, as in grep: 0 some record matched, 1 none did, 2 the scan couldn't finish (a fault under the policy
  * `stop`, damage, an invalid filter).
  */
+import { existsSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { refuse } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits.js';
@@ -14,23 +15,26 @@ import { openFile } from '../source/stored-file.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import { brokerOf } from './broker-argument.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from './command-output.js';
-import { rethrowWithHints, transactionNotes, unsealedHints } from './file-hints.js';
+import { hintsFor, rethrowWithHints } from './file-hints.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from './filter-options.js';
+import type { Place } from './input-list.js';
 import { lineSpans } from './line-spans.js';
 import type { LocalMeans } from './local-engine.js';
-import { PageSink, type ScanReport } from './scan-pages.js';
+import { PageSink } from './scan-pages.js';
 import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './scan-print.js';
 import { ProgressLine } from './scan-progress.js';
 import { BUDGETS, EVERYTHING, readToTheEnd } from './scan-requests.js';
 import { readSpans } from './scan-spans.js';
 import { schemasOf } from './schemas-option.js';
-import { type SegmentArguments, segmentCommand, segmentOf, storeOf } from './segment-argument.js';
+import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from './segment-argument.js';
+import { compressionOf, headOfFile } from './segment-format.js';
+import { type UntilArgument, untilOf, untilOption } from './until-option.js';
 
 const EXIT_MATCHED = 0;
 const EXIT_NONE = 1;
 
 /** The command's options as the command line gives them. */
-export interface ScanArguments extends SegmentArguments, FilterArguments {
+export interface ScanArguments extends SegmentArguments, FilterArguments, UntilArgument {
   readonly filter: string;
   readonly json?: boolean;
   readonly count?: boolean;
@@ -41,7 +45,8 @@ export interface ScanArguments extends SegmentArguments, FilterArguments {
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
-  filterOptions(segmentCommand(program, 'scan'))
+  untilOption(filterOptions(segmentOptions(program.command('scan'))))
+    .argument('[files...]', 'segment files (also gzip, zstd), folders or kafka:// addresses; default: standard input')
     .description('print the matching records of a segment file or of kafka://HOST:PORT/TOPIC/PARTITION')
     .requiredOption('--filter <file>', 'filter document (JSON), - for standard input')
     .option('--json', 'one JSON object per record instead of a table')
@@ -49,15 +54,31 @@ export function register(program: Command): void {
     .option('--from <offset>', 'start at this offset')
     .option('--limit <count>', 'stop after this many records')
     .option('--threads <count>', `ndjson: most threads; default: one per processor, up to ${SCAN_THREADS_MAX}`)
-    .action(async (file: string, options: ScanArguments) => {
-      process.exitCode = await guarded('scan', STANDARD_OUTPUT, () => runScanCommand(file, options, STANDARD_OUTPUT));
+    .action(async (files: string[], options: ScanArguments) => {
+      process.exitCode = await guarded('scan', STANDARD_OUTPUT, () => runScanCommand(files, options, STANDARD_OUTPUT));
     });
 }
 
 /** Runs the command and returns its exit code. */
-export async function runScanCommand(file: string, options: ScanArguments, output: CommandOutput): Promise<number> {
+export async function runScanCommand(
+  files: readonly string[],
+  options: ScanArguments,
+  output: CommandOutput,
+): Promise<number> {
+  const [file = '-'] = files;
+  if (options.filter === '-' && (file === '-' || files.includes('-'))) {
+    refuse(
+      'invalid_request',
+      "Standard input can't hold both the filter and the records. Name a file for one of them.",
+    );
+  }
   const filter = filterOf(options.filter, options);
   const limit = options.limit === undefined ? EVERYTHING : countOf(options.limit, '--limit');
+  const threads = threadsOf(options.threads);
+  if (files.length > 1 || !isOneLog(file)) {
+    const { scanInputs } = await import('./scan-inputs.js');
+    return scanInputs(files, { options, limit, requestAt: (place) => requestFor(place, options, filter) }, output);
+  }
   const broker = brokerOf(file);
   const request = requestFor(broker?.request ?? fileRequest(file, options), options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
@@ -65,7 +86,7 @@ export async function runScanCommand(file: string, options: ScanArguments, outpu
   const sink = new PageSink(limit, options.count === true ? undefined : printer, progress);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
   const means = { ...sources, schemas: schemasOf(options) };
-  await read(file, request, means, threadsOf(options.threads), sink).catch((thrown: unknown) =>
+  await read(file, request, means, threads, sink).catch((thrown: unknown) =>
     broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
   );
   progress.clear();
@@ -77,21 +98,10 @@ export async function runScanCommand(file: string, options: ScanArguments, outpu
   return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
 }
 
-/** The request members that name the source. */
-type Place = Pick<ScanRequest, 'source' | 'partition_id' | 'segments' | 'broker'>;
-
-/** Returns the hints that apply to a finished scan of a file. A scan of a broker needs none. */
-async function hintsFor(
-  file: string,
-  options: ScanArguments,
-  request: ScanRequest,
-  report: ScanReport,
-): Promise<string[]> {
-  const [segment] = request.segments ?? [];
-  if (segment === undefined) return [];
-  const hints = await unsealedHints(file, options, report.damagePosition);
-  if (segment.format !== 'kafka') return hints;
-  return [...hints, ...(await transactionNotes(file, Number(options.from ?? 0), report.nextScanOffset ?? 0))];
+/** True for a plain file and for a broker's address, which the workers read themselves. */
+function isOneLog(file: string): boolean {
+  if (file === '-') return false;
+  return !existsSync(file) || (statSync(file).isFile() && compressionOf(headOfFile(file)) === undefined);
 }
 
 function fileRequest(file: string, options: ScanArguments): Place {
@@ -105,6 +115,7 @@ function requestFor(place: Place, options: ScanArguments, filter: GivenFilter): 
     ...place,
     filters: [{ id: 'filter', ...filter }],
     start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
+    ...untilOf(options),
     ...BUDGETS,
   };
 }

@@ -1,0 +1,50 @@
+/** Decodes single records for the messages and the `--json` of `winnow grep`, as its filter reads them. It judges none. */
+import { WinnowRecord } from '../client/record.js';
+import type { Decoded, PayloadDecoders } from '../codec/value.js';
+import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../filter/ir.js';
+import { Reading } from '../filter/oracle/evaluate.js';
+import { rustRegexEngine } from '../filter/rust-regex.js';
+import { ScanCompiler } from '../scan/compile.js';
+import { sharedDecoders } from '../scan/payload-decoders.js';
+import { planFilterText } from '../scan/plan-filter.js';
+import type { GivenFilter } from './filter-options.js';
+import type { Found } from './grep-search.js';
+import type { LocalEngine, LocalMeans } from './local-engine.js';
+
+export class Payloads {
+  readonly filter: LoweredFilter;
+  readonly limits: EvaluationLimits;
+  private readonly decoders: PayloadDecoders;
+
+  /** Refuses an expression that doesn't compile. */
+  constructor({ regex, clock, payloadBytesMax }: LocalEngine, given: GivenFilter, schemas: LocalMeans['schemas']) {
+    const compiler = new ScanCompiler(rustRegexEngine(regex), clock, false, undefined, schemas, payloadBytesMax);
+    const seen = compiler.shelf.seenBy([]);
+    this.filter = compiler.compileText(planFilterText(given, ''), seen).lowered;
+    this.decoders = sharedDecoders(seen)(this.filter);
+    this.limits = compiler.limits;
+  }
+
+  /** Returns null for a tombstone. */
+  decode(found: Found): Decoded | null {
+    const stored = 'record' in found ? new WinnowRecord(0, found.record, undefined).headers : [];
+    const headers = new Map(
+      stored.flatMap(({ key, value }) => (typeof key === 'string' ? [[key, value] as const] : [])),
+    );
+    const payload = 'line' in found && found.payload?.at(-1) === 0x0d ? found.payload.subarray(0, -1) : found.payload;
+    return new Reading(this.filter, this.decoders, limitsFor(this.filter, this.limits), headers, payload).decoded;
+  }
+
+  /** Says where a bad record is and what is wrong with it: `line 3, byte 21: expected , or }`. */
+  describe(found: Found): string {
+    const place = 'line' in found ? `line ${found.line}` : `offset ${found.record.offset}`;
+    const decoded = this.decode(found);
+    const detail = decoded?.ok === false ? decoded.detail : undefined;
+    if (detail !== undefined) return `${place}${detail.startsWith('byte ') ? ',' : ':'} ${detail}`;
+    const { maxPayloadBytes } = this.limits;
+    if (found.fault === 'too_large' && (found.payload?.length ?? Infinity) > maxPayloadBytes) {
+      return `${place}: the record has over ${maxPayloadBytes} bytes; WINNOW_LIMITS_MAX_PAYLOAD_BYTES raises that limit`;
+    }
+    return `${place}: ${found.fault}${found.fault === 'foreign_codec' ? '; name its codec with --codec' : ''}`;
+  }
+}

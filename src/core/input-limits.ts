@@ -1,0 +1,22 @@
+/** Limits on how commands read pipes, compressed files and growing files, each with its reason. */
+
+const KIB = 1024;
+
+/** Bytes that are gathered for one request while the worker is busy. They take several times the request's own cost. */
+export const CHUNK_BYTES = 4096 * KIB;
+
+/** Bytes that are read or unpacked in one step, so that a small file that unpacks to terabytes takes no more memory. */
+export const STEP_BYTES = 256 * KIB;
+
+/** How often a followed input is looked at. Polling also works on network and container mounts, which send no events. */
+export const FOLLOW_POLL_MS = 200;
+
+/** The last bytes read from a followed file are compared, to notice that it was emptied and has grown again. */
+export const FOLLOW_TAIL_BYTES = KIB;
+
+/** The records, and their bytes, that explain why nothing matched. Decoding them takes at most 0.3 s. */
+export const SAMPLE_RECORDS_MAX = 1_000;
+export const SAMPLE_BYTES_MAX = 1024 * KIB;
+
+/** Longer records get no colours. They fill several screens, and the pattern that finds their fields needs a stack. */
+export const COLOURED_CHARACTERS_MAX = 64 * KIB;

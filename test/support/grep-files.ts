@@ -1,0 +1,28 @@
+/** A folder of small inputs for `winnow grep`. */
+import { gzipSync } from 'node:zlib';
+import { fileNameOf } from '../../src/source/segment-name.js';
+import { newFolder, writeUnder } from './column-store.js';
+import { kafkaBatch } from './kafka-writer.js';
+import { segmentOf } from './scan-requests.js';
+
+export const SAFE = '{"mode": "safe", "id":18446744073709551615}';
+export const IDLE = '{"mode":"idle"}';
+const BAD = '{"mode":"safe" "a":1}';
+
+export function grepFolder(): string {
+  const folder = newFolder();
+  const records = [SAFE, IDLE, BAD, '{}', null].map((value, at) => ({ value, timestamp: 1000 * (at + 1) }));
+  const files = {
+    mixed: `\uFEFF${SAFE}\r\n\n${BAD}\n${IDLE}\n{}\n${SAFE}`,
+    'logs/a': `${SAFE}\n${IDLE}\n`,
+    'logs/empty': '',
+    'logs/old/b.gz': gzipSync(`${SAFE}\n${SAFE}\n`),
+    'cut.gz': gzipSync(`${IDLE}\n`).subarray(0, -3),
+    'table.csv': 'mode,n\nsafe,1\nidle,2\n',
+    'iggy.gz': gzipSync(segmentOf([IDLE, SAFE])),
+    [`kafka/t-0/${fileNameOf(0)}`]: kafkaBatch({ baseOffset: 0, records }),
+    'kafka/replication-offset-checkpoint': '0\n1\nt 0 5\n',
+  };
+  for (const [name, content] of Object.entries(files)) writeUnder(folder, name, content);
+  return folder;
+}
