@@ -9,7 +9,7 @@ import { sharedDecoders } from '../scan/payload-decoders.js';
 import { planFilterText } from '../scan/plan-filter.js';
 import type { GivenFilter } from './filter-options.js';
 import type { Found } from './grep-search.js';
-import type { LocalEngine, LocalMeans } from './local-engine.js';
+import type { CompilingEngine, LocalMeans } from './local-engine.js';
 
 export class Payloads {
   readonly filter: LoweredFilter;
@@ -17,7 +17,7 @@ export class Payloads {
   private readonly decoders: PayloadDecoders;
 
   /** Refuses an expression that doesn't compile. */
-  constructor({ regex, clock, payloadBytesMax }: LocalEngine, given: GivenFilter, schemas: LocalMeans['schemas']) {
+  constructor({ regex, clock, payloadBytesMax }: CompilingEngine, given: GivenFilter, schemas: LocalMeans['schemas']) {
     const compiler = new ScanCompiler(rustRegexEngine(regex), clock, false, undefined, schemas, payloadBytesMax);
     const seen = compiler.shelf.seenBy([]);
     this.filter = compiler.compileText(planFilterText(given, ''), seen).lowered;
@@ -32,7 +32,10 @@ export class Payloads {
       stored.flatMap(({ key, value }) => (typeof key === 'string' ? [[key, value] as const] : [])),
     );
     const payload = 'line' in found && found.payload?.at(-1) === 0x0d ? found.payload.subarray(0, -1) : found.payload;
-    return new Reading(this.filter, this.decoders, limitsFor(this.filter, this.limits), headers, payload).decoded;
+    return new Reading(this.filter, this.decoders, limitsFor(this.filter, this.limits), headers, {
+      payload,
+      headers: () => headers,
+    }).decoded;
   }
 
   /** Says where a bad record is and what is wrong with it: `line 3, byte 21: expected , or }`. */

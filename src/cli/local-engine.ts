@@ -20,7 +20,10 @@ export interface LocalEngine {
   readonly clock: Clock;
   /** The cap on `max_reply_bytes`. */
   readonly replyBytesMax: number;
-  /** What a command needs to compile a filter as the workers do. */
+}
+
+/** What a command needs to compile a filter as the workers do. */
+export interface CompilingEngine extends LocalEngine {
   readonly payloadBytesMax: number;
   readonly regex: WebAssembly.Module;
 }
@@ -45,7 +48,7 @@ const LONG_SLICES = { recordsMax: 2 ** 20, bytesMax: 2 ** 26, timeMaxMs: 100 };
  */
 export async function withLocalEngine<T>(
   { stores = {}, brokers = {}, schemas = [], workers = 1 }: LocalMeans,
-  use: (engine: LocalEngine) => Promise<T>,
+  use: (engine: CompilingEngine) => Promise<T>,
 ): Promise<T> {
   // This setting changes verdicts, so a command must be able to use the same value as a service.
   const { WINNOW_LIMITS_MAX_PAYLOAD_BYTES } = process.env;
@@ -73,7 +76,7 @@ export async function withLocalEngine<T>(
         runner: runtime.runner,
         clock: PROCESS_CLOCK,
         replyBytesMax: config.limits.max_reply_bytes,
-        payloadBytesMax: config.limits.max_payload_bytes,
+        payloadBytesMax: config.payloadBytesMax,
         regex: modules.regex,
       });
     } finally {

@@ -35,7 +35,7 @@ const EXIT_NONE = 1;
 
 /** The command's options as the command line gives them. */
 export interface ScanArguments extends SegmentArguments, FilterArguments, UntilArgument {
-  readonly filter: string;
+  readonly filter?: string;
   readonly json?: boolean;
   readonly count?: boolean;
   readonly from?: string;
@@ -48,7 +48,7 @@ export function register(program: Command): void {
   untilOption(filterOptions(segmentOptions(program.command('scan'))))
     .argument('[files...]', 'segment files (also gzip, zstd), folders or kafka:// addresses; default: standard input')
     .description('print the matching records of a segment file or of kafka://HOST:PORT/TOPIC/PARTITION')
-    .requiredOption('--filter <file>', 'filter document (JSON), - for standard input')
+    .option('--filter <file>', 'filter document (JSON), - for standard input')
     .option('--json', 'one JSON object per record instead of a table')
     .option('--count', 'print only the number of records')
     .option('--from <offset>', 'start at this offset')
