@@ -2,6 +2,7 @@
  * Finds out what is wrong with a record that stopped a filter. The kernel only says "malformed", so the plain decoder
  * reads that one payload again. Records that are passed or dropped don't pay for this.
  */
+import { Refusal } from '../core/error-codes.js';
 import { FAULT_DETAIL_BYTES_MAX } from '../core/page-limits.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
 import { type EvaluatedRecord, readRecord } from '../filter/oracle/evaluate.js';
@@ -25,6 +26,12 @@ export function faultDetails(schemas: SeenSchemas, limits: EvaluationLimits, con
     }
     control.checkSoon();
     decodersOf ??= sharedDecoders(schemas);
-    return readRecord(filter, decodersOf(filter), last.record, limits)?.faultDetail;
+    try {
+      return readRecord(filter, decodersOf(filter), last.record, limits)?.faultDetail;
+    } catch (thrown) {
+      // A payload with too many values for the plain decoder is still just a fault.
+      if (thrown instanceof Refusal) return undefined;
+      throw thrown;
+    }
   };
 }
