@@ -6,7 +6,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Value } from '../codec/value.js';
 import { COLOURED_CHARACTERS_MAX } from '../core/input-limits.js';
 import { forEachLeaf, sourcesOf } from '../filter/ir.js';
-import type { GrepArguments } from './grep.js';
+import type { GrepArguments } from './grep-arguments.js';
 import type { Payloads } from './grep-payloads.js';
 import type { Found } from './grep-search.js';
 import { bytesAs } from './scan-print.js';

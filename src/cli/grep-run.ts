@@ -9,7 +9,7 @@ import { usableProcessors } from '../pool/processors.js';
 import { countOf, EXIT_TROUBLE } from './command-output.js';
 import { transactionNotes, unsealedHints } from './file-hints.js';
 import { filterOf } from './filter-options.js';
-import type { GrepArguments } from './grep.js';
+import type { GrepArguments } from './grep-arguments.js';
 import { Payloads } from './grep-payloads.js';
 import { GrepPrinter } from './grep-print.js';
 import { type Findings, type Found, Search } from './grep-search.js';

@@ -9,7 +9,7 @@ import { SCAN_THREADS_MAX } from '../core/span-limits.js';
 import type { EndFrame, ErrorFrame } from '../wire/frames.js';
 import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest, StartInput } from '../wire/scan-request.js';
-import type { GivenFilter } from './filter-options.js';
+import { filterOf, type GivenFilter } from './filter-options.js';
 import type { LineChunk } from './input-lines.js';
 import type { Place } from './input-list.js';
 import type { LocalEngine } from './local-engine.js';
@@ -42,13 +42,7 @@ interface Answer {
 }
 
 const ASKED = 'asked';
-const EVERY_RECORD = {
-  id: 'every',
-  dialect: 'cel',
-  filter_text: 'true',
-  fault_policy: 'pass',
-  foreign_policy: 'pass',
-} as const;
+const EVERY_RECORD = { id: 'every', ...filterOf(undefined, { where: 'true', faultPolicy: 'pass' }) };
 
 export class Search {
   private readonly engine: LocalEngine;

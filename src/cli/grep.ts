@@ -2,23 +2,11 @@
 import { type Command, Option } from 'commander';
 import { PAYLOAD_CODECS } from '../core/codecs.js';
 import { guarded, STANDARD_OUTPUT } from './command-output.js';
-import { collect, type FilterArguments } from './filter-options.js';
+import { collect } from './filter-options.js';
+import type { GrepArguments } from './grep-arguments.js';
 import { schemasOption } from './schemas-option.js';
-import { type SegmentArguments, segmentOptions } from './segment-argument.js';
-import { type UntilArgument, untilOption } from './until-option.js';
-
-export interface GrepArguments extends SegmentArguments, FilterArguments, UntilArgument {
-  readonly count?: boolean;
-  readonly maxCount?: string;
-  readonly invertMatch?: boolean;
-  readonly filesWithMatches?: boolean;
-  readonly withFilename?: boolean;
-  readonly lineNumber?: boolean;
-  readonly json?: boolean;
-  readonly follow?: boolean;
-  readonly strict?: boolean;
-  readonly color: 'auto' | 'always' | 'never';
-}
+import { segmentOptions } from './segment-argument.js';
+import { untilOption } from './until-option.js';
 
 const EXAMPLES = `
 Examples:
@@ -61,7 +49,8 @@ export function register(program: Command): void {
         .default('auto'),
     )
     .addOption(new Option('--codec <name>', 'codec of payloads; default: json').choices(PAYLOAD_CODECS))
-    .option('--schema-ref <id>', 'id of a writer schema; repeat for several, in ascending order', collect);
+    .option('--schema-ref <id>', 'id of a writer schema; repeat for several, in ascending order', collect)
+    .option('--reader-schema <id>', 'id of the Avro schema whose fields, defaults and aliases apply');
   segmentOptions(untilOption(schemasOption(command)))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {

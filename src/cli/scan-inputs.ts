@@ -6,17 +6,17 @@ import { type Input, InputList, type Place } from './input-list.js';
 import { type InputReader, readInput } from './input-open.js';
 import { troubleText } from './input-trouble.js';
 import { type LocalEngine, withLocalEngine } from './local-engine.js';
-import type { ScanArguments } from './scan.js';
 import { PageSink } from './scan-pages.js';
 import { NdjsonPrinter, TablePrinter } from './scan-print.js';
 import { ProgressLine } from './scan-progress.js';
 import { IGNORES_FRAMES, readToTheEnd, sendRequest } from './scan-requests.js';
-import { schemasOf } from './schemas-option.js';
+import { type SchemasArgument, schemasOf } from './schemas-option.js';
+import type { SegmentArguments } from './segment-argument.js';
 import { shown } from './terminal-text.js';
 import { otherTextKind } from './text-kind.js';
 
 export interface InputsScan {
-  readonly options: ScanArguments;
+  readonly options: SegmentArguments & SchemasArgument & { readonly json?: boolean; readonly count?: boolean };
   /** The most records of all inputs together. */
   readonly limit: number;
   readonly requestAt: (place: Place) => ScanRequest;
