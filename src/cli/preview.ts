@@ -108,6 +108,7 @@ function replyLines(reply: PreviewReply): string[] {
     `looked ${rangeLine(reply)}`,
     '',
     ...funnelLines(reply.funnel, reply.examined),
+    ...(reply.hints ?? []).map((hint) => shown(hint)),
     ...reply.records.flatMap((record) => ['', ...recordLines(record)]),
   ];
 }

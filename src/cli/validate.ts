@@ -5,6 +5,7 @@
  */
 import type { Command } from 'commander';
 import { problemOf } from '../core/error-codes.js';
+import { caretLines } from '../core/text-place.js';
 import type { ValidateReply } from '../wire/filter-request.js';
 import { type CommandOutput, guarded, problemLines, readText, STANDARD_OUTPUT } from './command-output.js';
 import { type FilterArguments, filterOf, filterOptions } from './filter-options.js';
@@ -51,7 +52,8 @@ export async function runValidate(
   return withLocalEngine({ schemas: schemasOf(options) }, async ({ runner, clock }) => {
     try {
       const reply = await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
-      for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply)) output.out(line);
+      for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply, request.filter_text))
+        output.out(line);
       return EXIT_ACCEPTED;
     } catch (thrown) {
       const problem = problemOf(thrown);
@@ -63,12 +65,18 @@ export async function runValidate(
   });
 }
 
-function replyLines(reply: ValidateReply): string[] {
+function replyLines(reply: ValidateReply, text: string): string[] {
   const { cost } = reply;
   return [
     `digest    ${reply.digest}`,
     `reads     ${[...reply.paths, ...reply.header_keys.map((key) => `header ${key}`)].join(', ') || 'nothing'}`,
     `cost      ${cost.class}, score ${cost.score}${cost.indexable ? ', indexable' : ''}`,
-    ...reply.warnings.map(({ pointer, reason, hint }) => `warning   ${pointer}: ${reason}. ${hint}`),
+    ...reply.warnings.flatMap((warning) => warningLines(warning, text)),
   ];
+}
+
+function warningLines({ pointer, position, reason, hint }: ValidateReply['warnings'][number], text: string): string[] {
+  if (position === undefined) return [`warning   ${pointer}: ${reason}. ${hint}`];
+  const place = caretLines(text, Buffer.from(text).toString('utf8', 0, position).length).split('\n');
+  return [`warning   ${reason}. ${hint}`, ...place.map((line) => `          ${line}`)];
 }

@@ -1,7 +1,7 @@
 /**
  * The exports of `winnow/client` (docs/contract/catalog.md §7). The client needs only `fetch`, not Node.
  *
- * `laser`, `net` and `iii` build filters in those languages.
+ * `cel`, `laser`, `net` and `iii` build filters in those languages.
  */
 // Readers support `await using`. This line gives users the types for it, whatever their own `lib` setting is.
 /// <reference lib="esnext.disposable" preserve="true" />
@@ -49,6 +49,7 @@ export {
 } from './errors.js';
 export type { GroupFault, GroupStatus, PartitionStatus } from '../wire/group-status.js';
 export type { ErrorCode } from '../core/error-codes.js';
+export { cel, type Expression, type ExpressionValue } from '../filter/dialect/cel/build.js';
 export * as iii from '../filter/dialect/iii/build.js';
 export * as laser from '../filter/dialect/laser/build.js';
 export * as net from '../filter/dialect/net/build.js';

@@ -51,3 +51,14 @@ export const RE2_REPEAT_MAX = 1000;
 
 /** A buffer that expressions work in is freed once it is larger. Smaller ones are reused, so records allocate nothing. */
 export const TERM_MEMORY_BYTES_KEPT = 4 * 1024 * 1024;
+
+/** The paths that one converted test may become. Each step that is both a key and an index doubles them. */
+export const CONVERTED_PATHS_MAX = 16;
+
+/**
+ * The fields that a preview looks for in each record, and the keys that it keeps for each to suggest a name. They bound
+ * the work per record, and the state that goes from slice to slice at 512K characters.
+ */
+export const HINTED_FIELDS_MAX = 32;
+export const HINTED_KEYS_MAX = 256;
+export const HINTED_KEY_LENGTH_MAX = 64;

@@ -3,6 +3,7 @@
  * unchanged. They are only documentation and don't affect the service's behaviour.
  */
 import { CODEC_NAMES, PAYLOAD_CODECS } from '../core/codecs.js';
+import { CEL_LIMITS } from '../core/expression-limits.js';
 import type { Capabilities } from '../wire/capabilities.js';
 import { FORMAT_NAMES } from '../wire/scan-request.js';
 
@@ -43,13 +44,19 @@ const SCAN_FILTERS_EXAMPLE = {
 };
 
 /** These select the same record in the other languages. */
+const CEL_ENTRY = { dialect: 'cel', filter_text: 'table == "satellites"' };
 export const NET_ENTRY = { dialect: 'net', filter: { path: 'table', value: 'satellites' } };
 const III_ENTRY = { dialect: 'iii', document: 'input', filter: { 'input.table': { $prefix: 'sat' } } };
 
 /** Each filter in a language of its own. */
 const SCAN_LANGUAGES_EXAMPLE = {
   ...SCAN_EXAMPLE,
-  filters: [...SCAN_EXAMPLE.filters, { id: 'net', ...NET_ENTRY }, { id: 'iii', ...III_ENTRY, fault_policy: 'drop' }],
+  filters: [
+    ...SCAN_EXAMPLE.filters,
+    { id: 'net', ...NET_ENTRY },
+    { id: 'iii', ...III_ENTRY, fault_policy: 'drop' },
+    { id: 'cel', ...CEL_ENTRY },
+  ],
 };
 
 /** Checks the filter's paths against a JSON Schema of the input. */
@@ -121,6 +128,7 @@ export const VALIDATE_EXAMPLES = [
   VALIDATE_TEXT_EXAMPLE,
   NET_ENTRY,
   VALIDATE_SCHEMA_EXAMPLE,
+  CEL_ENTRY,
 ];
 export const TEST_EXAMPLES = [
   TEST_EXAMPLE,
@@ -128,14 +136,19 @@ export const TEST_EXAMPLES = [
   TEST_SCHEMA_EXAMPLE,
   TEST_PROTOBUF_EXAMPLE,
   { ...III_ENTRY, record: TEST_EXAMPLE.record },
+  { ...CEL_ENTRY, record: TEST_EXAMPLE.record },
 ];
-export const PREVIEW_EXAMPLES = [PREVIEW_EXAMPLE, { ...NET_ENTRY, segments: SCAN_EXAMPLE.segments }];
-export const DIFF_EXAMPLES = [DIFF_EXAMPLE, { ...DIFF_EXAMPLE, b: NET_ENTRY }];
+export const PREVIEW_EXAMPLES = [
+  PREVIEW_EXAMPLE,
+  { ...NET_ENTRY, segments: SCAN_EXAMPLE.segments },
+  { ...CEL_ENTRY, segments: SCAN_EXAMPLE.segments },
+];
+export const DIFF_EXAMPLES = [DIFF_EXAMPLE, { ...DIFF_EXAMPLE, b: NET_ENTRY }, { ...DIFF_EXAMPLE, b: CEL_ENTRY }];
 
 /** `GET /v1/capabilities`, with the default configuration. */
 export const CAPABILITIES_EXAMPLE: Capabilities = {
   evaluator_versions: [1],
-  dialects: ['laser', 'net', 'iii'],
+  dialects: ['laser', 'net', 'iii', 'cel'],
   dialect_details: [
     {
       name: 'laser',
@@ -189,6 +202,19 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
         literal_bytes_max: 65536,
         literal_depth_max: 127,
         number_max: '9007199254740992',
+      },
+    },
+    {
+      name: 'cel',
+      versions: [1],
+      codecs: [...CODEC_NAMES],
+      beside: ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy', 'reader_schema'],
+      limits: {
+        ...CEL_LIMITS,
+        header_key_bytes_max: 256,
+        pattern_bytes_max: 1024,
+        compiled_patterns_max: 4,
+        regex_program_bytes_max: 262144,
       },
     },
   ],

@@ -32,7 +32,7 @@ export function validateFilter(compiler: ScanCompiler, task: ValidateTask): Vali
     paths: [...summary.paths],
     header_keys: [...summary.headerKeys],
     cost: { class: costClass, score, indexable },
-    warnings: warnings.map(({ pointer, reason, hint }) => ({ pointer, reason, hint })),
+    warnings: [...warnings],
   };
 }
 
@@ -81,9 +81,9 @@ export function verdictMembers(outcome: Outcome, read: () => Reading | undefined
   };
 }
 
-function wireNode({ label, truth, children }: ExplainedNode): ExplainNode {
+function wireNode({ truth, children, ...caption }: ExplainedNode): ExplainNode {
   return {
-    label,
+    ...caption,
     ...(truth === undefined ? {} : { truth: TRUTH_NAMES[truth] }),
     ...(children === undefined ? {} : { children: children.map(wireNode) }),
   };

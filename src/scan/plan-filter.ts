@@ -32,6 +32,8 @@ export function planFilterText(entry: FilterMembers, field: string): FilterTextS
     );
   }
   const asText = entry.filter_text !== undefined;
+  if (!asText && dialect.isPlainText === true)
+    refuse('invalid_request', 'An expression is not JSON. Send it as `filter_text`.', { field: `${field}/filter` });
   const text = entry.filter_text ?? entry.filter!;
   const pointer = `${field}/${asText ? 'filter_text' : 'filter'}`;
   const given = Buffer.byteLength(text);

@@ -18,10 +18,19 @@ import type { FunnelNodeReply, PreviewRecord, PreviewReply } from '../wire/previ
 import type { CompiledFilterEntry, CompiledScan } from './compile.js';
 import { explanationOf, verdictMembers } from './filter-tasks.js';
 import { sharedDecoders } from './payload-decoders.js';
+import { fieldsOf, hintsOf, stillUnseen } from './preview-fields.js';
 import { ScanProgress } from './progress.js';
 import type { SliceRunner, SliceWatch } from './slice.js';
 import type { ScanSpec } from './spec.js';
-import type { FilterProgress, PreviewFound, PreviewSliceReply, PreviewTask, ScanState, WorkerReply } from './task.js';
+import type {
+  FilterProgress,
+  PreviewFound,
+  PreviewSliceReply,
+  PreviewTask,
+  ScanState,
+  UnseenField,
+  WorkerReply,
+} from './task.js';
 import { WatchedProgram } from './watched-program.js';
 import { copyOf } from './watched-record.js';
 
@@ -58,13 +67,14 @@ class PreviewWatch implements SliceWatch {
   }
 
   get found(): PreviewFound {
-    return { funnel: this.judge.funnel.state, records: this.judge.records };
+    return { funnel: this.judge.funnel.state, records: this.judge.records, unseen: this.judge.unseen };
   }
 
   answer(state: ScanState): PreviewReply {
     const { spec, entries } = this.scan;
     const { totals } = progressOf(state);
-    const { funnel, records } = this.judge;
+    const { funnel, records, unseen } = this.judge;
+    const hints = hintsOf(unseen);
     return {
       policy: entries[0]!.policy.policy,
       ...progressMembers(spec, state),
@@ -74,6 +84,7 @@ class PreviewWatch implements SliceWatch {
       dropped: totals.dropped,
       records: records.flat(),
       funnel: { unjudged: funnel.state.unjudged, root: wireNode(funnel.tree()) },
+      ...(hints.length === 0 ? {} : { hints }),
     };
   }
 }
@@ -113,6 +124,7 @@ const CLASS_REJECTED = 3;
 class PreviewProgram extends WatchedProgram {
   readonly funnel: Funnel;
   readonly records: PreviewRecord[][];
+  unseen: UnseenField[];
   private readonly evaluator: Evaluator;
   private readonly cursor: FrameCursor;
   private readonly maxRecords: number;
@@ -130,6 +142,7 @@ class PreviewProgram extends WatchedProgram {
     this.maxRecords = maxRecords;
     this.explain = explain;
     this.funnel = new Funnel(evaluator, found?.funnel ?? null);
+    this.unseen = found?.unseen ?? fieldsOf(evaluator.filter);
     this.records = Array.from({ length: CLASSES }, (_, kind) => [...(found?.records[kind] ?? [])]);
   }
 
@@ -138,6 +151,7 @@ class PreviewProgram extends WatchedProgram {
     const { faultPolicy } = this.evaluator.filter;
     // A record that stops the pass isn't counted.
     if (!stopsAt(outcome, faultPolicy)) this.funnel.count(this.cursor.frame.offset);
+    this.unseen = stillUnseen(this.unseen, this.evaluator, this.record, this.limits);
     this.keep(classOf(outcome, faultPolicy), outcome);
     return outcome;
   }
@@ -194,9 +208,9 @@ function numberOrBigint(value: bigint): number | bigint {
   return Number.isSafeInteger(double) ? double : value;
 }
 
-function wireNode({ label, counts, children }: FunnelNode): FunnelNodeReply {
+function wireNode({ counts, children, ...caption }: FunnelNode): FunnelNodeReply {
   return {
-    label,
+    ...caption,
     match: counts.match,
     no_match: counts.noMatch,
     unknown: counts.unknown,

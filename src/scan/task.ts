@@ -8,6 +8,7 @@
 import type { IdentifiedSchema } from '../codec/schema-source.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from '../columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
+import type { Path } from '../core/path.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
@@ -263,6 +264,17 @@ export interface PreviewFound {
   readonly funnel: FunnelState;
   /** Sample records by class, each class in offset order. At most `maxRecords` in total. */
   readonly records: readonly (readonly PreviewRecord[])[];
+  readonly unseen: UnseenField[];
+}
+
+/** A field that no record has had so far. */
+export interface UnseenField {
+  readonly written: string;
+  readonly path: Path;
+  /** The most steps of the path that a record had, or −1 before the first payload. */
+  depth: number;
+  /** The keys that were found after those steps. */
+  keys: readonly string[];
 }
 
 /** Carried from slice to slice of a diff. */

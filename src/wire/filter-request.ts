@@ -78,6 +78,9 @@ export const ValidateReplySchema = Type.Object(
     warnings: Type.Array(
       Type.Object({
         pointer: Type.String({ description: 'A JSON pointer into the filter.' }),
+        position: Type.Optional(
+          Type.Integer({ minimum: 0, description: 'Only for the cel dialect: UTF-8 bytes into the text.' }),
+        ),
         reason: Type.String({ description: 'A stable code that programs can match on.' }),
         hint: Type.String(),
       }),
@@ -87,12 +90,18 @@ export const ValidateReplySchema = Type.Object(
 );
 export type ValidateReply = Type.Static<typeof ValidateReplySchema>;
 
+export const SpanSchema = Type.Object(
+  { start: Type.Integer({ minimum: 0 }), end: Type.Integer({ minimum: 0 }) },
+  { description: 'Only for the cel dialect: where the node is written, in UTF-8 bytes. `end` is exclusive.' },
+);
+
 /**
  * A node of the explanation tree, which mirrors the expression (docs/contract/laser-filter.md §6). `truth` is absent if
  * the node has no result.
  */
 export interface ExplainNode {
   readonly label: string;
+  readonly span?: Type.Static<typeof SpanSchema>;
   readonly truth?: 'match' | 'no_match' | 'unknown';
   readonly children?: readonly ExplainNode[];
 }
@@ -110,6 +119,7 @@ export const ExplanationSchema = Type.Object({
     required: ['label'],
     properties: {
       label: { type: 'string' },
+      span: SpanSchema,
       truth: { enum: ['match', 'no_match', 'unknown'] },
       children: { type: 'array', items: { type: 'object' } },
     },

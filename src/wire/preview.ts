@@ -8,7 +8,7 @@
 import Type from 'typebox';
 import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX, PREVIEW_TEXT_BYTES } from '../core/service-limits.js';
-import { ExplanationSchema } from './filter-request.js';
+import { ExplanationSchema, SpanSchema } from './filter-request.js';
 import { STOP_NAMES } from '../core/stop-names.js';
 import { FaultDetailSchema, PageFaultSchema } from './page.js';
 import { PagePolicySchema } from './policy.js';
@@ -95,6 +95,7 @@ const PROGRESS_MEMBERS = {
  */
 export interface FunnelNodeReply {
   readonly label: string;
+  readonly span?: Type.Static<typeof SpanSchema>;
   readonly match: number;
   readonly no_match: number;
   readonly unknown: number;
@@ -121,6 +122,7 @@ export const FunnelSchema = Type.Object({
     required: NODE_MEMBERS,
     properties: {
       label: { type: 'string' },
+      span: SpanSchema,
       match: count('Records that matched this node.'),
       no_match: count('Records that did not match this node.'),
       unknown: count('Records for which the result was unknown.'),
@@ -170,6 +172,11 @@ export const PreviewReplySchema = Type.Object(
         'record that stopped the preview (`fault_policy: stop`) is listed as a fault but not counted.',
     }),
     funnel: FunnelSchema,
+    hints: Type.Optional(
+      Type.Array(Type.String(), {
+        description: 'Only for the cel dialect: fields that no examined record has, with similar names.',
+      }),
+    ),
   },
   { $id: 'PreviewReply' },
 );

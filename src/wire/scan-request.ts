@@ -117,7 +117,9 @@ export const FILTER_MEMBERS = {
   ),
   filter: Type.Optional(JsonValue('The filter document itself; its numbers are read exactly.')),
   filter_text: Type.Optional(
-    Type.String({ description: 'The filter as text; positions in a refusal refer to its UTF-8 bytes.' }),
+    Type.String({
+      description: 'The filter as text, such as a CEL expression. Positions in a refusal refer to its UTF-8 bytes.',
+    }),
   ),
   expect_digest: Type.Optional(
     Type.String({

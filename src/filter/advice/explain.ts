@@ -12,10 +12,9 @@ import type { Outcome } from '../../core/verdict.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
 import { isUnjudged } from '../oracle/evaluate.js';
 import type { EvaluatedRecord, Evaluator, Reading } from '../oracle/evaluate.js';
-import { labelOf } from './labels.js';
+import { type Caption, captionOf } from './labels.js';
 
-export interface ExplainedNode {
-  readonly label: string;
+export interface ExplainedNode extends Caption {
   /**
    * Undefined if the node or one below it couldn't be evaluated: the payload didn't decode, a text was too long for a
    * regex, or the header block is malformed.
@@ -39,21 +38,21 @@ export function explain(evaluator: Evaluator, record: EvaluatedRecord, limits: E
 }
 
 function explainNode(evaluator: Evaluator, predicate: Predicate, reading: Reading | undefined): ExplainedNode {
-  const label = labelOf(predicate);
+  const caption = captionOf(evaluator.filter, predicate);
   switch (predicate.node) {
     case 'all':
     case 'any': {
       const children = predicate.children.map((child) => explainNode(evaluator, child, reading));
       const decisive = predicate.node === 'all' ? NO_MATCH : MATCH;
-      return { label, truth: groupTruth(children, decisive), children };
+      return { ...caption, truth: groupTruth(children, decisive), children };
     }
     case 'not': {
       const child = explainNode(evaluator, predicate.child, reading);
-      return { label, truth: child.truth === undefined ? undefined : negate(child.truth), children: [child] };
+      return { ...caption, truth: child.truth === undefined ? undefined : negate(child.truth), children: [child] };
     }
     default: {
       const truth = reading && evaluator.truthOfLeaf(predicate, reading);
-      return { label, truth: truth === undefined || isUnjudged(truth) ? undefined : truth, children: undefined };
+      return { ...caption, truth: truth === undefined || isUnjudged(truth) ? undefined : truth, children: undefined };
     }
   }
 }

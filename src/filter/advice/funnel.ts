@@ -28,7 +28,7 @@ import { headerFirst } from '../ir.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
 import { isUnjudged } from '../oracle/evaluate.js';
 import type { EvaluatedRecord, Evaluator } from '../oracle/evaluate.js';
-import { labelOf } from './labels.js';
+import { type Caption, captionOf } from './labels.js';
 
 /** Counts of one node. */
 export interface NodeCounts {
@@ -62,8 +62,7 @@ export interface FunnelState {
 }
 
 /** A node of the finished funnel, mirroring the expression. */
-export interface FunnelNode {
-  readonly label: string;
+export interface FunnelNode extends Caption {
   readonly counts: NodeCounts;
   /** The children of `all`, `any` or `not` in written order. Undefined for a leaf. */
   readonly children: readonly FunnelNode[] | undefined;
@@ -135,7 +134,11 @@ export class Funnel {
 
   #node(predicate: Predicate): FunnelNode {
     const children = childrenOf(predicate)?.map((child) => this.#node(child));
-    return { label: labelOf(predicate), counts: this.state.nodes[this.#places.get(predicate)!]!, children };
+    return {
+      ...captionOf(this.#evaluator.filter, predicate),
+      counts: this.state.nodes[this.#places.get(predicate)!]!,
+      children,
+    };
   }
 
   #countNode(counts: NodeCounts, place: number): void {

@@ -6,8 +6,24 @@
  * Labels are meant for people. No program parses them.
  */
 import { MATCH } from '../../core/truth.js';
-import type { CoerceLeaf, CompareLeaf, Literal, Predicate, ValueSource } from '../ir.js';
+import type { CoerceLeaf, CompareLeaf, Literal, LoweredFilter, Predicate, ValueSource } from '../ir.js';
 import { pathText } from '../paths.js';
+
+/** What a reply shows of a node. `span` counts UTF-8 bytes of the filter's text, and only expressions have it. */
+export interface Caption {
+  readonly label: string;
+  readonly span?: { readonly start: number; readonly end: number };
+}
+
+const OPERATORS: Partial<Record<Predicate['node'], string>> = { all: '&&', any: '||', not: '!' };
+
+/** A part of an expression is shown as it was written, on one line. */
+export function captionOf({ spans }: LoweredFilter, predicate: Predicate): Caption {
+  const written = spans?.get(predicate);
+  if (written === undefined) return { label: labelOf(predicate) };
+  const { text, ...span } = written;
+  return { label: OPERATORS[predicate.node] ?? text.replaceAll(/\r?\n\s*/g, ' '), span };
+}
 
 export function labelOf(predicate: Predicate): string {
   switch (predicate.node) {
@@ -67,7 +83,8 @@ function bareText(literal: Literal): string {
   return literal.kind === 'string' ? literal.value : literalText(literal);
 }
 
-function literalText(literal: Literal): string {
+/** Writes a literal as JSON. */
+export function literalText(literal: Literal): string {
   switch (literal.kind) {
     case 'null':
       return 'null';

@@ -63,6 +63,8 @@ export interface Dialect {
   readonly limits: Readonly<Record<string, number>>;
   /** Null if the codec and policies are part of the filter itself. Such a filter may name any codec. */
   readonly beside: BesideRules | null;
+  /** True if filters are not JSON, so that a request can give them only as `filter_text`. */
+  readonly isPlainText?: boolean;
   readonly compile: CompileFilter;
   /** Converters to other languages, by the name of the target language. */
   readonly conversions?: Readonly<Record<string, ConvertFilter>>;
@@ -87,6 +89,8 @@ export interface CompileOptions {
 /** A probable mistake in a filter. `pointer` is relative to the filter document. */
 export interface FilterWarning {
   readonly pointer: string;
+  /** UTF-8 bytes into the text, for a language that is not JSON. */
+  readonly position?: number;
   readonly reason: WarningReason;
   /** What happens and what to write instead, in whole sentences. Quoted user text is truncated. */
   readonly hint: string;
@@ -119,10 +123,13 @@ export interface ConvertedFilter {
 }
 
 /**
- * Converts a filter to another language. The result gives the same verdict on every record: selected, rejected or
- * fault. Anything that the other language can't express is refused, never approximated.
+ * Converts a filter to another language. Of the records that both can read, the result selects the same.
+ * Anything that the other language can't express is refused, never approximated.
  *
- * Throws an `invalid_request` refusal if the filter is invalid or can't be expressed. The refusal has `field` and
- * `position`, plus `limit` and `given` if a limit of the other language was exceeded.
+ * Throws an `invalid_request` refusal if the filter is invalid or can't be expressed. The refusal names or points
+ * at the test, and has `limit` and `given` if a limit of the other language was exceeded.
  */
-export type ConvertFilter = (text: string, options: Pick<BesideFilter, 'netCompat'>) => ConvertedFilter;
+export type ConvertFilter = (text: string, options: ConvertOptions) => ConvertedFilter;
+
+/** How to read the filter that is converted. */
+export type ConvertOptions = Pick<BesideFilter, 'netCompat' | 'document'> & Pick<CompileOptions, 'regex'>;

@@ -13,10 +13,12 @@ import { besideDefaults } from '../beside.js';
 import type { BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { canonicalText } from './canonical.js';
 import { checkCel } from './check.js';
+import { checkSchemas } from './check-schemas.js';
 import { lowerCel } from './lower.js';
 import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
 import { type Place, refuseOver } from './tree.js';
+import { findMistakes, warningsOf } from './warn.js';
 
 /** Hashed with the text, so that the same text in another language gets another digest. */
 const DIGEST_DOMAIN = 'winnow.cel-filter.v1';
@@ -52,7 +54,10 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     root,
     spans: new Map(Array.from(origins, ([predicate, node]) => [predicate, spanOf(text, node)])),
   };
-  return { lowered, canonical, digest, warnings: [], summary: summarize(root) };
+  const ofSchemas = options.schemas === undefined ? [] : checkSchemas(tree, lowered, options.schemas, refuseAt);
+  const findings =
+    options.seeksMistakes === true ? [...findMistakes(tree, { root, origins }, options.regex), ...ofSchemas] : [];
+  return { lowered, canonical, digest, warnings: warningsOf(text, findings), summary: summarize(root) };
 }
 
 function spanOf(text: string, { start, end }: Place): Span {

@@ -8,6 +8,7 @@ import {
 } from '../../../core/limits.js';
 import type { Dialect } from '../compiled-filter.js';
 import { CEL_BESIDE, compileCel } from './compile.js';
+import { FROM_CEL } from './conversions.js';
 
 export const cel: Dialect = {
   name: 'cel',
@@ -21,5 +22,7 @@ export const cel: Dialect = {
     regex_program_bytes_max: REGEX_PROGRAM_BYTES_MAX,
   },
   beside: CEL_BESIDE,
+  isPlainText: true,
   compile: compileCel,
+  conversions: FROM_CEL,
 };

@@ -18,7 +18,7 @@ import type { Patterns } from './patterns.js';
 import { type CelNode, type LiteralValue, type NodeOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
 
 const TYPED: Undecided = { missing: UNKNOWN, nullValue: UNKNOWN, incomparable: UNKNOWN, flagsMismatch: true };
-const MIRRORED: Readonly<Record<Relation, Relation>> = {
+export const MIRRORED: Readonly<Record<Relation, Relation>> = {
   eq: 'eq',
   ne: 'ne',
   lt: 'gt',

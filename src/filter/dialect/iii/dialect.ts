@@ -1,5 +1,6 @@
 /** Describes the `iii` language for the table of dialects (docs/contract/iii-filter.md). */
 import { III_LIMITS } from '../../../core/limits.js';
+import { toCel } from '../cel/conversions.js';
 import type { Dialect } from '../compiled-filter.js';
 import { compileIii, III_BESIDE } from './compile.js';
 
@@ -10,4 +11,5 @@ export const iii: Dialect = {
   limits: III_LIMITS,
   beside: III_BESIDE,
   compile: compileIii,
+  conversions: { cel: toCel(compileIii, III_BESIDE) },
 };

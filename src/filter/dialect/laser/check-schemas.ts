@@ -8,6 +8,7 @@
  * filter selects.
  */
 import type { PathShape, ShapeType } from '../../../codec/schema-shape.js';
+import type { Path } from '../../../core/path.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { KnownSchemas } from '../known-schemas.js';
 import { kindsCompared, kindsMatched, matchesMissing, VALUE_KINDS } from '../../advice/leaf-overlap.js';
@@ -107,7 +108,7 @@ class SchemaCheck {
     const isImpossible = this.isWhole && missing.length === this.schemas.length;
     // The schema that matches the longest prefix of the path gives the best suggestion.
     const best = missing.reduce((one, other) => (other.shape.step > one.shape.step ? other : one));
-    const detail = missingDetail(field, best);
+    const detail = missingDetail(field.path, best);
     if (isImpossible && !matchesMissing(lowerLeaf(node))) {
       this.reader.refuseInside(spot, stepStart(field, best.shape.step), detail);
     }
@@ -142,7 +143,8 @@ function literalsOf(value: (LaserNode & { readonly node: 'pred' })['comparison']
   return value.kind === 'list' ? value.items : [value];
 }
 
-function missingDetail({ path }: PathRef, { id, shape: { step, candidates } }: Missing): string {
+/** Says which step of a path a schema lacks, and suggests a key. */
+export function missingDetail(path: Path, { id, shape: { step, candidates } }: Missing): string {
   const wanted = path[step]!;
   const before = step === 0 ? 'the payload' : `\`${shown(pathText(path.slice(0, step)))}\``;
   if (typeof wanted === 'number')

@@ -24,6 +24,9 @@ import { warnLaser } from './warn.js';
 /** Hashed with the text, so that the same text in another language gets another digest. */
 const DIGEST_DOMAIN = 'agdx.consumer-filter.v1';
 
+/** No JSON text starts like this. Expressions end up here if a request names no dialect. */
+const EXPRESSION_START = /^\s*(?:[!(]|[A-Za-z_]\w*\s*(?:[.[(=!<>&|]|\sin\b))/;
+
 /**
  * Compiles the JSON text of a `laser` filter document.
  *
@@ -33,6 +36,10 @@ const DIGEST_DOMAIN = 'agdx.consumer-filter.v1';
  * that none of the filter's schemas has.
  */
 export function compileLaser(text: string, options: CompileOptions): CompiledFilter {
+  if (EXPRESSION_START.test(text)) {
+    const detail = 'A `laser` filter is JSON. If this is an expression, set the dialect to cel.';
+    refuse('invalid_request', detail, { position: 0 });
+  }
   const reader = new FilterReader(readJson(text), options.strict);
   const filter = parseLaser(reader);
   validateLaser(reader, filter);

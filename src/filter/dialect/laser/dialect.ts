@@ -12,6 +12,7 @@ import {
   PATTERN_BYTES_MAX,
   REGEX_PROGRAM_BYTES_MAX,
 } from '../../../core/limits.js';
+import { toCel } from '../cel/conversions.js';
 import type { Dialect } from '../compiled-filter.js';
 import { compileLaser } from './compile.js';
 import { LASER_VERSION } from './tree.js';
@@ -36,4 +37,5 @@ export const laser: Dialect = {
   },
   beside: null,
   compile: compileLaser,
+  conversions: { cel: toCel(compileLaser, null) },
 };

@@ -3,6 +3,7 @@
  * docs/contract/scan-protocol.md §1).
  */
 import { NET_FILTERS_MAX, NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits.js';
+import { toCel } from '../cel/conversions.js';
 import type { Dialect } from '../compiled-filter.js';
 import { compileNet, NET_BESIDE } from './compile.js';
 import { netToLaser } from './to-laser.js';
@@ -19,5 +20,5 @@ export const net: Dialect = {
   },
   beside: NET_BESIDE,
   compile: compileNet,
-  conversions: { laser: netToLaser },
+  conversions: { laser: netToLaser, cel: toCel(compileNet, NET_BESIDE) },
 };

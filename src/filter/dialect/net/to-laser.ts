@@ -36,8 +36,8 @@ import type { RegexEngine } from '../../regex.js';
 
 /** Any field will do, since it is either present or absent. Testing it keeps a broken payload a fault. */
 const SOME_FIELD = 'a';
-const EVERY_RECORD = laser.any(laser.present(SOME_FIELD), laser.absent(SOME_FIELD));
-const NO_RECORD = laser.all(laser.present(SOME_FIELD), laser.absent(SOME_FIELD));
+export const EVERY_RECORD = laser.any(laser.present(SOME_FIELD), laser.absent(SOME_FIELD));
+export const NO_RECORD = laser.all(laser.present(SOME_FIELD), laser.absent(SOME_FIELD));
 
 const NOTES = [
   `A payload that nests deeper than ${DEPTH_MAX} containers is a fault in \`laser\`; \`net\` allows ${DEPTH_CEILING}.`,

@@ -1,0 +1,184 @@
+/** Warns about probable mistakes in a valid expression. Each warning has the position of the part that it is about. */
+import { FILTER_WARNINGS_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
+import { byteOffset } from '../../../core/text-place.js';
+import { isHeavyLeaf } from '../../advice/cost.js';
+import { exclusionOf } from '../../advice/leaf-overlap.js';
+import type { WarningReason } from '../../advice/warning-reasons.js';
+import { forEachLeaf, type Leaf, type Predicate, readsPayload } from '../../ir.js';
+import { subjectBytesMaxOf } from '../../pattern-bound.js';
+import type { RegexEngine } from '../../regex.js';
+import { forEachTerm } from '../../term.js';
+import type { FilterWarning } from '../compiled-filter.js';
+import { shown } from '../filter-reader.js';
+import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
+import { canonicalText } from './canonical.js';
+import type { LoweredCel } from './lower.js';
+import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
+
+/** A warning at a UTF-16 index of the text. */
+export interface Finding {
+  readonly at: number;
+  readonly reason: WarningReason;
+  readonly hint: string;
+}
+
+/** Returns the first findings in written order, as warnings. */
+export function warningsOf(text: string, findings: readonly Finding[]): readonly FilterWarning[] {
+  return findings
+    .toSorted((a, b) => a.at - b.at)
+    .slice(0, FILTER_WARNINGS_MAX)
+    .map(({ at, reason, hint }) => ({ pointer: '', position: byteOffset(text, at), reason, hint }));
+}
+
+export function findMistakes(tree: CelNode, lowered: LoweredCel, regex: RegexEngine): readonly Finding[] {
+  const walk = new MistakeWalk(tree);
+  walk.visit(tree, false);
+  return [...walk.findings, ...contradictions(lowered, regex), ...costs(lowered)];
+}
+
+/** The fields whose presence the expression tests somewhere, as canonical texts. Their absence has been thought of. */
+export function soughtFields(node: CelNode): readonly string[] {
+  const field = soughtBy(node);
+  return [...(field === undefined ? [] : [canonicalText(field)]), ...childrenOf(node).flatMap(soughtFields)];
+}
+
+function soughtBy(node: CelNode): CelNode | undefined {
+  if (node.kind !== 'call') return undefined;
+  const [key, of] = node.args as [CelNode, CelNode];
+  if (node.name === 'in' && textOf(key) !== undefined) return { ...node, kind: 'member', of, key };
+  return node.name === 'has' ? key : undefined;
+}
+
+function quoted(node: CelNode): string {
+  return shown(canonicalText(node));
+}
+
+/** True for a field or header that `has` can ask for. */
+function isNamed(node: CelNode): node is NodeOf<'member'> {
+  return node.kind === 'member' && textOf(node.key) !== undefined && !isRoot(node.of, 'record');
+}
+
+class MistakeWalk {
+  readonly findings: Finding[] = [];
+  private readonly sought: ReadonlySet<string>;
+  /** The header keys so far, by their lower-case form. */
+  private readonly keys = new Map<string, string>(RESERVED_KEYS.map((key) => [key, key]));
+
+  constructor(tree: CelNode) {
+    this.sought = new Set(soughtFields(tree));
+  }
+
+  visit(node: CelNode, isNegated: boolean): void {
+    if (node.kind === 'member' && isRoot(node.of, 'headers')) this.header(node.key);
+    if (node.kind === 'list') this.repeats(node.items, 'in_repeated_item');
+    if (node.kind === 'call') this.call(node, isNegated);
+    const negates = node.kind === 'call' && node.name === '!';
+    for (const child of childrenOf(node)) this.visit(child, isNegated !== negates);
+  }
+
+  private call({ name, args }: NodeOf<'call'>, isNegated: boolean): void {
+    const [first, second] = args as [CelNode, CelNode];
+    if (name === '&&' || name === '||') this.repeats(args, 'duplicate_child');
+    if (name === 'has' && first.kind === 'member') this.nestedHas(first, isNegated);
+    const isTextTest = name in TEXT_TESTS || name === 'matches';
+    const isTest = isTextTest || name in RELATIONS || name === 'in' || name === '!';
+    // Nobody expects `a != null` to select a missing field.
+    const isNullTest = args.some((arg) => arg.kind === 'literal' && arg.value === null);
+    if (isTest && !isNullTest && isNegated !== name.startsWith('!')) this.negated(args);
+    if (isTextTest && textOf(second) === '') this.warn(second, 'matches_any_text', 'Every text passes this test.');
+    const digits = /^[<>]/.test(name) ? args.find((arg) => /^-?\d+(?:\.\d+)?$/.test(textOf(arg) ?? '')) : undefined;
+    if (digits !== undefined) {
+      const other = quoted(digits === first ? second : first);
+      this.warn(
+        digits,
+        'number_against_text',
+        `As texts, "10" is less than "9". Compare \`double(${other})\` with a number.`,
+      );
+    }
+  }
+
+  private negated(args: readonly CelNode[]): void {
+    const field = args.find((arg) => isNamed(arg) && !this.sought.has(canonicalText(arg)));
+    if (field === undefined) return;
+    const name = quoted(field);
+    this.warn(
+      field,
+      'not_over_missing',
+      `Without \`${name}\`, this test selects nothing. To select such records, add \`!has(${name}) || …\`.`,
+    );
+  }
+
+  /** A plain `has(a.b)` does what people expect, so only a negated or deeper one gets a warning. */
+  private nestedHas(field: NodeOf<'member'>, isNegated: boolean): void {
+    const { of } = field;
+    if (!isNamed(of) || this.sought.has(canonicalText(of)) || (!isNegated && of.of.kind !== 'member')) return;
+    const hint =
+      `Without \`${quoted(of)}\`, neither this \`has\` nor its negation selects the record. ` +
+      `Write \`has(${quoted(of)}) && has(${quoted(field)})\`.`;
+    this.warn(field, 'not_over_missing', hint);
+  }
+
+  private repeats(nodes: readonly CelNode[], reason: WarningReason): void {
+    const seen = new Set<string>();
+    for (const node of nodes) {
+      const text = canonicalText(node);
+      if (seen.has(text)) this.warn(node, reason, `\`${shown(text)}\` is written twice. Remove one of them.`);
+      seen.add(text);
+    }
+  }
+
+  private header(node: CelNode): void {
+    const key = textOf(node)!;
+    const known = this.keys.get(key.toLowerCase()) ?? key;
+    this.keys.set(key.toLowerCase(), known);
+    if (known !== key)
+      this.warn(
+        node,
+        'header_key_case',
+        `Header keys are case-sensitive, and this one differs from \`${shown(known)}\` only by case.`,
+      );
+  }
+
+  private warn({ start }: CelNode, reason: WarningReason, hint: string): void {
+    this.findings.push({ at: start, reason, hint });
+  }
+}
+
+function contradictions({ origins }: LoweredCel, regex: RegexEngine): readonly Finding[] {
+  return [...origins.keys()].flatMap((group) => {
+    const leaves = group.node === 'all' ? group.children.filter((child) => 'source' in child) : [];
+    return leaves.flatMap((leaf, index): Finding[] => {
+      const other = leaves.slice(0, index).find((earlier) => exclusionOf(earlier, leaf, regex) !== undefined);
+      if (other === undefined) return [];
+      const hint = `This test and \`${quoted(origins.get(other)!)}\` are never both true. Use \`||\` if either is enough.`;
+      return [{ at: origins.get(leaf)!.start, reason: 'never_true', hint }];
+    });
+  });
+}
+
+function costs({ root, origins }: LoweredCel): readonly Finding[] {
+  const findings: Finding[] = [];
+  const warn = (leaf: Predicate, reason: WarningReason, hint: string): number =>
+    findings.push({ at: origins.get(leaf)!.start, reason, hint });
+  forEachLeaf(root, (leaf) => {
+    if (!readsPayload(leaf)) return;
+    if (isHeavyLeaf(leaf))
+      warn(
+        leaf,
+        'heavy',
+        'This test costs more as the value grows. Payload tests run in written order, so put cheaper ones first.',
+      );
+    const large = patternsOf(leaf).find((pattern) => subjectBytesMaxOf(pattern) < PAYLOAD_BYTES_MAX);
+    if (large !== undefined) warn(leaf, 'shorter_texts', `This pattern is large. ${longTextHint(large)}`);
+  });
+  return findings;
+}
+
+function patternsOf(leaf: Leaf): readonly string[] {
+  if (leaf.node !== 'expression') return leaf.node === 'text' && leaf.kind === 'regex' ? [leaf.pattern] : [];
+  const patterns: string[] = [];
+  forEachTerm(leaf.term, (term) => {
+    if (term.term === 'matches') patterns.push(term.pattern);
+  });
+  return patterns;
+}
