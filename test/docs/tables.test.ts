@@ -141,10 +141,16 @@ describe('the documentation', () => {
       expect(rows.map(([name]) => name!.replaceAll('`', ''))).toEqual([...DIALECTS.keys()]);
       for (const [name, , example] of rows) {
         const verdicts = ['safe', 'off'].map((mode) =>
-          selects(name!.replaceAll('`', ''), filtersIn(example!)[0]!, JSON.stringify({ mode })),
+          selects(name!.replaceAll('`', ''), example!.slice(1, -1), JSON.stringify({ mode })),
         );
         expect(verdicts, example).toEqual([true, false]);
       }
+    });
+
+    it('shows expressions that compile', () => {
+      const table = languages.split('\n\n').find((part) => part.startsWith('| To test'))!;
+      const texts = [...table.matchAll(/`(.*?)`/g)].map(([, text]) => text!);
+      expect(texts.filter((text) => selects('cel', text, '{}'))).toEqual(['!has(headers.region)']);
     });
 
     it('shows net and iii filters that select the payload beside them', () => {
