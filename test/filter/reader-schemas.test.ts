@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { avroDecoder } from '../../src/codec/avro/decode.js';
 import { resolveAvro } from '../../src/codec/avro/resolve.js';
 import { compileAvro } from '../../src/codec/avro/schema.js';
-import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { planColumns } from '../../src/columns/plan.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { iiiAbout } from '../support/iii-about-value.js';
 import { loweredIn } from '../support/languages.js';
 import { randomAvroDatum, randomAvroSchema } from '../support/random-avro.js';
@@ -50,6 +51,18 @@ describe('a reader schema', () => {
   it('still validates the fields that it hides', () => {
     const sources = sourcesOf(record([field('a', 'string')]), EMPTY);
     expect(agreedVerdicts([equalTo({}, THROUGH_READER)], sources, [['02ff', 0]])).toEqual(['fault malformed']);
+  });
+
+  it('has columns of its own, as have strict rules', () => {
+    const plain = equalTo(1, { schemaRefs: [0] });
+    const filters = [
+      plain,
+      plain,
+      { ...plain, isLenient: false },
+      { ...plain, readerSchema: 1 },
+      { ...plain, readerSchema: 2 },
+    ];
+    expect(planColumns(filters, { maxPayloadBytes: 100 }, String)?.columns).toHaveLength(4);
   });
 
   let doubling: object = record([], 'D0');
@@ -113,7 +126,7 @@ function evolved(random: Seeded, schema: unknown): unknown {
 
 const SEED = fuzzSeed(23);
 
-it(`engines and oracle agree on filters with different reader schemas in one program, seed ${SEED}`, () => {
+it(`engines and oracle agree on filters with different reader schemas in one program, seed ${SEED}`, FUZZ_SUITE, () => {
   const verdicts: string[] = [];
   for (let round = 0; round < fuzzScale(400, 3000); round++) {
     const random = new Seeded(SEED * 1_000_003 + round);

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { SchemaSource } from '../../src/codec/schema-source.js';
 import { MESSAGE_WALKERS_MAX } from '../../src/core/schema-limits.js';
-import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { agreedVerdicts, avroSource, equalTo, type SchemaRecord } from '../support/schema-verdicts.js';
 import { Seeded } from '../support/seeded.js';
 
@@ -57,7 +57,7 @@ describe.each(RECORDED)('a payload of $name', ({ id, payload, value, bare, avro,
     ]);
   });
 
-  it('gets the same verdict from every engine if it is damaged', () => {
+  it('gets the same verdict from every engine if it is damaged', FUZZ_SUITE, () => {
     const random = new Seeded(fuzzSeed(5));
     const filters = [filter, strict, { ...filter, depthMax: 2 }, equalTo(1, { schemaRefs: [id, 99] })];
     const seen = new Set<string>();

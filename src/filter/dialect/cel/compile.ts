@@ -47,6 +47,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     foreignPolicy,
     mismatchPolicy,
     schemaRefs,
+    ...(options.beside?.readerSchema === undefined ? {} : { readerSchema: options.beside.readerSchema }),
     payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_MAX,
     heedsHeaders: true,
