@@ -19,8 +19,9 @@ import { PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX } from '../core/page-limits.js';
 import { ValueTape } from '../core/value-tape.js';
 import { BESIDE_FIELD, type CompiledFilter, type FilterWarning } from '../filter/dialect/compiled-filter.js';
 import { compileFilter, dialectNamed } from '../filter/dialect/dialects.js';
-import { type EvaluationLimits, EVERYTHING, forEachLeaf, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
+import { type EvaluationLimits, EVERYTHING, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
+import { regexesOf } from '../filter/pattern-bound.js';
 import type { RegexEngine } from '../filter/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../wire/continuation.js';
 import { decodeMsgpack } from '../wire/msgpack.js';
@@ -253,9 +254,8 @@ function referredSchemas(filters: readonly RunnableFilter[], schemas: SeenSchema
 function checkPatterns(filters: readonly RunnableFilter[]): void {
   const patterns = new Set<string>();
   for (const { lowered } of filters) {
-    forEachLeaf(lowered.root, (leaf) => {
-      if (leaf.node === 'text' && leaf.kind === 'regex') patterns.add(patternKey(leaf.pattern, leaf.caseInsensitive));
-    });
+    for (const { pattern, caseInsensitive } of regexesOf(lowered.root))
+      patterns.add(patternKey(pattern, caseInsensitive));
   }
   if (patterns.size > PATTERNS_PER_SCAN_MAX) {
     refuse(

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { CEL_LIMITS } from '../../../../src/core/expression-limits.js';
 import { besideDefaults } from '../../../../src/filter/dialect/beside.js';
 import { CEL_BESIDE, compileCel } from '../../../../src/filter/dialect/cel/compile.js';
+import { regexesOf } from '../../../../src/filter/pattern-bound.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/regex-engine.js';
 import { compiled } from './judge.js';
@@ -78,6 +79,11 @@ describe('the limit', () => {
     const text = `${piece.repeat(16_000 / piece.length)}a`;
     expect(problemFrom(() => compiled(text)).limit).toBeGreaterThan(0);
   });
+});
+
+it('shows the patterns inside loops to the limit of a scan', () => {
+  const { root } = compiled('a.matches("(?i)x") && b.exists(i, i.matches("y"))').lowered;
+  expect(regexesOf(root)).toMatchObject([{ pattern: 'x', caseInsensitive: true }, { pattern: 'y' }]);
 });
 
 describe('the canonical text', () => {
