@@ -6,7 +6,8 @@
  *
  * - Each evaluated term costs `TERM_WORK`, plus the size of its result: 1 for each byte of a text or of bytes, and
  *   `ENTRY_WORK` for each entry of a list or an object.
- * - Testing two lists or two objects for equality costs the size of both and of all values in them, before it starts.
+ * - Testing two lists or two objects for equality costs the size of both and of all keys and values in them, up front.
+ * - `has` costs the size of its key.
  * - `in` over a list costs the size of each text in it that it compares with a text.
  * - `json` costs `JSON_BYTE_WORK` for each byte of its text.
  * - `matches` costs `patternWork` (filter/term-values.ts).
@@ -45,6 +46,9 @@ export const CEL_LIMITS = {
   /** Calls of `exists`, `all` and `exists_one`. Each can use up `EXPRESSION_WORK_MAX`, so this bounds a whole record. */
   loops_max: 16,
 } as const;
+
+/** The time that a scan gets for parsing each KiB of its expressions, in ms: twice what the slowest text needs. */
+export const CEL_COMPILE_MS_PER_KIB = 40;
 
 /** RE2's own bound on the counts in `x{n,m}`. */
 export const RE2_REPEAT_MAX = 1000;

@@ -2,6 +2,7 @@
  * The extra time that a task gets for compiling, on top of `slice.kill_after`, before its worker is killed
  * (docs/contract/scan-protocol.md §4).
  */
+import { CEL_COMPILE_MS_PER_KIB } from '../core/expression-limits.js';
 import { FILTER_COMPILE_MS_MAX, SCHEMA_COMPILE_MS_PER_MIB } from '../core/limits.js';
 
 const MIB = 1024 * 1024;
@@ -14,11 +15,13 @@ export function schemaCompileMs(schemas: readonly { readonly bytes: number }[]):
 
 /**
  * Returns the time allowed for compiling a scan's filters and schemas, in ms. The first filter needs no extra time, but
- * thousands of them take longer than a slice.
+ * thousands of them take longer than a slice. CEL takes far longer to parse than JSON, so its length counts too.
  */
 export function compileMsOf(spec: {
-  readonly filters: readonly unknown[];
+  readonly filters: readonly { readonly dialect: string; readonly text: string }[];
   readonly schemas: readonly { readonly bytes: number }[];
 }): number {
-  return (spec.filters.length - 1) * FILTER_COMPILE_MS_MAX + schemaCompileMs(spec.schemas);
+  const celLength = spec.filters.reduce((sum, { dialect, text }) => sum + (dialect === 'cel' ? text.length : 0), 0);
+  const celMs = Math.ceil((celLength * CEL_COMPILE_MS_PER_KIB) / 1024);
+  return (spec.filters.length - 1) * FILTER_COMPILE_MS_MAX + celMs + schemaCompileMs(spec.schemas);
 }

@@ -109,14 +109,16 @@ export class TermRun {
     return false;
   }
 
-  /** Spends the size of a value and of all values in it. */
+  /** Spends the size of a value and of all keys and values in it. */
   private spendOn(value: Operand, depth: number): boolean {
     if (!this.spend(sizeWork(value))) return false;
     if (value.kind < LIST) return true;
     const cells = this.cellsOf(value);
     const { used } = this.room;
     for (let place = 0; place < value.entries; place++) {
-      if (!this.spendOn(cells.value(cells.entry(value, place), this.spare(depth)), depth + 1)) return false;
+      const cell = cells.entry(value, place);
+      if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.spare(depth))));
+      if (!this.spendOn(cells.value(cell, this.spare(depth)), depth + 1)) return false;
       this.room.used = used;
     }
     return true;

@@ -75,7 +75,9 @@ export class TermCompiler {
         return this.binary(term.of, term.key, (of, key) => memberOf(run, of, key, out));
       case 'has':
         out.setConstant(term.key);
-        return this.unary(term.of, (of) => booleanOf(of.kind === OBJECT && run.contains(of, out)));
+        return this.unary(term.of, (of) =>
+          booleanOf(run.spend(out.end - out.start) && of.kind === OBJECT && run.contains(of, out)),
+        );
       case 'size':
         return this.unary(term.of, (of) => sizeOf(of, out));
       case 'json':

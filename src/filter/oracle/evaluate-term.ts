@@ -128,6 +128,7 @@ class Evaluation {
         if (a instanceof Map && typeof b === 'string') return orAbsent(a.get(b));
         return Array.isArray(a) && isNumber(b) ? orAbsent(a[Number(b)]) : ABSENT;
       case 'has':
+        this.#spend(sizeWork(term.key));
         return a instanceof Map && a.has(term.key);
       case 'size':
         if (typeof a === 'string') return BigInt(Array.from(a).length);
@@ -246,6 +247,7 @@ function sizeWork(result: Result): number {
 
 function deepWork(value: Value): number {
   let work = sizeWork(value);
+  if (value instanceof Map) for (const key of value.keys()) work += sizeWork(key);
   if (isContainer(value)) for (const inner of value.values()) work += deepWork(inner);
   return work;
 }

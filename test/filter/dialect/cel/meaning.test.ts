@@ -8,7 +8,7 @@ import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { encodeHeaders, type HeaderValueInput } from '../../../../src/segment/header-encode.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { givenRecord, storedRecord } from '../../../support/oracle.js';
-import { beginRecord, DEFAULT_LIMITS } from '../../../support/program.js';
+import { beginRecord, DEFAULT_LIMITS, shown } from '../../../support/program.js';
 import { cachedRegexEngine } from '../../../support/regex-engine.js';
 import { Seeded } from '../../../support/seeded.js';
 import { ADAPTER_ENGINE } from '../../../support/walker-engine.js';
@@ -68,13 +68,18 @@ describe('an expression', () => {
     ['a.exists(x, a.exists(y, x < y))', 600, 2000],
     ['a.exists(x, text.endsWith("b"))', 100, 1000],
     ['a.exists(x, nested != nested)', 100, 3000],
+    ['a.exists(x, longKey != longKey)', 100, 1000],
   ])('is a fault that nothing absorbs if it needs too much work: %s', (text, fits, tooMany) => {
     const payload = (length: number): string => {
       const a = Array.from({ length }, () => 0);
-      return JSON.stringify({ a, nested: [a], text: 'a'.repeat(50_000) });
+      return JSON.stringify({ a, nested: [a], longKey: { ['k'.repeat(50_000)]: 0 }, text: 'a'.repeat(50_000) });
     };
     expect(answerOf(text, payload(fits))).toBe(false);
-    expect(answerOf(`dyn(${text} && false)`, payload(tooMany))).toBe('too_large');
+    const filter = compiled(`dyn(${text} && false)`);
+    expect(answerOf(filter, payload(tooMany))).toBe('too_large');
+    const program = compileProgram([filter.lowered], ADAPTER_ENGINE.programInputs(DEFAULT_LIMITS));
+    beginRecord(program, Buffer.from(payload(tooMany)), new Uint8Array(0));
+    expect(shown(program.evaluate(0))).toEqual({ verdict: 'fault', reason: 'too_large' });
   });
 });
 
