@@ -92,6 +92,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 /** A library lives in one folder, so that swapping it changes one folder. */
 const LIBRARY_HOME: Record<string, string> = {
   '@bokuweb/zstd-wasm': 'segment',
+  '@bufbuild/cel': 'filter',
   '@bufbuild/protobuf': 'codec',
   '@fastify/swagger': 'http',
   '@fastify/swagger-ui': 'http',
@@ -121,8 +122,8 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   {
     from: 'filter',
     to: 'codec',
-    files: /^src\/codec\/(value|slots|walker|path-trie|schema-shape)\.ts$/,
-    why: 'a filter knows values and slots, never a codec',
+    files: /^src\/codec\/(value|slots|walker|path-trie|schema-shape|json\/decode)\.ts$/,
+    why: 'a filter knows values, slots and the JSON in `json(text)`, never the codec of a payload',
   },
   { from: 'guard', to: 'scan', files: /^src\/scan\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
   { from: 'keeper', to: 'columns', files: /^src\/columns\/exchange\.ts$/, why: 'to the keeper, a block is only bytes' },
@@ -154,8 +155,8 @@ const FILTER_PARTS: Record<string, readonly string[]> = {
   dialect: ['advice/'],
 };
 
-/** The shared files: the tree and its paths, comparisons, and the rules for text and patterns. */
-const FILTER_SHARED = /\/(ir|paths|compare|(rust-)?regex|utf8-ranges|(coerce|text|pattern)(-[a-z]+)?)\.ts$/;
+/** The shared files: the tree and its paths, comparisons, and the rules for terms, text and patterns. */
+const FILTER_SHARED = /\/(ir|paths|compare|(rust-)?regex|utf8-ranges|(coerce|term|text|pattern)(-[a-z]+)?)\.ts$/;
 
 /** Pure folders: time, processes and timers come in as values (docs/architecture.md). */
 const PURE = ['core', 'wire', 'segment', 'codec', 'filter', 'admission'];

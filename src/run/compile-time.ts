@@ -15,13 +15,14 @@ export function schemaCompileMs(schemas: readonly { readonly bytes: number }[]):
 
 /**
  * Returns the time allowed for compiling a scan's filters and schemas, in ms. The first filter needs no extra time, but
- * thousands of them take longer than a slice. CEL takes far longer to parse than JSON, so its length counts too.
+ * thousands of them take longer than a slice. A filter that is no JSON object is an expression, which is much slower
+ * to parse, so its length counts too.
  */
 export function compileMsOf(spec: {
-  readonly filters: readonly { readonly dialect: string; readonly text: string }[];
+  readonly filters: readonly { readonly text: string }[];
   readonly schemas: readonly { readonly bytes: number }[];
 }): number {
-  const celLength = spec.filters.reduce((sum, { dialect, text }) => sum + (dialect === 'cel' ? text.length : 0), 0);
+  const celLength = spec.filters.reduce((sum, { text }) => sum + (/^\s*\{/.test(text) ? 0 : text.length), 0);
   const celMs = Math.ceil((celLength * CEL_COMPILE_MS_PER_KIB) / 1024);
   return (spec.filters.length - 1) * FILTER_COMPILE_MS_MAX + celMs + schemaCompileMs(spec.schemas);
 }

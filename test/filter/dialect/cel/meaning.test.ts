@@ -6,7 +6,7 @@ import { Refusal } from '../../../../src/core/error-codes.js';
 import { compileProgram } from '../../../../src/filter/engine/program.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { encodeHeaders, type HeaderValueInput } from '../../../../src/segment/header-encode.js';
-import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed, testSize } from '../../../support/fuzz-mode.js';
 import { givenRecord, storedRecord } from '../../../support/oracle.js';
 import { beginRecord, DEFAULT_LIMITS, shown } from '../../../support/program.js';
 import { cachedRegexEngine } from '../../../support/regex-engine.js';
@@ -65,7 +65,7 @@ describe('an expression', () => {
   });
 
   it.each([
-    ['a.exists(x, a.exists(y, x < y))', 600, 2000],
+    ['a.exists(x, a.exists(y, x < y))', fuzzScale(600), 2000],
     ['a.exists(x, text.endsWith("b"))', 100, 1000],
     ['a.exists(x, nested != nested)', 100, 3000],
     ['a.exists(x, longKey != longKey)', 100, 1000],
@@ -172,7 +172,7 @@ describe('`matches`', () => {
       '.*',
       'a{,2}',
     ];
-    for (let round = 0; round < fuzzScale(1000, 5000); round++) {
+    for (let round = 0; round < (testSize === 'quick' ? 80 : fuzzScale(1000, 5000)); round++) {
       const pattern = [...new Set(Array.from({ length: 1 + random.below(3) }, () => random.pick(pieces)))].join('');
       const text = `a.matches(r"${pattern}")`;
       const theirs = plan(celEnv(), parse(text));

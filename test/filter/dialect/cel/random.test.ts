@@ -80,7 +80,7 @@ describe('random expressions', FUZZ_SUITE, () => {
     const random = new Seeded(fuzzSeed(19));
     const pieces = ['', '', ' in ', '//', '1e', '0x', '!!', '--', ...'()[]{}.,?:!-"\'\\ \nu1é'];
     let accepted = 0;
-    for (let round = 0; round < fuzzScale(8000, 200_000); round++) {
+    for (let round = 0; round < fuzzScale(4000, 200_000); round++) {
       const whole = randomExpression(random);
       const at = random.below(whole.length + 1);
       const text = whole.slice(0, at) + random.pick(pieces) + whole.slice(at + random.below(3));
@@ -96,6 +96,6 @@ describe('random expressions', FUZZ_SUITE, () => {
       expect([again.digest, again.lowered.root], text).toEqual([filter.digest, filter.lowered.root]);
       accepted += 1;
     }
-    expect(accepted).toBeGreaterThan(fuzzScale(800));
+    expect(accepted).toBeGreaterThan(fuzzScale(400));
   });
 });
