@@ -11,11 +11,14 @@ import { clustersOf } from './broker/cluster.js';
 import type { RegisteredSchema } from './catalog/schema-folder.js';
 import type { IdentifiedSchema } from './codec/schema-source.js';
 import type { Config } from './config/config.js';
+import type { RegistrySettings } from './config/registry-url.js';
 import { PROCESS_CLOCK } from './core/clock.js';
 import { PageMemory } from './core/page-memory.js';
 import type { ColumnSetup } from './keeper/worker-view.js';
 import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
+import { SchemaRegistry } from './registry/schema-registry.js';
 import { checkSchemas } from './run/check-schemas.js';
+import { FetchedSchemas } from './run/fetched-schemas.js';
 import { probeTask } from './run/probe.js';
 import { Runner, type RunnerOptions } from './run/runner.js';
 import { TurnsAwaited } from './run/turns-awaited.js';
@@ -29,8 +32,10 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   /** How many tasks run at once. */
   readonly workers: number;
   readonly modules: WorkerModules;
-  /** The registry of writer schemas. */
+  /** The writer schemas of the folder. */
   readonly schemas: readonly (IdentifiedSchema & Pick<RegisteredSchema, 'file' | 'bytes'>)[];
+  /** Where to fetch other schemas. */
+  readonly registry?: RegistrySettings | undefined;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
   /** Where workers find columns. Without it they use none. */
@@ -43,6 +48,7 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
   readonly runner: Runner;
   readonly admission: Admission;
   readonly pool: Pool;
+  readonly fetched: FetchedSchemas | undefined;
   /** Stops the pool and disconnects from the brokers. Call `runner.drain` first to let scans finish their pages. */
   close(): Promise<void>;
 }
@@ -54,6 +60,8 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
 export async function startRuntime<Pool extends TaskPool>(options: RuntimeOptions<Pool>): Promise<Runtime<Pool>> {
   const { config, workers, modules, schemas, continuationKeys, columns, startPool, ...runnerOptions } = options;
   const brokers = clustersOf(config.brokers);
+  const registry = options.registry && new SchemaRegistry(options.registry, PROCESS_CLOCK);
+  const fetched = registry && new FetchedSchemas(registry, schemas, PROCESS_CLOCK);
   const turns = new TurnsAwaited();
   const admission = createAdmission({ ...config.admission, workers }, (waiting) => turns.note(waiting));
   const pageMemory = new PageMemory();
@@ -72,6 +80,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   v8.setFlagsFromString('--disallow-code-generation-from-strings');
   const pool = await startPool({ workers, setup, killAfterMs: config.slice.killAfterMs }, probeTask(PROCESS_CLOCK));
   const close = async (): Promise<void> => {
+    registry?.close();
     await pool.close();
     for (const cluster of brokers.values()) await cluster.close();
   };
@@ -84,6 +93,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const runner = new Runner({
     ...runnerOptions,
     brokers,
+    fetched,
     pageMemory,
     pool,
     admission,
@@ -92,5 +102,5 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     caps: config.limits,
     inlineBytesMax: config.admission.inlineBytesMax,
   });
-  return { runner, admission, pool, close };
+  return { runner, admission, pool, fetched, close };
 }

@@ -136,6 +136,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     workers,
     modules,
     schemas,
+    registry: config.schemas.registry,
     continuationKeys: continuationKeys(config, log),
     metrics,
     columns: keeper.setup,

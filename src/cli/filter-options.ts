@@ -109,7 +109,7 @@ export function filterOf(file: string | undefined, options: FilterArguments): Gi
 export function refuseWithoutFilter(options: FilterArguments): void {
   const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas } = options;
   const given = [dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas];
-  if ([...given, options.readerSchema].every((value) => value === undefined)) return;
+  if ([...given, options.readerSchema, options.schemaRegistry].every((value) => value === undefined)) return;
   refuse(
     'invalid_request',
     'Filter options such as --dialect and --codec need a filter. Give --where or a file, or leave them out.',

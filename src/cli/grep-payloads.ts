@@ -1,12 +1,14 @@
 /** Decodes single records for the messages and the `--json` of `winnow grep`, as its filter reads them. It judges none. */
 import { WinnowRecord } from '../client/record.js';
 import type { Decoded, PayloadDecoders } from '../codec/value.js';
+import { DEADLINE_MS_MAX } from '../core/limits.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../filter/ir.js';
 import { Reading } from '../filter/oracle/evaluate.js';
 import { rustRegexEngine } from '../filter/rust-regex.js';
 import { ScanCompiler } from '../scan/compile.js';
 import { sharedDecoders } from '../scan/payload-decoders.js';
 import { planFilterText } from '../scan/plan-filter.js';
+import type { FilterTextSpec, SchemaSpec } from '../scan/spec.js';
 import type { GivenFilter } from './filter-options.js';
 import type { Found } from './grep-search.js';
 import type { CompilingEngine, LocalMeans } from './local-engine.js';
@@ -17,10 +19,17 @@ export class Payloads {
   private readonly decoders: PayloadDecoders;
 
   /** Refuses an expression that doesn't compile. */
-  constructor({ regex, clock, payloadBytesMax }: CompilingEngine, given: GivenFilter, schemas: LocalMeans['schemas']) {
+  static async of(engine: CompilingEngine, given: GivenFilter, schemas: LocalMeans['schemas']): Promise<Payloads> {
+    const { regex, clock, payloadBytesMax, fetched } = engine;
     const compiler = new ScanCompiler(rustRegexEngine(regex), clock, false, undefined, schemas, payloadBytesMax);
-    const seen = compiler.shelf.seenBy([]);
-    this.filter = compiler.compileText(planFilterText(given, ''), seen).lowered;
+    const filter = planFilterText(given, '');
+    const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_MAX, signals: [] };
+    return new Payloads(compiler, filter, (await fetched?.complete([], [filter], patience)) ?? []);
+  }
+
+  private constructor(compiler: ScanCompiler, filter: FilterTextSpec, fetched: readonly SchemaSpec[]) {
+    const seen = compiler.shelf.seenBy(fetched);
+    this.filter = compiler.compileText(filter, seen).lowered;
     this.decoders = sharedDecoders(seen)(this.filter);
     this.limits = compiler.limits;
   }

@@ -13,7 +13,7 @@ import { loadModules } from '../pool/modules.js';
 import { ScanPool } from '../pool/scan-pool.js';
 import { NO_METRICS } from '../run/run-metrics.js';
 import type { Runner } from '../run/runner.js';
-import { type RuntimeOptions, startRuntime } from '../runtime.js';
+import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
 
 export interface LocalEngine {
   readonly runner: Runner;
@@ -23,7 +23,7 @@ export interface LocalEngine {
 }
 
 /** What a command needs to compile a filter as the workers do. */
-export interface CompilingEngine extends LocalEngine {
+export interface CompilingEngine extends LocalEngine, Pick<Runtime, 'fetched'> {
   readonly payloadBytesMax: number;
   readonly regex: WebAssembly.Module;
 }
@@ -34,8 +34,9 @@ export interface LocalMeans {
   readonly stores?: Readonly<Record<string, StoreRoot>>;
   /** Kafka clusters by name. */
   readonly brokers?: Readonly<Record<string, BrokerSettings>>;
-  /** The registry of writer schemas. */
+  /** The writer schemas of the folder. */
   readonly schemas?: RuntimeOptions['schemas'];
+  readonly registry?: RuntimeOptions['registry'];
   /** Worker threads; default 1. */
   readonly workers?: number;
 }
@@ -47,7 +48,7 @@ const LONG_SLICES = { recordsMax: 2 ** 20, bytesMax: 2 ** 26, timeMaxMs: 100 };
  * Starts the engine, calls `use`, and always stops the engine again. Throws a `Refusal` if a schema doesn't compile.
  */
 export async function withLocalEngine<T>(
-  { stores = {}, brokers = {}, schemas = [], workers = 1 }: LocalMeans,
+  { stores = {}, brokers = {}, schemas = [], registry, workers = 1 }: LocalMeans,
   use: (engine: CompilingEngine) => Promise<T>,
 ): Promise<T> {
   // This setting changes verdicts, so a command must be able to use the same value as a service.
@@ -67,6 +68,7 @@ export async function withLocalEngine<T>(
       workers,
       modules,
       schemas,
+      registry,
       continuationKeys: [randomBytes(32)],
       metrics: NO_METRICS,
       startPool: (options, probe) => ScanPool.start({ ...options, onRestart, onFault }, probe),
@@ -78,6 +80,7 @@ export async function withLocalEngine<T>(
         replyBytesMax: config.limits.max_reply_bytes,
         payloadBytesMax: config.payloadBytesMax,
         regex: modules.regex,
+        fetched: runtime.fetched,
       });
     } finally {
       await runtime.close();

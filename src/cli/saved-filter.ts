@@ -19,6 +19,8 @@ export function definitionOf(file: string | undefined, options: FilterArguments)
 
 /** Reads the schemas of `--schemas` in the form that a request carries. */
 export function sentSchemasOf(options: FilterArguments): SchemaInput[] {
+  if (options.schemaRegistry !== undefined)
+    refuse('invalid_request', 'A service uses its own setting schemas.registry_url. Leave out --schema-registry.');
   return schemasOf(options).map(({ id, source, file: name }): SchemaInput => {
     switch (source.kind) {
       case 'avro':

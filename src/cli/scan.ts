@@ -25,7 +25,7 @@ import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './scan-print.js
 import { ProgressLine } from './scan-progress.js';
 import { BUDGETS, EVERYTHING, readToTheEnd } from './scan-requests.js';
 import { readSpans } from './scan-spans.js';
-import { schemasOf } from './schemas-option.js';
+import { schemaMeansOf } from './schemas-option.js';
 import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from './segment-argument.js';
 import { compressionOf, headOfFile } from './segment-format.js';
 import { type UntilArgument, untilOf, untilOption } from './until-option.js';
@@ -85,7 +85,7 @@ export async function runScanCommand(
   const progress = new ProgressLine(process.stderr);
   const sink = new PageSink(limit, options.count === true ? undefined : printer, progress);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
-  const means = { ...sources, schemas: schemasOf(options) };
+  const means = { ...sources, ...schemaMeansOf(options) };
   await read(file, request, means, threads, sink).catch((thrown: unknown) =>
     broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
   );

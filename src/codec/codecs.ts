@@ -66,7 +66,7 @@ const TABLE = {
   json: { decode: decodeJson, KernelWalker: JsonKernelWalker },
   cbor: { decode: decodeCbor, KernelWalker: CborKernelWalker },
   avro: {
-    compilers: { avro: ({ schema }) => compileAvro(schema) },
+    compilers: { avro: ({ schema, references }) => compileAvro(schema, references) },
     describePath: describeAvroPath,
     decoder: avroDecoder,
     KernelWalker: AvroKernelWalker,
@@ -74,7 +74,7 @@ const TABLE = {
   protobuf: {
     compilers: {
       protobuf: ({ descriptorSet, messageType }) => compileProtobuf(descriptorSet, messageType),
-      proto_text: ({ text, messageType }) => compileProtoText(text, messageType),
+      proto_text: ({ text, messageType, references }) => compileProtoText(text, messageType, references),
     },
     describePath: describeProtobufPath,
     decoder: protobufDecoder,

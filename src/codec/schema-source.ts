@@ -4,11 +4,25 @@
  */
 import { bytesDigest } from '../core/digest.js';
 
-/** `proto_text` only comes from the registry: requests bring descriptor sets. */
+/** A schema that another one uses: an Avro type, or a `.proto` file under the name by which it is imported. */
+export interface SchemaReference {
+  readonly name: string;
+  readonly text: string;
+}
+
+/**
+ * Requests bring descriptor sets, never `proto_text`. Only a schema registry gives `references`, each after those that it
+ * uses, and an empty `messageType`, which means the file's first message.
+ */
 export type SchemaSource =
-  | { readonly kind: 'avro'; readonly schema: string }
+  | { readonly kind: 'avro'; readonly schema: string; readonly references?: readonly SchemaReference[] }
   | { readonly kind: 'protobuf'; readonly descriptorSet: Uint8Array; readonly messageType: string }
-  | { readonly kind: 'proto_text'; readonly text: string; readonly messageType: string };
+  | {
+      readonly kind: 'proto_text';
+      readonly text: string;
+      readonly messageType: string;
+      readonly references?: readonly SchemaReference[];
+    };
 
 /** A schema under the id that records carry in `agdx.sid` (u32). */
 export interface IdentifiedSchema {
@@ -19,12 +33,14 @@ export interface IdentifiedSchema {
 }
 
 /**
- * Returns the SHA-256 of a schema's kind, message name and bytes, in lower-case hex. A leading dot in the name makes no
- * difference.
+ * Returns the SHA-256 of a schema's kind, message name, references and bytes, in lower-case hex. A leading dot in the
+ * name makes no difference.
  */
 export function schemaHash(source: SchemaSource): string {
   const messageType = source.kind === 'avro' ? '' : source.messageType.replace(/^\./, '');
-  const texts = [source.kind, messageType].map((text) => Buffer.from(`${text}\0`, 'utf8'));
+  const references = source.kind === 'protobuf' ? [] : (source.references ?? []);
+  const used = references.map(({ name, text }) => JSON.stringify([name, text]));
+  const texts = [source.kind, messageType, ...used].map((text) => Buffer.from(`${text}\0`, 'utf8'));
   return bytesDigest('winnow.writer-schema', [...texts, schemaBytes(source)]);
 }
 

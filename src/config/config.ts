@@ -4,6 +4,7 @@ import type { StoreRoot } from '../core/store-root.js';
 import type { BrokerSettings } from './broker-url.js';
 import { JWT_ALGORITHMS, LOG_LEVELS } from './keys.js';
 import type { ApiKey, GrantPattern } from './grant.js';
+import type { RegistrySettings } from './registry-url.js';
 
 /** The effective configuration: bytes and milliseconds as numbers, deeply frozen. See `config/default.toml`. */
 export interface Config {
@@ -63,7 +64,7 @@ export interface Config {
     readonly forbidden: readonly GrantPattern[];
   };
   /** The folder of the schema registry, or empty for none. */
-  readonly schemas: { readonly folder: string };
+  readonly schemas: { readonly folder: string; readonly registry?: RegistrySettings };
   /**
    * The catalog is in a SQLite `file` or at a PostgreSQL `url`. If both are empty, there is no catalog. A limit of 0
    * means unlimited.

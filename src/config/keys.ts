@@ -154,6 +154,14 @@ export const CONFIG_KEYS = [
   row('columns', 'folder_max', 'bytes', '1 GiB', 'size of the columns in the folder', 16 * KIB, 64 * GIB),
   row('columns', 'forbidden_topics', 'topics', [], 'STREAM/TOPIC patterns that never get columns'),
   row('schemas', 'folder', 'folder', '', 'absolute folder of the writer schemas that filters refer to; empty for none'),
+  row(
+    'schemas',
+    'registry_url',
+    'secret',
+    '',
+    'URL of a schema registry, which may have USER:PASSWORD@; empty for none',
+  ),
+  row('schemas', 'registry_token', 'secret', '', 'bearer token for the schema registry'),
   row('catalog', 'file', 'file', '', 'absolute path of the embedded catalog; empty for none'),
   row('catalog', 'url', 'secret', '', 'postgres:// URL of a catalog that replicas share, instead of a file'),
   row(

@@ -13,6 +13,7 @@ import { Refusal } from '../core/error-codes.js';
 import type { Problem } from '../core/error-codes.js';
 import { isLoopback } from '../core/loopback.js';
 import type { StoreRoot } from '../core/store-root.js';
+import { readRegistry } from './registry-url.js';
 import { type BrokerSettings, readBrokerUrl } from './broker-url.js';
 import type { Config } from './config.js';
 import {
@@ -71,9 +72,10 @@ export function loadConfig(text: string, env: Readonly<Record<string, string | u
   const roots = readStores(given.stores, faults);
   const brokers = readBrokers(given.brokers, faults);
   const auth = readAuth(values, faults);
+  const schemas = readSchemas(values, faults);
   checkCatalog(values, faults);
   if (faults.length > 0) throw new Refusal(problem(faults));
-  return freeze(values, roots, brokers, auth);
+  return freeze(values, roots, brokers, auth, schemas);
 }
 
 function problem(faults: readonly string[]): Problem {
@@ -178,6 +180,16 @@ function readJwt(values: ReadonlyMap<string, Scalar>, faults: string[]): Config[
   return { algorithm, key, issuer: text('issuer'), audience: text('audience'), clockToleranceMs };
 }
 
+function readSchemas(values: ReadonlyMap<string, Scalar>, faults: string[]): Config['schemas'] {
+  const text = (key: string): string => String(values.get(`schemas.${key}`) ?? '');
+  const folder = text('folder');
+  const registry = readRegistry(text('registry_url'), text('registry_token'));
+  if (registry === undefined) return { folder };
+  if (!('fault' in registry)) return { folder, registry: Object.freeze(registry) };
+  faults.push(`schemas.registry_url: ${registry.fault}`);
+  return { folder };
+}
+
 /** Allows at most one of `file` and `url`. Messages never repeat the URL, which may contain a password. */
 function checkCatalog(values: ReadonlyMap<string, Scalar>, faults: string[]): void {
   const url = values.get('catalog.url');
@@ -221,6 +233,7 @@ function freeze(
   stores: Config['stores'],
   brokers: Config['brokers'],
   auth: Config['auth'],
+  schemas: Config['schemas'],
 ): Config {
   const number = (name: string): number => values.get(name) as number;
   const keys = values.get('continuation.keys') as readonly string[];
@@ -276,7 +289,7 @@ function freeze(
       folderBytesMax: number('columns.folder_max'),
       forbidden: Object.freeze(forbiddenTopics.map((text) => readPattern(text)!)),
     }),
-    schemas: Object.freeze({ folder: values.get('schemas.folder') as string }),
+    schemas: Object.freeze(schemas),
     catalog: Object.freeze({
       file: values.get('catalog.file') as string,
       url: values.get('catalog.url') as string,

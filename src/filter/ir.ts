@@ -170,6 +170,8 @@ export interface LoweredFilter {
   readonly schemaRefs: readonly number[];
   /** The id of the Avro schema through which the filter sees every payload. */
   readonly readerSchema?: number;
+  /** True if one of its writer schemas comes from a schema registry. */
+  readonly usesRegistry?: boolean;
   /** The largest payload in bytes that the filter reads, even if the caller allows more. */
   readonly payloadBytesMax: number;
   /** The deepest payload nesting that the filter reads, unless the caller sets its own limit. */

@@ -16,18 +16,16 @@ import type { Definition } from '../catalog/catalog.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits.js';
-import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/service-limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import { type DefineRequest, planDefine, planTest, planValidate } from '../scan/plan-filter.js';
 import { planDiff, planPreview } from '../scan/plan-preview.js';
 import { partitionName } from '../scan/plan-partition.js';
 import { namesPartition, plannedStarts, planScan, type ScanPlan } from '../scan/plan.js';
-import type { Budgets } from '../scan/spec.js';
+import type { Budgets, FilterTextSpec } from '../scan/spec.js';
 import type {
   DefinedFilter,
   DefineTask,
   DiffFound,
-  InlineBytes,
   ListTask,
   PreviewFound,
   SliceBounds,
@@ -41,6 +39,7 @@ import type { ScanRequest } from '../wire/scan-request.js';
 import { openBrokerLog } from './broker-log.js';
 import { schemaCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
+import type { FetchedSchemas } from './fetched-schemas.js';
 import { type GateAsk, enterGate, refuseAtGate, refuseClientGone } from './gate-wait.js';
 import type { ScanSlot, ScanOrder, Asker, PreparedScan } from './order.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
@@ -49,7 +48,7 @@ import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { SentIdentities } from './sent-identities.js';
 import type { ScanSink } from './sink.js';
-import { type ScanMeans, type ScanSignals, sharedCopyOf } from './slice-driver.js';
+import { inSharedMemory, type ScanMeans, type ScanSignals } from './slice-driver.js';
 import { TopicPartitions } from './topic-partitions.js';
 import { runWatch, type WatchTaskOf } from './watch-run.js';
 
@@ -66,6 +65,8 @@ export interface RunnerOptions extends Pick<ScanMeans, 'pageMemory' | 'onSlice'>
   readonly brokers?: ReadonlyMap<string, Cluster>;
   /** Resolves groups and revisions. Absent without a catalog; they are then refused. */
   readonly policies?: Policies;
+  /** Absent without a schema registry. */
+  readonly fetched?: FetchedSchemas | undefined;
   /** Detects an overloaded event loop. If absent, no load is shed. */
   readonly loopDelay?: LoopDelayGuard;
 }
@@ -205,7 +206,7 @@ export class Runner {
   async diff(request: DiffRequest, asker: Asker, gone: AbortSignal): Promise<DiffReply> {
     this.shed();
     const { scan, other } = planDiff(request, { ...asker, caps: this.options.caps });
-    return this.watch<DiffFound, DiffReply>(this.place(scan, asker.shard, gone), gone, (slice, found) => {
+    return this.watch<DiffFound, DiffReply>(this.place(scan, asker.shard, gone, other), gone, (slice, found) => {
       return { kind: 'diff', slice, other, found };
     });
   }
@@ -243,16 +244,24 @@ export class Runner {
     return this.partitions.list(order, endsAtMs, (task) => this.onTurn(task, slot.shard, endsAtMs, gone));
   }
 
-  /** Reserves a plan's inline bytes and puts them in shared memory. */
-  private async place(plan: ScanPlan, shard: string, gone: AbortSignal): Promise<PreparedScan> {
+  /** Fetches a plan's schemas and those of `more`, reserves its inline bytes and puts them in shared memory. */
+  private async place(
+    plan: ScanPlan,
+    shard: string,
+    gone: AbortSignal,
+    ...more: FilterTextSpec[]
+  ): Promise<PreparedScan> {
+    const { spec, deadlineAtMs } = plan;
+    const patience = { deadlineAtMs, signals: [gone, this.stopped] };
+    const schemas = await this.options.fetched?.complete(spec.schemas, [...spec.filters, ...more], patience);
     const bytes = plan.inline.reduce((sum, view) => sum + view.byteLength, 0);
-    const inlineHold = await this.holdInline(bytes, shard, plan.deadlineAtMs, gone);
+    const inlineHold = await this.holdInline(bytes, shard, deadlineAtMs, gone);
     this.scans += 1;
     const planned = {
-      spec: plan.spec,
+      spec: schemas === undefined ? spec : { ...spec, schemas },
       scanKey: String(this.scans),
       inline: inSharedMemory(plan.inline, bytes),
-      deadlineAtMs: plan.deadlineAtMs,
+      deadlineAtMs,
       bounds: this.options.bounds,
       shard,
     };
@@ -344,7 +353,9 @@ export class Runner {
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
     const hold = await this.takeHold(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
     try {
-      return await this.onTurn<T>(task, shard, deadlineAtMs, signal);
+      const patience = { deadlineAtMs, signals: [signal, this.stopped] };
+      const schemas = (await this.options.fetched?.complete(task.schemas, [task.filter], patience)) ?? task.schemas;
+      return await this.onTurn<T>({ ...task, schemas }, shard, deadlineAtMs, signal);
     } finally {
       hold.release(clock.nowMs());
     }
@@ -381,18 +392,4 @@ export class Runner {
     if ('problem' in reply) refuse(reply.problem.code, reply.problem.detail, reply.problem);
     return reply.ok;
   }
-}
-
-/**
- * Makes a plan's inline segments, `bytes` in total, visible to all workers. They stay in the request body if it is in
- * shared memory and consists mostly of them. Otherwise they are copied once.
- */
-function inSharedMemory(views: readonly Uint8Array[], bytes: number): InlineBytes[] {
-  return views.map((view) => {
-    const { buffer } = view;
-    if (buffer instanceof SharedArrayBuffer && bytes >= buffer.byteLength * SHARED_BODY_SEGMENTS_SHARE_MIN) {
-      return new Uint8Array(buffer, view.byteOffset, view.byteLength);
-    }
-    return sharedCopyOf(view);
-  });
 }

@@ -13,6 +13,7 @@ import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import type { Problem } from '../core/error-codes.js';
 import type { PageMemory } from '../core/page-memory.js';
+import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/service-limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import type { ScanSpec } from '../scan/spec.js';
 import {
@@ -146,4 +147,18 @@ export function sharedCopyOf(bytes: Uint8Array): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(bytes.byteLength);
   copyBytes(bytes, new Uint8Array(memory), 0);
   return memory;
+}
+
+/**
+ * Makes a plan's inline segments, `bytes` in total, visible to all workers. They stay in the request body if it is in
+ * shared memory and consists mostly of them. Otherwise they are copied once.
+ */
+export function inSharedMemory(views: readonly Uint8Array[], bytes: number): InlineBytes[] {
+  return views.map((view) => {
+    const { buffer } = view;
+    if (buffer instanceof SharedArrayBuffer && bytes >= buffer.byteLength * SHARED_BODY_SEGMENTS_SHARE_MIN) {
+      return new Uint8Array(buffer, view.byteOffset, view.byteLength);
+    }
+    return sharedCopyOf(view);
+  });
 }

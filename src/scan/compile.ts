@@ -147,6 +147,9 @@ export class ScanCompiler {
       throw thrown;
     }
     checkDigest(filter, compiled);
+    if (compiled.lowered.schemaRefs.some((id) => schemas.fetched.has(id))) {
+      compiled = { ...compiled, lowered: { ...compiled.lowered, usesRegistry: true } };
+    }
     return ofSchemas.length === 0 ? compiled : { ...compiled, warnings: [...compiled.warnings, ...ofSchemas] };
   }
 

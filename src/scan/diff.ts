@@ -91,14 +91,14 @@ class DiffProgram extends WatchedProgram {
     const { found } = this;
     const ofA = this.a.evaluate(this.record, this.limits);
     const ofB = this.b.evaluate(this.record, this.limits);
-    const stopsA = stopsAt(ofA, this.a.filter.faultPolicy);
-    const stopsB = stopsAt(ofB, this.b.filter.faultPolicy);
+    const stopsA = stopsAt(ofA, this.a.filter);
+    const stopsB = stopsAt(ofB, this.b.filter);
     if (stopsA || stopsB) {
       found.stoppedBy = stopsA && stopsB ? 'both' : stopsA ? 'a' : 'b';
       return outcome(FAULT, reasonOf(stopsA ? ofA : ofB));
     }
-    const inA = isDelivered(ofA, this.a.filter.faultPolicy);
-    const inB = isDelivered(ofB, this.b.filter.faultPolicy);
+    const inA = isDelivered(ofA, this.a.filter);
+    const inB = isDelivered(ofB, this.b.filter);
     const part = found.parts[inA ? (inB ? 'both' : 'only_a') : inB ? 'only_b' : 'neither'];
     const { offset, frameStart, frameEnd } = this.cursor.frame;
     part.count += 1;

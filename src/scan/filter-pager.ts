@@ -12,21 +12,14 @@
  * - The offsets and the token in a `FilterChange` belong to the last closed page.
  */
 import { identityOfStamp, identityOfTopic } from '../core/log-identity.js';
-import {
-  isDataFault,
-  type Outcome,
-  type Reason,
-  REASON_NAMES,
-  reasonOf,
-  SELECTED,
-  verdictOf,
-} from '../core/verdict.js';
+import { type Outcome, type Reason, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import type { EvaluationLimits } from '../filter/ir.js';
 import type { FrameFormat } from '../segment/formats.js';
 import type { Frame } from '../segment/frame.js';
 import { type ContinuationBinding, writeContinuation, type ContinuationHint } from '../wire/continuation.js';
 import type { StopName } from '../core/stop-names.js';
 import type { PageFault } from '../wire/page.js';
+import { policyFor } from './fault-policy.js';
 import type { ScanBudgets } from './budgets.js';
 import type { CompiledFilterEntry } from './compile.js';
 import { addTo } from './counters.js';
@@ -126,8 +119,7 @@ export class FilterPager {
       return;
     }
     const reason = reasonOf(outcome);
-    // A reason other than a data fault only gets here if its record policy is `pass`.
-    const policy = isDataFault(reason) ? this.entry.lowered.faultPolicy : 'pass';
+    const policy = policyFor(this.entry.lowered, reason);
     if (policy === 'stop') {
       this.countFault(REASON_NAMES[reason]);
       const detail = this.context.faultDetail(this.entry.lowered, bytes, frame);

@@ -9,7 +9,8 @@ import { TRUTH_NAMES } from '../core/truth.js';
 import { NO_REASON, type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../core/verdict.js';
 import { type EvaluatedRecord, Evaluator, type Reading } from '../filter/oracle/evaluate.js';
 import { explain, type ExplainedNode } from '../filter/advice/explain.js';
-import type { EvaluationLimits } from '../filter/ir.js';
+import type { FilterWarning } from '../filter/dialect/compiled-filter.js';
+import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../filter/ir.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../wire/filter-request.js';
 import { optionsOf, type ScanCompiler } from './compile.js';
 import { sharedDecoders } from './payload-decoders.js';
@@ -18,7 +19,7 @@ import { readTestRecord } from './test-record.js';
 
 /** Describes a filter and its cost. Throws a `Refusal` if it doesn't compile. */
 export function validateFilter(compiler: ScanCompiler, task: ValidateTask): ValidateReply {
-  const { digest, canonical, warnings, summary } = compiler.compileText(
+  const { digest, canonical, warnings, summary, lowered } = compiler.compileText(
     task.filter,
     compiler.shelf.seenBy(task.schemas),
     true,
@@ -32,8 +33,19 @@ export function validateFilter(compiler: ScanCompiler, task: ValidateTask): Vali
     paths: [...summary.paths],
     header_keys: [...summary.headerKeys],
     cost: { class: costClass, score, indexable },
-    warnings: [...warnings],
+    warnings: [...warnings, ...stricterRules(lowered)],
   };
+}
+
+/** Warns if the filter can't read what the usual producers of its payloads write. */
+function stricterRules({ isLenient, codec, usesRegistry, root }: LoweredFilter): FilterWarning[] {
+  if (isLenient === true || !readsPayload(root) || (codec !== 'cbor' && usesRegistry !== true)) return [];
+  const rule =
+    codec === 'cbor'
+      ? 'CBOR with indefinite lengths (as Jackson writes objects), tags or integer keys is malformed'
+      : "a record that names its schema only in the registry's prefix is foreign";
+  const hint = `Under the stricter rules of laser, ${rule}. Use cel or iii to read such records.`;
+  return [{ pointer: '/codec', reason: 'stricter_rules', hint }];
 }
 
 /** Returns the form in which a filter is saved. Throws a `Refusal` if it doesn't compile or a schema is missing. */

@@ -6,8 +6,10 @@
  * text until a worker compiles it.
  */
 import { refuse } from '../core/error-codes.js';
+import { SCHEMA_ID_MAX } from '../core/header-value.js';
 import { FILTER_TEXT_BYTES_MAX } from '../core/limits.js';
 import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
+import { schemaIdsOf } from '../filter/ir.js';
 import type { TestRequest, ValidateRequest } from '../wire/filter-request.js';
 import type { FilterEntryInput } from '../wire/scan-request.js';
 import { type BesideMembers, besideMembers, planBeside } from './plan-beside.js';
@@ -91,4 +93,16 @@ export function planTest(request: TestRequest): TestTask {
     record: request.record,
     ...(request.limits === undefined ? {} : { limits: request.limits }),
   };
+}
+
+/** Returns the schema ids that a filter names, without compiling it. A mistake in it is left for the worker to find. */
+export function namedSchemaIds({ beside, text }: FilterTextSpec): readonly number[] {
+  if (beside !== undefined) return schemaIdsOf(beside);
+  if (!text.includes('"schema_refs"')) return [];
+  try {
+    const ids: unknown = JSON.parse(text).schema_refs;
+    return Array.isArray(ids) ? ids.filter((id) => Number.isInteger(id) && id >= 0 && id <= SCHEMA_ID_MAX) : [];
+  } catch {
+    return [];
+  }
 }

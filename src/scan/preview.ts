@@ -8,13 +8,14 @@
  * - At most `maxRecords` records are kept at a time, each with at most `PREVIEW_TEXT_BYTES` of its payload.
  */
 import { PREVIEW_TEXT_BYTES } from '../core/service-limits.js';
-import { FAULT, isDataFault, type Outcome, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
+import { FAULT, type Outcome, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
 import { Evaluator } from '../filter/oracle/evaluate.js';
 import { Funnel, type FunnelNode } from '../filter/advice/funnel.js';
-import type { EvaluationLimits, FaultPolicy } from '../filter/ir.js';
+import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
 import type { Program } from '../filter/engine/program.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import type { FunnelNodeReply, PreviewRecord, PreviewReply } from '../wire/preview.js';
+import { policyFor } from './fault-policy.js';
 import type { CompiledFilterEntry, CompiledScan } from './compile.js';
 import { explanationOf, verdictMembers } from './filter-tasks.js';
 import { sharedDecoders } from './payload-decoders.js';
@@ -148,11 +149,11 @@ class PreviewProgram extends WatchedProgram {
 
   evaluate(): Outcome {
     const outcome = this.funnel.judge(this.record, this.limits);
-    const { faultPolicy } = this.evaluator.filter;
+    const { filter } = this.evaluator;
     // A record that stops the pass isn't counted.
-    if (!stopsAt(outcome, faultPolicy)) this.funnel.count(this.cursor.frame.offset);
+    if (!stopsAt(outcome, filter)) this.funnel.count(this.cursor.frame.offset);
     this.unseen = stillUnseen(this.unseen, this.evaluator, this.record, this.limits);
-    this.keep(classOf(outcome, faultPolicy), outcome);
+    this.keep(classOf(outcome, filter), outcome);
     return outcome;
   }
 
@@ -180,19 +181,18 @@ class PreviewProgram extends WatchedProgram {
 }
 
 /** True if the fault policy ends the pass before the record. */
-export function stopsAt(outcome: Outcome, policy: FaultPolicy): boolean {
-  return verdictOf(outcome) === FAULT && isDataFault(reasonOf(outcome)) && policy === 'stop';
+export function stopsAt(outcome: Outcome, filter: LoweredFilter): boolean {
+  return verdictOf(outcome) === FAULT && policyFor(filter, reasonOf(outcome)) === 'stop';
 }
 
 /** True if the record is delivered: selected, or unevaluated under a `pass` policy. */
-export function isDelivered(outcome: Outcome, policy: FaultPolicy): boolean {
+export function isDelivered(outcome: Outcome, filter: LoweredFilter): boolean {
   if (verdictOf(outcome) !== FAULT) return verdictOf(outcome) === SELECTED;
-  // A reason other than a data fault only gets here if its record policy is `pass`.
-  return !isDataFault(reasonOf(outcome)) || policy === 'pass';
+  return policyFor(filter, reasonOf(outcome)) === 'pass';
 }
 
-function classOf(outcome: Outcome, policy: FaultPolicy): number {
-  if (verdictOf(outcome) === FAULT) return isDelivered(outcome, policy) ? CLASS_UNEVALUATED : CLASS_FAULT;
+function classOf(outcome: Outcome, filter: LoweredFilter): number {
+  if (verdictOf(outcome) === FAULT) return isDelivered(outcome, filter) ? CLASS_UNEVALUATED : CLASS_FAULT;
   return verdictOf(outcome) === SELECTED ? CLASS_SELECTED : CLASS_REJECTED;
 }
 

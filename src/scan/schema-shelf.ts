@@ -41,6 +41,8 @@ export class ShelvedSchema implements KnownSchema {
 export interface SeenSchemas {
   /** The schema with an id, or undefined. */
   find(id: number): ShelvedSchema | undefined;
+  /** The ids whose schemas come from a schema registry. */
+  readonly fetched: ReadonlySet<number>;
   /** Equal for requests of one worker that see the same schemas. */
   readonly key: string;
 }
@@ -63,7 +65,8 @@ export class SchemaShelf {
    */
   seenBy(specs: readonly SchemaSpec[]): SeenSchemas {
     const own = new Map<number, ShelvedSchema>();
-    specs.forEach(({ id, source, bytes }, index) => {
+    specs.forEach((spec, index) => {
+      const { id, source } = spec;
       const field = `/schemas/${index}`;
       const hash = schemaHash(source);
       const registered = this.registered.get(id);
@@ -76,14 +79,14 @@ export class SchemaShelf {
       }
       own.set(
         id,
-        registered === undefined
-          ? this.compile(hash, source, bytes, `${field}/source`)
-          : this.compileRegistered(registered),
+        registered === undefined ? this.compile(hash, spec, `${field}/source`) : this.compileRegistered(registered),
       );
     });
+    const fetched = new Set(specs.filter(({ isFetched }) => isFetched).map(({ id }) => id));
     return {
+      fetched,
       find: (id) => own.get(id) ?? this.find(id),
-      key: JSON.stringify([...own].map(([id, { hash }]) => [id, hash])),
+      key: JSON.stringify([...own].map(([id, { hash }]) => [id, hash, fetched.has(id)])),
     };
   }
 
@@ -103,7 +106,7 @@ export class SchemaShelf {
     return (registered.compiled ??= new ShelvedSchema(registered.hash, compileSchema(registered.source)));
   }
 
-  private compile(hash: string, source: SchemaSource, bytes: number, field: string): ShelvedSchema {
+  private compile(hash: string, { id, source, bytes, isFetched }: SchemaSpec, field: string): ShelvedSchema {
     const known = this.brought.get(hash);
     if (known !== undefined) return known;
     try {
@@ -111,8 +114,11 @@ export class SchemaShelf {
       this.brought.set(hash, compiled, bytes);
       return compiled;
     } catch (thrown) {
-      if (thrown instanceof Refusal) throw new Refusal(inRequest(thrown.problem, source, field));
-      throw thrown;
+      if (!(thrown instanceof Refusal)) throw thrown;
+      if (isFetched !== true) throw new Refusal(inRequest(thrown.problem, source, field));
+      // Further lines quote the schema.
+      const [mistake] = thrown.problem.detail.split('\n');
+      return refuse('invalid_request', `Schema ${id} of the schema registry can't be used. ${mistake}`, { given: id });
     }
   }
 }

@@ -64,6 +64,8 @@ export interface SchemaSpec {
   readonly source: SchemaSource;
   /** The size of the source in bytes, as counted against the limit. */
   readonly bytes: number;
+  /** True if it comes from a schema registry instead. */
+  readonly isFetched?: boolean;
 }
 
 export interface SegmentSpec {

@@ -32,7 +32,10 @@ import {
 } from './slots';
 import { endCell, endContainer, onTape, openPart, openTape, putMemberKey } from './tape-cells';
 
-/** A level has a container's remaining entries, head byte and cell. One is outside the value, and 128 can be inside. */
+/**
+ * A level has a container's remaining entries, major type, additional information and cell. One is outside the value,
+ * and 128 can be inside.
+ */
 const LEVELS: usize = memory.data(129 * 12, 4);
 const LEVEL_BYTES: usize = 12;
 
@@ -79,7 +82,7 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
   let cell = first;
   while (left != 0 && cell != cells) {
     left--;
-    const parent = load<u32>(level, 4) & 0xe0;
+    const parent = <u32>load<u8>(level, 4);
     if (isLenient && parent == MAP && !isPlainKey(p)) {
       const key = p;
       p = pastOddKey(key, END);
@@ -101,7 +104,8 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
       putKind(cell, major == MAP ? SLOT_OBJECT : SLOT_ARRAY);
       store<i32>(level, left);
       level += LEVEL_BYTES;
-      store<u32>(level, head, 4);
+      store<u8>(level, major, 4);
+      if (isLenient) store<u8>(level, head & 31, 5);
       store<i32>(level, onTape(cell), 8);
       if (isLenient && (head & 31) == INDEFINITE) {
         left = major == BYTES ? 0 : -1;
@@ -123,7 +127,7 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
     }
     endCell(cell++);
     while (left <= 0 && level != LEVELS) {
-      if (isLenient && (load<u32>(level, 4) & 31) == INDEFINITE) {
+      if (isLenient && load<u8>(level, 5) == INDEFINITE) {
         if (load<u8>(p) != BREAK) {
           if (left < 0) break;
           left = <i32>argumentAt(p);

@@ -16,6 +16,7 @@ import { pointerToken } from '../../core/json-pointer.js';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits.js';
 import type { ProblemExtras } from '../../core/text-place.js';
+import type { SchemaReference } from '../schema-source.js';
 import type { Aliased, AvroEnum, AvroField, AvroFixed, AvroNamed, AvroPrimitive, AvroRecord } from './types.js';
 import { type AvroSchema, type AvroType, type AvroUnion, PRIMITIVES } from './types.js';
 
@@ -25,7 +26,7 @@ export type * from './types.js';
  * Compiles a schema, or throws a `Refusal` with `invalid_request`. Its `field` is the JSON pointer of the error and
  * `position` is the byte position. `limit` and `given` are set if a limit was exceeded.
  */
-export function compileAvro(text: string): AvroSchema {
+export function compileAvro(text: string, references: readonly SchemaReference[] = []): AvroSchema {
   const bytes = Buffer.byteLength(text, 'utf8');
   if (bytes > SCHEMA_BYTES_MAX) {
     refuse(
@@ -38,8 +39,14 @@ export function compileAvro(text: string): AvroSchema {
       },
     );
   }
+  const named = new Map<string, AvroNamed>();
+  // Two references may name types of the same schema.
+  for (const used of new Set(references.map((reference) => reference.text))) {
+    const document = readJson(used);
+    new SchemaReader(document, named).read(document.root);
+  }
   const document = readJson(text);
-  return { family: 'avro', root: new SchemaReader(document).read(document.root) };
+  return { family: 'avro', root: new SchemaReader(document, named).read(document.root) };
 }
 
 const NAME = /^[A-Za-z_][A-Za-z0-9_-]*$/;
@@ -60,9 +67,10 @@ interface Around {
 class SchemaReader {
   private readonly document: JsonDocument;
   private readonly primitives = new Map<string, AvroPrimitive>(PRIMITIVES.map((kind) => [kind, { kind }]));
-  private readonly named = new Map<string, AvroNamed>();
+  private readonly named: Map<string, AvroNamed>;
 
-  constructor(document: JsonDocument) {
+  constructor(document: JsonDocument, named: Map<string, AvroNamed>) {
+    this.named = named;
     this.document = document;
   }
 

@@ -18,11 +18,12 @@ import { BIGNUM, bignumOf, DECIMAL, isReference, NEGATIVE_BIGNUM, numberOf } fro
 /** Decodes the payload. Reasons: `too_large` before all others, then whichever of `too_deep`, `malformed` comes first. */
 export function decodeCbor(payload: Uint8Array, limits: DecoderLimits): Decoded {
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
+  const reader = new Reader(payload, limits);
   try {
-    return { ok: true, value: new Reader(payload, limits).readWhole() };
+    return { ok: true, value: reader.readWhole() };
   } catch (thrown) {
-    if (thrown instanceof PayloadFault) return { ok: false, reason: thrown.reason };
-    throw thrown;
+    if (!(thrown instanceof PayloadFault)) throw thrown;
+    return { ok: false, reason: thrown.reason, detail: `byte ${reader.headAt + 1}: ${thrown.message}` };
   }
 }
 
@@ -58,6 +59,8 @@ class Reader {
   readonly #isLenient: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
+  /** Where the last head is, or should be. */
+  headAt = 0;
 
   constructor(payload: Uint8Array, { maxDepth, isLenient = false }: DecoderLimits) {
     this.#payload = payload;
@@ -68,18 +71,19 @@ class Reader {
 
   readWhole(): Value {
     const value = this.#item(0);
+    this.headAt = this.#at;
     if (this.#at !== this.#payload.length) throw malformed('bytes after the item');
     return value;
   }
 
   #item(depth: number): Value {
-    if (depth > this.#maxDepth) throw new PayloadFault(TOO_DEEP, `depth ${depth}`);
+    if (depth > this.#maxDepth) throw new PayloadFault(TOO_DEEP, `nested deeper than ${this.#maxDepth} levels`);
     this.#heap.addValues();
     let head = this.#head();
     for (; head >> 5 === TAG; head = this.#head()) {
-      this.#allow('a tag');
       const tag = this.#argument(head & 31);
-      if (isReference(tag)) throw malformed(`tag ${tag} refers to data elsewhere`);
+      if (isReference(tag)) throw malformed(`tag ${tag} refers to data elsewhere, which is not supported`);
+      this.#allow('a tag');
       if (tag === DECIMAL) return this.#decimal();
       if (tag === BIGNUM || tag === NEGATIVE_BIGNUM) {
         const value = this.#bignum(tag);
@@ -122,10 +126,11 @@ class Reader {
 
   /** Fails under the strict rules, which don't allow `what`. */
   #allow(what: string): void {
-    if (!this.#isLenient) throw malformed(what);
+    if (!this.#isLenient) throw malformed(`${what}, which the stricter rules of laser do not allow; try cel or iii`);
   }
 
   #head(): number {
+    this.headAt = this.#at;
     return this.#view.getUint8(this.#skip(1));
   }
 
@@ -155,7 +160,8 @@ class Reader {
     this.#heap.addValues();
     const head = this.#head();
     if (head >> 5 === TEXT) return this.#text(head & 31);
-    this.#allow('a key that is not text');
+    if (head >> 5 > NEGATIVE) throw malformed('a key that is neither text nor an integer');
+    this.#allow('an integer key');
     return String(this.#integer(head));
   }
 
@@ -219,7 +225,7 @@ class Reader {
   #count(info: number, bytesEach: number): number {
     const count = this.#argument(info);
     if (count * BigInt(bytesEach) > BigInt(this.#payload.length - this.#at))
-      throw malformed('more than the bytes left');
+      throw malformed('a length that exceeds the bytes left');
     return Number(count);
   }
 
@@ -236,7 +242,7 @@ class Reader {
       case 27:
         return this.#view.getBigUint64(this.#skip(8));
       default:
-        throw malformed('indefinite or reserved');
+        throw malformed('a head that is not valid here');
     }
   }
 
@@ -258,14 +264,14 @@ class Reader {
       case 27:
         return this.#float(this.#view.getFloat64(this.#skip(8)));
       default:
-        throw malformed('simple value');
+        throw malformed('an unknown simple value, or a break out of place');
     }
   }
 
   /** Skips `length` bytes and returns where they start. Fails if fewer are left. */
   #skip(length: number): number {
     const start = this.#at;
-    if (length > this.#payload.length - start) throw malformed('cut short');
+    if (length > this.#payload.length - start) throw malformed('the payload ends too early');
     this.#at = start + length;
     return start;
   }

@@ -2,13 +2,14 @@
  * Compiles the text of one `.proto` file (proto2, proto3 or editions) into the same schema as its descriptor set.
  *
  * The library only parses. Names are linked and checked by the same code as for descriptor sets. The file may import
- * only the well-known types in google/protobuf, which are built in. The parser has limits of its own; for example, like
- * other compilers it refuses a message nested in more than 32 others.
+ * only its references and the well-known types in google/protobuf, which are built in. The parser has limits of its own;
+ * for example, like other compilers it refuses a message nested in more than 32 others.
  */
 import type { FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 import type protobuf from 'protobufjs';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_BYTES_MAX } from '../../core/limits.js';
+import type { SchemaReference } from '../schema-source.js';
 import {
   type DeclaredEnum,
   type DeclaredField,
@@ -51,30 +52,43 @@ function wellKnownFile(path: string): FileDescriptorProto | undefined {
  * with `invalid_request`, naming the line of a syntax error or bad import, or the message and field that can't be
  * linked.
  */
-export function compileProtoText(text: string, messageType: string): ProtobufSchema {
+export function compileProtoText(
+  text: string,
+  messageType: string,
+  references: readonly SchemaReference[] = [],
+): ProtobufSchema {
   const bytes = Buffer.byteLength(text, 'utf8');
   if (bytes > SCHEMA_BYTES_MAX) {
     const detail = `The .proto file has ${bytes} bytes, but the limit is ${SCHEMA_BYTES_MAX}. Remove comments or unused messages.`;
     refuse('invalid_request', detail, { limit: SCHEMA_BYTES_MAX, given: bytes });
   }
+  const used = references.filter(({ name }) => wellKnownFile(name) === undefined);
+  const names = new Set(used.map(({ name }) => name));
+  const own = parsedFile({ name: names.has(FILE_NAME) ? '' : FILE_NAME, text }, names);
+  const files = [own, ...used.map((reference) => parsedFile(reference, names))];
+  const builtIn = wellKnownFiles(files.flatMap(({ imports }) => imports).filter((name) => !names.has(name)));
+  const first = own.messages.length === 0 ? '' : `${own.package}.${own.messages[0]!.name}`;
+  return linkSchema([...files, ...builtIn], messageType === '' ? first : messageType);
+}
+
+function parsedFile({ name: fileName, text }: SchemaReference, importable: ReadonlySet<string>): DeclaredFile {
   refuseUnreadableNames(text);
   const { root, package: packageName = '', imports = [], weakImports = [] } = parse(text);
   const allImports = [...imports, ...(weakImports ?? [])];
   for (const name of allImports) {
-    if (wellKnownFile(name) !== undefined) continue;
+    if (importable.has(name) || wellKnownFile(name) !== undefined) continue;
     const detail = `Line ${importLine(text, name)} imports ${shown(name)}, but a .proto file may only import the well-known types of google/protobuf. Use a descriptor set made with protoc --include_imports.`;
     refuse('invalid_request', detail, { given: shown(name) });
   }
   const scope = packageName === '' ? root : root.lookup(packageName);
   const objects = scope instanceof parser().Namespace ? scope.nestedArray : [];
-  const file: DeclaredFile = {
-    name: FILE_NAME,
+  return {
+    name: fileName,
     package: packageName,
     imports: allImports,
     messages: messagesAmong(objects).map((type) => declaredMessage(type, featuresOf(type, editionFeatures(type)))),
     enums: enumsAmong(objects),
   };
-  return linkSchema([file, ...wellKnownFiles(allImports)], messageType);
 }
 
 function parse(text: string): protobuf.IParserResult {

@@ -33,6 +33,7 @@ export const WARNING_REASONS = {
   regex_literal: 'a regex that is plain text and needs no regex engine',
   regex_leading_any: 'a regex that begins with a needless `.*`',
   headers_only_possible: 'a filter that names a payload codec but reads only headers',
+  stricter_rules: 'a codec that this language reads more strictly than common encoders write it',
   unknown_schema: 'an unknown schema id; a scan with this filter is refused',
   schema_of_other_codec: 'a schema that belongs to a different codec than the filter',
   path_not_in_schema: 'a path that is missing from some or all schemas of the filter',

@@ -104,7 +104,7 @@ describe('what the library writes beyond the contract', () => {
     ['integers beyond 64 bits, which are tagged', 2n ** 70n],
   ] as const)('%s, is malformed', (_, value, settings: Options = { useRecords: false }) => {
     const bytes = Uint8Array.from(new Encoder(settings).encode(value));
-    expect(decodeCbor(bytes, LIMITS)).toEqual({ ok: false, reason: MALFORMED });
+    expect(decodeCbor(bytes, LIMITS)).toMatchObject({ ok: false, reason: MALFORMED });
     expect(cborOnKernel([], LIMITS).walk(bytes, 0, bytes.length)).toBe(MALFORMED);
   });
 });

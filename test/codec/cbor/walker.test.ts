@@ -345,7 +345,7 @@ describe('only the kernel', () => {
         const bytes = fromHex(claim);
         for (let round = 0; round < 200; round++) {
           expect(walker.walk(bytes, 0, bytes.length)).toBe(MALFORMED);
-          expect(decodeCbor(bytes, LIMITS)).toEqual({ ok: false, reason: MALFORMED });
+          expect(decodeCbor(bytes, LIMITS)).toMatchObject({ ok: false, reason: MALFORMED });
         }
       }
       const after = process.memoryUsage();

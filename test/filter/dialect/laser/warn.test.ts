@@ -354,7 +354,7 @@ describe('the reasons', () => {
   it('are a closed set, each met by a test above', () => {
     // Those of schemas are met in check-schemas.test.ts, those of other languages in their own tests.
     const elsewhere = [
-      ['unknown_schema', 'schema_of_other_codec', 'path_not_in_schema', 'type_never_compares'],
+      ['unknown_schema', 'schema_of_other_codec', 'path_not_in_schema', 'type_never_compares', 'stricter_rules'],
       ['ignored_form', 'malformed_form', 'repeated_key', 'equality_as_list', 'idle_policy', 'empty_group'],
       ['path_not_declared', 'path_never_there', 'schema_not_followed', 'smaller_payloads', 'beyond_language'],
     ].flat();

@@ -1,0 +1,98 @@
+/**
+ * Sends one GET to a schema registry, and retries it as Confluent's clients do.
+ *
+ * Invariant: the credentials go to the configured address only, so redirects aren't followed. Messages reach callers, so
+ * they repeat neither the address nor a reply.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RegistrySettings } from '../config/registry-url.js';
+import { Refusal, refuse } from '../core/error-codes.js';
+import {
+  REGISTRY_ANSWER_MS_MAX,
+  REGISTRY_REPLY_BYTES_MAX,
+  REGISTRY_RETRIES,
+  REGISTRY_WAIT_MS,
+  REGISTRY_WAIT_MS_MAX,
+} from '../core/registry-limits.js';
+
+const RETRIED_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
+/** No such subject, version or schema. A 404 without one of these codes doesn't come from a registry. */
+const NOT_FOUND_CODES: readonly unknown[] = [40_401, 40_402, 40_403];
+const ACCEPT = 'application/vnd.schemaregistry.v1+json, application/json';
+
+export interface Connection extends RegistrySettings {
+  /** Ends all requests and waits. */
+  readonly closed: AbortSignal;
+  /** Tests replace these two. */
+  readonly wait?: (ms: number) => Promise<void>;
+  readonly answerMsMax?: number;
+}
+
+export type ReplyBody = Readonly<Record<string, unknown>>;
+
+/** `retryAfterMs` is Infinity if a retry can't help. */
+type Attempt = { readonly body: ReplyBody | undefined } | { readonly failure: string; readonly retryAfterMs: number };
+
+/** Returns the reply, or undefined if the registry says that there is no such thing. Throws a `Refusal`. */
+export async function getJson(connection: Connection, path: string): Promise<ReplyBody | undefined> {
+  const { closed, wait = (ms) => sleep(ms, undefined, { signal: closed }) } = connection;
+  for (let retries = 0; ; retries++) {
+    const attempt = await send(connection, path);
+    if ('body' in attempt) return attempt.body;
+    if (retries === REGISTRY_RETRIES || attempt.retryAfterMs > REGISTRY_WAIT_MS_MAX) refuseUnavailable(attempt.failure);
+    await wait(Math.max(attempt.retryAfterMs, Math.random() * REGISTRY_WAIT_MS * 2 ** retries));
+  }
+}
+
+export function refuseUnavailable(failure: string): never {
+  refuse('unavailable', `The schema registry ${failure}.`, { retry_after_s: 1 });
+}
+
+async function send(connection: Connection, path: string): Promise<Attempt> {
+  const { url, authorization, closed, answerMsMax = REGISTRY_ANSWER_MS_MAX } = connection;
+  closed.throwIfAborted();
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  const timer = setTimeout(end, answerMsMax);
+  closed.addEventListener('abort', end);
+  try {
+    const headers = { accept: ACCEPT, ...(authorization === undefined ? {} : { authorization }) };
+    const reply = await fetch(url + path, { headers, redirect: 'manual', signal: ended.signal });
+    return attemptOf(reply, await bodyOf(reply));
+  } catch (thrown) {
+    if (thrown instanceof Refusal) throw thrown;
+    const code = (thrown as { cause?: { code?: string } }).cause?.code ?? 'network error';
+    const failure = ended.signal.aborted ? `didn't answer within ${answerMsMax} ms` : `can't be reached (${code})`;
+    return { failure, retryAfterMs: 0 };
+  } finally {
+    clearTimeout(timer);
+    closed.removeEventListener('abort', end);
+  }
+}
+
+function attemptOf({ status, headers }: Response, body: ReplyBody): Attempt {
+  if (status === 200) return { body };
+  if (status === 404 && NOT_FOUND_CODES.includes(body['error_code'])) return { body: undefined };
+  const failure = `answered with status ${status}`;
+  if (RETRIED_STATUSES.includes(status))
+    return { failure, retryAfterMs: Number(headers.get('retry-after')) * 1000 || 0 };
+  const suspect = status === 401 || status === 403 ? 'the credentials' : 'its URL';
+  return { failure: `${failure}. Check ${suspect}`, retryAfterMs: Infinity };
+}
+
+/** A body that isn't JSON, such as a proxy's error page, has no members. */
+async function bodyOf(reply: Response): Promise<ReplyBody> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of reply.body ?? []) {
+    bytes += chunk.length;
+    if (bytes > REGISTRY_REPLY_BYTES_MAX)
+      refuse('too_large', `A reply of the schema registry has more than ${REGISTRY_REPLY_BYTES_MAX} bytes.`);
+    chunks.push(chunk);
+  }
+  try {
+    return JSON.parse(Buffer.concat(chunks).toString()) ?? {};
+  } catch {
+    return {};
+  }
+}
