@@ -11,6 +11,7 @@ import { fileNameOf } from '../../src/source/segment-name.js';
 import { removeFolders, writeUnder } from '../support/column-store.js';
 import { MAIN, winnow } from '../support/command.js';
 import { grepFolder, IDLE, SAFE } from '../support/grep-files.js';
+import { encodeBatch } from '../support/iggy-writer.js';
 import { segmentOf } from '../support/scan-requests.js';
 
 const folder = grepFolder();
@@ -56,11 +57,16 @@ it('colours fields and escapes control characters', async () => {
 
 it('prints CBOR as a JSON value', async () => {
   writeUnder(folder, 'cbor', encodeIggySegment([{ offset: 0, payload: Buffer.from('a1616101', 'hex') }]));
-  expect(JSON.parse((await grep('--json', '--codec=cbor', 'a == 1', 'cbor')).out)).toMatchObject({ offset: 0, payload: { a: 1 } });
+  expect(JSON.parse((await grep('--json', '--codec=cbor', 'a == 1', 'cbor')).out)).toMatchObject({
+    offset: 0,
+    payload: { a: 1 },
+  });
 });
 
 it('loses nothing between responses, or after a record too large for a page', async () => {
-  const payloads = Array.from({ length: 9000 }, (_, n) => JSON.stringify({ n, pad: 'x'.repeat(n === 7000 ? 9e6 : 999) }));
+  const payloads = Array.from({ length: 9000 }, (_, n) =>
+    JSON.stringify({ n, pad: 'x'.repeat(n === 7000 ? 9e6 : 999) }),
+  );
   writeUnder(folder, 'large/iggy', segmentOf(payloads));
   writeUnder(folder, 'large/lines', payloads.join('\n'));
   const { out, error } = await grep('-vc', 'n < 10', 'large');
@@ -97,7 +103,13 @@ it('follows half-written lines and rotation', async () => {
 
 it('follows a partition into its next segment', async () => {
   const partition = 'iggy/streams/1/topics/1/partitions/0';
-  const write = (offset: number) => writeUnder(folder, `${partition}/${fileNameOf(offset)}`, segmentOf([SAFE], () => ({ offset })));
+  const timestamp = 17n * 10n ** 14n;
+  const write = (offset: number) =>
+    writeUnder(
+      folder,
+      `${partition}/${fileNameOf(offset)}`,
+      encodeBatch({ records: [{ offset, payload: Buffer.from(SAFE), timestamp, originTimestamp: timestamp }] }),
+    );
   write(0);
   const { next, ended } = started('--follow', '-nm2', WHERE, 'iggy');
   expect(await next()).toBe(`0:${SAFE}`);
@@ -111,5 +123,8 @@ it('lets scan read the same inputs', async () => {
   expect(await scan('--count', 'logs', 'iggy.gz')).toMatchObject({ code: 0, out: '4\n' });
   expect(await scan('cut.gz')).toMatchObject({ code: 2, error: expect.stringContaining('cut off') });
   expect(await scan('table.csv')).toMatchObject({ code: 2, error: expect.stringContaining('CSV') });
-  expect(await scan('kafka', '--until', '1970-01-01T00:00:03Z')).toMatchObject({ code: 0, error: expect.stringContaining('next offset 2') });
+  expect(await scan('kafka', '--until', '1970-01-01T00:00:03Z')).toMatchObject({
+    code: 0,
+    error: expect.stringContaining('next offset 2'),
+  });
 });
