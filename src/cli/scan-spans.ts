@@ -9,6 +9,7 @@
  */
 import { Refusal } from '../core/error-codes.js';
 import { HELD_PAGES_BYTES_MAX } from '../core/span-limits.js';
+import { EXPRESSION_DIALECT } from './filter-options.js';
 import type { ScanSink } from '../run/sink.js';
 import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
@@ -69,7 +70,8 @@ export async function readSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
  */
 function mayReadOffsets({ filters }: ScanRequest): boolean {
   return filters.some(
-    ({ dialect, filter, filter_text: text = JSON.stringify(filter) }) => dialect === 'cel' && /record\b/.test(text),
+    ({ dialect, filter, filter_text: text = JSON.stringify(filter) }) =>
+      dialect === EXPRESSION_DIALECT && /record\b/.test(text),
   );
 }
 
