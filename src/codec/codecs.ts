@@ -101,6 +101,13 @@ export function describeSchemaPath(schema: WriterSchema, path: Path): PathShape 
   return schemaRow(schema.family).describePath(schema, path);
 }
 
+/** Returns a schema for each Protobuf message that the indexes of a prefix can name. */
+export function messagesOf(schema: WriterSchema): readonly WriterSchema[] {
+  const messages = schema.family === 'protobuf' ? [...schema.messages] : [];
+  for (const { nested } of messages) for (const message of nested) messages.push(message);
+  return messages.flatMap((message) => message.schema ?? []);
+}
+
 /** Returns the obvious decoder of a codec that needs no schema. */
 export function plainDecoder(codec: PlainCodec): PayloadDecoder {
   return TABLE[codec].decode;

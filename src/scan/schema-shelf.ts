@@ -9,7 +9,7 @@
  * registry but the id.
  */
 import { type IdentifiedSchema, schemaHash, type SchemaSource } from '../codec/schema-source.js';
-import { compileSchema, describeSchemaPath, type WriterSchema } from '../codec/codecs.js';
+import { compileSchema, describeSchemaPath, messagesOf, type WriterSchema } from '../codec/codecs.js';
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { SCHEMAS_CACHED_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../core/limits.js';
 import type { Path } from '../core/path.js';
@@ -34,6 +34,10 @@ export class ShelvedSchema implements KnownSchema {
 
   describe(path: Path): PathShape {
     return describeSchemaPath(this.schema, path);
+  }
+
+  hasInSomeMessage(path: Path): boolean {
+    return messagesOf(this.schema).some((message) => describeSchemaPath(message, path).kind !== 'closed-missing');
   }
 }
 

@@ -9,6 +9,8 @@ export interface KnownSchema {
   readonly family: SchemaCodec;
   /** Returns what a payload of this schema can contain at a path. */
   describe(path: Path): PathShape;
+  /** True if a payload's prefix can name a Protobuf message of the schema's file that has the path. */
+  hasInSomeMessage?(path: Path): boolean;
 }
 
 /** The schemas that a filter may refer to. */

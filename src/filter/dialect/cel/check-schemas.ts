@@ -86,7 +86,9 @@ class SchemaCheck {
     if (here === undefined) return;
     const hint = missingDetail(path, here);
     const at = node.key.start;
-    if (missing.length === this.schemas.length && !this.sought.has(canonicalText(node))) this.refuseAt(at, hint);
+    const isNowhere =
+      missing.length === this.schemas.length && !this.schemas.some(({ schema }) => schema.hasInSomeMessage?.(path));
+    if (isNowhere && !this.sought.has(canonicalText(node))) this.refuseAt(at, hint);
     this.findings.push({ at, reason: 'path_not_in_schema', hint });
   }
 
