@@ -38,12 +38,12 @@ export function validateFilter(compiler: ScanCompiler, task: ValidateTask): Vali
 }
 
 /** Warns if the filter can't read what the usual producers of its payloads write. */
-function stricterRules({ isLenient, codec, usesRegistry, root }: LoweredFilter): FilterWarning[] {
-  if (isLenient === true || !readsPayload(root) || (codec !== 'cbor' && usesRegistry !== true)) return [];
+function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning[] {
+  if (isLenient === true || !readsPayload(root) || codec === 'json') return [];
   const rule =
     codec === 'cbor'
       ? 'CBOR with indefinite lengths (as Jackson writes objects), tags or integer keys is malformed'
-      : "a record that names its schema only in the registry's prefix is foreign";
+      : "a record that names its schema only in a prefix (as Kafka's serializers write it) is foreign";
   const hint = `Under the stricter rules of laser, ${rule}. Use cel or iii to read such records.`;
   return [{ pointer: '/codec', reason: 'stricter_rules', hint }];
 }

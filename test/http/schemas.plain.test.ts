@@ -225,7 +225,10 @@ describe('validate', () => {
     const { status, json } = await post(bare, '/v1/filters/validate', { filter: filterOf({ present: 'anything' }) });
     expect(status).toBe(200);
     expect(json.digest).toMatch(/^[0-9a-f]{64}$/);
-    expect(json.warnings).toEqual([expect.objectContaining({ pointer: '/schema_refs/0', reason: 'unknown_schema' })]);
+    expect(json.warnings).toEqual([
+      expect.objectContaining({ pointer: '/schema_refs/0', reason: 'unknown_schema' }),
+      expect.objectContaining({ reason: 'stricter_rules' }),
+    ]);
   });
 
   it('warns of types that never compare, and refuses what the schemas rule out', async () => {
@@ -233,6 +236,7 @@ describe('validate', () => {
     const warned = await post(service, '/v1/filters/validate', { filter: filterOf(text) });
     expect(warned.json.warnings).toEqual([
       expect.objectContaining({ pointer: '/expr/pred/value', reason: 'type_never_compares' }),
+      expect.objectContaining({ reason: 'stricter_rules' }),
     ]);
     const brought = { filter_text: JSON.stringify(filterOf({ present: 'x' })), schemas: [AVRO_7] };
     expect((await post(bare, '/v1/filters/validate', brought)).json).toMatchObject({

@@ -17,10 +17,10 @@ import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits.js';
 import type { ProblemExtras } from '../../core/text-place.js';
 import type { SchemaReference } from '../schema-source.js';
-import type { Aliased, AvroEnum, AvroField, AvroFixed, AvroNamed, AvroPrimitive, AvroRecord } from './types.js';
-import { type AvroSchema, type AvroType, type AvroUnion, PRIMITIVES } from './types.js';
+import type { Aliased, AvroEnum, AvroField, AvroFixed, AvroNamed, AvroPrimitive, AvroRecord } from './type-tree.js';
+import { type AvroSchema, type AvroType, type AvroUnion, PRIMITIVES } from './type-tree.js';
 
-export type * from './types.js';
+export type * from './type-tree.js';
 
 /**
  * Compiles a schema, or throws a `Refusal` with `invalid_request`. Its `field` is the JSON pointer of the error and
