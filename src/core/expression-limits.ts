@@ -66,3 +66,9 @@ export const CONVERTED_PATHS_MAX = 16;
 export const HINTED_FIELDS_MAX = 32;
 export const HINTED_KEYS_MAX = 256;
 export const HINTED_KEY_LENGTH_MAX = 64;
+
+/**
+ * The tests and list items that `validate` compares with each other to find contradictions. The work grows with their
+ * square: five lists of 1,000 items would take seconds.
+ */
+export const CONTRADICTION_ITEMS_MAX = 256;

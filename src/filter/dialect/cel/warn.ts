@@ -1,10 +1,11 @@
 /** Warns about probable mistakes in a valid expression. Each warning has the position of the part that it is about. */
+import { CONTRADICTION_ITEMS_MAX } from '../../../core/expression-limits.js';
 import { FILTER_WARNINGS_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
 import { byteOffset } from '../../../core/text-place.js';
 import { isHeavyLeaf } from '../../advice/cost.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
-import { forEachLeaf, type Leaf, type Predicate, readsPayload } from '../../ir.js';
+import { forEachLeaf, type Leaf, type Predicate, readsPayload, type ValueLeaf } from '../../ir.js';
 import { subjectBytesMaxOf } from '../../pattern-bound.js';
 import type { RegexEngine } from '../../regex.js';
 import { forEachTerm } from '../../term.js';
@@ -145,8 +146,15 @@ class MistakeWalk {
 }
 
 function contradictions({ origins }: LoweredCel, regex: RegexEngine): readonly Finding[] {
+  let itemsLeft = CONTRADICTION_ITEMS_MAX;
+  const admit = (leaf: ValueLeaf): boolean => {
+    const items = leaf.node === 'compare' ? leaf.literals.length : 1;
+    if (items > itemsLeft) return false;
+    itemsLeft -= items;
+    return true;
+  };
   return [...origins.keys()].flatMap((group) => {
-    const leaves = group.node === 'all' ? group.children.filter((child) => 'source' in child) : [];
+    const leaves = group.node === 'all' ? group.children.filter((child) => 'source' in child).filter(admit) : [];
     return leaves.flatMap((leaf, index): Finding[] => {
       const other = leaves.slice(0, index).find((earlier) => exclusionOf(earlier, leaf, regex) !== undefined);
       if (other === undefined) return [];

@@ -50,6 +50,11 @@ describe('a warning', () => {
     expect(warned(text)).toEqual([]);
   });
 
+  it('leaves long lists out of the search for contradictions', () => {
+    const list = Array.from({ length: 1000 }, (_, n) => n).join();
+    expect(warned(`a in [${list}] && a == -1 && a == -2`)).toEqual(['never_true a == -2']);
+  });
+
   it('shows how to test a deep field', () => {
     expect(validated('has(a.b.c)').warnings[0]!.hint).toContain('`has(a.b) && has(a.b.c)`');
   });
