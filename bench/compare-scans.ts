@@ -9,7 +9,8 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { Dataset } from './datasets/dataset.js';
 import { inCodec, ORBIT_CODECS, orbitInCodec } from './datasets/orbit-codecs.js';
-import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from './datasets/orbit-filters.js';
+import { ORBIT_GROUPS, selectivityFilter } from './datasets/orbit-filters.js';
+import { type AnyFilter, iiiEntry, netEntry } from './datasets/other-languages.js';
 import { REVIEW_QUEUE } from './datasets/webhook-groups.js';
 import { webhooksDataset } from './datasets/webhooks.js';
 import { segmentBytes } from './datasets/write.js';
@@ -38,14 +39,30 @@ await compare('orbit json', orbitInCodec('json'), 30_000, {
   'four groups': ORBIT_GROUPS.map(({ filter }) => filter),
   '16 filters': SIXTEEN,
   '1,000 equality filters': equalityFilters(),
+  'net, an equality': netEntry({ path: 'after.mode', value: 'safe' }),
+});
+await compare('orbit as input', asInput(orbitInCodec('json')), 30_000, {
+  'iii, an equality': iiiEntry({ 'input.after.mode': { $eq: 'safe' } }),
+  'iii, $any over a list': iiiEntry({ 'input.changed': { $any: { $prefix: 'mode' } } }),
 });
 console.log(toMarkdown(results));
+
+/** Wraps each payload in an observer document. */
+function asInput(dataset: Dataset): Dataset {
+  return {
+    name: dataset.name,
+    record(index) {
+      const record = dataset.record(index);
+      return { ...record, payload: Buffer.concat([Buffer.from('{"input":'), record.payload, Buffer.from('}')]) };
+    },
+  };
+}
 
 async function compare(
   title: string,
   dataset: Dataset,
   records: number,
-  filters: Record<string, FilterDocument | readonly FilterDocument[]>,
+  filters: Record<string, AnyFilter | readonly AnyFilter[]>,
 ): Promise<void> {
   const segment = segmentBytes(dataset, 'iggy', records);
   for (const [name, filter] of Object.entries(filters)) {

@@ -3,7 +3,7 @@
  * measured against them.
  */
 import { CURSOR_FRAME } from '../src/source/cursor-status.js';
-import type { FilterDocument } from './datasets/orbit-filters.js';
+import type { AnyFilter } from './datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from './harness.js';
 import { kernelOf, programOf } from './programs.js';
 import { bringerOf, type Stretches, stretchesOf } from './stretches.js';
@@ -22,12 +22,7 @@ const READER = { verifyChecksums: false, partitionId: 0, baseOffset: 0, sealed: 
  * Passes over an `iggy` segment in memory with a program of some filters, as the scan loop does. The checksum is of what
  * each of them selects.
  */
-export function framesSide(
-  engine: Engine,
-  name: string,
-  segment: Uint8Array,
-  ...filters: readonly FilterDocument[]
-): Side {
+export function framesSide(engine: Engine, name: string, segment: Uint8Array, ...filters: readonly AnyFilter[]): Side {
   return verdictsSide(engine, name, segment, filters, filters.length);
 }
 
@@ -36,7 +31,7 @@ export function verdictsSide(
   engine: Engine,
   name: string,
   segment: Uint8Array,
-  filters: readonly FilterDocument[],
+  filters: readonly AnyFilter[],
   summed: number,
 ): Side {
   const program = programOf(engine, ...filters);
@@ -59,7 +54,15 @@ export function verdictsSide(
           isQuiet = count === ahead;
         }
         if (cursor.next() !== CURSOR_FRAME) return checksum.value;
-        program.begin(cursor.bytes, frame.payloadStart, frame.payloadEnd, frame.headersStart, frame.headersEnd);
+        program.begin(
+          cursor.bytes,
+          frame.payloadStart,
+          frame.payloadEnd,
+          frame.headersStart,
+          frame.headersEnd,
+          frame.marks,
+          frame,
+        );
         const count = program.select();
         isQuiet = count === 0;
         for (let place = 0; place < count; place++) {
@@ -75,7 +78,7 @@ export function verdictsSide(
  * The program of a filter on headers over blocks whose places are known, so that frames are no part of what is timed.
  * They stand back to back, and for the kernel in its window, into which they are copied.
  */
-export function headerBlocksSide(engine: Engine, name: string, segment: Uint8Array, filter: FilterDocument): Side {
+export function headerBlocksSide(engine: Engine, name: string, segment: Uint8Array, filter: AnyFilter): Side {
   const program = programOf(engine, filter);
   const stretches = headerBlocks(segment);
   const bring = bringerOf(engine, stretches, 'header blocks');

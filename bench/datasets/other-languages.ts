@@ -1,5 +1,5 @@
 /**
- * Filters of `net` and `iii` over the dataset `orbit`, as a request writes them.
+ * Filters of `net`, `iii` and `cel` over the dataset `orbit`, as a request writes them.
  */
 import type { Dataset } from './dataset.js';
 import type { FilterDocument } from './orbit-filters.js';
@@ -8,7 +8,7 @@ import { Random } from './random.js';
 
 /** A filter and what stands beside it in a request. */
 export interface FilterEntry {
-  readonly dialect: 'net' | 'iii';
+  readonly dialect: 'net' | 'iii' | 'cel';
   readonly filter_text: string;
   /** The payloads of `orbit` are no observer documents, but what happened: the `input` of one. */
   readonly document?: 'input';
@@ -51,6 +51,10 @@ export function iiiEntry(filter: object): FilterEntry {
 /** A filter of the bus language. */
 export function netEntry(filter: object): FilterEntry {
   return { dialect: 'net', filter_text: JSON.stringify(filter), fault_policy: 'drop' };
+}
+
+export function celEntry(expression: string): FilterEntry {
+  return { dialect: 'cel', filter_text: expression, fault_policy: 'drop' };
 }
 
 /** As many filters as there are tenants, each for its own: the tenant of an `orbit` record is its `source.slot`. */

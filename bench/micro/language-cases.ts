@@ -1,8 +1,8 @@
 /**
- * The languages `net` and `iii` over the dataset `orbit`: what a typical filter costs beside the same one in `laser`, what
+ * `net`, `iii` and `cel` over the dataset `orbit`: what a typical filter costs beside the same one in `laser`, what
  * a condition on the elements of an array adds, and thousands of filters that each ask for a value of their own.
  */
-import { busEvents, EVENT_CODES, iiiEntry, netEntry, tenantEntries } from '../datasets/other-languages.js';
+import { busEvents, celEntry, EVENT_CODES, iiiEntry, netEntry, tenantEntries } from '../datasets/other-languages.js';
 import type { FilterDocument } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { sharedSegmentBytes } from '../datasets/write.js';
@@ -14,6 +14,15 @@ import { evaluationsPerRecord, sliceSide } from '../slices.js';
 
 /** Filters for one tenant each. */
 const TENANTS = 4000;
+
+/** What only CEL can say. */
+const EXPRESSIONS = {
+  'two fields': 'before.mode == after.mode && source.slot < 200',
+  arithmetic: 'after.battery.charge * after.fuel < 1',
+  'a number in a text': 'double(cargo.mass_kg) < 20',
+  'elements of a list': 'changed.exists(name, name.startsWith("mode"))',
+  'two whole objects': 'before == after',
+};
 
 function textEquals(field: string, value: string): FilterDocument {
   const expr = { pred: { field, op: 'eq', value: { kind: 'string', value } } };
@@ -30,6 +39,25 @@ export function languageCases(scale: number): Case[] {
   const events = once(() => payloadsOf(busEvents(), records));
   const sized = { size: () => ({ records, bytes: segment().byteLength }), ratio: 'cost' } as const;
   return ENGINES.flatMap((engine): Case[] => [
+    {
+      ...sized,
+      engine,
+      name: 'orbit, cel: one equality, against the same in laser',
+      sides: () => [
+        sliceSide(engine, 'cel', segment(), [celEntry('after.mode == "safe"')]),
+        sliceSide(engine, 'laser', segment(), [textEquals('after.mode', 'safe')]),
+      ],
+    },
+    ...Object.entries(EXPRESSIONS).map(([name, expression]): Case => ({
+      ...sized,
+      engine,
+      name: `orbit, cel: ${name}, against an equality`,
+      unlikeWork: true,
+      sides: () => [
+        sliceSide(engine, name, segment(), [celEntry(expression)]),
+        sliceSide(engine, 'equality', segment(), [celEntry('after.mode == "safe"')]),
+      ],
+    })),
     {
       ...sized,
       engine,

@@ -1,5 +1,5 @@
 /**
- * `iii` over payloads of writer schemas: what filters ask of elements, members and whole values of Avro and Protobuf
+ * `iii` and CEL over writer schemas: what filters ask of elements, members and whole values of Avro and Protobuf
  * payloads is answered as the oracle answers it, defaults that no payload writes included.
  */
 import { describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { compileAvro } from '../../src/codec/avro/schema.js';
 import { protobufDecoder } from '../../src/codec/protobuf/decode.js';
 import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
 import { compileProtobuf } from '../../src/codec/protobuf/schema.js';
-import type { PayloadDecoder } from '../../src/codec/value.js';
+import type { PayloadDecoder, Value } from '../../src/codec/value.js';
 import type { WriterSchema } from '../../src/codec/codecs.js';
 import { SELECTED, verdictOf } from '../../src/core/verdict.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
@@ -19,6 +19,7 @@ import { iiiAbout } from '../support/iii-about-value.js';
 import { loweredIn } from '../support/languages.js';
 import { storedRecord } from '../support/oracle.js';
 import { randomAvroDatum, randomAvroSchema } from '../support/random-avro.js';
+import { randomExpression } from '../support/random-expressions.js';
 import { randomDescriptorSet, randomPayload } from '../support/random-protobuf.js';
 import { cachedRegexEngine } from '../support/regex-engine.js';
 import { Seeded } from '../support/seeded.js';
@@ -39,8 +40,10 @@ function judge(
   texts: readonly string[],
   random: Seeded,
 ): { pairs: number; selected: number } {
-  const beside = { codec: schema.family, schemaRefs: [SCHEMA_ID], document: 'input' } as const;
-  const filters = texts.map((text) => loweredIn('iii', text, beside));
+  const beside = { codec: schema.family, schemaRefs: [SCHEMA_ID] } as const;
+  const filters = texts.map((text) =>
+    text.startsWith('{') ? loweredIn('iii', text, { ...beside, document: 'input' }) : loweredIn('cel', text, beside),
+  );
   const decoders = new Map([[SCHEMA_ID, { family: schema.family, decode }]]);
   const oracles = filters.map((filter) => new Evaluator(filter, decoders, cachedRegexEngine));
   const records = payloads.map((payload) => ({ payload, headerBlock: HEADERS }));
@@ -67,8 +70,18 @@ function judge(
 function textsAbout(random: Seeded, decode: PayloadDecoder, payloads: readonly Uint8Array[]): string[] {
   return payloads.flatMap((payload) => {
     const decoded = decode(payload, LIMITS);
-    return decoded.ok ? [iiiAbout(random, decoded.value), iiiAbout(random, decoded.value)] : [];
+    if (!decoded.ok) return [];
+    const { value } = decoded;
+    return [iiiAbout(random, value), iiiAbout(random, value), randomExpression(random, pathsInto(random, value))];
   });
+}
+
+/** The CEL paths of a value and of one entry on each level below it. */
+function pathsInto(random: Seeded, value: Value, path = 'payload'): string[] {
+  const entries = value instanceof Map || Array.isArray(value) ? [...value.entries()] : [];
+  if (entries.length === 0) return [path];
+  const [key, inner] = random.pick(entries);
+  return [path, ...pathsInto(random, inner, `${path}[${JSON.stringify(key)}]`)];
 }
 
 describe(`engines and oracle, seed ${SEED},`, () => {
@@ -114,6 +127,10 @@ describe('defaults of messages', () => {
     ['{"input.e.1.x":{"$eq":0}}', 2],
     ['{"input.e.0.l.1":{"$eq":2}}', 1],
     ['{"input":{"$eq":{"e":[]}}}', 1],
+    ['e.exists(one, one.x == 0 && one.s == "a")', 1],
+    ['e.all(one, size(one) == 3 && one.exists_one(name, name == "x"))', 5],
+    ['e.exists(one, one.exists(name, one[name] == 1))', 2],
+    ['e.exists(one, one != e[0])', 2],
   ])('stand where nothing is written: %s', (text, selected) => {
     expect(judge(schema, protobufDecoder(schema), payloads, [text], new Seeded(1)).selected).toBe(selected);
   });

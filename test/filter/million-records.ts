@@ -3,13 +3,16 @@
  * `no-allocation.test.ts` in a process whose young generation is too large to fill, so that nothing is ever collected
  * and every allocated byte still counts; collections are counted all the same.
  *
- * Arguments: how many records, then names of the filters below (default: all of them).
+ * Arguments: how many records, then names of the filters below (default: all in `laser`).
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { SELECTED, verdictOf } from '../../src/core/verdict.js';
-import { DEFAULT_LIMITS, programOf } from '../support/program.js';
+import { compileProgram } from '../../src/filter/engine/program.js';
+import type { LoweredFilter } from '../../src/filter/ir.js';
+import { loweredIn } from '../support/languages.js';
+import { DEFAULT_LIMITS } from '../support/program.js';
 import { KERNEL_ENGINE } from '../support/walker-engines.js';
 
 const string = (value: string) => ({ kind: 'string', value });
@@ -95,25 +98,51 @@ const FILTERS: Readonly<Record<string, readonly object[]>> = {
   ],
 };
 
+/** The same in CEL. They run only if they are named. */
+const EXPRESSIONS: Readonly<Record<string, readonly string[]>> = {
+  sums: [
+    'extra.seventeen * extra.large / 7 < extra.tiny',
+    'extra.largest - extra.wide + extra.lowest < 0',
+    '-extra.millis % 7 * 3 > 0',
+    'int(extra.seconds) < int(extra.seventeen)',
+    'double(extra.seconds) < 0.5',
+    'int(extra.escaped) == 1',
+  ],
+  times: [
+    'timestamp(extra.at) - record.time < duration(extra.took)',
+    'timestamp(int(extra.seconds)) + duration("5m") > timestamp(extra.at)',
+    'record.offset < 0',
+  ],
+  words: [
+    '(extra.escaped + string(extra.millis)).lowerAscii().contains(table)',
+    'size(extra.escaped) in [1, extra.wide]',
+    'record.key == headers.unit',
+  ],
+  containers: [
+    'extra.mixed.exists(e, e.b[0] > 2 || e.matches("^never"))',
+    'extra.list.exists_one(e, e in extra.mixed)',
+    'source.all(name, has(source[name].never))',
+    'extra.mixed != extra.mixed',
+    'json(extra.inner).n[1] > 2.5',
+  ],
+};
+
 const EXTRA =
   '{"extra":{"escaped":"line\\nbreak \\u00e9 \\ud83d\\ude80","mixed":[1,"a",{"b":[2]},[3],4.5,null,"\\t"],"at":"2031-03-09T14:15:16.5+02:00",' +
+  `"took":"1h2.5s","inner":${JSON.stringify('{"n":[0.30000000000000004,2.5],"s":"\\u00e9"}')},` +
   '"seventeen":0.30000000000000004,"large":1767225600000000,"largest":18446744073709551615,"lowest":-9223372036854775808,' +
   '"wide":9007199254740995,"tiny":1.25e-9,"decimal":"+0012.50","millis":1767225600000,"seconds":"1767225600","list":[0,{"deep":2}]},';
 
 const count = Number(process.argv[2]);
 const names = process.argv.length > 3 ? process.argv.slice(3) : Object.keys(FILTERS);
-const program = programOf(
-  names.map((name) =>
-    JSON.stringify({
-      v: 1,
-      evaluator_version: 1,
-      expr: { any: FILTERS[name] },
-      codec: name === 'headers' ? 'headers_only' : 'json',
-    }),
-  ),
-  DEFAULT_LIMITS,
-  KERNEL_ENGINE,
-);
+const program = compileProgram(names.map(filterNamed), KERNEL_ENGINE.programInputs(DEFAULT_LIMITS));
+const ENTRY = { offset: 2 ** 40, timestampHigh: 412_073, timestampLow: 2 ** 32 - 1 };
+
+function filterNamed(name: string): LoweredFilter {
+  if (name in EXPRESSIONS) return loweredIn('cel', EXPRESSIONS[name]!.join(' || '));
+  const codec = name === 'headers' ? 'headers_only' : 'json';
+  return loweredIn('laser', JSON.stringify({ v: 1, evaluator_version: 1, expr: { any: FILTERS[name] }, codec }));
+}
 
 // A few hundred distinct records behind each other in the kernel's window, gone over again and again.
 const DISTINCT = 500;
@@ -135,7 +164,7 @@ function scan(records: number): number {
   let selected = 0;
   for (let record = 0; record < records; record++) {
     const place = (record % DISTINCT) * 3;
-    program.begin(bytes, places[place]!, places[place + 1]!, places[place + 1]!, places[place + 2]!);
+    program.begin(bytes, places[place]!, places[place + 1]!, places[place + 1]!, places[place + 2]!, 0, ENTRY);
     for (let index = 0; index < program.count; index++) {
       if (verdictOf(program.evaluate(index)) === SELECTED) selected++;
     }

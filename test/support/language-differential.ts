@@ -11,8 +11,8 @@ import type { BesideFilter } from '../../src/filter/dialect/compiled-filter.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import type { EvaluationLimits, LoweredFilter } from '../../src/filter/ir.js';
 import { compileProgram, type Program } from '../../src/filter/engine/program.js';
+import { watchedRecord } from '../../src/scan/watched-record.js';
 import { loweredIn } from './languages.js';
-import { storedRecord } from './oracle.js';
 import { shown } from './program.js';
 import { breakCbor, encodeCbor } from './random-cbor.js';
 import { randomFilter } from './random-filter.js';
@@ -137,8 +137,9 @@ function outcomesOf(
     const decode = filter.codec === 'cbor' ? decodeCbor : decodeJson;
     return new Evaluator(filter, decode, cachedRegexEngine);
   });
-  return records.map(({ payload, headerBlock, marks }) => {
-    const record = storedRecord(headerBlock, payload, marks);
+  return records.map(({ payload, headerBlock, marks, entry }) => {
+    const bytes = Buffer.concat([payload, headerBlock]);
+    const record = watchedRecord(Infinity, bytes, 0, payload.length, payload.length, bytes.length, marks, entry);
     return oracles.map((oracle) => oracle.evaluate(record, limits));
   });
 }
@@ -168,8 +169,8 @@ function firstDifference(
 ): { text: string; filter: number } | null {
   const staged = stageBatch(engine, records, gaps);
   for (let filter = 0; filter < program.count; filter++) program.setActive(filter, true);
-  for (const [index, { payload, headerBlock, marks = 0 }] of records.entries()) {
-    beginStaged(program, engine, staged, index);
+  for (const [index, { payload, headerBlock, marks = 0, entry }] of records.entries()) {
+    beginStaged(program, engine, staged, index, entry);
     const selected = new Set(program.candidates.slice(0, isIndexed ? program.select() : 0));
     for (const [filter, outcome] of wanted[index]!.entries()) {
       const isLeftOut = isIndexed && !selected.has(filter);

@@ -7,6 +7,7 @@ import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from 
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../../src/segment/iggy/writer.js';
 import { encodeBatch, encodeEarlySegment, encodeReply, join } from './iggy-writer.js';
 import { kafkaBatch } from './kafka-writer.js';
+import { edgePayload, randomExpression } from './random-expressions.js';
 import { FILTER_HEADER_KEYS, FILTER_TEXTS, randomFilter } from './random-filter.js';
 import { randomIiiDocument, randomIiiFilter } from './random-iii-filter.js';
 import { randomNetFilter } from './random-net.js';
@@ -42,6 +43,16 @@ export const FEEDS: Record<string, Feed> = {
       filter_text: randomIiiFilter(random),
       ...faultPolicy(random),
       ...(random.chance(0.2) && { document: 'input' }),
+    }),
+  },
+  cel: {
+    record: (random) => ({ ...randomRecord(random), ...(random.chance(0.9) && { payload: edgePayload(random) }) }),
+    entry: (random) => ({
+      dialect: 'cel',
+      // A column answers an expression that reads one value.
+      filter_text: randomExpression(random, random.pick([['a'], ['b'], ['headers.raw'], ['a', 'b']])),
+      ...faultPolicy(random),
+      mismatch_policy: random.pick(['reject', 'reject', 'pass']),
     }),
   },
   'every codec': {

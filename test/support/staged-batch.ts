@@ -3,6 +3,7 @@
  * or filled with varying bytes that a walker could mistake for content.
  */
 import type { Program } from '../../src/filter/engine/program.js';
+import type { LogEntry } from '../../src/filter/engine/record.js';
 import type { Seeded } from './seeded.js';
 import { SURROUNDINGS } from './surroundings.js';
 import { BATCH_RECORDS_MAX, type StagedRecord, type WalkerEngine } from './walker-engine.js';
@@ -13,6 +14,7 @@ export interface RecordBytes {
   readonly headerBlock: Uint8Array;
   /** What the bytes can't say (`src/core/record-marks.ts`); default nothing. */
   readonly marks?: number;
+  readonly entry?: LogEntry;
 }
 
 const NO_HEADERS = new Uint8Array(0);
@@ -74,8 +76,9 @@ export function beginStaged(
   engine: WalkerEngine,
   staged: readonly StagedRecord[],
   index: number,
+  entry?: LogEntry,
 ): void {
   const { bytes, start, payloadEnd, end, marks } = staged[index]!;
   engine.moveTo?.(bytes === engine.stage ? index : -1);
-  program.begin(bytes, start, payloadEnd, payloadEnd, end, marks);
+  program.begin(bytes, start, payloadEnd, payloadEnd, end, marks, entry);
 }
