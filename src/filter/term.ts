@@ -90,7 +90,8 @@ export type Term =
   | { readonly term: 'choose'; readonly condition: Term; readonly ifTrue: Term; readonly ifFalse: Term }
   /**
    * Tests the elements of a list or the keys of an object, in order. `exists` works like `or` and `all` like `and`.
-   * `exists_one` stops only at an error. `level` counts the `where`s around this term, and names its variable.
+   * `exists_one` absorbs no error and stops only at a mismatch, so the order of keys can't change its result.
+   * `level` counts the `where`s around this term, and names its variable.
    */
   | {
       readonly term: 'quantify';

@@ -113,6 +113,13 @@ describe('a scan in spans', FUZZ_SUITE, () => {
     expect(troubles).toEqual(new Set([undefined, 'malformed', 'oversized_record']));
   });
 
+  it('shows an expression the true offset of each line', async () => {
+    writeFileSync(file, '{"a":1}\n'.repeat(100));
+    const filters = [{ id: 'filter', dialect: 'cel', filter_text: 'record.offset >= 90' }];
+    const scan = { request: { ...requestOf('stop'), filters }, spans: spansOf(20), threads: 2 };
+    expect((await outcomeOf((sink) => readSpans(engine, scan, sink))).report.matched).toBe(10);
+  });
+
   it('leaves out lines that are appended after it began', async () => {
     writeFileSync(file, '{"a":1}\n'.repeat(100));
     const scan = { request: requestOf('stop'), spans: spansOf(20), threads: 2 };

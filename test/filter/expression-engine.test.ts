@@ -98,9 +98,9 @@ describe('JSON in a text', () => {
 });
 
 it('compares wide objects whatever the order of their keys, and counts a repeated key once', () => {
-  const members = Array.from({ length: 3000 }, (_, at) => `"k${at}":[${at}]`);
+  const members = Array.from({ length: 1000 }, (_, at) => `"k${at}":[${at}]`);
   const payload = (last: number) => `{"a":{${members.join()}},"b":{${members.toReversed().join()},"k7":[${last}]}}`;
-  expect(judged('size(b) == 3000 && a == b && a.all(k, a[k] == b[k])', payload(7), payload(8))).toEqual([
+  expect(judged('size(b) == 1000 && a == b && a.all(k, a[k] == b[k])', payload(7), payload(8))).toEqual([
     'selected',
     'rejected',
   ]);

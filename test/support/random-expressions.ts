@@ -34,13 +34,13 @@ const OTHER_INPUTS = words('headers.h headers.n headers.raw headers.kind record.
 
 /** Returns an expression that compiles. `fields` are the paths of the payload that it may read. */
 export function randomExpression(random: Seeded, fields: readonly string[] = FIELDS): string {
-  for (;;) {
+  for (let tries = 1; ; tries++) {
     const text = condition(random, fields, 1 + random.below(3));
     try {
       loweredIn('cel', text);
       return text;
     } catch (thrown) {
-      if (!(thrown instanceof Refusal)) throw thrown;
+      if (!(thrown instanceof Refusal) || tries === 100) throw thrown;
     }
   }
 }

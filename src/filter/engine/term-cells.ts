@@ -15,7 +15,6 @@ import {
   SLOT_MISSING,
   SLOT_NEGATIVE_WIDE,
   SLOT_NULL,
-  SLOT_OBJECT,
   SLOT_STRING,
   SLOT_TRUE,
   type Slots,
@@ -156,7 +155,8 @@ export class TermCells {
   private indexOf(cell: number): number {
     this.indexes = grown(this.indexes, this.tape.count);
     if (this.indexes[cell] === 0) {
-      this.indexes[cell] = this.tape.slots.kinds[cell] === SLOT_OBJECT ? this.indexObject(cell) : this.indexList(cell);
+      // The cell that holds shared members has no kind.
+      this.indexes[cell] = this.tape.slots.kinds[cell] === SLOT_ARRAY ? this.indexList(cell) : this.indexObject(cell);
     }
     return this.indexes[cell]!;
   }

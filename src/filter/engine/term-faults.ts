@@ -1,5 +1,5 @@
 /** Says when an `expression` leaf can't fault, so that a shortcut may leave it out. In doubt, it can. */
-import { EXPRESSION_WORK_MAX, TERM_WORK } from '../../core/expression-limits.js';
+import { ENTRY_WORK, EXPRESSION_WORK_MAX, TERM_WORK } from '../../core/expression-limits.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 
 /** `string()` makes no longer text of a number or a time. */
@@ -10,23 +10,26 @@ const PRINTED_BYTES_MAX = 32;
  * holds for every payload, as for `record.offset > 5`.
  *
  * If the work is linear, each term runs at most once for every two bytes of the payload, and sees each part of it once.
- * Every `+` may add that much again. The factor of two that is spare pays for the sizes of those parts.
+ * A part costs at most three times its size: once as a result, and twice in an equality. Each `+` may add a copy.
  */
 export function expressionMayFault({ term, inputs }: ExpressionLeaf, payloadBytes: number = Infinity): boolean {
   let terms = 0;
   let copies = 1;
-  let textBytes = PRINTED_BYTES_MAX;
+  let textBytes = 0;
   let inputBytes = 1;
   forEachTerm(term, (one) => {
     terms += 1;
     if (one.term === 'arithmetic' && one.op === 'add') copies += 1;
-    if (one.term === 'constant' && typeof one.value === 'string') textBytes = Math.max(textBytes, 3 * one.value.length);
+    if (one.term === 'constant' && typeof one.value === 'string')
+      textBytes = Math.max(textBytes, Buffer.byteLength(one.value));
+    if (one.term === 'convert' && one.to === 'string') textBytes = Math.max(textBytes, PRINTED_BYTES_MAX);
     if (one.term !== 'input') return;
     const input = inputs[one.index]!;
     if (input.from === 'payload') inputBytes = Math.max(inputBytes, payloadBytes);
     else if (input.from === 'header' || input.field === 'key') inputBytes = Infinity;
   });
-  return !isLinear(term, -1) || terms * copies * inputBytes * (TERM_WORK + textBytes) > EXPRESSION_WORK_MAX;
+  const workPerRun = TERM_WORK + copies * (textBytes + 3 * ENTRY_WORK);
+  return !isLinear(term, -1) || terms * Math.ceil(inputBytes / 2) * workPerRun > EXPRESSION_WORK_MAX;
 }
 
 /** True if loops read only their own element, and no term has faults of its own. `level` is the innermost loop. */

@@ -19,6 +19,7 @@ import {
   IS_ABSENT,
   IS_TOO_LARGE,
   LIST,
+  MISMATCH,
   NO,
   NULL,
   OBJECT,
@@ -205,7 +206,7 @@ export class TermCompiler {
     const test = this.compile(where);
     const isCounting = quantifier === 'exists_one';
     const decisive = isCounting ? null : booleanOf(quantifier === 'exists');
-    const stopsAt = isCounting ? ABSENT : FAULT_TOO_LARGE;
+    const stopsAt = isCounting ? MISMATCH : FAULT_TOO_LARGE;
     return this.unary(of, (container) => {
       if (container.kind < LIST) return refused(container);
       range = container;
@@ -217,7 +218,7 @@ export class TermCompiler {
         if (holds.kind > result.kind) result = holds;
         if (holds === YES) count += 1;
       }
-      return isCounting ? booleanOf(count === 1) : result;
+      return isCounting && result.kind === BOOLEAN ? booleanOf(count === 1) : result;
     });
   }
 }

@@ -175,12 +175,14 @@ class Evaluation {
     };
     if (quantifier !== 'exists_one') return decide(elements, quantifier === 'exists', test);
     let count = 0;
+    let isAbsent = false;
     for (const element of elements) {
       const holds = test(element);
-      if (isFailure(holds)) return holds;
-      if (holds) count += 1;
+      if (holds === MISMATCH) return holds;
+      if (holds === ABSENT) isAbsent = true;
+      else if (holds) count += 1;
     }
-    return count === 1;
+    return isAbsent ? ABSENT : count === 1;
   }
 
   #isIn(item: TermValue, container: TermValue): boolean | Failure {
