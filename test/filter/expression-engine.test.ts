@@ -113,6 +113,11 @@ it('makes too much work a fault, even before an equality that is false', () => {
   expect(judged('a.all(e, b != e) && c == 2', ...payloads)).toEqual(['rejected', 'too_large']);
 });
 
+it('counts the keys of objects that it compares as work', () => {
+  const payload = JSON.stringify({ a: Array(200).fill(0), b: { ['k'.repeat(200_000)]: 1 }, c: {} });
+  expect(judged('a.all(e, b != c)', payload)).toEqual(['too_large']);
+});
+
 describe('shortcuts', () => {
   it.each([
     ['mode == "safe" && a != b', 1],

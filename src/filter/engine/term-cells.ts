@@ -3,6 +3,7 @@
  * each container gets an index on its first use in an evaluation. After that, these take constant time.
  *
  * An index is a run of words in one pool: a head, the cells of the entries, and for an object a hash table of its keys.
+ * A bucket has two words, the entry and its key's hash, so a search never decodes a long key that it doesn't want.
  * A repeated key has one entry, at the place of the first member and with the value of the last.
  */
 import { TERM_MEMORY_BYTES_KEPT } from '../../core/expression-limits.js';
@@ -106,7 +107,7 @@ export class TermCells {
     const { slots } = this.tape;
     const kind = slots.kinds[cell]!;
     if (kind < SLOT_ARRAY) return this.scalar(slots, cell, out);
-    if (kind === UNREAD_NUMBER) return readNumber(this.room.bytes, slots.starts[cell]!, slots.ends[cell]!, out);
+    if (kind === UNREAD_NUMBER) return this.number(cell, out);
     const index = this.indexOf(cell);
     out.kind = kind === SLOT_ARRAY ? LIST : OBJECT;
     out.cell = cell;
@@ -141,6 +142,16 @@ export class TermCells {
     const member = this.member(cell, this.keyOf(fallback, this.key));
     room.used = used;
     return member;
+  }
+
+  /** A double is kept in its cell, because it may have any number of digits. */
+  private number(cell: number, out: Operand): Operand {
+    const { kinds, numbers, starts, ends } = this.tape.slots;
+    if (readNumber(this.room.bytes, starts[cell]!, ends[cell]!, out).kind === DOUBLE) {
+      kinds[cell] = SLOT_DOUBLE;
+      numbers[cell] = out.number;
+    }
+    return out;
   }
 
   private text(kind: number, start: number, end: number, out: Operand): Operand {
@@ -180,7 +191,7 @@ export class TermCells {
     const sharedIndex = shared < 0 ? 0 : this.indexOf(shared);
     const first = tape.firstMember(cell);
     const count = this.countFrom(first, cell);
-    const index = this.addIndex(cell, count, 1 << (32 - Math.clz32(count + (count >> 1))));
+    const index = this.addIndex(cell, count, 2 << (32 - Math.clz32(count + (count >> 1))));
     const { pool } = this;
     const { used } = room;
     let own = 0;
@@ -206,26 +217,28 @@ export class TermCells {
     return count;
   }
 
-  private addIndex(cell: number, entries: number, buckets: number): number {
+  private addIndex(cell: number, entries: number, tableWords: number): number {
     const index = this.used;
     const table = index + HEAD_WORDS + entries;
-    this.used = table + buckets;
+    this.used = table + tableWords;
     const pool = (this.pool = grown(this.pool, this.used));
     pool[index + CELL] = cell;
     pool[index + TABLE] = table;
     pool[index + PAST] = this.used;
-    for (let bucket = table; bucket < this.used; bucket++) pool[bucket] = 0;
+    for (let bucket = table; bucket < this.used; bucket += 2) pool[bucket] = 0;
     return index;
   }
 
-  /** Returns the word of an object's table that points to the key's entry, or the empty one where it would go. */
+  /** Returns the key's bucket in an object's table, or the empty one where it would go, with the hash filled in. */
   private bucketOf(index: number, key: Operand): number {
     const { pool } = this;
     const table = pool[index + TABLE]!;
-    const mask = pool[index + PAST]! - table - 1;
-    for (let at = hashOf(key.bytes, key.start, key.end) & mask; ; at = (at + 1) & mask) {
+    const mask = pool[index + PAST]! - table - 2;
+    const hash = hashOf(key.bytes, key.start, key.end) | 0;
+    for (let at = hash & mask; ; at = (at + 2) & mask) {
       const entry = pool[table + at]!;
-      if (entry === 0 || this.hasKey(pool[entry]!, key)) return table + at;
+      if (entry === 0) pool[table + at + 1] = hash;
+      if (entry === 0 || (pool[table + at + 1] === hash && this.hasKey(pool[entry]!, key))) return table + at;
     }
   }
 
