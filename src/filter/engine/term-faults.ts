@@ -23,6 +23,7 @@ export function expressionMayFault({ term, inputs }: ExpressionLeaf, payloadByte
     if (one.term === 'constant' && typeof one.value === 'string')
       textBytes = Math.max(textBytes, Buffer.byteLength(one.value));
     if (one.term === 'convert' && one.to === 'string') textBytes = Math.max(textBytes, PRINTED_BYTES_MAX);
+    if (one.term === 'has') textBytes = Math.max(textBytes, Buffer.byteLength(one.key));
     if (one.term !== 'input') return;
     const input = inputs[one.index]!;
     if (input.from === 'payload') inputBytes = Math.max(inputBytes, payloadBytes);
