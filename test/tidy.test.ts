@@ -85,6 +85,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   run: ['core', 'wire', 'source', 'broker', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
   keeper: ['core', 'wire', 'config', 'metrics', 'source', 'columns', 'scan', 'run'],
   http: ['core', 'wire', 'run', 'keeper', 'catalog', 'admission', 'metrics', 'config'],
+  listener: ['core', 'wire', 'config', 'broker', 'metrics', 'catalog', 'run'],
   client: ['core', 'wire', 'filter'],
   guard: ['core', 'wire', 'segment', 'codec', 'filter', 'scan'],
   workers: ['core', 'wire', 'segment', 'codec', 'filter', 'source', 'scan', 'keeper'],

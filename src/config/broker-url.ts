@@ -42,7 +42,7 @@ export function readBrokerUrl(url: string): BrokerSettings | { readonly fault: s
   const parts = URL_PATTERN.exec(url);
   if (parts === null) return { fault: `expected ${BROKER_URL_FORM}` };
   const [, scheme, userInfo, hosts, query = ''] = parts;
-  const addresses = hosts!.split(',').map(readAddress);
+  const addresses = hosts!.split(',').map((text) => readAddress(text));
   const wrong = addresses.indexOf(undefined);
   if (wrong >= 0) return { fault: `address ${wrong + 1} isn't HOST:PORT` };
   const options = new URLSearchParams(query);
@@ -59,9 +59,10 @@ export function readBrokerUrl(url: string): BrokerSettings | { readonly fault: s
   };
 }
 
-function readAddress(text: string): BrokerAddress | undefined {
+/** Parses `HOST:PORT`. An IPv6 address stands in brackets. */
+export function readAddress(text: string, portMin = 1): BrokerAddress | undefined {
   const [, host, port = PORT] = ADDRESS_PATTERN.exec(text) ?? [];
-  if (host === undefined || Number(port) < 1 || Number(port) > 65_535) return undefined;
+  if (host === undefined || Number(port) < portMin || Number(port) > 65_535) return undefined;
   return { host: host.replaceAll(/[[\]]/g, ''), port: Number(port) };
 }
 

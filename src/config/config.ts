@@ -4,6 +4,7 @@ import type { StoreRoot } from '../core/store-root.js';
 import type { BrokerSettings } from './broker-url.js';
 import { JWT_ALGORITHMS, LOG_LEVELS } from './keys.js';
 import type { ApiKey, GrantPattern } from './grant.js';
+import type { ListenerSettings } from './listener-settings.js';
 import type { RegistrySettings } from './registry-url.js';
 
 /** The effective configuration: bytes and milliseconds as numbers, deeply frozen. See `config/default.toml`. */
@@ -54,6 +55,8 @@ export interface Config {
   readonly continuation: { readonly keys: readonly Uint8Array[] };
   readonly stores: Readonly<Record<string, StoreRoot>>;
   readonly brokers: Readonly<Record<string, BrokerSettings>>;
+  /** Absent if the Kafka listener is off. */
+  readonly kafka?: ListenerSettings;
   /** Blocks of columns are kept in `folder`, or in memory if that is empty. */
   readonly columns: {
     readonly isEnabled: boolean;

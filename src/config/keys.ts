@@ -41,6 +41,7 @@ export type KeyKind =
   | 'bytes'
   | 'duration'
   | 'text'
+  | 'texts'
   | 'folder'
   | 'file'
   | 'level'
@@ -148,6 +149,20 @@ export const CONFIG_KEYS = [
   row('auth', 'jwt_audience', 'text', '', 'required `aud` claim of tokens'),
   row('auth', 'jwt_clock_tolerance', 'duration', '30s', 'how far clocks may differ for `exp` and `nbf`', 0, 300_000),
   row('auth', 'allow_anonymous', 'flag', false, 'allow a host other than loopback without authentication'),
+  row('kafka', 'listen', 'text', '', 'address of the Kafka listener; empty for none'),
+  row('kafka', 'broker', 'secret', '', 'the cluster behind the listener'),
+  row('kafka', 'stream', 'text', 'kafka', 'stream of its groups in the catalog'),
+  row('kafka', 'advertised_host', 'text', '', 'host under which clients reach the listener'),
+  row('kafka', 'ports', 'texts', [], 'NODE_ID=PORT for brokers'),
+  row('kafka', 'clients', 'texts', [], 'CLIENT_ID=FILTER for clients without a group'),
+  row('kafka', 'compression', 'text', 'none', 'compression of filtered batches: keep or none'),
+  row('kafka', 'tls_cert', 'file', '', 'certificate that clients see; empty for no TLS'),
+  row('kafka', 'tls_key', 'file', '', 'key of that certificate'),
+  row('kafka', 'tls_ca', 'file', '', 'issuer of the certificates that clients must have'),
+  row('kafka', 'connections_max', 'integer', 4096, 'connections of Kafka clients open at once', 1, 65_536),
+  row('kafka', 'request_max', 'bytes', '16 MiB', 'largest Kafka request', KIB, 256 * MIB),
+  row('kafka', 'buffer_max', 'bytes', '128 MiB', 'large replies held at once, and large requests', MIB, 64 * GIB),
+  row('kafka', 'transfer_timeout', 'duration', '30s', 'time to send or read one Kafka message', 10, 600_000),
   row('columns', 'enabled', 'flag', true, 'keep columns of sealed segments, to scan them faster next time'),
   row('columns', 'memory_max', 'bytes', '64 MiB', 'size of the columns in memory, without a folder', 16 * KIB, 2 * GIB),
   row('columns', 'folder', 'folder', '', 'absolute folder in which columns survive a restart; empty for memory'),

@@ -27,6 +27,7 @@ import {
   STORE_NAME_PATTERN,
 } from './keys.js';
 import { readApiKeys, readPattern } from './grant.js';
+import { readListener } from './listener-settings.js';
 import { type Scalar, readValue, shown } from './read-value.js';
 import { readStoreRoot, STORE_ROOT_FORM } from './store-text.js';
 
@@ -73,9 +74,11 @@ export function loadConfig(text: string, env: Readonly<Record<string, string | u
   const brokers = readBrokers(given.brokers, faults);
   const auth = readAuth(values, faults);
   const schemas = readSchemas(values, faults);
+  const kafka = readListener(values, brokers, faults);
   checkCatalog(values, faults);
   if (faults.length > 0) throw new Refusal(problem(faults));
-  return freeze(values, roots, brokers, auth, schemas);
+  const config = freeze(values, roots, brokers, auth, schemas);
+  return kafka === undefined ? config : Object.freeze({ ...config, kafka });
 }
 
 function problem(faults: readonly string[]): Problem {

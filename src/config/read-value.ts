@@ -41,6 +41,8 @@ export function readValue(row: KeyRow, value: unknown): Scalar | { readonly faul
         : { fault: `expected one of ${ENGINE_CHOICES.join(', ')}, given ${shown(value)}` };
     case 'flag':
       return { true: true, false: false }[String(value)] ?? { fault: `expected true or false, given ${shown(value)}` };
+    case 'texts':
+      return readList(value);
     case 'topics':
       return readTopics(value);
     case 'secrets':

@@ -1,0 +1,114 @@
+/** Reads the `kafka` section: the settings of the Kafka listener (docs/contract/kafka-listener.md). */
+import { isLoopback } from '../core/loopback.js';
+import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } from './broker-url.js';
+import { type Scalar, shown } from './read-value.js';
+
+export interface ListenerSettings {
+  /** Port 0 takes a free one, and free ones for the brokers. */
+  readonly listen: BrokerAddress;
+  /** Its login serves only the listener's own question for the brokers' addresses. Clients log in themselves. */
+  readonly broker: BrokerSettings;
+  /** The stream under which the catalog keeps the groups of this cluster's topics. */
+  readonly stream: string;
+  readonly advertisedHost: string;
+  /** Ports by node id. Any other broker gets the port of `listen` + 1 + its node id. */
+  readonly ports: ReadonlyMap<number, number>;
+  /** Paths of PEM files. With `ca`, clients need a certificate that it issued. */
+  readonly tls?: { readonly cert: string; readonly key: string; readonly ca?: string };
+  readonly compression: 'keep' | 'none';
+  /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
+  readonly clients: ReadonlyMap<string, string | null>;
+  readonly connectionsMax: number;
+  readonly requestBytesMax: number;
+  readonly bufferBytesMax: number;
+  readonly transferTimeoutMs: number;
+}
+
+type Refuse = (key: string, fault: string) => undefined;
+
+/** Returns undefined if the listener is off. Adds to `faults` what is wrong. */
+export function readListener(
+  values: ReadonlyMap<string, Scalar>,
+  brokers: Readonly<Record<string, BrokerSettings>>,
+  faults: string[],
+): ListenerSettings | undefined {
+  const text = (key: string): string => String(values.get(`kafka.${key}`) ?? '');
+  const list = (key: string): readonly string[] => (values.get(`kafka.${key}`) ?? []) as readonly string[];
+  const number = (key: string): number => values.get(`kafka.${key}`) as number;
+  const refuse: Refuse = (key, fault) => void faults.push(`kafka.${key}: ${fault}`);
+  if (text('listen') === '') return undefined;
+  const listen =
+    (/:\d+$/.test(text('listen')) ? readAddress(text('listen'), 0) : undefined) ??
+    refuse('listen', `expected HOST:PORT, such as 127.0.0.1:9192, given ${shown(text('listen'))}`);
+  const broker = readBroker(text('broker'), brokers, refuse);
+  const compression =
+    (['keep', 'none'] as const).find((one) => one === text('compression')) ??
+    refuse('compression', `expected keep or none, given ${shown(text('compression'))}`);
+  const tls = readTls(text('tls_cert'), text('tls_key'), text('tls_ca'), refuse);
+  const ports = readPorts(list('ports'), refuse);
+  const clients = readClients(list('clients'), refuse);
+  if (listen === undefined || broker === undefined || compression === undefined) return undefined;
+  const advertisedHost = text('advertised_host') === '' ? listen.host : text('advertised_host');
+  if (/^[0.:]+$/.test(advertisedHost)) {
+    refuse('advertised_host', `clients can't connect to ${advertisedHost}, so give this machine's name`);
+  }
+  if (broker.tls?.cert !== undefined && tls?.ca === undefined && !isLoopback(listen.host)) {
+    refuse('tls_ca', 'required, because anyone who reaches the listener would get the certificate of kafka.broker');
+  }
+  return Object.freeze({
+    listen,
+    broker,
+    stream: text('stream'),
+    advertisedHost,
+    ports,
+    ...(tls === undefined ? {} : { tls }),
+    compression,
+    clients,
+    connectionsMax: number('connections_max'),
+    requestBytesMax: number('request_max'),
+    bufferBytesMax: number('buffer_max'),
+    transferTimeoutMs: number('transfer_timeout'),
+  });
+}
+
+function readBroker(
+  text: string,
+  brokers: Readonly<Record<string, BrokerSettings>>,
+  refuse: Refuse,
+): BrokerSettings | undefined {
+  if (Object.hasOwn(brokers, text)) return brokers[text];
+  if (!text.includes(':')) return refuse('broker', 'expected HOST:PORT, a kafka:// URL or a name from [brokers]');
+  const read = readBrokerUrl(text.includes('://') ? text : `kafka://${text}`);
+  return 'fault' in read ? refuse('broker', read.fault) : read;
+}
+
+function readTls(cert: string, key: string, ca: string, refuse: Refuse): ListenerSettings['tls'] {
+  if (cert === '' && key === '' && ca === '') return undefined;
+  if (cert === '' || key === '') return refuse(cert === '' ? 'tls_cert' : 'tls_key', 'required for TLS');
+  return { cert, key, ...(ca === '' ? {} : { ca }) };
+}
+
+function readPorts(entries: readonly string[], refuse: Refuse): ListenerSettings['ports'] {
+  const ports = new Map<number, number>();
+  for (const entry of entries) {
+    const [, nodeId = 0, port = 0] = /^(\d{1,10})=(\d{1,5})$/.exec(entry)?.map(Number) ?? [];
+    if (port < 1 || port > 65_535) refuse('ports', `expected NODE_ID=PORT, such as 1001=9193, given ${shown(entry)}`);
+    else if (ports.has(nodeId) || [...ports.values()].includes(port)) {
+      refuse('ports', `${shown(entry)} repeats a node id or a port`);
+    } else ports.set(nodeId, port);
+  }
+  return ports;
+}
+
+/** Reading everything takes an explicit `*`, so that a forgotten name never widens what a client gets. */
+function readClients(entries: readonly string[], refuse: Refuse): ListenerSettings['clients'] {
+  const clients = new Map<string, string | null>();
+  for (const entry of entries) {
+    const [, clientId, filter] = /^([^=]+)=(.+)$/.exec(entry)?.map((part) => part.trim()) ?? [];
+    if (clientId === undefined || filter === undefined) {
+      refuse('clients', `expected CLIENT_ID=FILTER, or CLIENT_ID=* for all records, given ${shown(entry)}`);
+    } else if (clients.has(clientId)) refuse('clients', `${shown(clientId)} is named twice`);
+    else clients.set(clientId, filter === '*' ? null : filter);
+  }
+  return clients;
+}
