@@ -1,0 +1,18 @@
+/** What `createFetchHandler(options): FetchHandler` in `../fetch/handler.ts` needs from the service. */
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import type { Clock } from '../../core/clock.js';
+import type { Metrics } from '../../metrics/metrics.js';
+import type { GroupWatch } from '../../run/group-watch.js';
+import type { Policies } from '../../run/policies.js';
+import type { Trims } from '../../run/trim-order.js';
+
+export interface FilteringOptions {
+  readonly settings: Pick<ListenerSettings, 'stream' | 'compression'>;
+  /** The listener needs a catalog, because only that can say that a group has no filter. */
+  readonly policies: Policies;
+  readonly groupWatch: GroupWatch;
+  readonly trimmer: Trims;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+  readonly log: { warn(fields: object, message: string): void };
+}
