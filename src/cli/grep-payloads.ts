@@ -1,5 +1,6 @@
 /** Decodes single records for the messages and the `--json` of `winnow grep`, as its filter reads them. It judges none. */
 import { WinnowRecord } from '../client/record.js';
+import { registryIdOf } from '../codec/schema-prefix.js';
 import type { Decoded, PayloadDecoders } from '../codec/value.js';
 import { DEADLINE_MS_MAX } from '../core/limits.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../filter/ir.js';
@@ -50,6 +51,10 @@ export class Payloads {
   /** Says where a bad record is and what is wrong with it: `line 3, byte 21: expected , or }`. */
   describe(found: Found): string {
     const place = 'line' in found ? `line ${found.line}` : `offset ${found.record.offset}`;
+    const id = 'record' in found && found.payload ? registryIdOf(found.payload) : undefined;
+    if (id !== undefined && this.filter.codec === 'json') {
+      return `${place}: not JSON; if it is Avro or Protobuf, give --codec, --schema-registry and --schema-ref ${id}`;
+    }
     const decoded = this.decode(found);
     const detail = decoded?.ok === false ? decoded.detail : undefined;
     if (detail !== undefined) return `${place}${detail.startsWith('byte ') ? ',' : ':'} ${detail}`;

@@ -32,7 +32,7 @@ export class Sample {
     for (const leaf of leavesToBlame(payloads.filter.root)) {
       for (const source of sourcesOf(leaf)) {
         if (source.from !== 'payload' || source.path.length === 0) continue;
-        const why = whyNotAt(source.path, wantedKinds(leaf), values, sample);
+        const why = whyNotAt(source.path, leaf, values, sample);
         if (why !== undefined) return kind ?? why;
       }
     }
@@ -48,23 +48,17 @@ function leavesToBlame(predicate: Predicate, isNegated = false): Leaf[] {
 }
 
 /** `sample` names the records, unless they are all that there are. */
-function whyNotAt(
-  path: Path,
-  wanted: readonly string[],
-  records: readonly Value[],
-  sample: string | undefined,
-): string | undefined {
+function whyNotAt(path: Path, leaf: Leaf, records: readonly Value[], sample: string | undefined): string | undefined {
   let values = records;
   for (const [depth, step] of path.entries()) {
     const inner = values.map((value) => memberOf(value, step)).filter((value) => value !== undefined);
     if (inner.length === 0) {
-      const keys = new Set(values.flatMap((value) => (value instanceof Map ? [...value.keys()] : [])));
-      const nearest = typeof step === 'string' ? nearestWord(step, [...keys]) : undefined;
-      const meant = nearest === undefined ? '' : `; did you mean \`${pathText(path.with(depth, nearest))}\`?`;
+      const meant = adviceAt(path, depth, values) ?? quotingAdvice(path, leaf, records) ?? '';
       return `${sample === undefined ? 'no record' : `none of ${sample}`} has the field \`${pathText(path)}\`${meant}`;
     }
     values = inner;
   }
+  const wanted = wantedKinds(leaf);
   const [kind, other] = new Set(values.map(kindOf));
   if (other !== undefined || wanted.length === 0 || wanted.includes(kind!)) return undefined;
   const all = values.length === 1 ? 'the only record' : `all ${figure(values.length)} records`;
@@ -72,7 +66,34 @@ function whyNotAt(
   return `\`${pathText(path)}\` is ${kind} in ${where}, but is compared with ${wanted[0]}`;
 }
 
-function memberOf(value: Value, step: string | number): Value | undefined {
+/** Looks for the step at `depth`, which all `parents` lack: in their elements, under a like name, or one level down. */
+function adviceAt(path: Path, depth: number, parents: readonly Value[]): string | undefined {
+  const step = path[depth];
+  if (typeof step !== 'string') return undefined;
+  const hasRest = (value: Value): boolean => valueAt(value, path.slice(depth)) !== undefined;
+  if (depth > 0 && parents.some((value) => Array.isArray(value) && value.some(hasRest))) {
+    const test = `${pathText(path.slice(0, depth))}.exists(x, ${pathText(['x', ...path.slice(depth)])} …)`;
+    return `; to look into the list, write \`${test}\``;
+  }
+  const members = parents.flatMap((value) => (value instanceof Map ? [...value] : []));
+  const nearest = nearestWord(step, [...new Set(members.map(([key]) => key))]);
+  if (nearest !== undefined) return `; did you mean \`${pathText(path.with(depth, nearest))}\`?`;
+  const holder = members.find(([, value]) => hasRest(value));
+  return holder && `; did you mean \`${pathText(path.toSpliced(depth, 0, holder[0]))}\`?`;
+}
+
+/** In `mode == safe`, the missing field is likely text that has lost its quotes, often to the shell. */
+function quotingAdvice(path: Path, leaf: Leaf, records: readonly Value[]): string | undefined {
+  const isTextAt = (other: Path): boolean => records.some((record) => typeof valueAt(record, other) === 'string');
+  const meetsText = sourcesOf(leaf).some((source) => source.from === 'payload' && isTextAt(source.path));
+  return path.length === 1 && meetsText ? `; if it is text, write ${JSON.stringify(path[0])}` : undefined;
+}
+
+function valueAt(value: Value, path: Path): Value | undefined {
+  return path.reduce<Value | undefined>(memberOf, value);
+}
+
+function memberOf(value: Value | undefined, step: string | number): Value | undefined {
   if (typeof step === 'number') return Array.isArray(value) ? value[step] : undefined;
   return value instanceof Map ? value.get(step) : undefined;
 }

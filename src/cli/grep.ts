@@ -13,6 +13,9 @@ Examples:
   winnow grep -m 3 true fleet.ndjson        # see what the records look like
   winnow grep 'mode == "safe" && battery.percent < 20' fleet.ndjson
   winnow grep -c 'has(refund) && items.exists(i, i.qty > 10)' orders/*.gz
+  winnow grep 'msg.matches("(?i)timeout")' app.ndjson    # ignore case
+  winnow grep 'labels["app-name"] == "web"' app.ndjson   # a name with odd characters
+  winnow grep 'qty > 5' orders-0 --json --codec avro --schema-ref 7 --schema-registry "$REGISTRY"
   curl -sN "$URL" | winnow grep 'level in ["warn", "error"] || msg.contains("timeout")'
 
 Exit code: 0 if a record was selected, 1 if none was, 2 if a record or file couldn't be read.`;
@@ -28,9 +31,9 @@ export function register(program: Command): void {
       'NDJSON, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC/PARTITION; default: standard input',
     )
     .addOption(
-      new Option('-c, --count', 'print only the number of records of each input').conflicts(['json', 'follow']),
+      new Option('-c, --count', 'print only the number of matches in each input').conflicts(['json', 'follow']),
     )
-    .option('-m, --max-count <count>', 'stop reading an input after this many records')
+    .option('-m, --max-count <count>', 'stop reading an input after this many matches')
     .option('-v, --invert-match', "select the records that don't match, also those that lack the field")
     .addOption(
       new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts([

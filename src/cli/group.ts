@@ -92,7 +92,12 @@ export function register(program: Command): void {
         return one.create({});
       }),
     );
-  filterOptions(command('configure', 'give a group a filter of its own, or a saved one'))
+  filterOptions(
+    command(
+      'configure',
+      'give a group a filter of its own, or a saved one; a different filter later needs a new group',
+    ),
+  )
     .argument('[file]', 'filter file, - for standard input')
     .option('--saved <filter>', 'name or id of a saved filter, instead of a file')
     .option('--revision <number>', 'revision of the saved filter; default: the latest')
@@ -106,8 +111,12 @@ export function register(program: Command): void {
   command('delete', 'delete a group with its offsets and its own filter')
     .option('--only-filter', 'delete its own filter only: the group reads unfiltered')
     .action((...[s, t, g, options]: [...Names, ServiceArguments & { readonly onlyFilter?: boolean }]) =>
-      changeGroup('delete', [s, t, g], options, (one) =>
-        options.onlyFilter === true ? one.filter().delete() : one.delete(),
+      changeGroup(
+        'delete',
+        [s, t, g],
+        options,
+        (one) => (options.onlyFilter === true ? one.filter().delete() : one.delete()),
+        options.onlyFilter === true ? groupLines : deletedLines,
       ),
     );
   recordOptions(command('test', "run a group's filter on one record and explain every node")).action(
@@ -166,12 +175,17 @@ function changeGroup(
   names: Names,
   options: GenerationArguments,
   change: (group: ConsumerGroup, access: ServiceAccess) => Promise<GroupObject>,
+  linesOf: (group: GroupObject) => string[] = groupLines,
 ): Promise<void> {
   return withService(`group ${command}`, options, async (access) => {
     const group = await change(groupOf(access.winnow, names, options.generation), access);
-    for (const line of options.json === true ? [JSON.stringify(group)] : groupLines(group)) access.output.out(line);
+    for (const line of options.json === true ? [JSON.stringify(group)] : linesOf(group)) access.output.out(line);
     return EXIT_DONE;
   });
+}
+
+function deletedLines({ stream, topic, group }: GroupObject): string[] {
+  return memberLines([['deleted', `${stream}/${topic}/${group}`]]);
 }
 
 function groupLines({ stream, topic, group, identity, policy_generation, binding }: GroupObject): string[] {

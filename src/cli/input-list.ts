@@ -3,6 +3,7 @@ import { fstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, sep } from 'node:path';
 import type { BrokerSettings } from '../config/broker-url.js';
+import { refuse } from '../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../core/store-root.js';
 import { recognisedLayout } from '../source/store-layout.js';
 import type { ScanRequest } from '../wire/scan-request.js';
@@ -67,6 +68,7 @@ export class InputList {
   }
 
   private addNamed(name: string): void {
+    if (/^https?:\/\//.test(name)) refuse('invalid_request', 'This is a web address. Pipe it in with curl -sN.');
     const stats = statSync(name);
     if (stats.isDirectory()) this.addFolder(name, 'winnow');
     else if (stats.isFile()) this.addFile(name, stats);

@@ -18,11 +18,16 @@ const EXIT_NOT_STARTED = 2;
 /** The signal that reloads the keys. It isn't SIGHUP, which ends the service like any program in a terminal. */
 const RENEW_SIGNAL = 'SIGUSR2';
 
+const EXAMPLE = `
+Example, with a folder of logs as the store "data" and a catalog for groups:
+  WINNOW_STORES_DATA=$PWD/logs WINNOW_CATALOG_FILE=$PWD/catalog.db WINNOW_HTTP_PORT=7373 winnow serve`;
+
 export function register(program: Command): void {
   program
     .command('serve')
     .description('run the scan service')
-    .option('--config <file>', 'TOML configuration file; without it the built-in defaults apply')
+    .option('--config <file>', 'TOML configuration file; WINNOW_* variables override it')
+    .addHelpText('after', EXAMPLE)
     .action(async (options: { config?: string }) => serve(options.config));
 }
 

@@ -18,6 +18,12 @@ const REGISTRY_BYTES = 5;
 const SINGLE_OBJECT_BYTES = 10;
 const VARINT_BYTES_MAX = 5;
 
+/** Returns the id in what looks like a registry's prefix. It is for messages, and allocates. */
+export function registryIdOf(payload: Uint8Array): number | undefined {
+  if (payload.length < REGISTRY_BYTES || payload[0] !== 0) return undefined;
+  return new DataView(payload.buffer, payload.byteOffset).getUint32(1);
+}
+
 export class SchemaPrefix implements PrefixReader<Schema> {
   datumStart = 0;
   private readonly codec: SchemaFamily;

@@ -156,7 +156,7 @@ describe('winnow group', () => {
     expect(await done(['group', 'release', ...life])).toMatch(/^runs +nothing/m);
     await done(['group', 'configure', ...life, '-'], on('mode'));
     expect(await done(['group', 'delete', ...life, '--only-filter'])).toMatch(/^runs +nothing/m);
-    await done(['group', 'delete', ...life]);
+    expect(await done(['group', 'delete', ...life])).toContain(`deleted  ${life.join('/')}`);
     expect(await refused(['group', 'show', ...life])).toMatch(/^winnow group show: /);
   });
 

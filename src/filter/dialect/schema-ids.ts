@@ -34,7 +34,7 @@ export function schemasOfIds(
   for (const [index, id] of ids.entries()) {
     const schema = known.find(id);
     if (schema === undefined) {
-      const detail = `There is no schema with the id ${id}. Register it or send it with the request.`;
+      const detail = `There is no schema with the id ${id}. Give a schema folder or registry that has it, or send it with the request.`;
       if (!known.mayLack) places.refuse(index, detail, { given: id });
       const hint = `${detail} Without it, a scan refuses this filter.`;
       warnings.push({ pointer: places.pointerOf(index), reason: 'unknown_schema', hint });

@@ -1,0 +1,30 @@
+/** What `winnow grep` says to the usual first mistakes. */
+import { expect, it } from 'vitest';
+import { registryIdOf } from '../../src/codec/schema-prefix.js';
+import { winnow } from '../support/command.js';
+
+const RECORD = '{"action":"opened","sender":{"login":"a"},"labels":[{"name":"bug"}],"price":2}';
+
+it.each([
+  [['action == opened'], 'no record has the field `opened`; if it is text, write "opened"'],
+  [['price > budget'], 'no record has the field `budget`'],
+  [['login == "a"'], 'no record has the field `login`; did you mean `sender.login`?'],
+  [
+    ['labels.name == "bug"'],
+    'no record has the field `labels.name`; to look into the list, write `labels.exists(x, x.name …)`',
+  ],
+  [['login.id == 1'], 'no record has the field `login.id`'],
+  [['a = 1'], '  ^'],
+  [['true', 'http://127.0.0.1:0/a'], 'http://127.0.0.1:0/a: This is a web address. Pipe it in with curl -sN.'],
+])('ends its answer to %j with %s', async (words, last) => {
+  const { error } = await winnow(['grep', ...words], RECORD);
+  expect(error.split('\n').at(-2)).toBe(`winnow grep: ${last}`);
+});
+
+it('finds a schema id only in a whole prefix', () => {
+  expect(['0000000102ff', '00000001', '0100000001'].map((hex) => registryIdOf(Buffer.from(hex, 'hex')))).toEqual([
+    258,
+    undefined,
+    undefined,
+  ]);
+});
