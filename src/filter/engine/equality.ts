@@ -116,11 +116,11 @@ export function mayMatchUndecided({ missing, nullValue, incomparable }: Undecide
   return missing === MATCH || nullValue === MATCH || incomparable === MATCH;
 }
 
-/** Returns true if the subtree may fault on a valid record: in a regex on payload text, or in an expression. */
+/** Returns true if the subtree may fault on a valid record: in a regex or in an expression. */
 export function hasBoundedText(node: Predicate): boolean {
   let found = false;
   forEachLeaf(node, (leaf) => {
-    found ||= leaf.node === 'text' && leaf.kind === 'regex' && leaf.source.from === 'payload';
+    found ||= leaf.node === 'text' && leaf.kind === 'regex';
     found ||= leaf.node === 'expression' && expressionMayFault(leaf);
   });
   return found;

@@ -10,7 +10,8 @@
  * - A filter with `mismatch_policy: pass` has no legs, because an undecided leaf may deliver the record.
  * - In a valid payload a `regex` can fault, but never on text within REGEX_SUBJECT_BYTES_FLOOR. The gate only
  *   applies to payloads that are too small to contain longer text.
- * - A filter has no legs if one of its expressions may fault on a payload of that size.
+ * - A filter has no legs if one of its expressions may fault on a payload of that size, or if it has a regex on a
+ *   header, which in Kafka can be of any length.
  * - The caller must check the header block, the content type and the validity of the payload.
  *
  * Needles contain no character that has a short JSON escape, apart from the quotes around the text. A needle therefore
@@ -33,6 +34,7 @@ export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | nu
 function legsOf({ mismatchPolicy, root }: LoweredFilter): Needles[] {
   let mayFault = false;
   forEachLeaf(root, (leaf) => {
+    mayFault ||= leaf.node === 'text' && leaf.kind === 'regex' && leaf.source.from === 'header';
     mayFault ||= leaf.node === 'expression' && expressionMayFault(leaf, REGEX_SUBJECT_BYTES_FLOOR);
   });
   return mismatchPolicy === 'reject' && !mayFault ? conjunctsOf(root).flatMap(needlesOf) : [];
