@@ -3,7 +3,7 @@ import { WinnowRecord } from '../client/record.js';
 import { registryIdOf } from '../codec/schema-prefix.js';
 import type { Decoded, PayloadDecoders } from '../codec/value.js';
 import { DEADLINE_MS_MAX } from '../core/limits.js';
-import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../filter/ir.js';
+import { type EvaluationLimits, forEachLeaf, limitsFor, type LoweredFilter, sourcesOf } from '../filter/ir.js';
 import { Reading } from '../filter/oracle/evaluate.js';
 import { rustRegexEngine } from '../filter/rust-regex.js';
 import { ScanCompiler } from '../scan/compile.js';
@@ -33,6 +33,15 @@ export class Payloads {
     this.filter = compiler.compileText(filter, seen).lowered;
     this.decoders = sharedDecoders(seen)(this.filter);
     this.limits = compiler.limits;
+  }
+
+  /** True if the expression names a field of the payload's root. */
+  get expectsObjects(): boolean {
+    let found = false;
+    forEachLeaf(this.filter.root, (leaf) => {
+      found ||= sourcesOf(leaf).some((source) => source.from === 'payload' && typeof source.path[0] === 'string');
+    });
+    return found;
   }
 
   /** Returns null for a tombstone. */

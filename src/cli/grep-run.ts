@@ -111,9 +111,11 @@ class InputGrep implements InputReader {
     if (this.isOpen) await printer.message(`${this.input.name}: the file was rotated; reading from its start`);
     this.isOpen = true;
     const printing: Promise<void>[] = [];
+    let records = 0;
     try {
       for await (const chunk of chunks) {
-        if (printing.length === 0) this.otherKind = otherTextKind(chunk.bytes);
+        if (records === 0) this.otherKind = otherTextKind(chunk.bytes);
+        records += chunk.lines.length;
         for (let at = 0; at < chunk.lines.length && !sample.isFull; at++) {
           sample.add({ line: chunk.lines[at]!, payload: chunk.text(at) });
         }
@@ -126,6 +128,9 @@ class InputGrep implements InputReader {
     } finally {
       await Promise.all(printing);
     }
+    // A JSON array on one line is a valid record, but the objects in it were not judged.
+    if (records === 1 && this.bad === 0 && this.otherKind !== undefined && this.run.payloads.expectsObjects)
+      await this.report(this.otherKind);
   }
 
   async log(place: Place, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {

@@ -28,12 +28,14 @@ export class Sample {
     const values = this.records.map((found) => payloads.decode(found)).flatMap((one) => (one?.ok ? [one.value] : []));
     if (values.length === 0) return undefined;
     const kind = examined === 1 && 'line' in this.records[0]! ? otherTextKind(this.records[0].payload!) : undefined;
+    // The input has been reported as what it is.
+    if (kind !== undefined && payloads.expectsObjects) return undefined;
     const sample = this.records.length < examined ? `the first ${figure(this.records.length)} records` : undefined;
     for (const leaf of leavesToBlame(payloads.filter.root)) {
       for (const source of sourcesOf(leaf)) {
         if (source.from !== 'payload' || source.path.length === 0) continue;
         const why = whyNotAt(source.path, leaf, values, sample);
-        if (why !== undefined) return kind ?? why;
+        if (why !== undefined) return why;
       }
     }
     return undefined;

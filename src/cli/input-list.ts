@@ -26,6 +26,8 @@ export const SPOOL_STORE = 'spool';
 
 const SEGMENT = /^\d{20}\.log$/;
 const BESIDE_SEGMENT = /^\d{20}\.(index|timeindex|txnindex|snapshot)$|^(leader-epoch-checkpoint|partition\.metadata)$/;
+/** Files with records that no broker writes, such as an old segment that someone has compressed. */
+const USERS_OWN = /^[^.].*\.(ndjson|jsonl|gz|zst)$/;
 /** Kafka's own topics, and partitions that it is deleting or moving. */
 const KAFKA_INTERNAL = /^__|\.[0-9a-f]{32}-(delete|future|stray)$/;
 const PARTITION_PATHS: readonly (readonly [StoreLayout, RegExp])[] = [
@@ -87,7 +89,14 @@ export class InputList {
   /** Leaves out hidden entries, links to folders, and what brokers keep besides records. */
   private addFolder(folder: string, around: StoreLayout): void {
     const entries = readdirSync(folder, { withFileTypes: true }).toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    if (entries.some(({ name }) => SEGMENT.test(name)) && this.addPartition(folder)) return;
+    if (entries.some(({ name }) => SEGMENT.test(name)) && this.addPartition(folder)) {
+      for (const { name } of entries.filter((entry) => USERS_OWN.test(entry.name) && !entry.isDirectory())) {
+        const path = join(folder, name);
+        this.namesInputs = true;
+        this.attempt(path, () => this.addFile(path, statSync(path)));
+      }
+      return;
+    }
     this.namesInputs = true;
     const layout = around === 'winnow' ? recognisedLayout(folder) : around;
     for (const entry of entries) {
@@ -127,6 +136,6 @@ export class InputList {
 /** Other files beside a copied Kafka partition are read, because they may be the user's own. */
 function isBrokersOwn(path: string, layout: StoreLayout): boolean {
   const name = basename(path);
-  if (layout === 'iggy') return !SEGMENT.test(name) && !/\.(ndjson|jsonl|gz|zst)$/.test(name);
+  if (layout === 'iggy') return !SEGMENT.test(name) && !USERS_OWN.test(name);
   return BESIDE_SEGMENT.test(name) || (layout === 'kafka' && /^meta\.properties$|[-.]checkpoint$/.test(name));
 }

@@ -1,4 +1,4 @@
-/** Names a text that isn't one JSON value per line. It is a guess, so it only words messages. */
+/** Names a text that isn't one JSON value per line. It is a guess, so it never decides which records are read. */
 import { HEAD_BYTES } from '../segment/head.js';
 
 const NOT_LINES = 'not one JSON record per line';

@@ -11,7 +11,11 @@ const WHERE = 'mode == "safe"';
 const grep = (...words: string[]) => winnow(['grep', ...words], '', folder);
 
 it('prints matches as they were, and reports and skips a bad line', async () => {
-  expect(await grep(WHERE, 'mixed')).toEqual({ code: 2, out: `${SAFE}\r\n${SAFE}\n`, error: 'winnow grep: mixed: line 3, byte 16: expected , or }\n' });
+  expect(await grep(WHERE, 'mixed')).toEqual({
+    code: 2,
+    out: `${SAFE}\r\n${SAFE}\n`,
+    error: 'winnow grep: mixed: line 3, byte 16: expected , or }\n',
+  });
 });
 
 it('prints every judged record that is not selected with -v, from lines and logs', async () => {
@@ -21,13 +25,40 @@ it('prints every judged record that is not selected with -v, from lines and logs
 });
 
 it('counts in folders and compressed files', async () => {
-  expect(await grep('-c', WHERE, 'logs', 'iggy.gz')).toEqual({ code: 0, out: 'logs/a:1\nlogs/empty:0\nlogs/old/b.gz:2\niggy.gz:1\n', error: '' });
+  expect(await grep('-c', WHERE, 'logs', 'iggy.gz')).toEqual({
+    code: 0,
+    out: 'logs/a:1\nlogs/empty:0\nlogs/old/b.gz:2\niggy.gz:1\n',
+    error: '',
+  });
 });
 
 it('does not take a cut-off file for no match', async () => {
-  expect(await grep(WHERE, 'cut.gz')).toEqual({ code: 2, out: '', error: 'winnow grep: cut.gz: The gzip data is cut off.\n' });
+  expect(await grep(WHERE, 'cut.gz')).toEqual({
+    code: 2,
+    out: '',
+    error: 'winnow grep: cut.gz: The gzip data is cut off.\n',
+  });
 });
 
 it('suggests the field that was meant', async () => {
-  expect(await winnow(['grep', 'moed == "safe"'], SAFE)).toEqual({ code: 1, out: '', error: 'winnow grep: no record has the field `moed`; did you mean `mode`?\n' });
+  expect(await winnow(['grep', 'moed == "safe"'], SAFE)).toEqual({
+    code: 1,
+    out: '',
+    error: 'winnow grep: no record has the field `moed`; did you mean `mode`?\n',
+  });
+});
+
+it('does not take a JSON array on one line for no match', async () => {
+  const error =
+    "winnow grep: array: This is a JSON array, not one JSON record per line. Pipe it through jq -c '.[]'.\n";
+  expect(await grep(WHERE, 'array')).toEqual({ code: 2, out: '', error });
+  expect(await grep('-c', 'payload.exists(one, one.mode == "safe")', 'array')).toEqual({
+    code: 0,
+    out: '1\n',
+    error: '',
+  });
+});
+
+it("reads a compressed segment in a partition's folder", async () => {
+  expect(await grep(WHERE, 'packed')).toEqual({ code: 0, out: `${SAFE}\n`, error: '' });
 });

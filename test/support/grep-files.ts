@@ -21,6 +21,10 @@ export function grepFolder(): string {
     'table.csv': 'mode,n\nsafe,1\nidle,2\n',
     'iggy.gz': gzipSync(segmentOf([IDLE, SAFE])),
     [`kafka/t-0/${fileNameOf(0)}`]: kafkaBatch({ baseOffset: 0, records }),
+    array: `[${SAFE},${IDLE}]`,
+    [`packed/t-0/${fileNameOf(0)}.gz`]: gzipSync(kafkaBatch({ baseOffset: 0, records: [{ value: SAFE }] })),
+    [`packed/t-0/${fileNameOf(1)}`]: kafkaBatch({ baseOffset: 1, records: [{ value: IDLE }] }),
+    'packed/replication-offset-checkpoint': '0\n1\nt 0 2\n',
     'kafka/replication-offset-checkpoint': '0\n1\nt 0 5\n',
   };
   for (const [name, content] of Object.entries(files)) writeUnder(folder, name, content);
