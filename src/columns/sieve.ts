@@ -9,6 +9,7 @@
  */
 import type { Clock } from '../core/clock.js';
 import { BLOCK_WORK_MS_MAX } from '../core/column-limits.js';
+import { QUICK_WORK_MAX } from '../core/expression-limits.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../core/limits.js';
 import { MATCH, NO_MATCH } from '../core/truth.js';
 import type { FamilySchema, ProgramDeps } from '../filter/engine/deps.js';
@@ -178,7 +179,8 @@ class Sieve {
   }
 
   private classOf(condition: number, { values, starts }: OpenColumn, code: number): number {
-    if (++this.asked % EVALUATIONS_BETWEEN_CHECKS === 0) this.isLate = this.clock.nowMs() > this.endsAtMs;
+    const isDue = ++this.asked % EVALUATIONS_BETWEEN_CHECKS === 0 || this.program.work > QUICK_WORK_MAX;
+    if (isDue) this.isLate ||= this.clock.nowMs() > this.endsAtMs;
     if (this.isLate) return FAULTED;
     this.program.begin(values, starts[code]!, starts[code + 1]!, 0, 0);
     return this.program.truthOf(condition);

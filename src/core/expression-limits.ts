@@ -7,6 +7,7 @@
  * - Each evaluated term costs `TERM_WORK`, plus the size of its result: 1 for each byte of a text or of bytes, and
  *   `ENTRY_WORK` for each entry of a list or an object.
  * - Testing two lists or two objects for equality costs the size of both and of all keys and values in them, up front.
+ * - A function in `CALL_WORK` costs that much more, up front.
  * - `has` costs the size of its key.
  * - `in` over a list costs the size of each text in it that it compares with a text.
  * - `json` costs `JSON_BYTE_WORK` for each byte of its text.
@@ -18,6 +19,26 @@ export const EXPRESSION_WORK_MAX = 2 ** 25;
 export const TERM_WORK = 16;
 export const ENTRY_WORK = 4;
 export const JSON_BYTE_WORK = 4;
+
+/** One call of these takes as long as many other terms, even on a short value. Printing a time takes 3 µs. */
+export const CALL_WORK: Readonly<Record<string, number>> = {
+  string: 256,
+  duration: 512,
+  timestamp: 64,
+  double: 64,
+  json: 256,
+  matches: 64,
+};
+
+/**
+ * The work of all `expression` leaves of one filter on one record, which can't be interrupted. The engine needs about a
+ * second for it at worst, half of `slice.kill_after`. The leaves get equal shares, so that leaving one out changes no
+ * other's verdict.
+ */
+export const FILTER_WORK_MAX = 4 * EXPRESSION_WORK_MAX;
+
+/** An evaluation with more work takes longer than `EVALUATIONS_BETWEEN_CHECKS` assumes, so the clock is read after it. */
+export const QUICK_WORK_MAX = 2 ** 15;
 
 /** The nesting of the JSON that `json(text)` reads. It bounds the recursion of the decoder and of equality. */
 export const EMBEDDED_JSON_DEPTH_MAX = 64;
@@ -43,7 +64,7 @@ export const CEL_LIMITS = {
   nodes_max: 1024,
   /** The items of one list. So many ids of a dozen characters fill the canonical text. */
   in_items_max: 1024,
-  /** Calls of `exists`, `all` and `exists_one`. Each can use up `EXPRESSION_WORK_MAX`, so this bounds a whole record. */
+  /** Calls of `exists`, `all` and `exists_one`. So many can each test 100,000 elements within `FILTER_WORK_MAX`. */
   loops_max: 16,
 } as const;
 

@@ -4,10 +4,10 @@
  *
  * A function here returns undefined where the term is a *mismatch*. The caller deals with null first.
  */
-import { CONVERTED_TEXT_MAX, EXPRESSION_WORK_MAX, PATTERN_SEARCHES_MAX } from '../core/expression-limits.js';
+import { CALL_WORK, CONVERTED_TEXT_MAX, EXPRESSION_WORK_MAX, PATTERN_SEARCHES_MAX } from '../core/expression-limits.js';
 import { compareByCodePoint } from '../core/text-order.js';
 import { nanosOf, nanosText, parseDuration, parseTime, SECOND_NANOS, secondsOf } from './term-times.js';
-import type { Arithmetic, Conversion, Nanos, Relation } from './term.js';
+import type { Arithmetic, Conversion, Nanos, Relation, Term } from './term.js';
 
 /** A value that is neither null nor a container. */
 export type Atom = boolean | bigint | number | string | Uint8Array | Nanos;
@@ -142,6 +142,11 @@ function parseDouble(text: string): number | undefined {
   }
   if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
   return /^nan$/i.test(text) ? NaN : undefined;
+}
+
+/** The work that a term costs before it is evaluated. */
+export function callWork(term: Term): number {
+  return CALL_WORK[term.term === 'convert' ? term.to : term.term] ?? 0;
 }
 
 /** The work of one `matches` on a text of `bytes`, for a pattern that reads at most `subjectBytesMax`. */

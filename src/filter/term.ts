@@ -109,6 +109,8 @@ export interface ExpressionLeaf {
   readonly node: 'expression';
   readonly inputs: readonly TermInput[];
   readonly term: Term;
+  /** The most work on one record: this leaf's share of `FILTER_WORK_MAX`. */
+  readonly workMax: number;
   /** The condition as canonical CEL. Two leaves with the same text mean the same. */
   readonly text: string;
 }

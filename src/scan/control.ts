@@ -7,6 +7,7 @@
  * expensive if many filters evaluate it, so the time is also checked every K evaluations, even within a record.
  */
 import type { Clock } from '../core/clock.js';
+import { QUICK_WORK_MAX } from '../core/expression-limits.js';
 import type { FrameTable } from '../core/kernel.js';
 import {
   BYTES_BETWEEN_CHECKS,
@@ -109,9 +110,9 @@ export class SliceControl {
     if (this.clock.nowMs() - this.startedAtMs >= this.timeMaxMs) this.endSlice();
   }
 
-  /** Counts one evaluation of a record. A regex may take long over a large record, so the time is checked at once. */
-  evaluatedOn(frameBytes: number): void {
-    this.evaluated(frameBytes > REGEX_SUBJECT_BYTES_FLOOR ? EVALUATIONS_BETWEEN_CHECKS : 1);
+  /** Counts one evaluation. The time is checked at once after a large record, or after much `work` in expressions. */
+  evaluatedOn(frameBytes: number, work = 0): void {
+    this.evaluated(frameBytes > REGEX_SUBJECT_BYTES_FLOOR || work > QUICK_WORK_MAX ? EVALUATIONS_BETWEEN_CHECKS : 1);
   }
 
   /** Notes that the pass advanced without reading a record. The cost is unknown, so a full check follows. */

@@ -126,7 +126,7 @@ export class RecordLoop {
         const filter = candidates[at]!;
         const outcome = program.evaluate(filter);
         if (verdictOf(outcome) !== REJECTED) roster.take(filter, outcome, bytes, frame, this.place);
-        control.evaluatedOn(frame.frameEnd - frame.frameStart);
+        control.evaluatedOn(frame.frameEnd - frame.frameStart, program.work);
       }
       roster.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart);
     }

@@ -13,6 +13,8 @@ export abstract class WatchedProgram implements Program {
   /** The one filter. */
   readonly candidates = new Int32Array(1);
   readonly evaluatedInSkipping = 0;
+  /** Not counted, because the clock is read before every watched record. */
+  readonly work = 0;
   /** The current record. */
   protected record!: EvaluatedRecord;
   protected readonly limits: EvaluationLimits;

@@ -24,7 +24,7 @@ import {
   type Undecided,
   type ValueSource,
 } from '../ir.js';
-import { expressionMayFault } from './term-faults.js';
+import { expressionMayFault, isLinear } from './term-faults.js';
 
 export type LiteralKind = Scalar['kind'];
 
@@ -126,11 +126,12 @@ export function hasBoundedText(node: Predicate): boolean {
   return found;
 }
 
-/** Returns true if the slots of the headers are all that the subtree needs. */
-export function readsOnlyHeaders(node: Predicate): boolean {
+/** Returns true if the slots of the headers are all that the subtree needs, and it is quick enough to run untimed. */
+export function isQuickOnHeaders(node: Predicate): boolean {
   let holds = true;
   forEachLeaf(node, (leaf) => {
     holds &&= sourcesOf(leaf).every(({ from }) => from === 'header');
+    holds &&= leaf.node !== 'expression' || isLinear(leaf.term);
   });
   return holds;
 }

@@ -1,4 +1,5 @@
 /** Compiles an `expression` leaf: connects its inputs to the record, and turns its result into a truth. */
+import { FILTER_WORK_MAX } from '../../core/expression-limits.js';
 import { MARK_KEY_LAST } from '../../core/record-marks.js';
 import { SLOT_ARRAY, SLOT_MISSING } from '../../core/slots.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
@@ -52,7 +53,9 @@ export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, part
   return () => {
     if (payload !== null && !payload.isReady && !payload.load()) return payload.whyNotLoaded();
     for (let at = 0; at < known.length; at++) known[at] = null;
-    return truthOf(run.evaluate(term, texts), record);
+    const result = run.evaluate(term, texts, leaf.workMax);
+    record.work = Math.min(record.work + leaf.workMax - run.workLeft, FILTER_WORK_MAX);
+    return truthOf(result, record);
   };
 }
 

@@ -41,7 +41,7 @@ import {
 } from '../ir.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
-import { readsOnlyHeaders } from './equality.js';
+import { isQuickOnHeaders } from './equality.js';
 import { expressionTest, type ProgramParts } from './expression-test.js';
 import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
@@ -75,6 +75,8 @@ export interface Program {
    * `needles.ts`) is rejected without a reason, even if a full evaluation would have found a type mismatch.
    */
   evaluate(i: number): Outcome;
+  /** The work of the expressions in the last evaluation (`core/expression-limits.ts`). */
+  readonly work: number;
   /** Sets whether `select` considers filter `i`. All filters start inactive. */
   setActive(i: number, isActive: boolean): void;
   /**
@@ -249,12 +251,12 @@ class RunnableFilter {
   readonly needsContentType: boolean;
   private readonly foreignPolicy: RecordPolicy;
   private readonly mismatchOutcome: Outcome;
-  private readonly readsOnlyHeaders: boolean;
+  private readonly isQuickOnHeaders: boolean;
 
   constructor(filter: LoweredFilter, test: Test) {
     this.test = test;
     this.needsAllHeaders = judgesHeaders(filter);
-    this.readsOnlyHeaders = readsOnlyHeaders(filter.root);
+    this.isQuickOnHeaders = isQuickOnHeaders(filter.root);
     this.needsContentType = filter.heedsHeaders && readsPayload(filter.root);
     this.foreignPolicy = filter.foreignPolicy;
     this.mismatchOutcome = outcome(filter.mismatchPolicy === 'pass' ? FAULT : REJECTED, TYPE_MISMATCH);
@@ -262,7 +264,7 @@ class RunnableFilter {
 
   /** Returns true if the current header slots give no match. Always false for a filter that reads more. */
   rejectsByHeaders(record: ProgramRecord, bytes: Uint8Array): boolean {
-    if (!this.readsOnlyHeaders) return false;
+    if (!this.isQuickOnHeaders) return false;
     record.bytes = bytes;
     return this.test() === NO_MATCH;
   }
@@ -334,6 +336,10 @@ class FilterProgram implements OpenProgram {
     return count === NOT_JUDGED ? index.select() : count;
   }
 
+  get work(): number {
+    return this.record.work;
+  }
+
   get evaluatedInSkipping(): number {
     return this.index.evaluations;
   }
@@ -368,6 +374,7 @@ class FilterProgram implements OpenProgram {
   truthOf(i: number): TestResult {
     const filter = this.filters[i]!;
     this.record.mismatch = false;
+    this.record.work = 0;
     const truth = filter.test();
     // A mismatch counts if the larger filter ends as unknown, whatever this condition's truth is.
     if (verdictOf(filter.outcomeOf(truth === FAULTED ? FAULTED : UNKNOWN, this.record)) === FAULT) return FAULTED;
@@ -375,6 +382,7 @@ class FilterProgram implements OpenProgram {
   }
 
   evaluate(i: number): Outcome {
+    this.record.work = 0;
     if (this.rows !== null && this.rows.selects(i)) return outcome(SELECTED, NO_REASON);
     const filter = this.filters[i]!;
     const { record } = this;

@@ -39,6 +39,8 @@ export class ProgramRecord {
   payloadEnd = 0;
   /** Set by a leaf that saw a type it can't compare. It stays set until the next filter is evaluated. */
   mismatch = false;
+  /** The work of expressions since a caller set it to 0. It stops at `FILTER_WORK_MAX`, so it stays a small integer. */
+  work = 0;
   /** Why the last test or `SlotSource.load` failed. NO_REASON after a barren payload, which is not a fault. */
   fault: Reason = NO_REASON;
   /** The codec code in the last `agdx.ct` header, or −1 if there is none. */

@@ -1,5 +1,6 @@
 /** Says when an `expression` leaf can't fault, so that a shortcut may leave it out. In doubt, it can. */
-import { ENTRY_WORK, EXPRESSION_WORK_MAX, TERM_WORK } from '../../core/expression-limits.js';
+import { ENTRY_WORK, TERM_WORK } from '../../core/expression-limits.js';
+import { callWork } from '../term-values.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 
 /** `string()` makes no longer text of a number or a time. */
@@ -12,13 +13,18 @@ const PRINTED_BYTES_MAX = 32;
  * If the work is linear, each term runs at most once for every two bytes of the payload, and sees each part of it once.
  * A part costs at most three times its size: once as a result, and twice in an equality. Each `+` may add a copy.
  */
-export function expressionMayFault({ term, inputs }: ExpressionLeaf, payloadBytes: number = Infinity): boolean {
+export function expressionMayFault(
+  { term, inputs, workMax }: ExpressionLeaf,
+  payloadBytes: number = Infinity,
+): boolean {
   let terms = 0;
+  let calls = 0;
   let copies = 1;
   let textBytes = 0;
   let inputBytes = 1;
   forEachTerm(term, (one) => {
     terms += 1;
+    calls += callWork(one);
     if (one.term === 'arithmetic' && one.op === 'add') copies += 1;
     if (one.term === 'constant' && typeof one.value === 'string')
       textBytes = Math.max(textBytes, Buffer.byteLength(one.value));
@@ -30,11 +36,11 @@ export function expressionMayFault({ term, inputs }: ExpressionLeaf, payloadByte
     else if (input.from === 'header' || input.field === 'key') inputBytes = Infinity;
   });
   const workPerRun = TERM_WORK + copies * (textBytes + 3 * ENTRY_WORK);
-  return !isLinear(term, -1) || terms * Math.ceil(inputBytes / 2) * workPerRun > EXPRESSION_WORK_MAX;
+  return !isLinear(term) || Math.ceil(inputBytes / 2) * (terms * workPerRun + calls) > workMax;
 }
 
 /** True if loops read only their own element, and no term has faults of its own. `level` is the innermost loop. */
-function isLinear(term: Term, level: number): boolean {
+export function isLinear(term: Term, level: number = -1): boolean {
   switch (term.term) {
     case 'json':
     case 'matches':

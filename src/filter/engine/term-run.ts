@@ -2,7 +2,7 @@
  * The state of one evaluation of an `expression` leaf: its texts, its containers and the work that is left
  * (`core/expression-limits.ts`). Leaves never run inside each other, so all programs on one tape share one.
  */
-import { ENTRY_WORK, EXPRESSION_WORK_MAX, JSON_BYTE_WORK, TERM_WORK } from '../../core/expression-limits.js';
+import { ENTRY_WORK, JSON_BYTE_WORK, TERM_WORK } from '../../core/expression-limits.js';
 import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../core/slots.js';
 import { ValueTape } from '../../core/value-tape.js';
 import { EQUAL } from '../compare.js';
@@ -40,7 +40,7 @@ export class TermRun {
   readonly embedded = new TermCells(new ValueTape(), this.room);
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
-  private workLeft = 0;
+  workLeft = 0;
   private readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
   /** Two operands for each level of the containers that are being compared. */
   private readonly spares: Operand[] = [];
@@ -51,9 +51,9 @@ export class TermRun {
   }
 
   /** Evaluates a whole leaf. Only the kind of the result, and whether it is YES, may be used. */
-  evaluate(term: CompiledTerm, texts: Texts): Operand {
+  evaluate(term: CompiledTerm, texts: Texts, workMax: number): Operand {
     const { laid, embedded } = this;
-    this.workLeft = EXPRESSION_WORK_MAX;
+    this.workLeft = workMax;
     this.holdsCells = false;
     laid.texts = texts;
     try {

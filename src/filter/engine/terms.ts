@@ -7,7 +7,7 @@ import { MATCH } from '../../core/truth.js';
 import { opCode, truthOfOrder } from '../compare.js';
 import { subjectBytesMaxOf } from '../pattern-bound.js';
 import type { RegexEngine } from '../regex.js';
-import { patternWork } from '../term-values.js';
+import { callWork, patternWork } from '../term-values.js';
 import type { Relation, Term } from '../term.js';
 import {
   ABSENT,
@@ -57,6 +57,13 @@ export class TermCompiler {
   }
 
   compile(term: Term): CompiledTerm {
+    const { run } = this;
+    const work = callWork(term);
+    const operation = this.operation(term);
+    return work === 0 ? operation : () => (run.spend(work) ? operation() : IS_TOO_LARGE);
+  }
+
+  private operation(term: Term): CompiledTerm {
     const { run } = this;
     const out = new Operand();
     switch (term.term) {

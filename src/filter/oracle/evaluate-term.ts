@@ -4,18 +4,21 @@
  */
 import { decodeJson } from '../../codec/json/decode.js';
 import type { Value } from '../../codec/value.js';
-import {
-  EMBEDDED_JSON_DEPTH_MAX,
-  ENTRY_WORK,
-  EXPRESSION_WORK_MAX,
-  JSON_BYTE_WORK,
-  TERM_WORK,
-} from '../../core/expression-limits.js';
+import { EMBEDDED_JSON_DEPTH_MAX, ENTRY_WORK, JSON_BYTE_WORK, TERM_WORK } from '../../core/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
 import { MALFORMED, type Reason, TOO_LARGE } from '../../core/verdict.js';
 import { subjectBytesMaxOf } from '../pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../regex.js';
-import { type Atom, calculate, convert, isNumber, orderAtoms, patternWork, relationHolds } from '../term-values.js';
+import {
+  type Atom,
+  calculate,
+  callWork,
+  convert,
+  isNumber,
+  orderAtoms,
+  patternWork,
+  relationHolds,
+} from '../term-values.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 import { literalMatcher, TEXT_YES } from '../text.js';
 import type { Judgement } from './evaluate-leaf.js';
@@ -52,7 +55,7 @@ export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): Expr
   });
   return (inputs) => {
     try {
-      const result = new Evaluation(inputs, patterns).condition(leaf.term);
+      const result = new Evaluation(inputs, patterns, leaf.workMax).condition(leaf.term);
       return { truth: isFailure(result) ? UNKNOWN : result ? MATCH : NO_MATCH, mismatch: result === MISMATCH };
     } catch (thrown) {
       if (thrown instanceof Fault) return thrown.reason;
@@ -65,9 +68,10 @@ class Evaluation {
   readonly #inputs: readonly (TermValue | undefined)[];
   readonly #patterns: Patterns;
   readonly #variables: Value[] = [];
-  #work = 0;
+  #workLeft: number;
 
-  constructor(inputs: readonly (TermValue | undefined)[], patterns: Patterns) {
+  constructor(inputs: readonly (TermValue | undefined)[], patterns: Patterns, workMax: number) {
+    this.#workLeft = workMax;
     this.#inputs = inputs;
     this.#patterns = patterns;
   }
@@ -78,14 +82,15 @@ class Evaluation {
   }
 
   #evaluate(term: Term): Result {
+    this.#spend(callWork(term));
     const result = this.#resultOf(term);
     this.#spend(TERM_WORK + sizeWork(result));
     return result;
   }
 
   #spend(work: number): void {
-    this.#work += work;
-    if (this.#work > EXPRESSION_WORK_MAX) throw new Fault(TOO_LARGE);
+    this.#workLeft -= work;
+    if (this.#workLeft < 0) throw new Fault(TOO_LARGE);
   }
 
   #resultOf(term: Term): Result {

@@ -1,4 +1,5 @@
 /** Lowers any checked condition to one `expression` leaf. Parts that read nothing are worked out here, once. */
+import { EXPRESSION_WORK_MAX } from '../../../core/expression-limits.js';
 import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits.js';
 import { pathText } from '../../paths.js';
 import { calculate, convert, INT_MAX } from '../../term-values.js';
@@ -18,7 +19,7 @@ import { ARITHMETIC, type CelNode, isRoot, type NodeOf, pathOf, RELATIONS, TEXT_
 export function expressionLeaf(node: CelNode, patterns: Patterns): ExpressionLeaf {
   const lowering = new TermLowering(patterns);
   const term = lowering.term(node);
-  return { node: 'expression', inputs: lowering.inputs, term, text: canonicalText(node) };
+  return { node: 'expression', inputs: lowering.inputs, term, workMax: EXPRESSION_WORK_MAX, text: canonicalText(node) };
 }
 
 /** What a node reads, if the walkers can fetch it. The rest of a longer path is followed by `member` terms. */

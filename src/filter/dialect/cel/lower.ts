@@ -9,6 +9,7 @@
  * | `!=` | unknown | match unless the literal is null | match |
  * | `<` … `>=`, text tests, a field as a condition | unknown | unknown | unknown, and a mismatch |
  */
+import { FILTER_WORK_MAX } from '../../../core/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/truth.js';
 import type { CompareLeaf, NumberRule, Predicate, Scalar, Undecided, ValueLeaf, ValueSource } from '../../ir.js';
 import { isNumber } from '../../term-values.js';
@@ -48,7 +49,13 @@ export function lowerCel(tree: CelNode, patterns: Patterns): LoweredCel {
     origins.set(predicate, node);
     return predicate;
   };
-  return { root: lower(tree, false), origins };
+  const root = lower(tree, false);
+  shareWork([...origins.keys()].filter((predicate) => predicate.node === 'expression'));
+  return { root, origins };
+}
+
+function shareWork(leaves: readonly { workMax: number }[]): void {
+  for (const leaf of leaves) leaf.workMax = Math.min(leaf.workMax, Math.floor(FILTER_WORK_MAX / leaves.length));
 }
 
 function flagLeaf(node: CelNode): CompareLeaf | undefined {
