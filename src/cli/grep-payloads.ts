@@ -71,6 +71,8 @@ export class Payloads {
     if (found.fault === 'too_large' && (found.payload?.length ?? Infinity) > maxPayloadBytes) {
       return `${place}: the record has over ${maxPayloadBytes} bytes; WINNOW_LIMITS_MAX_PAYLOAD_BYTES raises that limit`;
     }
+    if (found.fault === 'too_large' && decoded?.ok === true)
+      return `${place}: the expression needs too much work for this record`;
     return `${place}: ${found.fault}${found.fault === 'foreign_codec' ? '; name its codec with --codec' : ''}`;
   }
 }

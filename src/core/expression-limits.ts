@@ -5,7 +5,7 @@
  * bound. A record that needs more is a `too_large` fault. Both evaluators count alike:
  *
  * - Each evaluated term costs `TERM_WORK`, plus the size of its result: 1 for each byte of a text or of bytes, and
- *   `ENTRY_WORK` for each entry of a list or an object.
+ *   `ENTRY_WORK` for each element of a list or `MEMBER_WORK` for each member of an object.
  * - Testing two lists or two objects for equality costs the size of both and of all keys and values in them, up front.
  * - A function in `CALL_WORK` costs that much more, up front.
  * - `has` costs the size of its key.
@@ -18,6 +18,8 @@
 export const EXPRESSION_WORK_MAX = 2 ** 25;
 export const TERM_WORK = 16;
 export const ENTRY_WORK = 4;
+/** Keys are hashed. A JSON member has at least five bytes, so it costs no more for each byte than an element. */
+export const MEMBER_WORK = 10;
 export const JSON_BYTE_WORK = 4;
 
 /** One call of these takes as long as many other terms, even on a short value. Printing a time takes 3 µs. */

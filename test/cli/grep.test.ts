@@ -62,3 +62,12 @@ it('does not take a JSON array on one line for no match', async () => {
 it("reads a compressed segment in a partition's folder", async () => {
   expect(await grep(WHERE, 'packed')).toEqual({ code: 0, out: `${SAFE}\n`, error: '' });
 });
+
+it('says that it was the expression that found a record too large', async () => {
+  const record = JSON.stringify({ a: Array(1000).fill(0), text: 'a'.repeat(50_000) });
+  expect(await winnow(['grep', 'a.exists(x, text == "b")'], record)).toEqual({
+    code: 2,
+    out: '',
+    error: 'winnow grep: (standard input): line 1: the expression needs too much work for this record\n',
+  });
+});

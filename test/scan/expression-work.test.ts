@@ -21,6 +21,7 @@ it('reads the clock after each record that took much work', () => {
 
 it.each([
   ['long texts', 'a.exists(x, text == "b")', payloadOf(100, 'a'.repeat(50_000))],
+  ['wide objects', 'o.exists(k, o[k] == 1)', JSON.stringify({ o: Object.fromEntries(Array(600).fill(0).entries()) })],
   ['slow functions', 'a.exists(x, string(timestamp(x)) == "")', payloadOf(6000)],
 ])('shares the work of a record among the conditions: %s', (_, loop, payload) => {
   expect(answerOf(loop, payload)).toBe(false);

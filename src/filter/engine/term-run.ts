@@ -2,7 +2,7 @@
  * The state of one evaluation of an `expression` leaf: its texts, its containers and the work that is left
  * (`core/expression-limits.ts`). Leaves never run inside each other, so all programs on one tape share one.
  */
-import { ENTRY_WORK, JSON_BYTE_WORK, TERM_WORK } from '../../core/expression-limits.js';
+import { ENTRY_WORK, JSON_BYTE_WORK, MEMBER_WORK, TERM_WORK } from '../../core/expression-limits.js';
 import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../core/slots.js';
 import { ValueTape } from '../../core/value-tape.js';
 import { EQUAL } from '../compare.js';
@@ -155,5 +155,6 @@ export class TermRun {
 
 function sizeWork(value: Operand): number {
   if (value.kind < TEXT || value.kind >= ABSENT) return 0;
-  return value.kind < LIST ? value.end - value.start : ENTRY_WORK * value.entries;
+  if (value.kind < LIST) return value.end - value.start;
+  return (value.kind === LIST ? ENTRY_WORK : MEMBER_WORK) * value.entries;
 }

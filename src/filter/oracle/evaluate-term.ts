@@ -4,7 +4,13 @@
  */
 import { decodeJson } from '../../codec/json/decode.js';
 import type { Value } from '../../codec/value.js';
-import { EMBEDDED_JSON_DEPTH_MAX, ENTRY_WORK, JSON_BYTE_WORK, TERM_WORK } from '../../core/expression-limits.js';
+import {
+  EMBEDDED_JSON_DEPTH_MAX,
+  ENTRY_WORK,
+  JSON_BYTE_WORK,
+  MEMBER_WORK,
+  TERM_WORK,
+} from '../../core/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
 import { MALFORMED, type Reason, TOO_LARGE } from '../../core/verdict.js';
 import { subjectBytesMaxOf } from '../pattern-bound.js';
@@ -249,7 +255,8 @@ function isEqual(a: TermValue, b: TermValue): boolean {
 
 function sizeWork(result: Result): number {
   if (typeof result === 'string' || result instanceof Uint8Array) return Buffer.byteLength(result);
-  return ENTRY_WORK * (Array.isArray(result) ? result.length : result instanceof Map ? result.size : 0);
+  if (result instanceof Map) return MEMBER_WORK * result.size;
+  return Array.isArray(result) ? ENTRY_WORK * result.length : 0;
 }
 
 function deepWork(value: Value): number {
