@@ -20,6 +20,11 @@ export class MessageReader {
     this.buffer = buffer;
   }
 
+  /** How many bytes have been read. */
+  get position(): number {
+    return this.at;
+  }
+
   int8(): number {
     return this.buffer.readInt8(this.take(1));
   }
@@ -110,7 +115,7 @@ export class MessageReader {
   }
 
   /** Skips `bytes`, and returns where they begin. */
-  private take(bytes: number): number {
+  take(bytes: number): number {
     const at = this.at;
     if (bytes > this.buffer.length - at) throw new BrokenReply(`a reply that ends after ${this.buffer.length} bytes`);
     this.at = at + bytes;

@@ -18,6 +18,8 @@ export interface ListenerSettings {
   readonly compression: 'keep' | 'none';
   /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
   readonly clients: ReadonlyMap<string, string | null>;
+  /** The time in which every running program names its group, with a heartbeat at the latest. */
+  readonly settleMs: number;
   readonly connectionsMax: number;
   readonly requestBytesMax: number;
   readonly bufferBytesMax: number;
@@ -64,6 +66,7 @@ export function readListener(
     ...(tls === undefined ? {} : { tls }),
     compression,
     clients,
+    settleMs: number('settle_time'),
     connectionsMax: number('connections_max'),
     requestBytesMax: number('request_max'),
     bufferBytesMax: number('buffer_max'),

@@ -1,4 +1,7 @@
 /** What the listener's connections hand to the code that filters fetches. */
+import type { BrokerAddress } from '../config/broker-url.js';
+
+export type { BrokerAddress };
 
 /** Who is reading, as far as the listener knows. */
 export type Reader =
@@ -7,11 +10,6 @@ export type Reader =
   | { readonly is: 'named'; readonly filter: string | null }
   | { readonly is: 'unknown' }
   | { readonly is: 'unclear'; readonly groups: readonly string[] };
-
-export interface BrokerAddress {
-  readonly host: string;
-  readonly port: number;
-}
 
 /** One Fetch or ShareFetch request. Bodies have neither the length prefix nor the header. */
 export interface FetchCall {
@@ -27,7 +25,10 @@ export interface FetchCall {
   topicNamed(id: string): string | undefined;
   /** Returns the address under which clients reach that broker through the listener. */
   advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress>;
-  /** Sends a body to the broker under the request's header. The reply is in shared memory, and valid until ours is sent. */
+  /**
+   * Sends a body to the broker under the request's header. The reply is in shared memory, which is used again after
+   * the next `forward`, or once the handler has returned and its parts are sent.
+   */
   forward(body: Uint8Array): Promise<Buffer>;
 }
 

@@ -1,0 +1,50 @@
+/** Limits on the connections of the Kafka listener, each with its reason. Others are settings in `[kafka]`. */
+
+const KIB = 1024;
+
+/**
+ * Messages up to this size never wait for memory, so heartbeats and commits pass while fetches queue. It is also how
+ * far a socket is read ahead, which is needed to notice that it has closed.
+ */
+export const SMALL_MESSAGE_BYTES = 32 * KIB;
+
+/** The smallest buffer for a message: one page of memory. */
+export const MESSAGE_BUFFER_BYTES_MIN = 4 * KIB;
+
+/**
+ * While others wait for memory, a peer that holds some must move TRANSFER_STEP_BYTES in this time, in ms. Any link of 2
+ * Mbit/s does. A client that has stopped reading is disconnected long before the others' requests time out.
+ */
+export const TRANSFER_STEP_MS_MAX = 2_000;
+export const TRANSFER_STEP_BYTES = 512 * KIB;
+
+/** Silence after which TCP checks that the peer still exists, in ms. It is below Kafka's session timeout of 45 s. */
+export const KEEP_ALIVE_MS = 20_000;
+
+/** Time for the requests in flight at shutdown, in ms. A commit takes a few ms, but a JoinGroup can take minutes. */
+export const RELAY_DRAIN_MS_MAX = 2_000;
+
+/** The most brokers that get a port. Large clusters have a few hundred. */
+export const BROKER_PORTS_MAX = 1_024;
+
+/** The pause between two tries to learn the brokers' addresses doubles up to this, in ms. */
+export const DISCOVERY_PAUSE_MS_MAX = 5_000;
+
+/** Topic names kept by id, and their total length. A forgotten name costs the client one more Metadata request. */
+export const TOPIC_NAMES_MAX = 200_000;
+export const TOPIC_NAME_CHARACTERS_MAX = 16 * KIB * KIB;
+
+/** Groups kept for a connection, and for the closed connections of a client. Two already make it unclear. */
+export const GROUPS_KEPT_MAX = 2;
+
+/** Groups read from one request. Consumers name one, and a list of millions would block the main thread. */
+export const GROUPS_READ_MAX = 16;
+
+/** Tagged fields in a request's header. Kafka defines none, and millions would block the main thread. */
+export const HEADER_TAGS_MAX = 64;
+
+/** A warning is repeated after this time at the earliest, in ms, because clients retry many times a second. */
+export const WARNING_PAUSE_MS = 10_000;
+
+/** Warnings remembered for that purpose. */
+export const WARNINGS_KEPT_MAX = 256;

@@ -1,0 +1,160 @@
+/** The Kafka listener (docs/contract/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
+import type { Socket } from 'node:net';
+import { BrokenReply } from '../broker/message-reader.js';
+import type { ListenerSettings } from '../config/listener-settings.js';
+import type { Clock } from '../core/clock.js';
+import { refuse } from '../core/error-codes.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import {
+  RELAY_DRAIN_MS_MAX,
+  TOPIC_NAME_CHARACTERS_MAX,
+  TOPIC_NAMES_MAX,
+  TRANSFER_STEP_MS_MAX,
+  WARNING_PAUSE_MS,
+  WARNINGS_KEPT_MAX,
+} from '../core/relay-limits.js';
+import { ConnectionFault } from './connection-fault.js';
+import { Discovery } from './discovery.js';
+import type { FetchHandler } from './exchange.js';
+import { MessageMemory } from './message-memory.js';
+import { Ports, type Route } from './ports.js';
+import { Readers } from './readers.js';
+import { Relay, type RelayContext } from './relay.js';
+import { dialerOf, type Greet, greeterOf } from './transport.js';
+
+export interface ListenerOptions {
+  readonly settings: ListenerSettings;
+  readonly clock: Clock;
+  readonly handleFetch: FetchHandler;
+  warn(fields: object, message: string): void;
+  /** Gets what only a mistake in Winnow can throw. */
+  onFault(fault: unknown): void;
+}
+
+const CLOSED = 'a Kafka connection was closed';
+/** How often transfers are checked within their time limit. */
+const CHECKS_PER_LIMIT = 8;
+/** A client id is cut to this length in the log. */
+const SHOWN_LENGTH_MAX = 256;
+
+export class KafkaListener {
+  private readonly options: ListenerOptions;
+  private readonly ports: Ports;
+  private readonly discovery: Discovery;
+  private readonly greet: Greet;
+  private readonly context: RelayContext;
+  /** Connections whose TLS handshake hasn't ended. */
+  private readonly arriving = new Set<Socket>();
+  private readonly relays = new Map<Relay, Promise<unknown>>();
+  private readonly warnedAtMs = new RecentlyUsed<number>(WARNINGS_KEPT_MAX, WARNINGS_KEPT_MAX);
+  private checks: NodeJS.Timeout | undefined;
+
+  private constructor(options: ListenerOptions) {
+    const { settings, clock, handleFetch } = options;
+    const topics = new RecentlyUsed<string>(TOPIC_NAMES_MAX, TOPIC_NAME_CHARACTERS_MAX);
+    this.options = options;
+    this.ports = new Ports(settings, (socket, route) => this.accept(socket, route));
+    this.greet = greeterOf(settings, (reason) => this.warn(CLOSED, reason));
+    this.context = {
+      settings,
+      handleFetch,
+      requests: new MessageMemory(settings.bufferBytesMax),
+      replies: new MessageMemory(settings.bufferBytesMax),
+      readers: new Readers(settings, clock),
+      dial: dialerOf(settings),
+      cluster: {
+        advertised: (nodeId, address) => this.ports.advertised(nodeId, address),
+        noteTopic: (id, name) => topics.set(id, name, name.length),
+        topicNamed: (id) => topics.get(id),
+      },
+      onUnreachable: () => {
+        this.context.readers.noteOutage();
+        void this.discovery.run();
+      },
+      onFault: (fault, address, clientId) => {
+        const fields = { address, client_id: clientId?.slice(0, SHOWN_LENGTH_MAX) };
+        if (fault instanceof ConnectionFault) this.warn(CLOSED, fault.message, fields);
+        else if (fault instanceof BrokenReply) this.warn(CLOSED, 'a request or its reply breaks the protocol', fields);
+        else options.onFault(fault);
+      },
+    };
+    this.discovery = new Discovery({
+      broker: settings.broker,
+      view: this.context.cluster,
+      knowsBrokers: () => this.ports.knowsBrokers,
+      onFault: (reason) =>
+        this.warn("the Kafka listener can't list the brokers, check kafka.broker and its login", reason),
+    });
+  }
+
+  /** Refuses if a TLS file or a configured port can't be used. The brokers needn't be up. */
+  static async open(options: ListenerOptions): Promise<KafkaListener> {
+    const listener = new KafkaListener(options);
+    try {
+      await listener.ports.open();
+    } catch (thrown) {
+      await listener.close(0);
+      refuse('invalid_request', `The Kafka listener can't start: ${(thrown as Error).message}.`);
+    }
+    const periodMs = Math.min(options.settings.transferTimeoutMs, TRANSFER_STEP_MS_MAX) / CHECKS_PER_LIMIT;
+    listener.checks = setInterval(() => {
+      for (const relay of listener.relays.keys()) relay.checkProgress(options.clock.nowMs());
+    }, periodMs);
+    void listener.discovery.run();
+    return listener;
+  }
+
+  /** `HOST:PORT`, for `bootstrap.servers`. */
+  get address(): string {
+    const host = this.options.settings.advertisedHost;
+    return `${host.includes(':') ? `[${host}]` : host}:${this.ports.first}`;
+  }
+
+  get connections(): number {
+    return this.arriving.size + this.relays.size;
+  }
+
+  /** The memory of large messages in flight. */
+  get heldBytes(): number {
+    return this.context.requests.heldBytes + this.context.replies.heldBytes;
+  }
+
+  /** Closes the ports, lets requests in flight finish within `graceMs`, and ends all connections. */
+  async close(graceMs: number): Promise<void> {
+    this.ports.close();
+    this.discovery.stop();
+    clearInterval(this.checks);
+    for (const socket of this.arriving) socket.destroy();
+    for (const relay of this.relays.keys()) relay.drain();
+    let timer: NodeJS.Timeout | undefined;
+    const isOver = new Promise((resolve) => (timer = setTimeout(resolve, Math.min(graceMs, RELAY_DRAIN_MS_MAX))));
+    await Promise.race([Promise.all(this.relays.values()), isOver]);
+    clearTimeout(timer);
+    for (const relay of this.relays.keys()) relay.end();
+  }
+
+  private accept(socket: Socket, route: Route): void {
+    if (this.connections >= this.options.settings.connectionsMax) {
+      this.warn(CLOSED, 'kafka.connections_max is reached', { address: socket.remoteAddress });
+      socket.destroy();
+      return;
+    }
+    this.arriving.add(socket);
+    socket.once('close', () => this.arriving.delete(socket));
+    this.greet(socket, (ready) => {
+      this.arriving.delete(socket);
+      const relay = new Relay(ready, route, this.context);
+      this.relays.set(
+        relay,
+        relay.run().then(() => this.relays.delete(relay)),
+      );
+    });
+  }
+
+  private warn(message: string, reason: string, fields: object = {}): void {
+    const nowMs = this.options.clock.nowMs();
+    if (nowMs - (this.warnedAtMs.get(reason) ?? -Infinity) < WARNING_PAUSE_MS) return;
+    this.warnedAtMs.set(reason, nowMs, 1);
+    this.options.warn({ ...fields, reason }, message);
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * Reads and writes Kafka's messages on one socket: a length (i32), then that many bytes.
+ *
+ * Invariants:
+ * - A length is checked before it gets memory. While nobody waits for a message, or a message waits for memory, the
+ *   socket is read only a little ahead, and TCP holds the sender back.
+ * - Messages that arrived before the peer closed can still be read.
+ */
+import type { OnReadOpts, Socket } from 'node:net';
+import { copyBytes } from '../core/copy-bytes.js';
+import { KEEP_ALIVE_MS, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from '../core/relay-limits.js';
+import { ConnectionFault } from './connection-fault.js';
+import type { Loan, MessageMemory } from './message-memory.js';
+
+const LENGTH_BYTES = 4;
+/** A correlation id. */
+const MESSAGE_BYTES_MIN = 4;
+/** The first two bytes of a TLS alert and of a TLS handshake. */
+const TLS_STARTS = new Set([0x1503, 0x1603]);
+/** All sockets read the start of a message into this. It is copied out before the next read. */
+const SCRATCH = Buffer.allocUnsafe(SMALL_MESSAGE_BYTES);
+
+export interface MessageSocketOptions {
+  readonly peer: 'client' | 'broker';
+  readonly memory: MessageMemory;
+  readonly bytesMax: number;
+  /** A new socket should use `onread`: the system then puts large messages straight into their memory. */
+  open(onread: OnReadOpts): Socket;
+}
+
+/** A message that is partly read or written. */
+export interface Transfer {
+  readonly length: number;
+  moved: number;
+}
+
+interface Reading {
+  resolve(message: Loan | undefined): void;
+  reject(fault: ConnectionFault): void;
+  /** What is being filled. Undefined while the message waits for memory. */
+  target: Buffer | undefined;
+  transfer: Transfer;
+  loan?: Loan;
+  stopWaiting?: () => void;
+}
+
+export class MessageSocket {
+  readonly socket: Socket;
+  /** The code of the socket's first error, for the log. */
+  errorCode: string | undefined;
+  private readonly options: MessageSocketOptions;
+  private readonly lengthField = Buffer.alloc(LENGTH_BYTES);
+  private unread: Buffer = Buffer.alloc(0);
+  private reading: Reading | undefined;
+  private writing: Transfer | undefined;
+
+  constructor(options: MessageSocketOptions) {
+    this.options = options;
+    this.socket = options.open({
+      buffer: () => this.reading?.loan?.bytes.subarray(this.reading.transfer.moved) ?? SCRATCH,
+      callback: (length, buffer) => {
+        if (buffer === SCRATCH) this.receive(SCRATCH.subarray(0, length));
+        else if (this.reading !== undefined) this.advance(this.reading, length);
+        return true;
+      },
+    });
+    this.socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
+    this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
+    this.socket.on('error', ({ code, message }: NodeJS.ErrnoException) => (this.errorCode ??= code ?? message));
+    this.socket.on('close', () => this.consume());
+  }
+
+  get hasUnread(): boolean {
+    return this.unread.length > 0;
+  }
+
+  /** The message that the peer is in the middle of. Waiting for a message or for memory is no transfer. */
+  get transfer(): Transfer | undefined {
+    const { reading } = this;
+    const hasBegun = reading?.target !== undefined && (reading.loan !== undefined || reading.transfer.moved > 0);
+    return hasBegun ? reading.transfer : this.writing;
+  }
+
+  /** The next message, or undefined if the socket closes first. Call it once at a time. */
+  read(): Promise<Loan | undefined> {
+    return new Promise((resolve, reject) => {
+      this.reading = { resolve, reject, target: this.lengthField, transfer: { length: LENGTH_BYTES, moved: 0 } };
+      this.consume();
+    });
+  }
+
+  /** Resolves when the system has taken the whole message, or the socket has closed. */
+  async write(parts: readonly Uint8Array[]): Promise<void> {
+    const lengthField = Buffer.allocUnsafe(LENGTH_BYTES);
+    const transfer = { length: parts.reduce((sum, part) => sum + part.length, 0), moved: 0 };
+    lengthField.writeInt32BE(transfer.length);
+    this.writing = transfer;
+    for (const step of stepsOf([lengthField, ...parts])) {
+      if (!this.socket.writable) break;
+      await new Promise((resolve) => {
+        this.socket.cork();
+        for (const [index, part] of step.entries())
+          this.socket.write(part, index === step.length - 1 ? resolve : undefined);
+        this.socket.uncork();
+      });
+      transfer.moved += TRANSFER_STEP_BYTES;
+    }
+    this.writing = undefined;
+  }
+
+  /** Closes the socket, and drops what is unread. */
+  destroy(): void {
+    this.socket.destroy();
+    this.unread = Buffer.alloc(0);
+    this.stopReading();
+  }
+
+  private receive(chunk: Buffer): void {
+    this.unread = this.hasUnread ? Buffer.concat([this.unread, chunk]) : chunk;
+    this.consume();
+    if (this.hasUnread && this.unread.buffer === SCRATCH.buffer) this.unread = Buffer.from(this.unread);
+  }
+
+  private consume(): void {
+    while (this.reading?.target !== undefined && this.hasUnread) {
+      const { target, transfer } = this.reading;
+      const part = this.unread.subarray(0, transfer.length - transfer.moved);
+      this.unread = this.unread.subarray(part.length);
+      copyBytes(part, target, transfer.moved);
+      this.advance(this.reading, part.length);
+    }
+    if (this.socket.destroyed && !this.hasUnread) this.stopReading();
+    else if (this.unread.length >= SMALL_MESSAGE_BYTES) this.socket.pause();
+    else if (this.socket.isPaused()) this.socket.resume();
+  }
+
+  private advance(reading: Reading, bytes: number): void {
+    reading.transfer.moved += bytes;
+    if (reading.transfer.moved < reading.transfer.length) return;
+    if (reading.loan === undefined) return this.begin(reading);
+    this.reading = undefined;
+    reading.resolve(reading.loan);
+  }
+
+  private begin(reading: Reading): void {
+    const { peer, memory, bytesMax } = this.options;
+    const length = this.lengthField.readInt32BE();
+    if (length < MESSAGE_BYTES_MIN || length > bytesMax) {
+      const fault = TLS_STARTS.has(length >>> 16)
+        ? "speaks TLS, but the listener isn't configured for that"
+        : `sent a message whose length isn't between ${MESSAGE_BYTES_MIN} and ${bytesMax} bytes`;
+      this.reading = undefined;
+      return reading.reject(new ConnectionFault(`the ${peer} ${fault}`));
+    }
+    reading.target = undefined;
+    reading.stopWaiting = memory.borrow(length, (loan) => {
+      reading.loan = loan;
+      reading.target = loan.bytes;
+      reading.transfer = { length, moved: 0 };
+      this.consume();
+    });
+  }
+
+  private stopReading(): void {
+    const { reading } = this;
+    this.reading = undefined;
+    reading?.stopWaiting?.();
+    reading?.loan?.release(false);
+    reading?.resolve(undefined);
+  }
+}
+
+/** Cuts a message into steps, because a socket tells its progress only when a whole write has ended. */
+function* stepsOf(parts: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
+  let step: Uint8Array[] = [];
+  let room = TRANSFER_STEP_BYTES;
+  for (let part of parts) {
+    while (part.length > room) {
+      yield [...step, part.subarray(0, room)];
+      [part, step, room] = [part.subarray(room), [], TRANSFER_STEP_BYTES];
+    }
+    step.push(part);
+    room -= part.length;
+  }
+  yield step;
+}

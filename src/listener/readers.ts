@@ -1,0 +1,118 @@
+/**
+ * Knows which group each client reads for (docs/contract/kafka-listener.md, "Which filter"). A client is an address and
+ * a client id. It names its group on one connection and fetches on others, and it may really be two programs.
+ *
+ * Invariants:
+ * - Only connections that a broker has accepted change what is known.
+ * - A connection that has read for one group never reads for another.
+ * - A client is forgotten with its last connection, so the bound on connections bounds this table.
+ */
+import type { ListenerSettings } from '../config/listener-settings.js';
+import type { Clock } from '../core/clock.js';
+import { GROUPS_KEPT_MAX } from '../core/relay-limits.js';
+import type { Reader } from './exchange.js';
+
+/** One connection of a client. */
+export class Link {
+  readonly clientId: string;
+  readonly key: string;
+  readonly groups = new Set<string>();
+  isAccepted = false;
+  readFor: string | undefined;
+
+  constructor(address: string, clientId: string) {
+    this.clientId = clientId;
+    this.key = `${address} ${clientId}`;
+  }
+}
+
+interface Client {
+  links: number;
+  /** How many open connections have named each group. */
+  readonly groups: Map<string, number>;
+  /** Groups whose last connection has closed, and when. Their program may be about to connect again. */
+  readonly former: Map<string, number>;
+  /** Until then, a second program may be fetching without having named its group. */
+  settledAtMs: number;
+}
+
+const UNKNOWN: Reader = { is: 'unknown' };
+
+export class Readers {
+  private readonly settings: Pick<ListenerSettings, 'clients' | 'settleMs'>;
+  private readonly clock: Clock;
+  private readonly clients = new Map<string, Client>();
+  private outageAtMs: number;
+
+  constructor(settings: Pick<ListenerSettings, 'clients' | 'settleMs'>, clock: Clock) {
+    this.settings = settings;
+    this.clock = clock;
+    this.outageAtMs = clock.nowMs();
+  }
+
+  /** A broker can't be reached. As after our own start, running programs will come back one by one. */
+  noteOutage(): void {
+    this.outageAtMs = this.clock.nowMs();
+  }
+
+  /** Records a request on an accepted connection. `isStart` marks one that consumers send before their first fetch. */
+  note(link: Link, groups: readonly string[], isStart: boolean): void {
+    let client = this.clients.get(link.key);
+    if (client === undefined) {
+      client = { links: 0, groups: new Map(), former: new Map(), settledAtMs: Infinity };
+      this.clients.set(link.key, client);
+    }
+    if (!link.isAccepted) client.links += 1;
+    link.isAccepted = true;
+    for (const group of groups) {
+      const sinceMs = isStart ? this.outageAtMs : this.clock.nowMs();
+      client.settledAtMs = Math.min(client.settledAtMs, sinceMs + this.settings.settleMs);
+      if (link.groups.has(group) || link.groups.size === GROUPS_KEPT_MAX) continue;
+      link.groups.add(group);
+      client.groups.set(group, (client.groups.get(group) ?? 0) + 1);
+      client.former.delete(group);
+    }
+  }
+
+  /** Call it once, when the connection has closed. */
+  forget(link: Link): void {
+    if (!link.isAccepted) return;
+    const client = this.clients.get(link.key)!;
+    client.links -= 1;
+    if (client.links === 0) this.clients.delete(link.key);
+    for (const group of link.groups) {
+      const left = client.groups.get(group)! - 1;
+      client.groups.set(group, left);
+      if (left > 0) continue;
+      client.groups.delete(group);
+      client.former.set(group, this.clock.nowMs());
+      if (client.former.size > GROUPS_KEPT_MAX) client.former.delete(client.former.keys().next().value!);
+    }
+  }
+
+  readerOf(link: Link): Reader {
+    const filter = this.settings.clients.get(link.clientId);
+    if (filter !== undefined) return { is: 'named', filter };
+    const client = this.clients.get(link.key);
+    if (client === undefined) return UNKNOWN;
+    const named = new Set(client.groups.keys());
+    if (link.readFor !== undefined) named.add(link.readFor);
+    if (named.size > 1) return { is: 'unclear', groups: [...named].toSorted() };
+    // A consumer that uses assign() may let the connection to its coordinator close, and go on fetching.
+    const [group] = named.size === 0 && client.former.size === 1 ? client.former.keys() : named;
+    if (group === undefined || !(isProven(link, group) || this.isSettled(client, group))) return UNKNOWN;
+    link.readFor = group;
+    return { is: 'group', group };
+  }
+
+  private isSettled({ settledAtMs, former }: Client, group: string): boolean {
+    const nowMs = this.clock.nowMs();
+    const mayReturn = [...former].some(([other, atMs]) => other !== group && nowMs < atMs + this.settings.settleMs);
+    return nowMs >= settledAtMs && !mayReturn;
+  }
+}
+
+/** True if the connection itself shows the group, as Java's default client id `consumer-GROUP-1` does. */
+function isProven({ groups, clientId }: Link, group: string): boolean {
+  return groups.has(group) || /^consumer-(.+)-\d+$/.exec(clientId)?.[1] === group;
+}

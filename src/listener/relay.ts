@@ -1,0 +1,246 @@
+/**
+ * Relays one client connection over a broker connection of its own, so SASL, ACLs and quotas stay the broker's.
+ *
+ * Invariants:
+ * - As in a broker, a request is taken up only when the reply before it is written. So replies keep their order, and a
+ *   client that doesn't read holds one reply.
+ * - Any failure closes both connections. Clients then retry, as they do when a broker goes away.
+ * - Requests that a client sent before it closed still reach the broker: with acks=0 it won't send them again.
+ */
+import type { Socket } from 'node:net';
+import type { ListenerSettings } from '../config/listener-settings.js';
+import { BROKER_CONNECT_MS_MAX, BROKER_REPLY_BYTES_MAX } from '../core/broker-limits.js';
+import { SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from '../core/relay-limits.js';
+import { askOlderVersion, capVersions } from './api-versions.js';
+import { LOGIN_APIS } from './apis.js';
+import { ConnectionFault } from './connection-fault.js';
+import type { FetchCall, FetchHandler } from './exchange.js';
+import type { Loan, MessageMemory } from './message-memory.js';
+import { MessageSocket, type Transfer } from './message-socket.js';
+import type { Route } from './ports.js';
+import { Link, type Readers } from './readers.js';
+import { type ClusterView, rewriteAddresses } from './reply-addresses.js';
+import { groupsNamed, hasReply, readRequest, replyBody, replyHeader, type Request } from './request.js';
+import type { Dial } from './transport.js';
+
+/** What all connections share. */
+export interface RelayContext {
+  readonly settings: ListenerSettings;
+  /** Two bounds, because a request holds its memory while its reply waits for some. */
+  readonly requests: MessageMemory;
+  readonly replies: MessageMemory;
+  readonly readers: Readers;
+  readonly cluster: ClusterView & Pick<FetchCall, 'topicNamed'>;
+  readonly dial: Dial;
+  readonly handleFetch: FetchHandler;
+  onUnreachable(): void;
+  onFault(fault: unknown, address: string, clientId: string | undefined): void;
+}
+
+/** When a transfer was first seen, and when it last made a step. */
+interface Watch {
+  readonly transfer: Transfer;
+  readonly sinceMs: number;
+  step: { readonly atMs: number; readonly moved: number };
+}
+
+/** Stands for the first request until it begins, so that a silent connection times out too. */
+const FIRST_REQUEST: Transfer = { length: 0, moved: 0 };
+
+export class Relay {
+  private readonly context: RelayContext;
+  private readonly route: Route;
+  private readonly address: string;
+  private readonly client: MessageSocket;
+  private readonly gone = new AbortController();
+  private broker: MessageSocket | undefined;
+  private link: Link | undefined;
+  /** The request in flight, and the memory of the broker's reply to it. */
+  private request: Request | undefined;
+  private reply: Loan | undefined;
+  private watch: Watch | undefined;
+  private isOnlyReplyLeft = false;
+  private isDraining = false;
+
+  constructor(socket: Socket, route: Route, context: RelayContext) {
+    this.context = context;
+    this.route = route;
+    this.address = socket.remoteAddress ?? '';
+    const bytesMax = context.settings.requestBytesMax;
+    this.client = new MessageSocket({ peer: 'client', memory: context.requests, bytesMax, open: () => socket });
+    socket.on('close', () => this.endIfAbandoned());
+  }
+
+  /** Resolves when the connection has ended and its memory is given back. Never rejects. */
+  async run(): Promise<void> {
+    try {
+      while (!this.isDraining && this.broker?.socket.destroyed !== true) {
+        const message = await this.client.read();
+        if (message === undefined) break;
+        await this.serve(message);
+      }
+      this.end();
+    } catch (thrown) {
+      this.end(thrown);
+    }
+  }
+
+  /** Ends after the request in flight. A Fetch changes nothing and may wait long, so it is cut off. */
+  drain(): void {
+    this.isDraining = true;
+    if (this.request === undefined || this.request.name === 'Fetch') this.end();
+  }
+
+  /** Only the first call counts: what fails later is its consequence. */
+  end(fault?: unknown): void {
+    if (this.gone.signal.aborted) return;
+    if (fault !== undefined) this.context.onFault(fault, this.address, this.link?.clientId);
+    this.gone.abort();
+    this.client.destroy();
+    this.broker?.destroy();
+    if (this.link !== undefined) this.context.readers.forget(this.link);
+  }
+
+  /** Ends the connection if a message moves too slowly. Call it regularly. */
+  checkProgress(nowMs: number): void {
+    const { settings, requests, replies } = this.context;
+    const transfer = this.broker?.transfer ?? this.client.transfer ?? (this.link ? undefined : FIRST_REQUEST);
+    if (transfer === undefined) return;
+    const step = { atMs: nowMs, moved: transfer.moved };
+    if (this.watch?.transfer !== transfer) this.watch = { transfer, sinceMs: nowMs, step };
+    if (step.moved - this.watch.step.moved >= TRANSFER_STEP_BYTES) this.watch.step = step;
+    const peer = transfer === this.broker?.transfer ? 'broker' : 'client';
+    const isInTheWay = transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce);
+    if (nowMs - this.watch.sinceMs >= settings.transferTimeoutMs) {
+      this.end(new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`));
+    } else if (isInTheWay && nowMs - this.watch.step.atMs >= TRANSFER_STEP_MS_MAX) {
+      this.end(new ConnectionFault(`the ${peer} stalled in a message while kafka.buffer_max was used up`));
+    }
+  }
+
+  private async serve(message: Loan): Promise<void> {
+    let isDone = false;
+    try {
+      const request = (this.request = readRequest(message.bytes));
+      const link = (this.link ??= new Link(this.address, request.clientId));
+      if (request.clientId !== link.clientId) throw new ConnectionFault('the client changed its client id');
+      const parts = await this.answer(request, link, message);
+      if (parts !== undefined) await this.send([replyHeader(request), ...parts]);
+      isDone = !this.gone.signal.aborted;
+    } finally {
+      message.release(isDone);
+      this.reply?.release(isDone);
+      this.request = this.reply = undefined;
+      this.isOnlyReplyLeft = false;
+    }
+  }
+
+  /** Returns the reply's body, or undefined if the request has no reply. */
+  private async answer(request: Request, link: Link, message: Loan): Promise<readonly Uint8Array[] | undefined> {
+    const { name, version, clientId, body } = request;
+    const { cluster, readers, handleFetch } = this.context;
+    if (request.isTooNew) return [askOlderVersion()];
+    if (this.route.isStandIn && !LOGIN_APIS.has(name)) {
+      if (name !== 'Metadata' && name !== 'FindCoordinator')
+        throw new ConnectionFault("this port's broker isn't known yet");
+      this.isDraining = true;
+    }
+    if (name === 'Fetch' || name === 'ShareFetch') {
+      this.isOnlyReplyLeft = name === 'Fetch';
+      return handleFetch({
+        kind: name,
+        version,
+        clientId,
+        body,
+        gone: this.gone.signal,
+        reader: () => readers.readerOf(link),
+        topicNamed: cluster.topicNamed,
+        advertised: cluster.advertised,
+        forward: async (changed) => this.receive(await this.pass(request, changed), request, link, []),
+      });
+    }
+    const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
+    // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
+    if (link.isAccepted) this.learn(request, link, groups);
+    const broker = await this.pass(request, body);
+    message.release(!broker.socket.destroyed);
+    if (!isAnswered) return undefined;
+    const reply = await this.receive(broker, request, link, groups);
+    return name === 'ApiVersions' ? capVersions(reply, request.isFlexible) : rewriteAddresses(request, reply, cluster);
+  }
+
+  private async pass({ header }: Request, body: Uint8Array): Promise<MessageSocket> {
+    // Waiting for memory while holding some could block all connections for good.
+    this.reply?.release(true);
+    const broker = this.broker ?? (await this.connect());
+    await broker.write([header, body]);
+    return broker;
+  }
+
+  private async receive(
+    broker: MessageSocket,
+    request: Request,
+    link: Link,
+    groups: readonly string[],
+  ): Promise<Buffer> {
+    this.isOnlyReplyLeft = true;
+    this.endIfAbandoned();
+    this.reply = await broker.read();
+    if (this.reply === undefined) {
+      const code = broker.errorCode === undefined ? '' : ` (${broker.errorCode})`;
+      throw new ConnectionFault(`the broker closed the connection instead of answering ${request.name}${code}`);
+    }
+    const body = replyBody(request, this.reply.bytes);
+    if (!LOGIN_APIS.has(request.name)) this.learn(request, link, groups);
+    return body;
+  }
+
+  private learn({ name }: Request, link: Link, groups: readonly string[]): void {
+    this.gone.signal.throwIfAborted();
+    this.context.readers.note(link, groups, name === 'JoinGroup' || name === 'OffsetFetch');
+  }
+
+  private send(parts: readonly Uint8Array[]): Promise<void> {
+    const lent = this.reply?.bytes.buffer;
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    const newBytes = parts.reduce((sum, part) => sum + (part.buffer === lent ? 0 : part.length), 0);
+    // A few bytes that wait for the client mustn't keep a large buffer.
+    const isCopied = length <= SMALL_MESSAGE_BYTES;
+    const sent = this.context.replies.counting(newBytes, this.client.write(isCopied ? [Buffer.concat(parts)] : parts));
+    if (isCopied || newBytes === length) this.reply?.release(!this.gone.signal.aborted);
+    return sent;
+  }
+
+  private endIfAbandoned(): void {
+    if (this.isOnlyReplyLeft && this.client.socket.destroyed && !this.client.hasUnread) this.end();
+  }
+
+  private async connect(): Promise<MessageSocket> {
+    const { dial, replies, onUnreachable } = this.context;
+    let fault = '';
+    for (const address of this.route.addresses) {
+      this.gone.signal.throwIfAborted();
+      let settle: () => void;
+      const settled = new Promise<void>((resolve) => (settle = resolve));
+      const broker = new MessageSocket({
+        peer: 'broker',
+        memory: replies,
+        bytesMax: BROKER_REPLY_BYTES_MAX,
+        open: (onread) => dial(address, onread, settle).once('close', settle),
+      });
+      this.broker = broker;
+      const timer = setTimeout(() => broker.destroy(), BROKER_CONNECT_MS_MAX);
+      await settled;
+      clearTimeout(timer);
+      this.gone.signal.throwIfAborted();
+      if (!broker.socket.destroyed) {
+        // A reply that has arrived is still delivered, such as the refusal of a password.
+        broker.socket.on('close', () => this.request === undefined && this.end());
+        return broker;
+      }
+      fault = `the broker at ${address.host}:${address.port} can't be reached (${broker.errorCode ?? 'ETIMEDOUT'})`;
+    }
+    onUnreachable();
+    throw new ConnectionFault(fault);
+  }
+}

@@ -1,0 +1,58 @@
+/** Sets up plain or TLS connections, from clients and to brokers. */
+import { readFileSync } from 'node:fs';
+import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
+import { connect as connectTls, createSecureContext, createServer, type SecureContextOptions } from 'node:tls';
+import type { ListenerSettings } from '../config/listener-settings.js';
+import { refuse } from '../core/error-codes.js';
+import type { BrokerAddress } from './exchange.js';
+
+/** Starts to connect, and calls `onReady` once the broker may be written to. */
+export type Dial = (address: BrokerAddress, onread: OnReadOpts, onReady: () => void) => Socket;
+
+/** Calls `onReady` with the socket that carries the client's messages, unless the handshake fails. */
+export type Greet = (socket: Socket, onReady: (socket: Socket) => void) => void;
+
+export function dialerOf({ broker: { tls } }: ListenerSettings): Dial {
+  if (tls === undefined) return (address, onread, onReady) => connectTcp({ ...address, onread }, onReady);
+  const secureContext = withFiles('kafka.broker', tls, createSecureContext);
+  return ({ host, port }, _onread, onReady) =>
+    // TLS server names must be host names, not IP addresses.
+    connectTls({ host, port, secureContext, ...(isIP(host) === 0 ? { servername: host } : {}) }, onReady);
+}
+
+export function greeterOf({ tls, transferTimeoutMs }: ListenerSettings, onFault: (reason: string) => void): Greet {
+  if (tls === undefined) return (socket, onReady) => onReady(socket);
+  // This server never listens. It does the handshakes of all ports, and checks the clients' certificates.
+  const server = withFiles('kafka.tls_cert, tls_key and tls_ca', tls, (files) =>
+    createServer({ ...files, requestCert: tls.ca !== undefined, handshakeTimeout: transferTimeoutMs }),
+  );
+  const greeting = new Map<string, (socket: Socket) => void>();
+  server.on('secureConnection', (socket) => (greeting.get(endsOf(socket)) ?? (() => socket.destroy()))(socket));
+  server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
+    onFault(`the TLS handshake failed (${String(socket.authorizationError ?? code ?? message)})`);
+    socket.destroy();
+  });
+  return (socket, onReady) => {
+    const ends = endsOf(socket);
+    greeting.set(ends, onReady);
+    socket.once('close', () => greeting.delete(ends));
+    server.emit('connection', socket);
+  };
+}
+
+/** Identifies a TCP connection. Node doesn't tell which socket a TLS socket wraps. */
+function endsOf({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${localPort} ${remoteAddress} ${remotePort}`;
+}
+
+function withFiles<Result>(
+  setting: string,
+  paths: Readonly<Record<string, string>>,
+  use: (files: SecureContextOptions) => Result,
+): Result {
+  try {
+    return use(Object.fromEntries(Object.entries(paths).map(([name, path]) => [name, readFileSync(path)])));
+  } catch (thrown) {
+    return refuse('invalid_request', `The TLS files of ${setting} can't be used: ${(thrown as Error).message}`);
+  }
+}
