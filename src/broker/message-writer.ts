@@ -24,7 +24,7 @@ export class MessageWriter {
     return this.put(4, (buffer, at) => buffer.writeInt32BE(value, at));
   }
 
-  int64(value: number): this {
+  int64(value: number | bigint): this {
     return this.put(8, (buffer, at) => buffer.writeBigInt64BE(BigInt(value), at));
   }
 

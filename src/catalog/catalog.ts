@@ -240,14 +240,31 @@ export interface MetFault {
   readonly partition_id: number;
   readonly offset: number | undefined;
   readonly reason: string;
+  /** True if the Kafka listener met it. The stored offset then says nothing about it. */
+  readonly byListener?: true;
 }
 
-/** What a read found out about a group. A refused read has no `policy`. */
-export type ReadNote = {
+export interface RecordPlace {
+  readonly partition_id: number;
+  readonly offset: number;
+}
+
+/** What stops a group in the Kafka listener, and the offsets that it may skip, by partition. */
+export interface ListenerStops {
+  readonly stuck: readonly GroupFault[];
+  readonly skips: ReadonlyMap<number, readonly number[]>;
+}
+
+/** A refused read has no `policy`. */
+export interface NotedReader {
   readonly group: GroupKey;
   readonly generation: string;
   readonly policy: ResolvedGroup | undefined;
-} & ({ readonly place: LogPlace } | { readonly fault: MetFault });
+}
+
+/** What a read found out about a group. `passed` ends a fault of the Kafka listener. */
+export type ReadNote = NotedReader &
+  ({ readonly place: LogPlace | 'listener' } | { readonly fault: MetFault } | { readonly passed: RecordPlace });
 
 export interface FaultState {
   readonly fault: GroupFault;
@@ -262,7 +279,7 @@ export interface FaultEvent extends FaultState {
 export interface Progress {
   readonly group: GroupObject;
   readonly revision: Revision | null;
-  readonly place: LogPlace | undefined;
+  readonly place: LogPlace | 'listener' | undefined;
   readonly offsets: ReadonlyMap<number, StoredOffset>;
   readonly faults: ReadonlyMap<number, FaultState>;
 }
@@ -276,6 +293,12 @@ export interface GroupProgress {
   note(notes: readonly ReadNote[]): Promise<FaultEvent[]>;
   /** Closes some of the faults that groups have passed. It only reads if there are none. */
   closePassed(): Promise<FaultEvent[]>;
+  listenerStops(key: GroupKey): Promise<ListenerStops>;
+  /**
+   * Lets the Kafka listener drop the record that stops a group, and returns whether that is new. Returns undefined if
+   * the group doesn't read through the listener. `authorize` works as in `Catalog.apply`.
+   */
+  skipInListener(key: GroupKey, record: RecordPlace, authorize: () => void): Promise<boolean | undefined>;
 }
 
 /**

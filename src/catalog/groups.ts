@@ -75,6 +75,7 @@ export async function createGroup(
 export async function endIdentity(change: Change, { identity }: GroupRow): Promise<void> {
   await change.sql.run('DELETE FROM group_members WHERE identity = ?', identity);
   await change.sql.run('DELETE FROM group_places WHERE identity = ?', identity);
+  await change.sql.run('DELETE FROM group_skips WHERE identity = ?', identity);
   await change.sql.run('DELETE FROM group_faults WHERE identity = ?', identity);
   await change.sql.run('DELETE FROM stored_offsets WHERE identity = ?', identity);
   await change.sql.run(

@@ -52,8 +52,20 @@ const SCHEMA_3: readonly string[] = [
   'CREATE INDEX group_identities_by_filter ON group_identities (filter_id, identity)',
 ];
 
+/** For groups that read through the Kafka listener (`listener-skips.ts`). Backups leave this out. */
+const LISTENER_SKIPS: readonly string[] = [
+  'ALTER TABLE group_faults ADD COLUMN by_listener SMALLINT NOT NULL DEFAULT 0',
+  `CREATE TABLE group_skips (
+    identity BIGINT NOT NULL,
+    partition_id BIGINT NOT NULL,
+    skipped_offset BIGINT NOT NULL,
+    sequence BIGINT NOT NULL,
+    PRIMARY KEY (identity, partition_id, skipped_offset)
+  )`,
+];
+
 /** Entry N migrates schema N to N + 1. The SQL must work in both databases. */
-export const MIGRATIONS: readonly (readonly string[])[] = [FIRST_TABLES, LOG_IDENTITIES, SCHEMA_3];
+export const MIGRATIONS: readonly (readonly string[])[] = [FIRST_TABLES, LOG_IDENTITIES, SCHEMA_3, LISTENER_SKIPS];
 
 /** The first schema that has epochs. */
 export const EPOCHS_SCHEMA = 3;

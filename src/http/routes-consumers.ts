@@ -79,16 +79,22 @@ async function skip(request: FastifyRequest, options: AppOptions): Promise<objec
   const { partition_id, offset, isolation = 'committed', ...named } = checked(SkipRequestSchema, request.body);
   const { trace } = request;
   const group = groupOf(request);
-  const stored = await skipRecord(
-    catalogOf(options),
-    { group, partitionId: partition_id, offset, isolation, log: logOf(named, group.stream, options.config) },
-    (scan) => {
-      // The answer tells which record matches next, so the caller must be allowed to read the partition.
-      scanAccess(trace, scan);
-      return scanPage(options.runner(), { request: scan }, trace, trace.gone);
-    },
-    () => authorize(request),
+  await options.groupWatch?.saved();
+  const isNew = await catalogOf(options).progress.skipInListener(group, { partition_id, offset }, () =>
+    authorize(request),
   );
+  const skipStored = () =>
+    skipRecord(
+      catalogOf(options),
+      { group, partitionId: partition_id, offset, isolation, log: logOf(named, group.stream, options.config) },
+      (scan) => {
+        // The answer tells which record matches next, so the caller must be allowed to read the partition.
+        scanAccess(trace, scan);
+        return scanPage(options.runner(), { request: scan }, trace, trace.gone);
+      },
+      () => authorize(request),
+    );
+  const stored = isNew === undefined ? await skipStored() : { offset, isMoved: isNew };
   if (stored.isMoved)
     options.log.info({ request_id: trace.requestId, ...group, partition_id, offset }, 'record skipped');
   return { offset: stored.offset };

@@ -66,7 +66,8 @@ async function listGroups(request: FastifyRequest, options: AppOptions): Promise
     // The key may have been revoked since the request arrived.
     trace.permit(['source:read'], group);
     const one = await progress.of(group);
-    if (one !== undefined) groups.push(await survey.measure(one));
+    const listener = options.metrics.fetches.ofGroup(group);
+    if (one !== undefined) groups.push({ ...(await survey.measure(one)), ...(listener && { listener }) });
     lastId = identity;
   }
   return { groups };

@@ -9,6 +9,7 @@
  */
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
 import type { EngineName } from '../core/engine.js';
+import { FetchMetrics } from './fetch-metrics.js';
 import type { GaugeSeries } from './group-figures.js';
 import { metricRows, METRICS, SHARD_LABELS_MAX } from './table.js';
 import type { BlockMaker, BlockRemoval, MetricName, MetricRow, RouteLabel } from './table.js';
@@ -65,6 +66,7 @@ export interface StatSeries {
 }
 
 export class Metrics {
+  readonly fetches = new FetchMetrics(this.add.bind(this), this.observe.bind(this));
   private readonly registry = new Registry();
   private readonly counters = new Map<MetricName, Counter>();
   private readonly gauges = new Map<MetricName, Gauge>();
@@ -197,12 +199,12 @@ export class Metrics {
     return () => this.moveScans(label, -1);
   }
 
-  /** Replaces all series of the given gauges. The caller bounds the labels. */
+  /** Replaces all series of the given gauges, or of counters that are summed elsewhere. The caller bounds the labels. */
   replaceGauges(gauges: GaugeSeries): void {
     for (const [name, series] of Object.entries(gauges)) {
-      const gauge = this.gauges.get(name as MetricName)!;
-      gauge.reset();
-      for (const [labels, value] of series) if (value !== undefined) gauge.set(labels, value);
+      const metric = this.gauges.get(name as MetricName) ?? this.counters.get(name as MetricName)!;
+      metric.reset();
+      for (const [labels, value] of series) if (value !== undefined) metric.inc(labels, value);
     }
   }
 
@@ -280,6 +282,7 @@ export class Metrics {
   }
 
   private setLive(): void {
+    this.replaceGauges(this.fetches.series());
     const { queueDepth, workersBusy, workersIdle } = this.live();
     this.gauges.get('admission_queue_depth')!.set(queueDepth);
     this.gauges.get('workers')!.set({ state: 'busy' }, workersBusy);

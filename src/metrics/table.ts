@@ -45,7 +45,30 @@ export const OUTCOME_LABELS = ['ok', ...Object.keys(ERROR_CATALOGUE), 'client_go
 
 const RECORD_OUTCOME_LABELS = ['matched', 'rejected', 'unevaluated', 'dropped'] as const;
 const STAGE_LABELS = ['read', 'decode', 'evaluate', 'encode'] as const;
-const PARTITION_LABELS = { stream: [], topic: [], group: [], partition: [] } as const;
+const GROUP_LABELS = { stream: [], topic: [], group: [] } as const;
+const PARTITION_LABELS = { ...GROUP_LABELS, partition: [] } as const;
+
+/** What the Kafka listener counts both in all and by group. `fetch-metrics.ts` bounds the series of groups. */
+export const FETCH_COUNTS = [
+  'reads',
+  'records_examined',
+  'records_matched',
+  'bytes_examined',
+  'bytes_returned',
+  'bytes_avoided',
+] as const;
+
+/** Why a Kafka client got no records. */
+const WITHHELD_REASONS = [
+  'group_unknown',
+  'group_unclear',
+  'topic_unknown',
+  'catalog_unavailable',
+  'revision_disabled',
+  'filter_failed',
+  'stuck',
+] as const;
+export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 
 /** Why a block of columns was built, and why one was removed. */
 const BLOCK_MAKERS = ['scan', 'background', 'request'] as const;
@@ -126,6 +149,26 @@ export const METRICS = {
   group_stuck_offset: gauge('The offset at which a group is stuck', { ...PARTITION_LABELS, reason: [] }),
   group_partitions_omitted: gauge('Partitions of groups that have no series, because there are too many'),
   group_status_age_seconds: gauge('Time since the groups were measured'),
+  kafka_fetches_total: counter('Fetches that the Kafka listener answered', { kind: ['Fetch', 'ShareFetch'] }),
+  kafka_fetch_added_seconds: histogram('Time of a fetch, without the wait for records', SLICE_BUCKETS),
+  kafka_withheld_total: counter('Times that a Kafka client could not be served', { reason: WITHHELD_REASONS }),
+  kafka_faults_total: counter('Fetched records that a filter could not judge and went past', {
+    outcome: ['unevaluated', 'dropped'],
+  }),
+  kafka_bytes_unfiltered_total: counter('Bytes of batches for Kafka clients without a filter'),
+  kafka_reads_total: counter('Partitions of fetches that were filtered'),
+  kafka_records_examined_total: counter('Fetched records that were judged'),
+  kafka_records_matched_total: counter('Fetched records that a filter delivered'),
+  kafka_bytes_examined_total: counter('Bytes of the fetched batches that were judged'),
+  kafka_bytes_returned_total: counter('Bytes of filtered batches'),
+  kafka_bytes_avoided_total: counter('Bytes that filtering saved Kafka clients'),
+  kafka_group_reads_total: counter('Partitions of fetches that were filtered', GROUP_LABELS),
+  kafka_group_records_examined_total: counter('Fetched records that were judged', GROUP_LABELS),
+  kafka_group_records_matched_total: counter('Fetched records that a filter delivered', GROUP_LABELS),
+  kafka_group_bytes_examined_total: counter('Bytes of the fetched batches that were judged', GROUP_LABELS),
+  kafka_group_bytes_returned_total: counter('Bytes of filtered batches', GROUP_LABELS),
+  kafka_group_bytes_avoided_total: counter('Bytes that filtering saved Kafka clients', GROUP_LABELS),
+  kafka_group_last_offset: gauge('The last offset that the Kafka listener judged for a group', PARTITION_LABELS),
   workers: gauge('Worker threads', { state: ['busy', 'idle'] }),
   worker_restarts_total: counter('Workers replaced', { reason: ['crashed', 'out_of_memory', 'killed'] }),
 } as const satisfies Record<string, MetricRow>;

@@ -89,6 +89,7 @@ export class GroupSurvey {
     place: known,
   }: Progress): Promise<{ place: LogPlace; ids: readonly number[] }> {
     const { runner, defaultPlace } = this.#options;
+    if (known === 'listener') refuse('unsupported', 'Kafka has the offsets and the lag of this group.');
     const place = known ?? defaultPlace(stream);
     const wanted = { stream, topic, log: place };
     const ids = await kept(this.#topics, JSON.stringify(wanted), () => runner.topics.list(wanted, SHARD));

@@ -4,7 +4,7 @@
  *
  * Invariant: no scan waits for this or fails by it. A page without news costs one lookup in a map.
  */
-import type { FaultEvent, GroupProgress, LogPlace, ReadNote } from '../catalog/catalog.js';
+import type { FaultEvent, GroupProgress, LogPlace, NotedReader, ReadNote } from '../catalog/catalog.js';
 import type { Clock } from '../core/clock.js';
 import { problemOf, Refusal, type Problem } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
@@ -63,7 +63,7 @@ export class GroupWatch {
       if (place !== undefined) this.#take(key, PLACE_REPEAT_MS, { ...reader, place });
       if (fault === undefined) return;
       const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
-      this.#takeFault({ ...reader, fault: { partition_id: partitionId, offset, reason: fault.reason } });
+      this.takeFault({ ...reader, fault: { partition_id: partitionId, offset, reason: fault.reason } });
     };
     // A group that has read everything before the damage gets a refusal instead of a page.
     const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
@@ -81,10 +81,16 @@ export class GroupWatch {
     const group = filters.find((_, index) => field === `/filters/${index}/group`)?.group;
     if (group === undefined) return;
     const fault = { partition_id, offset: undefined, reason: code };
-    this.#takeFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
+    this.takeFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
   }
 
-  #takeFault(note: ReadNote): void {
+  /** Takes note that a group reads through the Kafka listener. */
+  takeListenerRead(reader: NotedReader): void {
+    this.#take(JSON.stringify(reader), PLACE_REPEAT_MS, { ...reader, place: 'listener' });
+  }
+
+  /** Takes note that a group has met a fault, or has passed one. */
+  takeFault(note: ReadNote): void {
     this.#take(JSON.stringify(note), FAULT_CHECK_MS, note);
   }
 

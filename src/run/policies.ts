@@ -9,9 +9,10 @@
  * - A group runs unfiltered only if the catalog said so at its current position.
  * - If a lookup fails, times out or isn't understood, the request is refused.
  */
-import type { GroupKey, Policy, Revision, StoredOffset } from '../catalog/catalog.js';
+import type { Catalog, GroupKey, ListenerStops, Policy, Revision, StoredOffset } from '../catalog/catalog.js';
+import { LIST_PAGE_MAX } from '../core/catalog-limits.js';
 import type { Clock } from '../core/clock.js';
-import { refuse } from '../core/error-codes.js';
+import { Refusal, refuse } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../scan/plan-resolved.js';
 import { refuseWithoutCatalog } from '../scan/plan.js';
@@ -133,6 +134,44 @@ export class Policies {
     }
   }
 
+  /**
+   * Resolves a group that reads through the Kafka listener, or returns undefined if the catalog has no such group. A
+   * Kafka client names no source generation, so the group's own counts.
+   */
+  async ofKafkaGroup(key: GroupKey): Promise<{ entry: ResolvedEntry; generation: string } | undefined> {
+    const under = async (generation: string) => ({
+      entry: await this.answer(
+        JSON.stringify([key, generation]),
+        () => this.reads.confirm(),
+        () => this.group(key, generation, '', 0),
+      ),
+      generation,
+    });
+    try {
+      return await under('');
+    } catch (thrown) {
+      const code = thrown instanceof Refusal ? thrown.code : undefined;
+      if (code === 'not_found') return undefined;
+      if (code !== 'source_changed') throw thrown;
+      return under((await this.reads.lookUp('', (catalog) => catalog.group(key))).identity.source_generation);
+    }
+  }
+
+  /** Resolves the latest revision of a saved filter. */
+  ofFilterNamed(name: string): Promise<ResolvedEntry> {
+    const confirmed = once(() => this.reads.confirm());
+    return this.answer(JSON.stringify(name), confirmed, async () => {
+      // Take the position first, as `revision` does.
+      await confirmed();
+      const latest = await this.reads.lookUp('', (catalog) => latestRevision(catalog, name));
+      return this.revision(latest, '', confirmed, () => undefined);
+    });
+  }
+
+  listenerStops(key: GroupKey): Promise<ListenerStops> {
+    return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
+  }
+
   private ofRevision(
     revision: ResolvedRevision,
     field: string,
@@ -228,6 +267,16 @@ function isContinued(request: ScanRequest, entry: FilterEntryInput): boolean {
 /** The offsets that the groups of a request have stored. */
 export function storedOffsets(resolved: ResolvedEntries): StoredOffset[] {
   return [...resolved.values()].flatMap(({ stored }) => stored ?? []);
+}
+
+async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedRevision> {
+  for (let before_id = Number.MAX_SAFE_INTEGER; ;) {
+    const page = await catalog.listFilters({ page_size: LIST_PAGE_MAX, name_contains: name, before_id });
+    const filter = page.find((one) => one.name === name);
+    if (filter !== undefined) return { filter_id: filter.id, revision: filter.revision };
+    if (page.length < LIST_PAGE_MAX) refuse('not_found', `No saved filter is called ${JSON.stringify(name)}.`);
+    before_id = page.at(-1)!.id;
+  }
 }
 
 function entryOfPolicy(policy: Policy, field: string): ResolvedEntry {

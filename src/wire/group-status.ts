@@ -32,10 +32,24 @@ const PartitionStatusSchema = Type.Object({
   ...SHARED_MEMBERS,
 });
 
+const ListenerCountsSchema = Type.Object(
+  {
+    reads: Uint53,
+    records_examined: Uint53,
+    records_matched: Uint53,
+    bytes_examined: Uint53,
+    bytes_returned: Uint53,
+    bytes_avoided: Uint53,
+    last_offsets: Type.Array(Type.Object({ partition_id: Uint53, offset: Uint53 })),
+  },
+  { description: "What this replica's Kafka listener has filtered for the group since it started." },
+);
+
 const GroupStatusSchema = Type.Object({
   ...GroupObjectSchema.properties,
   ...SHARED_MEMBERS,
   partitions: Type.Array(PartitionStatusSchema),
+  listener: Type.Optional(ListenerCountsSchema),
 });
 
 export const GroupListSchema = Type.Object(

@@ -1,0 +1,46 @@
+/** The limits of fetches through the Kafka listener, each with its reason (docs/contract/kafka-listener.md). */
+
+/**
+ * The topics, partitions, acknowledgments and tagged fields in one request. A broker leads a few thousand partitions,
+ * and this many items take the main thread about 50 ms.
+ */
+export const FETCH_REQUEST_ITEMS_MAX = 65_536;
+
+/** The items in one reply. The 55 MiB that a broker sends at most have room for 850,000 aborted transactions. */
+export const FETCH_REPLY_ITEMS_MAX = 1_048_576;
+
+/** How long a partition that can't be served is left out. Each new try costs a lookup and a read at the broker. */
+export const HOLD_MS = 1000;
+
+/** The held partitions and recent warnings that are remembered. One that is forgotten is only tried or logged early. */
+export const HOLDS_KEPT = 65_536;
+
+/** The characters in their names. Clients choose those, and one can have 32 KiB. */
+export const HOLD_NAME_CHARS_KEPT = 8 * 1024 * 1024;
+
+/** How often the log repeats why a client gets no records. The client asks again about twice a second. */
+export const WARNING_REPEAT_MS = 60_000;
+
+/** How often a group that isn't stuck here is checked for a fault that another replica noted and it has passed. */
+export const STOPS_AGE_MS_MAX = 60_000;
+
+/** The groups whose stops and counts are kept in memory: those of a full catalog. */
+export const LISTENER_GROUPS_KEPT = 4096;
+
+/** The groups that get series. Each has six, so they add about 150 KB to a scrape. */
+export const LISTENER_GROUP_LABELS_MAX = 256;
+
+/** The skips that a group keeps. An older one matters only if the group reads that record again, and then it stops. */
+export const SKIPS_PER_GROUP_MAX = 1024;
+
+/** The faults that one partition of a ShareFetch steps over. Each costs another pass over its records. */
+export const SHARE_FAULTS_MAX = 64;
+
+/** The filtered records of one ShareFetch. What is cut off loses a delivery, so this is far above any usual reply. */
+export const SHARE_REPLY_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The records that are kept to find out when a share group's filter runs again: 1 MiB for each of 32 groups. */
+export const SHARE_PROBE_BYTES_KEPT = 32 * 1024 * 1024;
+
+/** Kafka's own limit. The name is part of the key of each of the topic's partitions. */
+export const TOPIC_NAME_CHARS_MAX = 249;

@@ -1,0 +1,219 @@
+/**
+ * Answers Fetch requests (docs/contract/kafka-listener.md).
+ *
+ * Invariants:
+ * - The group and its filter are looked up after the broker has answered. So a record that was written after a change
+ *   of the filter is never judged by the old one, however long the broker waited for it.
+ * - Every partition of a reply starts out empty, and gets records only from a selection.
+ * - A partition that can't be served is held: it is left out of requests for a while. Otherwise the broker would
+ *   answer at once with the same records, and the client would spin.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { BrokenReply } from '../../broker/message-reader.js';
+import type { Problem } from '../../core/error-codes.js';
+import { HOLD_MS, HOLD_NAME_CHARS_KEPT, HOLDS_KEPT } from '../../core/fetch-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import type { TrimmedRecords, TrimOrder } from '../../run/trim-order.js';
+import type { FetchCall } from '../exchange.js';
+import { stopOf } from '../filtering/group-stops.js';
+import type { Obstacles } from '../filtering/obstacles.js';
+import type { FilteringOptions } from '../filtering/options.js';
+import type { Filtered, KnownReader, Selections } from '../filtering/selections.js';
+import {
+  encodingOf,
+  readFetchReply,
+  readFetchRequest,
+  unfetched,
+  writeFetchReply,
+  writeFetchRequest,
+} from './fetch-messages.js';
+import type { AskedPartition, FetchedPartition, FetchRequest } from './fetch-messages.js';
+import { advertise, keyOf, NO_BYTES } from './fields.js';
+import { KAFKA_ERRORS } from './kafka-errors.js';
+import type { TimedCall } from './timed-call.js';
+
+interface Wanted extends AskedPartition {
+  readonly topicName: string;
+}
+
+/** A partition for which the broker sent records. */
+interface Piece {
+  readonly wanted: Wanted;
+  readonly fetched: FetchedPartition;
+}
+
+interface Reading {
+  readonly call: FetchCall;
+  readonly reader: KnownReader;
+  readonly request: FetchRequest;
+}
+
+export class Fetches {
+  readonly #options: FilteringOptions;
+  readonly #selections: Selections;
+  readonly #obstacles: Obstacles;
+  /** By reader, then by partition and offset: when the hold ends. A client that seeks elsewhere is served at once. */
+  readonly #holds = new RecentlyUsed<Map<string, number>>(HOLDS_KEPT, HOLD_NAME_CHARS_KEPT);
+
+  constructor(options: FilteringOptions, selections: Selections, obstacles: Obstacles) {
+    this.#options = options;
+    this.#selections = selections;
+    this.#obstacles = obstacles;
+  }
+
+  async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
+    const { version } = call;
+    const request = readFetchRequest(call.body, version);
+    if (request.isIncremental) {
+      const error = KAFKA_ERRORS.fetchSessionIdNotFound;
+      return writeFetchReply({ throttleMs: 0, error, partitions: [], endpoints: [] }, version);
+    }
+    const reader = call.reader();
+    const isKnown = reader.is === 'group' || reader.is === 'named';
+    const { wanted, left } = isKnown ? this.#sort({ call, reader, request }) : leaveAll(request, reader.is, version);
+    const waitMs = left.length > 0 ? Math.min(request.waitMs, HOLD_MS) : request.waitMs;
+    // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
+    const body = writeFetchRequest({ ...request, waitMs, partitions: [...wanted.values()] }, version);
+    const reply = readFetchReply(await timed.forward(body), version);
+    const pieces = piecesOf(reply.partitions, wanted);
+    if (!isKnown) this.#obstacles.noGroup(call, reader);
+    if (wanted.size === 0) await timed.idle(waitMs);
+    const isSame = isKnown && isDeepStrictEqual(reader, call.reader());
+    const served = isSame ? await this.#serve({ call, reader, request }, pieces) : undefined;
+    const partitions = reply.partitions.map((one) => served?.get(one) ?? withRecords(one, NO_BYTES));
+    const endpoints = await advertise(reply.endpoints, call);
+    // Java discards a reply that lacks one of the partitions that it asked for.
+    return writeFetchReply({ ...reply, partitions: [...partitions, ...left], endpoints }, version);
+  }
+
+  /** Separates the partitions to ask the broker for from those that are answered here. */
+  #sort({ call, reader, request }: Reading): Sorted {
+    const { wanted, left }: Sorted = { wanted: new Map(), left: [] };
+    const { hasTopicIds } = encodingOf(call.version);
+    const holds = this.#holdsOf(reader);
+    for (const asked of request.partitions) {
+      const topicName = hasTopicIds ? call.topicNamed(asked.topic) : asked.topic;
+      if (topicName === undefined) left.push(unfetched(asked, KAFKA_ERRORS.unknownTopicId, call.version));
+      else if (holds?.has(holdKey(asked, asked.offset))) left.push(unfetched(asked, KAFKA_ERRORS.none, call.version));
+      else wanted.set(keyOf(asked), { ...asked, topicName });
+    }
+    if (left.some(({ error }) => error === KAFKA_ERRORS.unknownTopicId)) this.#obstacles.noTopic(call);
+    return { wanted, left };
+  }
+
+  /** Returns what the client gets in place of each fetched partition. */
+  async #serve(reading: Reading, pieces: readonly Piece[]): Promise<Map<FetchedPartition, FetchedPartition>> {
+    const { call, reader, request } = reading;
+    const { trimmer, metrics } = this.#options;
+    const selections = await this.#selections.of(
+      reader,
+      pieces.map(({ wanted }) => wanted.topicName),
+    );
+    const bytesFetched = pieces.reduce((sum, { fetched }) => sum + fetched.records.length, 0);
+    const orders = pieces.flatMap((piece) => {
+      const selection = selections.get(piece.wanted.topicName)!;
+      return selection.is === 'filtered' ? [orderOf(piece, selection, request, bytesFetched)] : [];
+    });
+    const results = (orders.length === 0 ? [] : await trimmer.trim(orders, call.gone)).values();
+    const served = new Map<FetchedPartition, FetchedPartition>();
+    let bytesServed = 0;
+    const add = ({ wanted, fetched }: Piece, partition: FetchedPartition): boolean => {
+      const { length } = partition.records;
+      // As with a broker, only the first records of a reply may exceed the limits, so that the client moves on.
+      if (bytesServed > 0 && length > Math.max(Math.min(wanted.bytesMax, request.bytesMax - bytesServed), 0))
+        return false;
+      bytesServed += length;
+      served.set(fetched, partition);
+      return true;
+    };
+    for (const piece of pieces) {
+      const { wanted, fetched } = piece;
+      const selection = selections.get(wanted.topicName)!;
+      if (selection.is === 'problem') this.#withhold(reading, wanted, selection.problem);
+      else if (selection.is === 'everything') {
+        if (add(piece, fetched)) metrics.fetches.recordUnfiltered(fetched.records.length);
+      } else {
+        const trimmed = results.next().value!;
+        if ('problem' in trimmed) this.#withhold(reading, wanted, trimmed.problem);
+        else if (add(piece, withRecords(fetched, trimmed.records))) this.#note(reading, wanted, selection, trimmed);
+      }
+    }
+    return served;
+  }
+
+  #note({ call, reader }: Reading, wanted: Wanted, { stops }: Filtered, trimmed: TrimmedRecords): void {
+    this.#options.metrics.fetches.recordTrim(stops?.reader.group, wanted.index, trimmed);
+    stops?.noteProgress(wanted.index, trimmed.lastOffset);
+    const stop = stopOf(trimmed);
+    if (stop === undefined) return;
+    stops?.noteStop(wanted.index, stop);
+    this.#obstacles.stuck(call, reader, wanted.topicName, wanted.index, stop);
+    this.#hold(reader, wanted, trimmed.lastOffset + 1);
+  }
+
+  #withhold({ call, reader }: Reading, wanted: Wanted, problem: Problem): void {
+    if (call.gone.aborted) return;
+    this.#obstacles.problem(call, reader, wanted.topicName, problem);
+    this.#hold(reader, wanted, wanted.offset);
+  }
+
+  #hold(reader: KnownReader, wanted: Wanted, offset: number): void {
+    const name = JSON.stringify(reader);
+    const key = holdKey(wanted, offset);
+    const holds = this.#holds.get(name) ?? new Map<string, number>();
+    holds.set(key, this.#options.clock.nowMs() + HOLD_MS);
+    this.#holds.set(name, holds, name.length + holds.size * key.length);
+  }
+
+  #holdsOf(reader: KnownReader): ReadonlyMap<string, number> | undefined {
+    const holds = this.#holds.get(JSON.stringify(reader));
+    const nowMs = this.#options.clock.nowMs();
+    for (const [key, endsAtMs] of holds ?? []) if (endsAtMs <= nowMs) holds!.delete(key);
+    return holds;
+  }
+}
+
+interface Sorted {
+  readonly wanted: Map<string, Wanted>;
+  readonly left: FetchedPartition[];
+}
+
+function leaveAll({ partitions }: FetchRequest, group: 'unknown' | 'unclear', version: number): Sorted {
+  const error = group === 'unclear' ? KAFKA_ERRORS.invalidGroupId : KAFKA_ERRORS.none;
+  return { wanted: new Map(), left: partitions.map((asked) => unfetched(asked, error, version)) };
+}
+
+function piecesOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<string, Wanted>): Piece[] {
+  return partitions.flatMap((fetched) => {
+    const wanted = asked.get(keyOf(fetched));
+    if (wanted === undefined) throw new BrokenReply('a partition that was not asked for');
+    return fetched.error === KAFKA_ERRORS.none && fetched.records.length > 0 ? [{ wanted, fetched }] : [];
+  });
+}
+
+function orderOf(
+  { wanted, fetched }: Piece,
+  { order, stops }: Filtered,
+  request: FetchRequest,
+  bytesFetched: number,
+): TrimOrder {
+  // Records can grow when they lose their compression. Each partition gets the share that it had in the broker's reply.
+  const share = Math.floor(request.bytesMax * (fetched.records.length / bytesFetched));
+  return {
+    ...order,
+    partition: wanted.index,
+    records: fetched.records,
+    from: wanted.offset,
+    aborted: request.isCommitted ? fetched.aborted : undefined,
+    skips: stops?.skipsIn(wanted.index),
+    bytesMax: Math.max(Math.min(wanted.bytesMax, share), 0),
+  };
+}
+
+function withRecords(fetched: FetchedPartition, records: Uint8Array): FetchedPartition {
+  return { ...fetched, records, aborted: [] };
+}
+
+function holdKey(asked: AskedPartition, offset: number): string {
+  return `${offset} ${keyOf(asked)}`;
+}

@@ -1,0 +1,23 @@
+/** Puts messages, policies and the trimmer together into the one function that connections call for a fetch. */
+import type { FetchHandler } from '../exchange.js';
+import { Obstacles } from '../filtering/obstacles.js';
+import type { FilteringOptions } from '../filtering/options.js';
+import { Selections } from '../filtering/selections.js';
+import { Fetches } from './fetches.js';
+import { ShareFetches } from './share-fetches.js';
+import { TimedCall } from './timed-call.js';
+
+export function createFetchHandler(options: FilteringOptions): FetchHandler {
+  const obstacles = new Obstacles(options);
+  const selections = new Selections(options);
+  const kinds = {
+    Fetch: new Fetches(options, selections, obstacles),
+    ShareFetch: new ShareFetches(options, selections, obstacles),
+  };
+  return async (call) => {
+    const timed = new TimedCall(call, options.clock);
+    const reply = await kinds[call.kind].answer(call, timed);
+    options.metrics.fetches.recordFetch(call.kind, timed.addedMs);
+    return reply;
+  };
+}

@@ -1,0 +1,218 @@
+/**
+ * Answers ShareFetch requests (docs/contract/kafka-listener.md).
+ *
+ * Invariants:
+ * - An offset stays in the acquired ranges only if it was judged. The client acknowledges an acquired offset without a
+ *   record as a gap, and the broker never delivers it again.
+ * - A partition that can't be served is taken out of the broker's session. The broker counts every acquiring as a
+ *   delivery, and gives a record up after a few.
+ * - Acknowledgments and the session's epoch reach the broker unchanged.
+ */
+import { BrokenReply } from '../../broker/message-reader.js';
+import { FETCH_REQUEST_ITEMS_MAX, SHARE_FAULTS_MAX, SHARE_REPLY_BYTES_MAX } from '../../core/fetch-limits.js';
+import type { TrimOrder } from '../../run/trim-order.js';
+import type { FetchCall } from '../exchange.js';
+import { type Stop, stopOf } from '../filtering/group-stops.js';
+import type { Obstacles } from '../filtering/obstacles.js';
+import type { FilteringOptions } from '../filtering/options.js';
+import { Probes } from '../filtering/probes.js';
+import type { Filtered, KnownReader, Selection, Selections } from '../filtering/selections.js';
+import { advertise, keyOf, NO_BYTES, type PartitionName } from './fields.js';
+import { KAFKA_ERRORS } from './kafka-errors.js';
+import {
+  readShareReply,
+  readShareRequest,
+  refusedShareReply,
+  unacquired,
+  writeShareReply,
+  writeShareRequest,
+} from './share-messages.js';
+import type { AcquiredPartition, AcquiredRange, ShareRequest } from './share-messages.js';
+import type { TimedCall } from './timed-call.js';
+
+/** The session as the client believes it to be. The broker's lacks the partitions that are held. */
+interface Session {
+  readonly group: string;
+  readonly member: string;
+  readonly partitions: Map<string, PartitionName>;
+}
+
+interface Reading {
+  readonly call: FetchCall;
+  readonly reader: KnownReader;
+}
+
+interface Selected {
+  readonly topic: string;
+  readonly selection: Selection;
+}
+
+export class ShareFetches {
+  readonly #options: FilteringOptions;
+  readonly #selections: Selections;
+  readonly #obstacles: Obstacles;
+  readonly #probes: Probes;
+  /** By connection. A broker also ends a session with its connection. */
+  readonly #sessions = new WeakMap<FetchCall['gone'], Session>();
+
+  constructor(options: FilteringOptions, selections: Selections, obstacles: Obstacles) {
+    this.#options = options;
+    this.#selections = selections;
+    this.#obstacles = obstacles;
+    this.#probes = new Probes(options);
+  }
+
+  async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
+    const request = readShareRequest(call.body, call.version);
+    const asked = this.#partitionsAfter(request, call);
+    if (asked === undefined) return writeShareReply(refusedShareReply(KAFKA_ERRORS.shareSessionNotFound));
+    const reading: Reading = { call, reader: { is: 'group', group: request.group } };
+    const before = await this.#select(reading, asked);
+    const wanted: PartitionName[] = [];
+    const held: PartitionName[] = [];
+    for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : held).push(one);
+    const reply = readShareReply(await timed.forward(writeShareRequest(requestFor(request, wanted, held))));
+    if (wanted.length === 0 && held.length > 0) await timed.idle(request.waitMs);
+    // The filter may have changed while the broker waited.
+    const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
+    const after = await this.#select(reading, filled);
+    const bytesMax = Math.floor(SHARE_REPLY_BYTES_MAX / filled.length);
+    const partitions = new Map<string, AcquiredPartition>();
+    for (const one of held) {
+      if (!before.has(one.topic)) partitions.set(keyOf(one), unacquired(one, KAFKA_ERRORS.unknownTopicId));
+    }
+    if (partitions.size > 0) this.#obstacles.noTopic(call);
+    for (const one of reply.partitions) {
+      partitions.set(keyOf(one), await this.#serve(reading, one, after.get(one.topic), bytesMax));
+    }
+    const endpoints = await advertise(reply.endpoints, call);
+    return writeShareReply({ ...reply, partitions: [...partitions.values()], endpoints });
+  }
+
+  /** Applies a request to its session. Returns undefined if the session wasn't opened on this connection. */
+  #partitionsAfter(request: ShareRequest, { gone }: FetchCall): PartitionName[] | undefined {
+    const { group, member, epoch } = request;
+    if (epoch === 0) this.#sessions.set(gone, { group, member, partitions: new Map() });
+    const session = this.#sessions.get(gone);
+    if (session?.group !== group || session.member !== member) return undefined;
+    // The last request of a session only acknowledges.
+    if (epoch < 0) return [];
+    const { partitions } = session;
+    for (const { topic, index } of request.partitions) partitions.set(keyOf({ topic, index }), { topic, index });
+    for (const one of request.forgotten) partitions.delete(keyOf(one));
+    if (partitions.size > FETCH_REQUEST_ITEMS_MAX) throw new BrokenReply(`a session of ${partitions.size} partitions`);
+    return [...partitions.values()];
+  }
+
+  /** Returns the selections by topic id. An unknown id is left out. */
+  async #select({ call, reader }: Reading, partitions: readonly PartitionName[]): Promise<Map<string, Selected>> {
+    const names = new Map<string, string>();
+    for (const { topic: id } of partitions) {
+      const name = call.topicNamed(id);
+      if (name !== undefined) names.set(id, name);
+    }
+    const selections = await this.#selections.of(reader, [...names.values()]);
+    return new Map([...names].map(([id, topic]) => [id, { topic, selection: selections.get(topic)! }]));
+  }
+
+  async #canServe(
+    { call, reader }: Reading,
+    { index }: PartitionName,
+    selected: Selected | undefined,
+  ): Promise<boolean> {
+    if (selected === undefined) return false;
+    const { topic, selection } = selected;
+    if (selection.is === 'everything') return true;
+    if (selection.is === 'filtered') {
+      const stop = selection.stops?.stopIn(index);
+      if (stop !== undefined) {
+        this.#stop({ call, reader }, selection, index, stop);
+        return false;
+      }
+    }
+    const problem = selection.is === 'problem' ? selection.problem : await this.#probes.check(selection, call.gone);
+    if (problem !== undefined) this.#obstacles.problem(call, reader, topic, problem);
+    return problem === undefined;
+  }
+
+  async #serve(
+    reading: Reading,
+    fetched: AcquiredPartition,
+    selected: Selected | undefined,
+    bytesMax: number,
+  ): Promise<AcquiredPartition> {
+    if (selected === undefined || fetched.acquired.length === 0) return emptied(fetched);
+    const { topic, selection } = selected;
+    if (selection.is === 'filtered') return this.#trim(reading, fetched, selection, bytesMax);
+    if (selection.is === 'problem') {
+      this.#obstacles.problem(reading.call, reading.reader, topic, selection.problem);
+      return emptied(fetched);
+    }
+    this.#options.metrics.fetches.recordUnfiltered(fetched.records.length);
+    return fetched;
+  }
+
+  /** Goes on behind a fault. A share group keeps no order, and good records would lose a delivery for each bad one. */
+  async #trim(
+    reading: Reading,
+    fetched: AcquiredPartition,
+    selection: Filtered,
+    bytesMax: number,
+  ): Promise<AcquiredPartition> {
+    const { call, reader } = reading;
+    const { trimmer, metrics } = this.#options;
+    const { index: partition, records } = fetched;
+    const { stops } = selection;
+    let acquired = fetched.acquired.toSorted((a, b) => a.first - b.first);
+    for (let faults = 0; acquired.length > 0; faults++) {
+      const from = acquired[0]!.first;
+      const skips = stops?.skipsIn(partition);
+      const order: TrimOrder = { ...selection.order, partition, records, from, acquired, skips, bytesMax };
+      const trimmed = (await trimmer.trim([order], call.gone))[0]!;
+      if ('problem' in trimmed) {
+        if (!call.gone.aborted) this.#probes.keep(order, trimmed.problem);
+        this.#obstacles.problem(call, reader, order.topic, trimmed.problem);
+        break;
+      }
+      const stop = stopOf(trimmed);
+      if (stop !== undefined && faults === 0) this.#stop(reading, selection, partition, stop);
+      if (trimmed.fault === undefined || faults === SHARE_FAULTS_MAX) {
+        metrics.fetches.recordTrim(stops?.reader.group, partition, trimmed);
+        return { ...fetched, records: trimmed.records, acquired: within(acquired, from, trimmed.lastOffset) };
+      }
+      const { offset } = trimmed.fault;
+      acquired = [...within(acquired, from, offset - 1), ...within(acquired, offset + 1, Infinity)];
+    }
+    return emptied(fetched);
+  }
+
+  #stop({ call, reader }: Reading, { stops, order }: Filtered, partition: number, stop: Stop): void {
+    stops?.noteStop(partition, stop);
+    this.#obstacles.stuck(call, reader, order.topic, partition, stop);
+  }
+}
+
+/**
+ * Lists every wanted partition and forgets every held one, so it doesn't matter what the broker's session had before.
+ * A held partition with acknowledgments is in both lists. The broker takes those, and then forgets it.
+ */
+function requestFor(
+  request: ShareRequest,
+  wanted: readonly PartitionName[],
+  held: readonly PartitionName[],
+): ShareRequest {
+  const acknowledged = request.partitions.filter(({ acknowledgments }) => acknowledgments !== undefined);
+  const partitions = new Map([...wanted, ...acknowledged].map((one) => [keyOf(one), one]));
+  const forgotten = request.epoch === 0 ? request.forgotten : [...request.forgotten, ...held];
+  return { ...request, partitions: [...partitions.values()], forgotten };
+}
+
+function within(ranges: readonly AcquiredRange[], first: number, last: number): AcquiredRange[] {
+  return ranges
+    .map((range) => ({ ...range, first: Math.max(range.first, first), last: Math.min(range.last, last) }))
+    .filter((range) => range.first <= range.last);
+}
+
+function emptied(fetched: AcquiredPartition): AcquiredPartition {
+  return { ...fetched, records: NO_BYTES, acquired: [] };
+}

@@ -1,0 +1,41 @@
+/** The waits of one fetch: for the broker, and in place of it. The rest of its time is what the listener adds. */
+import { setTimeout } from 'node:timers/promises';
+import type { Clock } from '../../core/clock.js';
+import { HOLD_MS } from '../../core/fetch-limits.js';
+import type { FetchCall } from '../exchange.js';
+
+export class TimedCall {
+  readonly #call: FetchCall;
+  readonly #clock: Clock;
+  readonly #startedAtMs: number;
+  #waitedMs = 0;
+
+  constructor(call: FetchCall, clock: Clock) {
+    this.#call = call;
+    this.#clock = clock;
+    this.#startedAtMs = clock.nowMs();
+  }
+
+  get addedMs(): number {
+    return this.#clock.nowMs() - this.#startedAtMs - this.#waitedMs;
+  }
+
+  forward(body: Uint8Array): Promise<Buffer> {
+    return this.#timed(this.#call.forward(body));
+  }
+
+  /** A broker answers a fetch without partitions at once. Without this wait the client would spin. */
+  async idle(waitMs: number): Promise<void> {
+    const leftMs = Math.min(waitMs, HOLD_MS) - (this.#clock.nowMs() - this.#startedAtMs);
+    // The timer rejects only if the client is gone.
+    if (leftMs > 0)
+      await this.#timed(setTimeout(leftMs, undefined, { signal: this.#call.gone }).catch(() => undefined));
+  }
+
+  async #timed<Result>(waited: Promise<Result>): Promise<Result> {
+    const fromMs = this.#clock.nowMs();
+    const result = await waited;
+    this.#waitedMs += this.#clock.nowMs() - fromMs;
+    return result;
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Finds out which records of a topic a reader gets (docs/contract/kafka-listener.md).
+ *
+ * Invariant: a reader gets everything only if the configuration says so, or the catalog has just answered that its
+ * group has no filter for the topic. Any failure is a problem.
+ */
+import { type Problem, Refusal } from '../../core/error-codes.js';
+import { LISTENER_GROUPS_KEPT } from '../../core/fetch-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import type { TrimOrder } from '../../run/trim-order.js';
+import type { Reader } from '../exchange.js';
+import { GroupStops } from './group-stops.js';
+import type { FilteringOptions } from './options.js';
+
+export type KnownReader = Extract<Reader, { is: 'group' | 'named' }>;
+
+export interface Filtered {
+  readonly is: 'filtered';
+  /** What the orders for all partitions of the topic share. */
+  readonly order: Pick<TrimOrder, 'stream' | 'topic' | 'entry' | 'keepsCodec'>;
+  /** Absent for a client without a group. */
+  readonly stops?: GroupStops;
+}
+
+export type Selection =
+  Filtered | { readonly is: 'everything' } | { readonly is: 'problem'; readonly problem: Problem };
+
+export class Selections {
+  readonly #options: FilteringOptions;
+  readonly #stops = new RecentlyUsed<GroupStops>(LISTENER_GROUPS_KEPT, Infinity);
+
+  constructor(options: FilteringOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the selections by topic. */
+  async of(reader: KnownReader, topics: readonly string[]): Promise<ReadonlyMap<string, Selection>> {
+    const selections = new Map<string, Selection>();
+    let outage: Selection | undefined;
+    for (const topic of new Set(topics)) {
+      const selection = outage ?? (await this.#lookUp(reader, topic).catch(asProblem));
+      // Each further topic would wait for the catalog's timeout again.
+      if (selection.is === 'problem' && selection.problem.code === 'catalog_unavailable') outage = selection;
+      selections.set(topic, selection);
+    }
+    return selections;
+  }
+
+  async #lookUp(reader: KnownReader, topic: string): Promise<Selection> {
+    const {
+      settings: { stream, compression },
+      policies,
+      groupWatch,
+    } = this.#options;
+    const shared = { stream, topic, keepsCodec: compression === 'keep' };
+    if (reader.is === 'named') {
+      if (reader.filter === null) return { is: 'everything' };
+      return { is: 'filtered', order: { ...shared, entry: await policies.ofFilterNamed(reader.filter) } };
+    }
+    const group = { stream, topic, group: reader.group };
+    const found = await policies.ofKafkaGroup(group);
+    if (found === undefined) return { is: 'everything' };
+    const { entry, generation } = found;
+    const noted = { group, generation, policy: entry.policy.group };
+    groupWatch.takeListenerRead(noted);
+    if (entry.definition === null) return { is: 'everything' };
+    const key = JSON.stringify([group, generation, entry.policy]);
+    const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);
+    this.#stops.set(key, stops, 0);
+    await stops.refresh();
+    return { is: 'filtered', order: { ...shared, entry }, stops };
+  }
+}
+
+function asProblem(thrown: unknown): Selection {
+  if (!(thrown instanceof Refusal)) throw thrown;
+  return { is: 'problem', problem: thrown.problem };
+}
