@@ -37,6 +37,7 @@ function rowOf(status: GroupStatus, partition: Partial<PartitionStatus>): string
     const state = stuck === true ? 'stuck' : 'last fault';
     notes.push(`${state} at ${fault.offset}: ${fault.reason} (${timeText(fault.at_micros)})`);
   }
+  if (status.offsets_in_kafka === true) notes.push('offsets and lag are in Kafka');
   if (problem !== undefined) notes.push(problem.detail);
   return [
     shown(`${status.stream}/${status.topic}/${status.group}`),

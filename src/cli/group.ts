@@ -17,6 +17,7 @@ import { checkSegmentFormat } from '../segment/formats.js';
 import { countOf, readWhole } from './command-output.js';
 import { type FilterArguments, filterOptions, hasFilter, refuseWithoutFilter } from './filter-options.js';
 import { listCommand } from './group-list.js';
+import { listenerMembers } from './group-listener.js';
 import { skipCommand } from './group-skip.js';
 import { printPreview, shownOf, type ShownArguments, shownOptions } from './preview.js';
 import { type BoundsArguments, boundsOf, boundsOptions } from './range.js';
@@ -80,7 +81,13 @@ export function register(program: Command): void {
 
   listCommand(group);
   command('show', 'show a group and its filter').action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
-    changeGroup('show', [s, t, g], options, (one) => one.info()),
+    changeGroup(
+      'show',
+      [s, t, g],
+      options,
+      (one) => one.info(),
+      async (one, access) => groupLines(one, await listenerMembers(access, one)),
+    ),
   );
   filterOptions(command('create', 'create a group unless it exists, optionally with its own filter'))
     .argument('[file]', 'filter file, - for standard input')
@@ -116,7 +123,7 @@ export function register(program: Command): void {
         [s, t, g],
         options,
         (one) => (options.onlyFilter === true ? one.filter().delete() : one.delete()),
-        options.onlyFilter === true ? groupLines : deletedLines,
+        options.onlyFilter === true ? undefined : deletedLines,
       ),
     );
   recordOptions(command('test', "run a group's filter on one record and explain every node")).action(
@@ -175,11 +182,12 @@ function changeGroup(
   names: Names,
   options: GenerationArguments,
   change: (group: ConsumerGroup, access: ServiceAccess) => Promise<GroupObject>,
-  linesOf: (group: GroupObject) => string[] = groupLines,
+  linesOf: (group: GroupObject, access: ServiceAccess) => string[] | Promise<string[]> = (group) => groupLines(group),
 ): Promise<void> {
   return withService(`group ${command}`, options, async (access) => {
     const group = await change(groupOf(access.winnow, names, options.generation), access);
-    for (const line of options.json === true ? [JSON.stringify(group)] : linesOf(group)) access.output.out(line);
+    const lines = options.json === true ? [JSON.stringify(group)] : await linesOf(group, access);
+    for (const line of lines) access.output.out(line);
     return EXIT_DONE;
   });
 }
@@ -188,7 +196,10 @@ function deletedLines({ stream, topic, group }: GroupObject): string[] {
   return memberLines([['deleted', `${stream}/${topic}/${group}`]]);
 }
 
-function groupLines({ stream, topic, group, identity, policy_generation, binding }: GroupObject): string[] {
+function groupLines(
+  { stream, topic, group, identity, policy_generation, binding }: GroupObject,
+  more: readonly [string, string][] = [],
+): string[] {
   const runs = binding === undefined ? 'nothing: it reads unfiltered' : `filter ${binding.filter_id}`;
   return memberLines([
     ['group', `${stream}/${topic}/${group}`],
@@ -198,6 +209,7 @@ function groupLines({ stream, topic, group, identity, policy_generation, binding
     ['digest', binding?.digest],
     ['since', binding && timeText(binding.bound_at_micros)],
     ['policy', `generation ${policy_generation}`],
+    ...more,
   ]);
 }
 

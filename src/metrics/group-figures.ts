@@ -19,6 +19,7 @@ interface OneGroup extends Pick<PartitionFigures, 'stuck' | 'lag'> {
   readonly stream: string;
   readonly topic: string;
   readonly group: string;
+  readonly offsets_in_kafka?: true;
   readonly partitions: readonly PartitionFigures[];
 }
 
@@ -32,8 +33,8 @@ export class GroupFigures {
   readonly #worst: (PartitionFigures & { readonly labels: Labels })[] = [];
   #omitted = 0;
 
-  add({ stream, topic, group, stuck, lag, partitions }: OneGroup): void {
-    this.#groups[stuck ? 'stuck' : lag === undefined ? 'unmeasured' : 'ok'] += 1;
+  add({ stream, topic, group, stuck, lag, offsets_in_kafka, partitions }: OneGroup): void {
+    this.#groups[stuck ? 'stuck' : lag === undefined && !offsets_in_kafka ? 'unmeasured' : 'ok'] += 1;
     for (const one of partitions) {
       this.#worst.push({ ...one, labels: { stream, topic, group, partition: String(one.partition_id) } });
     }

@@ -87,9 +87,9 @@ export class GroupSurvey {
   async #topic({
     group: { stream, topic },
     place: known,
-  }: Progress): Promise<{ place: LogPlace; ids: readonly number[] }> {
+  }: Progress): Promise<{ place: LogPlace; ids: readonly number[] } | { offsets_in_kafka: true }> {
     const { runner, defaultPlace } = this.#options;
-    if (known === 'listener') refuse('unsupported', 'Kafka has the offsets and the lag of this group.');
+    if (known === 'listener') return { offsets_in_kafka: true };
     const place = known ?? defaultPlace(stream);
     const wanted = { stream, topic, log: place };
     const ids = await kept(this.#topics, JSON.stringify(wanted), () => runner.topics.list(wanted, SHARD));

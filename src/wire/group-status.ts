@@ -49,6 +49,9 @@ const GroupStatusSchema = Type.Object({
   ...GroupObjectSchema.properties,
   ...SHARED_MEMBERS,
   partitions: Type.Array(PartitionStatusSchema),
+  offsets_in_kafka: Type.Optional(
+    Type.Literal(true, { description: 'The group reads through the Kafka listener, so it has no lag here.' }),
+  ),
   listener: Type.Optional(ListenerCountsSchema),
 });
 

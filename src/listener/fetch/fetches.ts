@@ -77,7 +77,7 @@ export class Fetches {
     const reply = readFetchReply(await timed.forward(body), version);
     const pieces = piecesOf(reply.partitions, wanted);
     if (!isKnown) this.#obstacles.noGroup(call, reader);
-    if (wanted.size === 0) await timed.idle(waitMs);
+    if (wanted.size === 0 && left.length > 0) await timed.idle(waitMs);
     const isSame = isKnown && isDeepStrictEqual(reader, call.reader());
     const served = isSame ? await this.#serve({ call, reader, request }, pieces) : undefined;
     const partitions = reply.partitions.map((one) => served?.get(one) ?? withRecords(one, NO_BYTES));
@@ -105,7 +105,7 @@ export class Fetches {
   async #serve(reading: Reading, pieces: readonly Piece[]): Promise<Map<FetchedPartition, FetchedPartition>> {
     const { call, reader, request } = reading;
     const { trimmer, metrics } = this.#options;
-    const selections = await this.#selections.of(
+    const selections = await this.#selections.ofFetched(
       reader,
       pieces.map(({ wanted }) => wanted.topicName),
     );

@@ -67,7 +67,7 @@ export class ShareFetches {
     const asked = this.#partitionsAfter(request, call);
     if (asked === undefined) return writeShareReply(refusedShareReply(KAFKA_ERRORS.shareSessionNotFound));
     const reading: Reading = { call, reader: { is: 'group', group: request.group } };
-    const before = await this.#select(reading, asked);
+    const before = await this.#select(reading, 'ofAsked', asked);
     const wanted: PartitionName[] = [];
     const held: PartitionName[] = [];
     for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : held).push(one);
@@ -75,7 +75,7 @@ export class ShareFetches {
     if (wanted.length === 0 && held.length > 0) await timed.idle(request.waitMs);
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
-    const after = await this.#select(reading, filled);
+    const after = await this.#select(reading, 'ofFetched', filled);
     const bytesMax = Math.floor(SHARE_REPLY_BYTES_MAX / filled.length);
     const partitions = new Map<string, AcquiredPartition>();
     for (const one of held) {
@@ -105,13 +105,17 @@ export class ShareFetches {
   }
 
   /** Returns the selections by topic id. An unknown id is left out. */
-  async #select({ call, reader }: Reading, partitions: readonly PartitionName[]): Promise<Map<string, Selected>> {
+  async #select(
+    { call, reader }: Reading,
+    lookup: keyof Selections,
+    partitions: readonly PartitionName[],
+  ): Promise<Map<string, Selected>> {
     const names = new Map<string, string>();
     for (const { topic: id } of partitions) {
       const name = call.topicNamed(id);
       if (name !== undefined) names.set(id, name);
     }
-    const selections = await this.#selections.of(reader, [...names.values()]);
+    const selections = await this.#selections[lookup](reader, [...names.values()]);
     return new Map([...names].map(([id, topic]) => [id, { topic, selection: selections.get(topic)! }]));
   }
 

@@ -10,10 +10,12 @@ import type { FilteringOptions } from './options.js';
 export interface Stop {
   readonly offset: number;
   readonly reason: string;
+  /** Why the batch at `offset` can't be read. */
+  readonly damage?: string;
 }
 
 export function stopOf({ fault, damage, lastOffset }: TrimmedRecords): Stop | undefined {
-  return fault ?? (damage === undefined ? undefined : { offset: lastOffset + 1, reason: 'source_corrupt' });
+  return fault ?? (damage === undefined ? undefined : { offset: lastOffset + 1, reason: 'source_corrupt', damage });
 }
 
 export class GroupStops {

@@ -37,8 +37,8 @@ export class Obstacles {
   }
 
   stuck(call: FetchCall, reader: KnownReader, topic: string, partition_id: number, stop: Stop): void {
-    // A group's fault is logged once for all replicas, when the catalog takes note of it.
-    if (reader.is === 'group') this.#options.metrics.fetches.recordWithheld('stuck');
+    // A group's fault is logged once for all replicas, when the catalog takes note of it. That line lacks the damage.
+    if (reader.is === 'group' && stop.damage === undefined) this.#options.metrics.fetches.recordWithheld('stuck');
     else this.#report(call, 'stuck', { topic, partition_id, ...stop }, 'a Kafka client is stuck');
   }
 

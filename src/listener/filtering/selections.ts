@@ -33,12 +33,25 @@ export class Selections {
     this.#options = options;
   }
 
-  /** Returns the selections by topic. */
-  async of(reader: KnownReader, topics: readonly string[]): Promise<ReadonlyMap<string, Selection>> {
+  /** For topics that the broker hasn't been asked for yet. The client may not even have logged in. */
+  ofAsked(reader: KnownReader, topics: readonly string[]): Promise<ReadonlyMap<string, Selection>> {
+    return this.#byTopic(reader, topics, false);
+  }
+
+  /** For topics of which the broker has sent records. The catalog learns that the group reads through the listener. */
+  ofFetched(reader: KnownReader, topics: readonly string[]): Promise<ReadonlyMap<string, Selection>> {
+    return this.#byTopic(reader, topics, true);
+  }
+
+  async #byTopic(
+    reader: KnownReader,
+    topics: readonly string[],
+    isFetched: boolean,
+  ): Promise<ReadonlyMap<string, Selection>> {
     const selections = new Map<string, Selection>();
     let outage: Selection | undefined;
     for (const topic of new Set(topics)) {
-      const selection = outage ?? (await this.#lookUp(reader, topic).catch(asProblem));
+      const selection = outage ?? (await this.#lookUp(reader, topic, isFetched).catch(asProblem));
       // Each further topic would wait for the catalog's timeout again.
       if (selection.is === 'problem' && selection.problem.code === 'catalog_unavailable') outage = selection;
       selections.set(topic, selection);
@@ -46,7 +59,7 @@ export class Selections {
     return selections;
   }
 
-  async #lookUp(reader: KnownReader, topic: string): Promise<Selection> {
+  async #lookUp(reader: KnownReader, topic: string, isFetched: boolean): Promise<Selection> {
     const {
       settings: { stream, compression },
       policies,
@@ -62,7 +75,7 @@ export class Selections {
     if (found === undefined) return { is: 'everything' };
     const { entry, generation } = found;
     const noted = { group, generation, policy: entry.policy.group };
-    groupWatch.takeListenerRead(noted);
+    if (isFetched) groupWatch.takeListenerRead(noted);
     if (entry.definition === null) return { is: 'everything' };
     const key = JSON.stringify([group, generation, entry.policy]);
     const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);
