@@ -21,6 +21,7 @@ import { checkSchemas } from './run/check-schemas.js';
 import { FetchedSchemas } from './run/fetched-schemas.js';
 import { probeTask } from './run/probe.js';
 import { Runner, type RunnerOptions } from './run/runner.js';
+import { Trimmer } from './run/trimmer.js';
 import { TurnsAwaited } from './run/turns-awaited.js';
 import type { WorkerModules, WorkerTask } from './scan/task.js';
 
@@ -46,6 +47,7 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
 
 export interface Runtime<Pool extends TaskPool = TaskPool> {
   readonly runner: Runner;
+  readonly trimmer: Trimmer;
   readonly admission: Admission;
   readonly pool: Pool;
   readonly fetched: FetchedSchemas | undefined;
@@ -90,17 +92,13 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     await close();
     throw thrown;
   }
+  const means = { pool, admission, fetched, clock: PROCESS_CLOCK, bounds: config.slice, caps: config.limits };
   const runner = new Runner({
     ...runnerOptions,
+    ...means,
     brokers,
-    fetched,
     pageMemory,
-    pool,
-    admission,
-    clock: PROCESS_CLOCK,
-    bounds: config.slice,
-    caps: config.limits,
     inlineBytesMax: config.admission.inlineBytesMax,
   });
-  return { runner, admission, pool, fetched, close };
+  return { runner, trimmer: new Trimmer(means), admission, pool, fetched, close };
 }

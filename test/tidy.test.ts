@@ -106,6 +106,7 @@ const LIBRARY_HOME: Record<string, string> = {
   zstddec: 'cli',
   fastify: 'http',
   jose: 'http',
+  'lz4-napi': 'segment',
   msgpackr: 'wire',
   pg: 'catalog',
   pino: 'http',
@@ -129,11 +130,12 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
   },
   { from: 'guard', to: 'scan', files: /^src\/scan\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
   { from: 'keeper', to: 'columns', files: /^src\/columns\/exchange\.ts$/, why: 'to the keeper, a block is only bytes' },
-  { from: 'pool', to: 'scan', files: /^src\/scan\/task\.ts$/, why: 'the pool carries tasks, it does not scan' },
+  { from: 'pool', to: 'scan', files: /^src\/scan\/(trim-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   {
     from: 'run',
     to: 'scan',
-    files: /^src\/scan\/(task|spec|plan|plan-filter|plan-resolved|plan-partition|plan-preview|progress|control)\.ts$/,
+    files:
+      /^src\/scan\/(task|trim-task|spec|plan|plan-filter|plan-resolved|plan-partition|plan-preview|progress|control)\.ts$/,
     why: 'a run plans and hands out tasks; scanning happens in workers',
   },
   {

@@ -18,6 +18,7 @@ import { openPlace } from '../src/scan/segment-place.js';
 import { previewSlice } from '../src/scan/preview.js';
 import { problemFrom, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
+import { trimTurn } from '../src/scan/trim.js';
 import { Stores } from '../src/source/store.js';
 
 refuseCodeGeneration();
@@ -47,6 +48,8 @@ export default function runTask(task: WorkerTask): WorkerReply<unknown> {
     switch (task.kind) {
       case 'slice':
         return runner.run(task);
+      case 'trim':
+        return { ok: trimTurn(runner, task) };
       case 'block':
         return { ok: runner.build(task) };
       case 'validate':

@@ -3,15 +3,18 @@
  * a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views are empty afterwards. Pages in shared
  * memory stay where they are.
  */
+import { TRIM_TRANSFER_BYTES_MIN } from '../core/trim-limits.js';
 import type { ScanState, SliceReply, WorkerReply, WorkerTask } from '../scan/task.js';
+import type { TrimReply } from '../scan/trim-task.js';
 
 /** Returns a task's buffers: the progress table and the open pages. */
 export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
   return task.kind !== 'slice' || task.state === null ? [] : stateBuffers(task.state);
 }
 
-/** Returns a reply's buffers: the finished pages, the progress table and the open pages. */
+/** Returns a reply's buffers: the finished pages, the progress table and the open pages, or trimmed batches. */
 export function replyBuffers(reply: WorkerReply<unknown>): ArrayBuffer[] {
+  if ('ok' in reply && isTrimReply(reply.ok)) return trimBuffers(reply.ok);
   if (!('ok' in reply) || !isSliceReply(reply.ok)) return [];
   const { pages, state } = reply.ok;
   return [...pages.map(({ bytes }) => bytes.buffer).filter(isMovable), ...stateBuffers(state)];
@@ -24,6 +27,15 @@ function stateBuffers({ table, pages }: ScanState): ArrayBuffer[] {
     unevaluated?.cells.buffer,
   ]);
   return [table.buffer, ...ofPages.filter(isMovable)];
+}
+
+function trimBuffers({ passes }: TrimReply): ArrayBuffer[] {
+  const results = passes.flatMap((pass) => ('results' in pass ? pass.results : []));
+  return results.map(({ bytes }) => bytes.buffer).filter(({ byteLength }) => byteLength >= TRIM_TRANSFER_BYTES_MIN);
+}
+
+function isTrimReply(value: unknown): value is TrimReply {
+  return typeof value === 'object' && value !== null && 'passes' in value;
 }
 
 function isMovable(buffer: ArrayBufferLike | undefined): buffer is ArrayBuffer {

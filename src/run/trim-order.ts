@@ -1,6 +1,8 @@
 /** What the Kafka listener asks of the trimmer, and what it gets back (docs/contract/kafka-listener.md). */
+import type { AbortedFrom } from '../broker/fetched-batches.js';
 import type { Problem } from '../core/error-codes.js';
 import type { ResolvedEntry } from '../scan/plan-resolved.js';
+import type { OffsetRange, TrimEnd } from '../scan/trim-task.js';
 
 /** The fetched records of one partition, to be trimmed for one reader. */
 export interface TrimOrder {
@@ -12,10 +14,10 @@ export interface TrimOrder {
   readonly records: Uint8Array;
   /** The first offset to judge. */
   readonly from: number;
-  /** For ShareFetch: only these offsets are judged, and no control batch is added. Ascending; `last` is included. */
-  readonly acquired?: readonly { readonly first: number; readonly last: number }[] | undefined;
+  /** For ShareFetch: only these offsets are judged, and no control batch is added. The ranges ascend. */
+  readonly acquired?: readonly OffsetRange[] | undefined;
   /** For `read_committed`: the broker's list of aborted transactions. Their records are left out. */
-  readonly aborted?: readonly { readonly producerId: bigint; readonly firstOffset: number }[] | undefined;
+  readonly aborted?: readonly AbortedFrom[] | undefined;
   /** A record at one of these offsets is dropped if it would stop the filter. */
   readonly skips?: readonly number[] | undefined;
   /** The result is no larger, unless its first batch is: that holds only one record then, or is the control batch. */
@@ -36,16 +38,12 @@ export interface TrimCounts {
   readonly bytesExamined: number;
 }
 
-export interface TrimmedRecords {
+export interface TrimmedRecords extends TrimEnd {
   /** Whole batches. The caller owns them. */
   readonly records: Uint8Array;
   /** Every wanted offset up to this one was judged or has no record. It is `from − 1` if there was no progress. */
   readonly lastOffset: number;
   readonly counts: TrimCounts;
-  /** The record that stopped the filter. `reason` is one of `REASON_NAMES`. */
-  readonly fault?: { readonly offset: number; readonly reason: string };
-  /** Why the bytes after `lastOffset` can't be read, for example `checksum`. */
-  readonly damage?: string;
 }
 
 /** A problem means that nothing was judged: the filter can't run, no worker had time, or the client is gone. */

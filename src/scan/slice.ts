@@ -118,7 +118,7 @@ interface BegunSlice {
 /** Runs slices one at a time. Each worker has one, which owns the worker's window and caches. */
 export class SliceRunner {
   readonly compiler: ScanCompiler;
-  private readonly deps: SliceDeps;
+  readonly deps: SliceDeps;
   readonly cursor: FrameCursor;
   private readonly columns: WorkerColumns | undefined;
   private readonly buffers: PageBuffers;

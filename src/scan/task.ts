@@ -23,6 +23,7 @@ import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { SchemaSpec, FilterTextSpec } from './spec.js';
+import type { TrimJob } from './trim-task.js';
 
 /** Bounds of one slice (docs/contract/scan-protocol.md §4). */
 export interface SliceBounds {
@@ -342,8 +343,23 @@ export interface BlockReply {
   readonly next?: BlockTask['block'];
 }
 
+/** One turn of trimming for the Kafka listener. */
+export interface TrimTask extends Pick<SliceTask, 'control' | 'bounds'> {
+  readonly kind: 'trim';
+  readonly jobs: readonly TrimJob[];
+}
+
 export type WorkerTask =
-  SliceTask | ValidateTask | DefineTask | TestTask | WatchTask | SchemaTask | ListTask | TopicTask | BlockTask;
+  | SliceTask
+  | ValidateTask
+  | DefineTask
+  | TestTask
+  | WatchTask
+  | SchemaTask
+  | ListTask
+  | TopicTask
+  | BlockTask
+  | TrimTask;
 
 /** A task returns a value or a problem. Exceptions don't cross threads. */
 export type WorkerReply<T> = { readonly ok: T } | { readonly problem: Problem };

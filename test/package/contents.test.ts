@@ -8,7 +8,7 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { itNamesMissingDriversIn, itWorksIn, MANIFEST, Project, ROOT, SCAN, succeeds } from './project.js';
 
 /** These are copied, not linked, so that they don't find their optional binaries in the checkout. */
-const NATIVE = ['@node-rs/crc32', '@node-rs/xxhash', 'snappy'];
+const NATIVE = ['@node-rs/crc32', '@node-rs/xxhash', 'lz4-napi', 'snappy'];
 
 const project = new Project();
 const installed = (path: string): string => project.path(join('node_modules/winnow', path));

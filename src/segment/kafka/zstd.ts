@@ -1,5 +1,5 @@
 /**
- * Unpacks zstd frames with the original C library, compiled to WebAssembly. Node has zstd only from 22.15 on, and its
+ * Unpacks and packs zstd with the original C library, as WebAssembly. Node has zstd only from 22.15 on, and its
  * synchronous call reads just one frame and returns nothing for a truncated one.
  *
  * We use only the package's loader, because its other functions compile asynchronously and allocate whatever a frame
@@ -22,6 +22,8 @@ interface ZstdModule {
   _malloc(length: number): number;
   _free(at: number): void;
   _ZSTD_createDCtx(): number;
+  /** The length of the output, or a negative error code. */
+  _ZSTD_compress(to: number, room: number, from: number, length: number, level: number): number;
   /** The length of the output, or a negative error code. */
   _ZSTD_decompress_usingDict(
     context: number,
@@ -66,6 +68,16 @@ class Zstd {
     return '';
   }
 
+  pack(bytes: Uint8Array): Uint8Array | undefined {
+    const module = this.#module;
+    const input = this.#reserve(this.#input, bytes.length);
+    const output = this.#reserve(this.#output, bytes.length);
+    if (input === 0 || output === 0) return undefined;
+    module.HEAPU8.set(bytes, input);
+    const length = module['_ZSTD_compress'](output, bytes.length, input, bytes.length, 1);
+    return length < 0 ? undefined : module.HEAPU8.subarray(output, output + length);
+  }
+
   /** Grows the region if needed and returns its address, or 0 if the memory can't be allocated. */
   #reserve(region: Region, length: number): number {
     if (length > region.length) {
@@ -93,6 +105,11 @@ export function unpackZstd(
   // after a refused batch, or every retry would allocate that memory again.
   if (zstd.written > KEPT_BYTES_MAX && fault === '' && unpacked.end <= KEPT_BYTES_MAX) zstd = null;
   return fault;
+}
+
+/** Returns one frame, which is valid until the next call, or undefined if it would be larger than `bytes`. */
+export function packZstd(bytes: Uint8Array): Uint8Array | undefined {
+  return (zstd ??= new Zstd()).pack(bytes);
 }
 
 /** Starts a new instance with its own memory. */

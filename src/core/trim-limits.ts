@@ -1,0 +1,64 @@
+/** Bounds on trimming fetched batches for the Kafka listener, and on sharing that work between groups. */
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** After this time a fetch is answered with what was judged so far. Clients give up on a request after 30 s or more. */
+export const TRIM_MS_MAX = 2000;
+
+/** One task takes no more partitions, or fetched bytes, than this. A turn rarely gets further. */
+export const TRIM_JOBS_MAX = 64;
+export const TRIM_TASK_BYTES = 4 * MIB;
+
+/** Fewer bytes aren't compressed. The call would cost more than the few bytes that it saves. */
+export const PACKED_BYTES_MIN = 256;
+
+/** A smaller result is copied between threads, which is then cheaper than to transfer it. */
+export const TRIM_TRANSFER_BYTES_MIN = 16 * KIB;
+
+/** How many planned filters are kept, and their bytes. One that was forgotten is planned again. */
+export const TRIM_FILTERS_MAX = 4096;
+export const TRIM_FILTERS_BYTES_MAX = 32 * MIB;
+
+/** The most filters in one pass, and the bytes of their texts and schemas. Each new one compiles them all again. */
+export const SHARED_FILTERS_MAX = 64;
+export const SHARED_FILTERS_BYTES_MAX = MIB;
+
+/** How many topics, partitions and readers of a partition are remembered. To forget one only costs some sharing. */
+export const SHARED_TOPICS_MAX = 64;
+export const SHARED_PARTITIONS_MAX = 4096;
+export const SHARED_READERS_MAX = 128;
+
+/** A reader is expected to fetch the same bytes soon if it is no further behind, and was seen in this time. */
+export const SHARED_LAG_BYTES_MAX = 4 * MIB;
+export const SHARED_LAG_MS_MAX = 2000;
+
+/** The most bytes that one pass writes for all readers that haven't asked yet. */
+export const SHARED_PASS_BYTES_MAX = 8 * MIB;
+
+/** The memory for passes that wait for their readers. Each result in one also counts the size of its objects. */
+export const SHARED_BYTES_MAX = 32 * MIB;
+export const SHARED_RESULT_BYTES = KIB;
+
+/** The most waiting passes of one partition. Every fetch looks through them. */
+export const SHARED_PASSES_MAX = 64;
+
+/**
+ * A pass is slow if it takes longer than this, for the bytes that it reads and writes. That is 20 MB/s, and ordinary
+ * filters are over ten times as fast. A slow filter runs alone, so that it delays only its own group.
+ */
+export const SLOW_PASS_MS = 2;
+export const SLOW_PASS_BYTES_PER_MS = 20_000;
+
+/** How long a topic's filters run alone after they failed together. The failure may have cost a worker. */
+export const SHARING_PAUSE_MS = 60_000;
+
+/** How many fetches may ask for a turn at once. The other half of ADMISSION_QUEUE_MAX is left to other tasks. */
+export const TRIM_TURNS_MAX = 128;
+
+/**
+ * Clients retry for ever, so a filter that keeps losing its worker on a partition must rest, or it would keep one worker
+ * busy. The rest begins with the second loss in a row, and doubles with each one.
+ */
+export const TRIM_REST_MS_MIN = 4000;
+export const TRIM_REST_MS_MAX = 60_000;

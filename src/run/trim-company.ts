@@ -1,0 +1,65 @@
+/**
+ * The filters of one topic that are compiled into one program, so that they can share a pass.
+ *
+ * A filter joins only after it has run alone, without a problem and fast. The program keeps the filters that sit a pass
+ * out, because each change makes every worker compile it again.
+ */
+import { SHARED_FILTERS_BYTES_MAX, SHARED_FILTERS_MAX, SHARING_PAUSE_MS } from '../core/trim-limits.js';
+import type { TrimFilter, TrimFilters, TrimProgram } from './trim-filters.js';
+
+export class TrimCompany {
+  private readonly filters: TrimFilters;
+  private readonly trusted = new WeakSet<TrimFilter>();
+  /** The filters of the program, in its order, and when each was last wanted. */
+  private readonly members = new Map<TrimFilter, number>();
+  private program: TrimProgram | undefined;
+  private pausedUntilMs = -Infinity;
+
+  constructor(filters: TrimFilters) {
+    this.filters = filters;
+  }
+
+  /** Returns true if the filter may share a pass, and makes it a member then. */
+  admit(filter: TrimFilter, nowMs: number): boolean {
+    if (nowMs < this.pausedUntilMs || filter.hasFailed || !this.trusted.has(filter)) return false;
+    if (!this.members.has(filter)) {
+      if (!this.makeRoom(filter, nowMs)) return false;
+      this.program = undefined;
+    }
+    this.members.set(filter, nowMs);
+    return true;
+  }
+
+  /** Returns the program, and the numbers that these members have in it. */
+  programFor(filters: readonly TrimFilter[]): { readonly program: TrimProgram; readonly numbers: number[] } {
+    const members = [...this.members.keys()];
+    this.program ??= this.filters.program(members);
+    return { program: this.program, numbers: filters.map((filter) => members.indexOf(filter)) };
+  }
+
+  /** After a slow or failed pass, each of its filters runs alone again, which shows whose fault it was. */
+  notePass(filters: readonly TrimFilter[], isBad: boolean): void {
+    if (isBad) for (const filter of filters) this.trusted.delete(filter);
+    else if (filters.length === 1) this.trusted.add(filters[0]!);
+  }
+
+  /** The filters failed together. For example, they have too many patterns for one program. */
+  pause(nowMs: number): void {
+    this.pausedUntilMs = nowMs + SHARING_PAUSE_MS;
+    this.members.clear();
+  }
+
+  /** Removes the members that nobody wants any more. Returns true if the filter fits then. */
+  private makeRoom(filter: TrimFilter, nowMs: number): boolean {
+    let bytes = filter.alone.spec.byteLength;
+    for (const [member, wantedAtMs] of this.members) {
+      if (member.hasFailed || nowMs - wantedAtMs > SHARING_PAUSE_MS) {
+        this.members.delete(member);
+        this.program = undefined;
+      } else {
+        bytes += member.alone.spec.byteLength;
+      }
+    }
+    return this.members.size < SHARED_FILTERS_MAX && bytes <= SHARED_FILTERS_BYTES_MAX;
+  }
+}
