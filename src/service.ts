@@ -15,6 +15,7 @@ import { listedSchema } from './catalog/listed-schema.js';
 import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './catalog/schema-folder.js';
 import type { ApiKey } from './config/grant.js';
+import type { ListenerSettings } from './config/listener-settings.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from './core/clock.js';
 import { isLoopback } from './core/loopback.js';
 import { slowEngineWarning } from './core/engine.js';
@@ -30,6 +31,8 @@ import { Listener } from './http/listen.js';
 import { faultPlace, type Log } from './http/log.js';
 import { ColumnIndex } from './keeper/column-index.js';
 import { Keeper } from './keeper/keeper.js';
+import type { FilteringOptions } from './listener/filtering/options.js';
+import type { KafkaListener } from './listener/kafka-listener.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { engineOf, loadModules } from './pool/modules.js';
 import { usableProcessors } from './pool/processors.js';
@@ -48,6 +51,8 @@ export interface Service {
   readonly app: App;
   /** `http://HOST:PORT`, with the port that was taken. */
   readonly address: string;
+  /** `HOST:PORT` of the Kafka listener, if it is on. */
+  readonly kafkaAddress?: string | undefined;
   /**
    * Replaces the API keys. A removed key stops working, and its running scans end. Throws `invalid_request` if the
    * service was started without authentication, which can't be switched on later.
@@ -102,6 +107,9 @@ export async function startService(config: Config, options: ServiceOptions): Pro
 /** Starts a service with `options.catalog`, or with no catalog if that is absent. */
 async function startWithCatalog(config: Config, options: ServiceOptions): Promise<Service> {
   const { log } = options;
+  if (config.kafka !== undefined && options.catalog === undefined) {
+    refuse('invalid_request', 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.');
+  }
   const workers = config.pool.workers === 0 ? usableProcessors() : config.pool.workers;
   const { folder } = config.schemas;
   const schemas = folder === '' ? [] : readSchemaFolder(folder);
@@ -112,6 +120,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   metrics.noteEngine(engine);
   const keys = new KeyRing(config.auth.keys);
   const groupWatch = options.catalog && groupWatchOf(options.catalog, log);
+  const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
   const keeper = new Keeper({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
   const app = await buildApp({
     groupWatch,
@@ -142,7 +151,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     columns: keeper.setup,
     onSlice: (...slice) => index.noteSlice(...slice),
     loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loopDelayMsMax),
-    ...(options.catalog === undefined ? {} : { policies: policiesOf(options.catalog, config, metrics, log) }),
+    ...(policies === undefined ? {} : { policies }),
     startPool: (poolOptions, probe) =>
       ScanPool.start(
         {
@@ -180,8 +189,9 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     );
   }
   const listener = new Listener(app, log);
+  let kafka: KafkaListener | undefined;
   const stop = async (graceMs: number): Promise<void> => {
-    await stopService(app, listener, runtime, graceMs);
+    await stopService(app, listener, runtime, graceMs, kafka);
     groupWatch?.stop();
     await runtime.close();
     await keeper.close();
@@ -189,6 +199,10 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     loopDelays.disable();
   };
   try {
+    if (config.kafka !== undefined) {
+      const { trimmer } = runtime;
+      kafka = await openKafka(config.kafka, log, { policies: policies!, groupWatch: groupWatch!, trimmer, metrics });
+    }
     const address = await listener.open(config.http);
     let closed: Promise<void> | undefined;
     const graceMs = options.graceMs ?? SHUTDOWN_GRACE_MS - GRACE_MARGIN_MS;
@@ -198,11 +212,28 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
       keys.replace(renewed);
       log.info({ keys: renewed.length }, 'API keys replaced');
     };
-    return { app, address, renewKeys, close: () => (closed ??= stop(graceMs)) };
+    return { app, address, kafkaAddress: kafka?.address, renewKeys, close: () => (closed ??= stop(graceMs)) };
   } catch (thrown) {
     await stop(0);
     throw thrown;
   }
+}
+
+/** Loads the listener's code only for a service that uses it. */
+async function openKafka(
+  settings: ListenerSettings,
+  log: Log,
+  filtering: Omit<FilteringOptions, 'settings' | 'clock' | 'log'>,
+): Promise<KafkaListener> {
+  const { KafkaListener } = await import('./listener/kafka-listener.js');
+  const { createFetchHandler } = await import('./listener/fetch/handler.js');
+  return KafkaListener.open({
+    settings,
+    clock: PROCESS_CLOCK,
+    handleFetch: createFetchHandler({ ...filtering, settings, clock: PROCESS_CLOCK, log }),
+    warn: (fields, message) => log.warn(fields, message),
+    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
+  });
 }
 
 function liveFiguresOf({ admission, pool }: Runtime<ScanPool>): LiveFigures {
@@ -256,10 +287,11 @@ async function stopService(
   listener: Listener,
   { runner, pool }: Runtime,
   graceMs: number,
+  kafka: KafkaListener | undefined,
 ): Promise<void> {
   // Stop accepting connections, and tell the running scans to end.
   const drained = runner.drain();
-  const closed = listener.close();
+  const closed = Promise.all([listener.close(), kafka?.close(graceMs)]);
   const idle = setInterval(() => server.closeIdleConnections(), IDLE_CHECK_MS);
   let grace: NodeJS.Timeout | undefined;
   const isOver = new Promise<void>((resolve) => {

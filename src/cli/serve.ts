@@ -75,7 +75,8 @@ async function serve(file: string | undefined): Promise<void> {
       await service.close();
       await log.flush();
     });
-    process.stdout.write(`${JSON.stringify({ msg: 'listening', address: service.address })}\n`);
+    const line = { msg: 'listening', address: service.address, kafka: service.kafkaAddress };
+    process.stdout.write(`${JSON.stringify(line)}\n`);
   } catch (thrown) {
     await notStarted(log, thrown);
   }
