@@ -9,8 +9,13 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
+import org.apache.kafka.clients.admin.NewPartitionReassignment;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.admin.ScramCredentialInfo;
@@ -21,6 +26,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.header.internals.RecordHeader;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
@@ -78,6 +84,11 @@ public final class OfficialClient {
       case "endTransaction" -> endTransaction(command);
       case "read" -> read(command);
       case "offsetForTime" -> offsetForTime(command);
+      case "committed" -> committed(command.get("group").asText());
+      case "shareLags" -> shareLags(command.get("group").asText());
+      case "configureGroup" -> configureGroup(command);
+      case "move" -> move(command);
+      case "leaders" -> leaders(topic(command));
       case "createUser" -> createUser(command.get("name").asText(), command.get("password").asText());
       default -> throw new IllegalArgumentException("unknown command " + command.get("do"));
     };
@@ -94,6 +105,35 @@ public final class OfficialClient {
     TopicPartition partition = partition(command);
     RecordsToDelete before = RecordsToDelete.beforeOffset(command.get("before").asLong());
     return admin.deleteRecords(Map.of(partition, before)).lowWatermarks().get(partition).get().lowWatermark();
+  }
+
+  private Map<Integer, Long> committed(String group) throws Exception {
+    Map<Integer, Long> offsets = new HashMap<>();
+    var found = admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get();
+    found.forEach((partition, commit) -> offsets.put(partition.partition(), commit.offset()));
+    return offsets;
+  }
+
+  private List<Long> shareLags(String group) throws Exception {
+    var found = admin.listShareGroupOffsets(Map.of(group, new ListShareGroupOffsetsSpec())).all().get().get(group);
+    return found.values().stream().map(info -> info == null ? -1 : info.lag().orElse(-1L)).toList();
+  }
+
+  private Object configureGroup(JsonNode command) throws Exception {
+    ConfigResource group = new ConfigResource(ConfigResource.Type.GROUP, command.get("group").asText());
+    ConfigEntry entry = new ConfigEntry(command.get("name").asText(), command.get("value").asText());
+    AlterConfigOp change = new AlterConfigOp(entry, AlterConfigOp.OpType.SET);
+    return admin.incrementalAlterConfigs(Map.of(group, List.of(change))).all().get();
+  }
+
+  private Object move(JsonNode command) throws Exception {
+    var target = Optional.of(new NewPartitionReassignment(List.of(command.get("node").asInt())));
+    return admin.alterPartitionReassignments(Map.of(partition(command), target)).all().get();
+  }
+
+  private List<Integer> leaders(String topic) throws Exception {
+    var partitions = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions();
+    return partitions.stream().map(one -> one.leader() == null ? -1 : one.leader().id()).toList();
   }
 
   private Object createUser(String name, String password) throws Exception {
@@ -194,6 +234,8 @@ public final class OfficialClient {
   private KafkaConsumer<byte[], byte[]> consumer(boolean committed) {
     Map<String, Object> own = new HashMap<>(settings);
     own.put("isolation.level", committed ? "read_committed" : "read_uncommitted");
+    // Closing waits for the last fetch, which finds nothing.
+    own.put("fetch.max.wait.ms", 10);
     ByteArrayDeserializer deserializer = new ByteArrayDeserializer();
     return new KafkaConsumer<>(own, deserializer, deserializer);
   }

@@ -35,6 +35,12 @@ const PROGRAMS = {
     macos: 'brew install --cask temurin',
   },
   maven: { what: 'Maven, to fetch Kafka (mvn on PATH)', apt: 'maven', dnf: 'maven', macos: 'brew install maven' },
+  pip: {
+    what: 'Python with pip, to fetch and run a librdkafka consumer (python3 on PATH)',
+    apt: 'python3-pip',
+    dnf: 'python3-pip',
+    macos: 'brew install python',
+  },
   tools: {
     what: 'curl, jq and openssl, for the examples in the docs',
     apt: 'curl jq openssl',

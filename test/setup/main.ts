@@ -6,11 +6,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findOnPath, findPgBouncer, findPostgres, hasJdk, outputOf } from '../support/installed.js';
-import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder } from '../support/kafka-broker.js';
+import { type Download, downloads, TOOL_SETTINGS } from './downloads.js';
 import { installPrograms, type Machine, type Program, SetupError } from './install-programs.js';
 
-/** Written after the last jar, so that a download that broke off is done again. */
-const KAFKA_FETCHED = join(kafkaFolder(KAFKA_VERSION), 'fetched');
+/** This file is written last, so that a download that broke off is done again. */
+const FETCHED = 'fetched';
 
 const machine: Machine = {
   isRoot: process.getuid?.() === 0,
@@ -21,7 +21,9 @@ const machine: Machine = {
     if (findPostgres() === undefined) missing.push('postgres');
     if (findPgBouncer() === undefined) missing.push('pgbouncer');
     if (!hasJdk()) missing.push('jdk');
-    if (!existsSync(KAFKA_FETCHED) && !machine.hasCommand('mvn')) missing.push('maven');
+    const tools = new Set(missingDownloads().map(({ tool }) => tool));
+    if (tools.has('Maven') && !machine.hasCommand('mvn')) missing.push('maven');
+    if (tools.has('pip') && outputOf('python3', '-m', 'pip', '--version') === undefined) missing.push('pip');
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');
     if (!['c++', 'make', 'python3'].every(machine.hasCommand) && !hasDrivers()) missing.push('compiler');
     return missing;
@@ -44,18 +46,24 @@ function installDrivers(): void {
   throw new SetupError('npm could not install better-sqlite3 and pg. Fix what it reports above, then try again.');
 }
 
-function fetchKafka(): void {
-  machine.say(`Fetching Kafka ${KAFKA_VERSION} (about 45 MB) into ${kafkaFolder(KAFKA_VERSION)}.`);
-  if (!machine.run(fetchKafkaCommand(KAFKA_VERSION))) {
-    throw new SetupError('Maven could not fetch Kafka. If you need a proxy or mirror, set it in ~/.m2/settings.xml.');
+function missingDownloads(): Download[] {
+  return downloads().filter(({ folder }) => !existsSync(join(folder, FETCHED)));
+}
+
+function download({ what, tool, folder, commands }: Download): void {
+  machine.say(`Fetching ${what} into ${folder}.`);
+  if (!commands.every(machine.run)) {
+    throw new SetupError(
+      `${tool} could not fetch ${what}. If you need a proxy or mirror, set it in ${TOOL_SETTINGS[tool]}.`,
+    );
   }
-  writeFileSync(KAFKA_FETCHED, '');
+  writeFileSync(join(folder, FETCHED), '');
 }
 
 try {
   installPrograms(machine);
   if (!hasDrivers()) installDrivers();
-  if (!existsSync(KAFKA_FETCHED)) fetchKafka();
+  for (const missing of missingDownloads()) download(missing);
 } catch (thrown) {
   if (!(thrown instanceof SetupError)) throw thrown;
   console.error(`\n${thrown.message}`);

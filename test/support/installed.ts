@@ -1,6 +1,7 @@
 /** Finds the programs outside npm that tests need. `test/setup/` installs the ones that are missing. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 
 /** Kafka 4 needs this version of Java. */
@@ -8,6 +9,11 @@ export const JAVA_VERSION_MIN = 17;
 
 /** Debian and Ubuntu keep the server off `PATH`, in one folder for each version. */
 const DEBIAN_POSTGRES = '/usr/lib/postgresql';
+
+/** Returns the folder for a download. It is outside the checkout, so a new clone finds it too. */
+export function cacheFolder(name: string): string {
+  return join(homedir(), '.cache/winnow', name);
+}
 
 /** Returns what a command prints, or `undefined` if it is missing or fails. */
 export function outputOf(command: string, ...parameters: string[]): string | undefined {

@@ -5,7 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { type KafkaVersion, kafkaJars, spawnJava } from './kafka-broker.js';
+import { KAFKA_VERSION, kafkaJars, spawnJava } from './kafka-broker.js';
 
 const PROGRAM = new URL('../broker/OfficialClient.java', import.meta.url).pathname;
 
@@ -50,8 +50,8 @@ export class KafkaClient {
   }
 
   /** `settings` hold for each of its clients, such as `security.protocol=SASL_PLAINTEXT`. */
-  static start(address: string, settings: readonly string[] = [], version: KafkaVersion = '4.4.0'): KafkaClient {
-    const child = spawnJava(kafkaJars(version), [
+  static start(address: string, settings: readonly string[] = []): KafkaClient {
+    const child = spawnJava(kafkaJars(KAFKA_VERSION), [
       // Its warnings would only repeat what the reply says.
       '-Dorg.slf4j.simpleLogger.defaultLogLevel=off',
       PROGRAM,
@@ -98,6 +98,30 @@ export class KafkaClient {
   /** The first offset whose record is as young as `time`, in milliseconds. */
   offsetForTime(request: KafkaPartition & { readonly time: number }): Promise<number | null> {
     return this.ask({ do: 'offsetForTime', ...request });
+  }
+
+  /** Returns a group's committed offsets by partition. The group must read only one topic. */
+  committed(group: string): Promise<Record<number, number>> {
+    return this.ask({ do: 'committed', group });
+  }
+
+  /** Returns, for each partition, how many records a share group is not done with, or -1 if that is unknown. */
+  shareLags(group: string): Promise<number[]> {
+    return this.ask({ do: 'shareLags', group });
+  }
+
+  async configureGroup(group: string, name: string, value: string): Promise<void> {
+    await this.ask({ do: 'configureGroup', group, name, value });
+  }
+
+  /** Starts to move a partition's only copy to that broker. */
+  async move(request: KafkaPartition & { readonly node: number }): Promise<void> {
+    await this.ask({ do: 'move', ...request });
+  }
+
+  /** Returns the node that leads each partition. */
+  leaders(topic: string): Promise<number[]> {
+    return this.ask({ do: 'leaders', topic });
   }
 
   /** Lets a user log in by SCRAM-SHA-256 and SCRAM-SHA-512. */

@@ -8,15 +8,16 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { endingWithUs } from './installed.js';
+import { cacheFolder, endingWithUs } from './installed.js';
 import { secureListener } from './kafka-broker-security.js';
 
 /** The newest version, and the last one that also runs with ZooKeeper. */
-export type KafkaVersion = '4.4.0' | '3.9.2';
+export const KAFKA_VERSIONS = ['4.4.0', '3.9.2'] as const;
+export type KafkaVersion = (typeof KAFKA_VERSIONS)[number];
 
-/** The version that the tests use and the set-up fetches. */
+/** The version that most tests use. */
 export const KAFKA_VERSION: KafkaVersion = '4.4.0';
 
 export interface KafkaBrokerOptions {
@@ -25,6 +26,8 @@ export interface KafkaBrokerOptions {
   readonly settings?: readonly string[];
   /** True for a second listener with TLS and logins: `KafkaBroker.secure`. */
   readonly isSecured?: boolean;
+  /** Makes this broker node 2 in the cluster of that one. */
+  readonly joins?: KafkaBroker;
 }
 
 export interface KafkaBroker {
@@ -32,6 +35,8 @@ export interface KafkaBroker {
   readonly address: string;
   /** The listener that takes only known users, over TLS; `ca` is the file that its certificate is checked with. */
   readonly secure?: { readonly address: string; readonly ca: string };
+  /** The address of the cluster's controller. */
+  readonly controller: string;
   /** Holds the folders `TOPIC-PARTITION` and the checkpoints. */
   readonly dataFolder: string;
   /** Ends the broker at once, as a crash would, and starts it on the same data and port. */
@@ -50,6 +55,7 @@ export async function startKafkaBroker({
   version = KAFKA_VERSION,
   settings = [],
   isSecured = false,
+  joins,
 }: KafkaBrokerOptions = {}): Promise<KafkaBroker> {
   const jars = kafkaJars(version);
   const folder = mkdtempSync(join(tmpdir(), 'winnow-kafka-'));
@@ -58,14 +64,15 @@ export async function startKafkaBroker({
   const [port, controllerPort, securePort] = await freePorts(3);
   const secure = isSecured ? secureListener(folder) : undefined;
   const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(isSecured ? [`SECURE://localhost:${securePort}`] : [])];
+  const controller = joins?.controller ?? `127.0.0.1:${controllerPort}`;
+  if (joins === undefined) listeners.push(`CONTROLLER://${controller}`);
   const own = [
-    'process.roles=broker,controller',
-    'node.id=1',
-    `listeners=${listeners.join(',')},CONTROLLER://127.0.0.1:${controllerPort}`,
+    ...(joins === undefined ? ['process.roles=broker,controller', 'node.id=1'] : ['process.roles=broker', 'node.id=2']),
+    `listeners=${listeners.join(',')}`,
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL,CONTROLLER:PLAINTEXT',
     'inter.broker.listener.name=PLAINTEXT',
     'controller.listener.names=CONTROLLER',
-    `controller.quorum.voters=1@127.0.0.1:${controllerPort}`,
+    `controller.quorum.voters=1@${controller}`,
     `log.dirs=${dataFolder}`,
     // One node holds the only copy of everything, and one partition of each inner topic is enough.
     'offsets.topic.replication.factor=1',
@@ -85,6 +92,7 @@ export async function startKafkaBroker({
   return {
     address: `127.0.0.1:${port}`,
     ...(secure === undefined ? {} : { secure: { address: `localhost:${securePort}`, ca: secure.ca } }),
+    controller,
     dataFolder,
     async restart() {
       await end(server, 'SIGKILL');
@@ -97,9 +105,9 @@ export async function startKafkaBroker({
   };
 }
 
-/** Returns the folder that `fetchKafkaCommand` fills. It is outside the checkout, so a new clone finds it too. */
+/** Returns the folder that `fetchKafkaCommand` fills. */
 export function kafkaFolder(version: KafkaVersion): string {
-  return join(homedir(), '.cache/winnow', `kafka-${version}`);
+  return cacheFolder(`kafka-${version}`);
 }
 
 export function fetchKafkaCommand(version: KafkaVersion): string[] {
@@ -110,8 +118,7 @@ export function fetchKafkaCommand(version: KafkaVersion): string[] {
 export function kafkaJars(version: KafkaVersion): string {
   const jars = kafkaFolder(version);
   if (existsSync(jars)) return jars;
-  const command = version === KAFKA_VERSION ? 'npm run test:setup' : fetchKafkaCommand(version).join(' ');
-  throw new Error(`Kafka ${version} is not in ${jars}. Fetch it with: ${command}`);
+  throw new Error(`Kafka ${version} is not in ${jars}. Fetch it with: npm run test:setup`);
 }
 
 /** Starts Java with these jars. It ends when this process does. */

@@ -1,0 +1,143 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.StringDeserializer;
+
+/** The driver for Kafka's own consumers, with one thread for each. An exception ends its consumer. See protocol.ts. */
+public final class JavaDriver extends Thread {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
+  private static final Duration POLL = Duration.ofMillis(100);
+
+  private final JsonNode options;
+  private final Queue<JsonNode> seeks = new ConcurrentLinkedQueue<>();
+  private volatile boolean isClosing;
+
+  private JavaDriver(JsonNode options) {
+    this.options = options;
+  }
+
+  public static void main(String[] arguments) throws Exception {
+    Map<Integer, JavaDriver> consumers = new HashMap<>();
+    BufferedReader lines = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+      JsonNode command = JSON.readTree(line);
+      JavaDriver consumer = consumers.computeIfAbsent(command.get("id").asInt(), id -> new JavaDriver(command));
+      switch (command.get("do").asText()) {
+        case "open" -> consumer.start();
+        case "seek" -> consumer.seeks.add(command);
+        case "close" -> consumer.isClosing = true;
+        default -> throw new IllegalArgumentException("unknown command " + line);
+      }
+    }
+    System.exit(0);
+  }
+
+  @Override
+  public void run() {
+    try {
+      if (option("protocol").equals("share")) share();
+      else consume();
+    } catch (RuntimeException failure) {
+      report("error", failure + (failure.getCause() == null ? "" : ": " + failure.getCause()));
+    }
+    report("closed", true);
+  }
+
+  private void share() {
+    try (var consumer = new KafkaShareConsumer<String, String>(commonSettings())) {
+      consumer.subscribe(List.of(option("topic")));
+      while (!isClosing) consumer.poll(POLL).forEach(this::deliver);
+      consumer.commitSync();
+    }
+  }
+
+  private void consume() {
+    Map<String, Object> settings = commonSettings();
+    settings.put("group.protocol", option("protocol"));
+    settings.put("isolation.level", option("isolation"));
+    settings.put("auto.offset.reset", "earliest");
+    settings.put("auto.commit.interval.ms", option("commitMs"));
+    if (option("protocol").equals("classic")) {
+      settings.put("heartbeat.interval.ms", option("heartbeatMs"));
+      settings.put("session.timeout.ms", option("sessionMs"));
+    }
+    try (var consumer = new KafkaConsumer<String, String>(settings)) {
+      List<TopicPartition> chosen = new ArrayList<>();
+      options.path("assign").forEach(number -> chosen.add(partition(number)));
+      if (chosen.isEmpty()) consumer.subscribe(List.of(option("topic")));
+      else consumer.assign(chosen);
+      List<Integer> assigned = List.of();
+      while (!isClosing) {
+        JsonNode seek = seeks.poll();
+        if (seek != null) consumer.seek(partition(seek.get("partition")), seek.get("offset").asLong());
+        consumer.poll(POLL).forEach(this::deliver);
+        List<Integer> now = consumer.assignment().stream().map(TopicPartition::partition).toList();
+        if (!now.equals(assigned)) report("assigned", now);
+        assigned = now;
+      }
+    }
+  }
+
+  private Map<String, Object> commonSettings() {
+    Map<String, Object> settings = new HashMap<>();
+    settings.put("bootstrap.servers", option("address"));
+    settings.put("client.id", option("clientId"));
+    if (options.has("group")) settings.put("group.id", option("group"));
+    settings.put("key.deserializer", StringDeserializer.class);
+    settings.put("value.deserializer", StringDeserializer.class);
+    settings.put("fetch.max.wait.ms", option("waitMs"));
+    settings.put("max.partition.fetch.bytes", option("partitionBytesMax"));
+    JsonNode login = options.get("login");
+    if (login != null) {
+      String mechanism = login.get("mechanism").asText();
+      String module = mechanism.equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule";
+      String entry = "org.apache.kafka.common.security.%s required username=%s password=%s;";
+      settings.put("security.protocol", "SASL_SSL");
+      settings.put("ssl.truststore.type", "PEM");
+      settings.put("ssl.truststore.location", login.get("ca").asText());
+      settings.put("sasl.mechanism", mechanism);
+      settings.put("sasl.jaas.config", entry.formatted(module, login.get("username"), login.get("password")));
+    }
+    return settings;
+  }
+
+  private void deliver(ConsumerRecord<String, String> record) {
+    ObjectNode shown = JSON.createObjectNode();
+    shown.put("partition", record.partition()).put("offset", record.offset()).put("timestamp", record.timestamp());
+    shown.put("key", record.key()).put("value", record.value());
+    var headers = shown.putArray("headers");
+    for (var header : record.headers()) {
+      headers.addArray().add(header.key()).add(header.value() == null ? null : new String(header.value(), UTF_8));
+    }
+    report("record", shown);
+  }
+
+  private void report(String name, Object content) {
+    OUT.println(JSON.valueToTree(Map.of("id", options.get("id"), name, content)).toString());
+  }
+
+  private TopicPartition partition(JsonNode number) {
+    return new TopicPartition(option("topic"), number.asInt());
+  }
+
+  private String option(String name) {
+    return options.get(name).asText();
+  }
+}

@@ -1,0 +1,95 @@
+/** Runs real Kafka consumers of four libraries behind one interface. Each library has one long-lived process. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { endingWithUs } from '../installed.js';
+import { KAFKA_VERSION, type KafkaVersion, kafkaJars, spawnJava } from '../kafka-broker.js';
+import { confluentFolder } from './libraries.js';
+import type { Command, ConsumedRecord, ConsumerOptions, Line, Report } from './protocol.js';
+
+export const LIBRARIES = ['java', 'librdkafka', 'kafkajs', 'platformatic'] as const;
+export type Library = (typeof LIBRARIES)[number];
+
+export interface Consumer {
+  /** Everything that the application has received, in order. */
+  readonly records: ConsumedRecord[];
+  readonly errors: string[];
+  assigned: readonly number[];
+  seek(partition: number, offset: number): void;
+  /** Commits and leaves the group. A second call does nothing. */
+  close(): Promise<void>;
+}
+
+const DEFAULTS = {
+  protocol: 'classic',
+  isolation: 'read_uncommitted',
+  partitionBytesMax: 1024 * 1024,
+  waitMs: 300,
+  commitMs: 300,
+  heartbeatMs: 500,
+  // A busy machine must not cause a rebalance.
+  sessionMs: 30_000,
+} as const;
+
+export class Driver {
+  readonly #process: ChildProcess;
+  readonly #ended: Promise<unknown>;
+  /** By the consumer's id. */
+  readonly #receivers: ((report: Report) => void)[] = [];
+
+  /** `version` is that of the Java client. */
+  constructor(library: Library, version: KafkaVersion = KAFKA_VERSION) {
+    this.#process = spawnDriver(library, version);
+    this.#process.stderr!.pipe(process.stderr, { end: false });
+    this.#ended = once(this.#process, 'close').then(([code, signal]) => {
+      for (const receive of this.#receivers) receive({ error: `The ${library} driver ended with ${code ?? signal}` });
+    });
+    createInterface({ input: this.#process.stdout! }).on('line', (line) => {
+      const report = JSON.parse(line) as Line<Report>;
+      this.#receivers[report.id]!(report);
+    });
+  }
+
+  open(options: ConsumerOptions): Consumer {
+    const id = this.#receivers.length;
+    const send = (command: Command): void => void this.#process.stdin!.write(`${JSON.stringify({ id, ...command })}\n`);
+    let closing: Promise<unknown> | undefined;
+    const closed = new Promise<void>((resolve) => {
+      this.#receivers.push((report) => {
+        if ('record' in report) consumer.records.push(report.record);
+        else if ('assigned' in report) consumer.assigned = report.assigned;
+        else if ('error' in report) consumer.errors.push(report.error);
+        else resolve();
+      });
+    });
+    const consumer: Consumer = {
+      records: [],
+      errors: [],
+      assigned: [],
+      seek: (partition, offset) => send({ do: 'seek', partition, offset }),
+      close: async () => {
+        if (closing === undefined) send({ do: 'close' });
+        await (closing ??= Promise.race([closed, this.#ended]));
+      },
+    };
+    send({ do: 'open', ...DEFAULTS, ...options });
+    return consumer;
+  }
+
+  async stop(): Promise<void> {
+    this.#process.kill('SIGKILL');
+    await this.#ended;
+  }
+}
+
+function spawnDriver(library: Library, version: KafkaVersion): ChildProcess {
+  const folder = 'test/support/consumers';
+  if (library === 'java') {
+    return spawnJava(kafkaJars(version), ['-Dorg.slf4j.simpleLogger.defaultLogLevel=off', `${folder}/JavaDriver.java`]);
+  }
+  if (library === 'librdkafka') {
+    const env = { ...process.env, PYTHONPATH: confluentFolder() };
+    return spawn(...endingWithUs('KILL', 'python3', [`${folder}/librdkafka_driver.py`]), { env });
+  }
+  return spawn(...endingWithUs('KILL', process.execPath, [`dist/${folder}/node-driver.js`, library]));
+}

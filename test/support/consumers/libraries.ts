@@ -1,0 +1,13 @@
+/** Where `npm run test:setup` puts the Kafka clients that `npm ci` doesn't bring. */
+import { cacheFolder, outputOf } from '../installed.js';
+
+export const CONFLUENT_VERSION = '2.16.2';
+
+/** The version is the one in `platformatic/package.json`. */
+export const PLATFORMATIC_FOLDER = cacheFolder('platformatic-kafka-1.35.0');
+
+/** The library is compiled for one version of Python, so each version has its own folder. */
+export function confluentFolder(): string {
+  const python = outputOf('python3', '-c', 'import sys; print(sys.implementation.cache_tag)');
+  return cacheFolder(`confluent-kafka-${CONFLUENT_VERSION}-${python}`);
+}

@@ -1,0 +1,102 @@
+"""The driver for librdkafka, with one thread per consumer. See protocol.ts."""
+
+import json
+import os
+import queue
+import sys
+import threading
+
+from confluent_kafka import Consumer, TopicPartition
+
+output = threading.Lock()
+
+
+def settings_of(options):
+    settings = {
+        "bootstrap.servers": options["address"],
+        "broker.address.family": "v4",
+        "client.id": options["clientId"],
+        # The Python binding demands a group even for assign().
+        "group.id": options.get("group", "unused"),
+        "group.protocol": options["protocol"],
+        "enable.auto.commit": "group" in options,
+        "auto.commit.interval.ms": options["commitMs"],
+        "auto.offset.reset": "earliest",
+        "isolation.level": options["isolation"],
+        "max.partition.fetch.bytes": options["partitionBytesMax"],
+        "fetch.wait.max.ms": options["waitMs"],
+        "reconnect.backoff.max.ms": 1000,
+        "check.crcs": True,
+        "log_level": 0,
+    }
+    if options["protocol"] == "classic":
+        settings["heartbeat.interval.ms"] = options["heartbeatMs"]
+        settings["session.timeout.ms"] = options["sessionMs"]
+    if login := options.get("login"):
+        settings["security.protocol"] = "SASL_SSL"
+        settings["ssl.ca.location"] = login["ca"]
+        for name in ("mechanism", "username", "password"):
+            settings[f"sasl.{name}"] = login[name]
+    return settings
+
+
+def text(data):
+    return None if data is None else data.decode()
+
+
+def record_of(message):
+    return {
+        "partition": message.partition(),
+        "offset": message.offset(),
+        "timestamp": message.timestamp()[1],
+        "key": text(message.key()),
+        "value": text(message.value()),
+        "headers": [[name, text(value)] for name, value in message.headers() or []],
+    }
+
+
+def consume(options, commands):
+    def report(**content):
+        with output:
+            print(json.dumps({"id": options["id"], **content}), flush=True)
+
+    topic = options["topic"]
+    consumer = Consumer({**settings_of(options), "error_cb": lambda error: report(error=str(error))})
+    if "assign" in options:
+        consumer.assign([TopicPartition(topic, partition, 0) for partition in options["assign"]])
+    else:
+        consumer.subscribe([topic])
+    assigned = []
+    while True:
+        if not commands.empty():
+            command = commands.get()
+            if command["do"] == "close":
+                break
+            consumer.seek(TopicPartition(topic, command["partition"], command["offset"]))
+        message = consumer.poll(0.1)
+        if (now := [one.partition for one in consumer.assignment()]) != assigned:
+            assigned = now
+            report(assigned=assigned)
+        if message is None:
+            continue
+        if message.error():
+            report(error=str(message.error()))
+        else:
+            report(record=record_of(message))
+    consumer.close()
+    report(closed=True)
+
+
+def main():
+    queues = {}
+    for line in sys.stdin:
+        command = json.loads(line)
+        commands = queues.setdefault(command["id"], queue.Queue())
+        if command["do"] == "open":
+            threading.Thread(target=consume, args=(command, commands)).start()
+        else:
+            commands.put(command)
+    os._exit(0)
+
+
+main()

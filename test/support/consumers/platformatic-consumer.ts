@@ -1,0 +1,79 @@
+/** An ordinary `@platformatic/kafka` consumer, for `node-driver.ts`. The library is outside the checkout, so untyped. */
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { PLATFORMATIC_FOLDER } from './libraries.js';
+import { fromZstd } from './missing-codecs.js';
+import type { NodeConsumer, Opening, Report } from './protocol.js';
+
+interface Message {
+  readonly partition: number;
+  readonly offset: bigint;
+  readonly timestamp: bigint;
+  readonly key?: string;
+  readonly value?: string;
+  readonly headers: Map<string, string | undefined>;
+}
+
+const entry = createRequire(join(PLATFORMATIC_FOLDER, 'package.json')).resolve('@platformatic/kafka');
+const { Consumer, compressionsAlgorithms, stringDeserializers } = await import(entry);
+if (!compressionsAlgorithms.zstd.available) {
+  compressionsAlgorithms.zstd.decompressSync = (data: Buffer | { buffer: Buffer }) =>
+    fromZstd(Buffer.isBuffer(data) ? data : data.buffer);
+}
+
+export async function open(options: Opening, report: (report: Report) => void): Promise<NodeConsumer> {
+  const { topic, login } = options;
+  const consumer = new Consumer({
+    bootstrapBrokers: [options.address],
+    clientId: options.clientId,
+    groupId: options.group,
+    deserializers: stringDeserializers,
+    isolationLevel: options.isolation === 'read_committed' ? 1 : 0,
+    maxBytesPerPartition: options.partitionBytesMax,
+    maxWaitTime: options.waitMs,
+    heartbeatInterval: options.heartbeatMs,
+    sessionTimeout: options.sessionMs,
+    retries: 200,
+    retryDelay: 500,
+    ...(login && {
+      tls: { ca: readFileSync(login.ca) },
+      sasl: { mechanism: login.mechanism, username: login.username, password: login.password },
+    }),
+  });
+  const fail = (error: Error): void => report({ error: reasonsOf(error) });
+  consumer.on('error', fail);
+  consumer.on('consumer:group:join', () => report({ assigned: consumer.assignments?.[0]?.partitions ?? [] }));
+
+  async function consume(start: object): Promise<{ close(): Promise<void> }> {
+    const messages = await consumer.consume({ topics: [topic], fallbackMode: 'earliest', ...start });
+    return messages.on('error', fail).on('data', (message: Message) => {
+      const record = {
+        partition: message.partition,
+        offset: Number(message.offset),
+        timestamp: Number(message.timestamp),
+        key: message.key ?? null,
+        value: message.value ?? null,
+        headers: [...message.headers].map(([name, value]) => [name, value ?? null] as const),
+      };
+      report({ record });
+    });
+  }
+
+  let stream = await consume({ mode: 'committed' }).catch((error: Error) =>
+    Promise.reject(new Error(reasonsOf(error))),
+  );
+  return {
+    // The library can't move a stream, so an application opens a new one.
+    async seek(partition, offset) {
+      await stream.close();
+      stream = await consume({ mode: 'manual', offsets: [{ topic, partition, offset: BigInt(offset) }] });
+    },
+    close: () => consumer.close(true),
+  };
+}
+
+function reasonsOf(error: Error): string {
+  const inner: unknown = error instanceof AggregateError ? error.errors.at(-1) : error.cause;
+  return inner instanceof Error ? `${error.message} ${reasonsOf(inner)}` : error.message;
+}
