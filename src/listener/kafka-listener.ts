@@ -74,7 +74,8 @@ export class KafkaListener {
       onFault: (fault, address, clientId) => {
         const fields = { address, client_id: clientId?.slice(0, SHOWN_LENGTH_MAX) };
         if (fault instanceof ConnectionFault) this.warn(CLOSED, fault.message, fields);
-        else if (fault instanceof BrokenReply) this.warn(CLOSED, 'a request or its reply breaks the protocol', fields);
+        else if (fault instanceof BrokenReply)
+          this.warn(CLOSED, 'a request or its reply breaks the protocol', { ...fields, found: fault.message });
         else options.onFault(fault);
       },
     };

@@ -44,8 +44,9 @@ interface Watch {
   step: { readonly atMs: number; readonly moved: number };
 }
 
-/** Stands for the first request until it begins, so that a silent connection times out too. */
+/** These waits time out like transfers: for a client's first request, and for replies to one that has left. */
 const FIRST_REQUEST: Transfer = { length: 0, moved: 0 };
+const LAST_REPLIES: Transfer = { length: 0, moved: 0 };
 
 export class Relay {
   private readonly context: RelayContext;
@@ -104,12 +105,13 @@ export class Relay {
   /** Ends the connection if a message moves too slowly. Call it regularly. */
   checkProgress(nowMs: number): void {
     const { settings, requests, replies } = this.context;
-    const transfer = this.broker?.transfer ?? this.client.transfer ?? (this.link ? undefined : FIRST_REQUEST);
+    const wait = this.client.socket.destroyed ? LAST_REPLIES : undefined;
+    const transfer = this.broker?.transfer ?? this.client.transfer ?? (this.link ? wait : FIRST_REQUEST);
     if (transfer === undefined) return;
     const step = { atMs: nowMs, moved: transfer.moved };
     if (this.watch?.transfer !== transfer) this.watch = { transfer, sinceMs: nowMs, step };
     if (step.moved - this.watch.step.moved >= TRANSFER_STEP_BYTES) this.watch.step = step;
-    const peer = transfer === this.broker?.transfer ? 'broker' : 'client';
+    const peer = transfer === this.broker?.transfer || transfer === LAST_REPLIES ? 'broker' : 'client';
     const isInTheWay = transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce);
     if (nowMs - this.watch.sinceMs >= settings.transferTimeoutMs) {
       this.end(new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`));

@@ -1,0 +1,93 @@
+/** Writes sample messages from the definitions in Kafka's own jar, as a second opinion on the listener's layouts. */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { MessageWriter } from '../../../src/broker/message-writer.js';
+import { KAFKA_VERSION, kafkaJars } from '../../support/kafka-broker.js';
+
+interface Field {
+  readonly name: string;
+  readonly type: string;
+  readonly versions: string;
+  readonly tag?: number;
+  readonly fields?: readonly Field[];
+}
+
+export interface Definition {
+  readonly apiKey: number;
+  readonly name: string;
+  readonly validVersions: string;
+  readonly flexibleVersions: string;
+  readonly fields: readonly Field[];
+}
+
+/** By field name. For a list, the number of its items. */
+export type Values = Readonly<Record<string, string | number>>;
+
+const WIDTHS: Record<string, number> = {
+  bool: 1,
+  int8: 1,
+  int16: 2,
+  uint16: 2,
+  int32: 4,
+  int64: 8,
+  float64: 8,
+  uuid: 16,
+};
+
+export function readDefinitions(): ReadonlyMap<string, Definition> {
+  const cwd = mkdtempSync(join(tmpdir(), 'winnow-messages-'));
+  try {
+    const jar = join(kafkaJars(KAFKA_VERSION), `kafka-clients-${KAFKA_VERSION}.jar`);
+    execFileSync('jar', ['-J-XX:TieredStopAtLevel=1', 'xf', jar, 'common/message'], { cwd });
+    const all = readdirSync(join(cwd, 'common/message'))
+      .filter((name) => name.endsWith('.json'))
+      .map((name) => readFileSync(join(cwd, 'common/message', name), 'utf8').replaceAll(/^\s*\/\/.*$/gm, ''))
+      .map((text) => JSON.parse(text) as Definition);
+    return new Map(all.map((one) => [one.name, one]));
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}
+
+/** `range` is like `3`, `3-5`, `3+` or `none`. */
+export function covers(range: string, version: number): boolean {
+  const [from, to = from] = range.replace('+', '-Infinity').split('-').map(Number);
+  return version >= from! && version <= to!;
+}
+
+/** Unless `values` says otherwise, lists have two items, strings hold their field's name, and other bytes are 7. */
+export function sample(definition: Definition, version: number, values: Values = {}): Buffer {
+  const isFlexible = covers(definition.flexibleVersions, version);
+  const writeStructure = (out: MessageWriter, fields: readonly Field[]): MessageWriter => {
+    const present = fields.filter(({ versions }) => covers(versions, version));
+    const tagged = present.filter(({ tag }) => tag !== undefined);
+    for (const field of present) if (field.tag === undefined) write(out, field);
+    if (isFlexible) out.varint(tagged.length);
+    for (const field of tagged) {
+      const bytes = write(new MessageWriter(), field).finish();
+      out.varint(field.tag!).varint(bytes.length).raw(bytes);
+    }
+    return out;
+  };
+  const write = (out: MessageWriter, field: Field): MessageWriter => {
+    const { name, type } = field;
+    const value = values[name];
+    if (type.startsWith('[]')) {
+      const count = typeof value === 'number' ? value : 2;
+      if (isFlexible) out.compactCount(count);
+      else out.int32(count);
+      for (let item = 0; item < count; item += 1) write(out, { ...field, type: type.slice(2) });
+      return out;
+    }
+    if (type === 'string') return out[isFlexible ? 'compactText' : 'text'](String(value ?? name));
+    if (type === 'bytes' || type === 'records')
+      return isFlexible ? out.compactText(name) : out.bytes(Buffer.from(name));
+    if (WIDTHS[type] === undefined) return writeStructure(out, field.fields ?? []);
+    const bytes = Buffer.alloc(WIDTHS[type], 7);
+    if (typeof value === 'number') bytes.writeIntBE(value, 0, bytes.length);
+    return out.raw(bytes);
+  };
+  return Buffer.from(writeStructure(new MessageWriter(), definition.fields).finish());
+}

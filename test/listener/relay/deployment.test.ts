@@ -1,0 +1,188 @@
+/** Settings, ports for brokers, TLS and SASL, with mock brokers. */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { loadConfig } from '../../../src/config/load.js';
+import { freePorts } from '../../support/kafka-broker.js';
+import { HOST, listenTo, MIB, MockBroker, portOf, RawClient, text, until } from './stage.js';
+
+const PASSWORD = Buffer.from('secret');
+
+describe('the settings', () => {
+  const base = '[brokers]\nmain = "kafka://one:1"\n[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "main"';
+
+  it('take a cluster by name, and clients with and without a filter', () => {
+    expect(loadConfig(base, { WINNOW_KAFKA_CLIENTS: 'audit=cards, backup=*' }).kafka).toMatchObject({
+      broker: { addresses: [{ host: 'one', port: 1 }] },
+      clients: new Map([
+        ['audit', 'cards'],
+        ['backup', null],
+      ]),
+    });
+  });
+
+  it.each([
+    [{ WINNOW_KAFKA_LISTEN: '9192' }, 'kafka.listen'],
+    [{ WINNOW_KAFKA_LISTEN: '[::]:9192' }, 'kafka.advertised_host'],
+    [{ WINNOW_KAFKA_BROKER: '' }, 'kafka.broker'],
+    [{ WINNOW_KAFKA_CLIENTS: 'audit=' }, 'kafka.clients'],
+    [{ WINNOW_KAFKA_CLIENTS: 'audit=cards,audit=*' }, 'named twice'],
+    [{ WINNOW_KAFKA_PORTS: '1=9193,2=9193' }, 'repeats'],
+    [{ WINNOW_KAFKA_COMPRESSION: 'zstd' }, 'kafka.compression'],
+    [{ WINNOW_KAFKA_TLS_CA: '/ca.pem' }, 'kafka.tls_cert'],
+    [{ WINNOW_KAFKA_LISTEN: 'two:9192', WINNOW_KAFKA_BROKER: 'kafkas://one:1?cert=/c&key=/k' }, 'kafka.tls_ca'],
+  ])('refuse %j', (env, fault) => {
+    expect(() => loadConfig(base, env)).toThrow(fault);
+  });
+});
+
+async function twoBrokers(firstId = 1, secondId = 2): Promise<[MockBroker, MockBroker]> {
+  const [one, two] = [await MockBroker.start(), await MockBroker.start()];
+  one.nodes = two.nodes = new Map([
+    [firstId, one.port],
+    [secondId, two.port],
+  ]);
+  one.answers.Fetch = () => Buffer.from('one');
+  two.answers.Fetch = () => Buffer.from('two');
+  return [one, two];
+}
+
+async function whoAnswers(port: number): Promise<string | undefined> {
+  const client = new RawClient(port);
+  await client.ask('SaslAuthenticate', 1, PASSWORD);
+  return (await client.ask('Fetch', 4))?.toString();
+}
+
+describe("a broker's port", () => {
+  it('leads to the same broker after a restart, before any client has asked for it', async () => {
+    const [first, computed, listed] = (await freePorts(3)).toSorted((a, b) => a - b) as [number, number, number];
+    const nodeId = computed - first - 1;
+    const [one] = await twoBrokers(nodeId, 100_000);
+    const settings = { listen: `${HOST}:${first}`, ports: `100000=${listed}`, advertised_host: 'localhost' };
+    const { listener } = await listenTo(one, settings);
+    expect(await new RawClient(first).brokers()).toEqual({
+      [nodeId]: `localhost:${computed}`,
+      100_000: `localhost:${listed}`,
+    });
+    await listener.close(0);
+    one.nodes = new Map([...one.nodes].toReversed());
+    await listenTo(one, settings);
+    await until(async () => expect(await whoAnswers(computed)).toBe('one'));
+    expect(await whoAnswers(listed)).toBe('two');
+  });
+
+  it('serves only logins and Metadata until its broker is known', async () => {
+    const [one, two] = await twoBrokers();
+    one.password = two.password = 'secret';
+    const [port] = (await freePorts(1)) as [number];
+    await listenTo(one, { ports: `2=${port}` });
+    expect(await whoAnswers(port)).toBeUndefined();
+    const client = new RawClient(port);
+    await client.ask('SaslAuthenticate', 1, PASSWORD);
+    await client.brokers();
+    await client.closed;
+    expect(await whoAnswers(port)).toBe('two');
+  });
+
+  it('follows a broker that moves, and the first port outlives the configured broker', async () => {
+    const [one, two] = await twoBrokers();
+    const { port } = await listenTo(one);
+    const before = await new RawClient(port).brokers();
+    const moved = await MockBroker.start();
+    moved.answers.Fetch = () => Buffer.from('moved');
+    one.stop();
+    expect(await whoAnswers(portOf(before[1]))).toBeUndefined();
+    two.nodes.set(1, moved.port);
+    expect(await new RawClient(port).brokers()).toEqual(before);
+    expect(await whoAnswers(portOf(before[1]))).toBe('moved');
+  });
+
+  it.each(['advertises it', 'is given it'])('is the first port for a single broker that %s', async (how) => {
+    const [one] = await twoBrokers();
+    const [port] = (await freePorts(1)) as [number];
+    one.nodes = new Map([[1, how === 'advertises it' ? port : one.port]]);
+    await listenTo(one, { listen: `${HOST}:${port}`, ports: how === 'is given it' ? `1=${port}` : '' });
+    expect([await new RawClient(port).brokers(), await whoAnswers(port)]).toEqual([{ 1: `${HOST}:${port}` }, 'one']);
+  });
+
+  it("that can't be opened refuses the start or the reply, and never leaks the broker's address", async () => {
+    const [one, two] = await twoBrokers(100_000, 100_001);
+    await expect(listenTo(one, { ports: `2=${two.port}` })).rejects.toThrow(/broker 2 can't be opened \(EADDRINUSE/);
+    const { port, warnings } = await listenTo(one, { listen: `${HOST}:${(await freePorts(1))[0]}` });
+    expect(await new RawClient(port).ask('Metadata', 12)).toBeUndefined();
+    expect(warnings.join()).toMatch(/broker 100000 .* kafka.ports/);
+  });
+});
+
+describe('SASL', () => {
+  it('passes through, and only a connection that has logged in tells its group', async () => {
+    const broker = await MockBroker.start();
+    broker.password = 'secret';
+    const { port, readers } = await listenTo(broker);
+    const [fetcher, member, mistaken] = [new RawClient(port), new RawClient(port), new RawClient(port)];
+    for (const client of [fetcher, member]) expect(await client.ask('SaslAuthenticate', 1, PASSWORD)).toEqual(PASSWORD);
+    await fetcher.brokers();
+    expect(String(await mistaken.ask('SaslAuthenticate', 1, Buffer.from('wrong')))).toBe('wrong');
+    await mistaken.closed;
+    const stranger = new RawClient(port);
+    await stranger.ask('SaslHandshake', 1);
+    expect(await stranger.ask('JoinGroup', 5, text('other'))).toBeUndefined();
+    await fetcher.ask('Fetch', 4);
+    await member.ask('Heartbeat', 0, text('alerts'));
+    await fetcher.ask('Fetch', 4);
+    expect(readers).toEqual([{ is: 'unknown' }, { is: 'group', group: 'alerts' }]);
+  });
+});
+
+describe('TLS', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-tls-'));
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  function identity(name: string) {
+    const [tls_cert, tls_key] = [join(folder, `${name}.pem`), join(folder, `${name}.key`)];
+    const how = `req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=${name} -addext subjectAltName=IP:${HOST}`;
+    execFileSync('openssl', [...how.split(' '), '-out', tls_cert, '-keyout', tls_key], { stdio: 'ignore' });
+    return { files: { tls_cert, tls_key }, pem: { cert: readFileSync(tls_cert), key: readFileSync(tls_key) } };
+  }
+  const [ours, theirs] = [identity('listener'), identity('others')];
+
+  it('works on both sides and all ports, and checks the certificates of clients', async () => {
+    const broker = await MockBroker.start({ ...theirs.pem, ca: ours.pem.cert, requestCert: true });
+    const { tls_cert, tls_key } = ours.files;
+    const url = `kafkas://${HOST}:${broker.port}?ca=${theirs.files.tls_cert}&cert=${tls_cert}&key=${tls_key}`;
+    const { port } = await listenTo(broker, { ...ours.files, tls_ca: theirs.files.tls_cert, broker: url });
+    const ca = ours.pem.cert;
+    const own = portOf((await new RawClient(port, { ca, ...theirs.pem }).brokers())[1]);
+    const body = Buffer.alloc(2 * MIB, 'records');
+    expect((await new RawClient(own, { ca, ...theirs.pem }).ask('Fetch', 4, body))?.equals(body)).toBe(true);
+    for (const tls of [undefined, { ca }, { ca, ...ours.pem }]) {
+      expect(await new RawClient(own, tls).ask('Fetch', 4)).toBeUndefined();
+    }
+    expect(broker.requests).toHaveLength(2);
+  });
+
+  it("sends nothing to a broker that it doesn't trust", async () => {
+    const broker = await MockBroker.start(theirs.pem);
+    const { port, warnings } = await listenTo(broker, { broker: `kafkas://${HOST}:${broker.port}` });
+    expect([await whoAnswers(port), broker.requests]).toEqual([undefined, []]);
+    expect(warnings.join()).toMatch(/SELF_SIGNED/);
+  });
+
+  it('ends a handshake that never begins', async () => {
+    const { port, warnings } = await listenTo(await MockBroker.start(), { ...ours.files, transfer_timeout: '10ms' });
+    await once(connect(port, HOST), 'close');
+    expect(warnings.join()).toMatch(/HANDSHAKE_TIMEOUT/);
+  });
+
+  it('names a client that expects it in vain, and a key that does not fit', async () => {
+    const broker = await MockBroker.start();
+    const { port, warnings } = await listenTo(broker);
+    await new RawClient(port, {}).closed;
+    expect(warnings.join()).toMatch(/client speaks TLS/);
+    await expect(listenTo(broker, { ...ours.files, tls_key: theirs.files.tls_key })).rejects.toThrow(/kafka.tls_cert/);
+  });
+});

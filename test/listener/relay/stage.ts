@@ -1,0 +1,202 @@
+/** A mock broker, a client that sends raw requests, and a listener between them whose fetches pass unchanged. */
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect as connectTls, type ConnectionOptions, createServer as createTls, type TlsOptions } from 'node:tls';
+import { expect, onTestFinished, vi } from 'vitest';
+import { MessageReader } from '../../../src/broker/message-reader.js';
+import { MessageWriter } from '../../../src/broker/message-writer.js';
+import { loadConfig } from '../../../src/config/load.js';
+import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import { type ApiName, PASSED_APIS } from '../../../src/listener/apis.js';
+import type { FetchHandler, Reader } from '../../../src/listener/exchange.js';
+import { KafkaListener } from '../../../src/listener/kafka-listener.js';
+import { readRequest, replyBody, replyHeader, type Request } from '../../../src/listener/request.js';
+
+export const HOST = '127.0.0.1';
+export const MIB = 1024 * 1024;
+
+export function until(check: () => unknown): Promise<unknown> {
+  return vi.waitFor(check, { timeout: 20_000, interval: 5 });
+}
+
+export function int32(value: number): Uint8Array {
+  return new MessageWriter().int32(value).finish();
+}
+
+export function text(value: string): Uint8Array {
+  return new MessageWriter().text(value).finish();
+}
+
+export function framed(message: Uint8Array): Buffer {
+  return Buffer.concat([int32(message.length), message]);
+}
+
+export function requestOf(name: ApiName, version: number, body: Uint8Array, clientId = 'app', id = 1): Buffer {
+  const [key, { flexibleFrom }] = [...PASSED_APIS].find(([, api]) => api.name === name)!;
+  const header = new MessageWriter().int16(key).int16(version).int32(id).text(clientId);
+  return Buffer.concat([(version >= flexibleFrom ? header.noTags() : header).finish(), body]);
+}
+
+function onMessages(socket: Socket, take: (message: Buffer) => void): void {
+  let [chunks, length, needed] = [[] as Buffer[], 0, 4];
+  socket.setNoDelay(true).on('error', () => {});
+  socket.on('data', (chunk: Buffer) => {
+    chunks.push(chunk);
+    length += chunk.length;
+    while (length >= needed) {
+      const all = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
+      needed = 4 + all.readInt32BE();
+      if (length < needed) return;
+      take(all.subarray(4, needed));
+      [chunks, length, needed] = [[all.subarray(needed)], length - needed, 4];
+    }
+  });
+}
+
+/** Returns the reply's body, or nothing to stay silent. */
+type Answer = (request: Request, socket: Socket) => Uint8Array | undefined;
+
+export class MockBroker {
+  port = 0;
+  /** Ports by node id, for Metadata. */
+  nodes = new Map<number, number>();
+  /** Without an entry, a request gets its own body back. */
+  readonly answers: Partial<Record<ApiName, Answer>> = {
+    ApiVersions: () => {
+      const body = new MessageWriter().int16(0).int32(5);
+      for (const key of [1, 2, 3, 17, 36]) body.int16(key).int16(0).int16(99);
+      return body.finish();
+    },
+    Metadata: () => {
+      const body = new MessageWriter().int32(0).compactCount(this.nodes.size);
+      for (const [node, port] of this.nodes) body.int32(node).compactText(HOST).int32(port).varint(0).noTags();
+      return body.varint(0).int32(1).compactCount(0).noTags().finish();
+    },
+  };
+  /** What clients sent. The listener's own requests are left out. */
+  readonly requests: Request[] = [];
+  readonly sockets = new Set<Socket>();
+  /** If set, anything but a login closes a connection that hasn't sent this password. */
+  password: string | undefined;
+  stop = (): void => {};
+
+  static async start(tls?: TlsOptions): Promise<MockBroker> {
+    const broker = new MockBroker();
+    const serve = (socket: Socket): void => broker.serve(socket);
+    const server = tls === undefined ? createServer(serve) : createTls(tls, serve);
+    await once(server.listen(0, HOST), 'listening');
+    broker.port = (server.address() as AddressInfo).port;
+    broker.nodes.set(1, broker.port);
+    broker.stop = () => {
+      server.close();
+      for (const socket of broker.sockets) socket.destroy();
+    };
+    onTestFinished(broker.stop);
+    return broker;
+  }
+
+  private serve(socket: Socket): void {
+    let given: string | undefined;
+    this.sockets.add(socket.on('close', () => this.sockets.delete(socket)));
+    onMessages(socket, (message) => {
+      const request = readRequest(message);
+      if (request.clientId !== 'winnow') this.requests.push(request);
+      if (request.name === 'SaslAuthenticate') given = request.body.toString();
+      const isRefused = this.password !== undefined && given !== this.password;
+      if (isRefused && !/^Sasl|^ApiVersions/.test(request.name)) return void socket.destroy();
+      const body = (this.answers[request.name] ?? (() => request.body))(request, socket);
+      if (body !== undefined) reply(socket, request, body);
+      if (isRefused && given !== undefined) socket.end();
+    });
+  }
+}
+
+export function reply(socket: Socket, request: Request, body: Uint8Array): void {
+  const header = replyHeader(request);
+  socket.write(Buffer.concat([int32(header.length + body.length), header]));
+  socket.write(body);
+}
+
+export class RawClient {
+  readonly socket: Socket;
+  readonly closed: Promise<undefined>;
+  clientId = 'app';
+  private readonly waiting: ((reply?: Buffer) => void)[] = [];
+  private lastId = 0;
+
+  constructor(port: number, tls?: ConnectionOptions) {
+    this.socket = tls === undefined ? connect(port, HOST) : connectTls(port, HOST, tls);
+    this.closed = new Promise((resolve) => this.socket.on('close', () => resolve(undefined)));
+    this.socket.on('close', () => this.waiting.splice(0).map((resolve) => resolve()));
+    onMessages(this.socket, (message) => this.waiting.shift()?.(message));
+    onTestFinished(() => void this.socket.destroy());
+  }
+
+  /** The next reply, or undefined if the connection closes first. */
+  async next(): Promise<Buffer | undefined> {
+    return this.socket.destroyed ? undefined : new Promise((resolve) => this.waiting.push(resolve));
+  }
+
+  /** The same, but only the body. */
+  async ask(name: ApiName, version: number, body: Uint8Array = text('hello')): Promise<Buffer | undefined> {
+    const request = requestOf(name, version, body, this.clientId, (this.lastId += 1));
+    this.socket.write(framed(request));
+    const message = await this.next();
+    return message && replyBody(readRequest(request), message);
+  }
+
+  /** `HOST:PORT` by node id. */
+  async brokers(): Promise<Record<number, string>> {
+    const reader = new MessageReader((await this.ask('Metadata', 12))!);
+    reader.int32();
+    return Object.fromEntries(
+      reader.compactArray(() => [reader.int32(), `${reader.compactText()}:${reader.int32()}`, reader.int16()]),
+    );
+  }
+}
+
+export interface Stage {
+  readonly listener: KafkaListener;
+  readonly port: number;
+  readonly warnings: string[];
+  /** Who each fetch was taken for. */
+  readonly readers: Reader[];
+  skipTime(ms: number): void;
+}
+
+/** `settings` are keys of `[kafka]`. The test fails if the listener reports a fault of its own. */
+export async function listenTo(
+  broker: MockBroker,
+  settings: Record<string, string> = {},
+  handler?: FetchHandler,
+): Promise<Stage> {
+  const all = Object.entries({
+    listen: `${HOST}:0`,
+    broker: `${HOST}:${broker.port}`,
+    settle_time: '0ms',
+    ...settings,
+  });
+  const env = Object.fromEntries(all.map(([key, value]) => [`WINNOW_KAFKA_${key.toUpperCase()}`, value]));
+  const [warnings, readers, faults] = [[] as string[], [] as Reader[], [] as unknown[]];
+  let skippedMs = 0;
+  const listener = await KafkaListener.open({
+    settings: loadConfig('', env).kafka!,
+    clock: { nowMs: () => PROCESS_CLOCK.nowMs() + skippedMs },
+    handleFetch: async (call) => {
+      readers.push(call.reader());
+      return handler?.(call) ?? [await call.forward(call.body)];
+    },
+    warn: (fields) => warnings.push((fields as { reason: string }).reason),
+    onFault: (fault) => faults.push(fault),
+  });
+  onTestFinished(async () => {
+    await listener.close(0);
+    await until(() => expect([listener.connections, listener.heldBytes]).toEqual([0, 0]));
+    expect(faults).toEqual([]);
+  });
+  return { listener, port: portOf(listener.address), warnings, readers, skipTime: (ms) => (skippedMs += ms) };
+}
+
+export function portOf(address: string | undefined): number {
+  return Number(address!.split(':')[1]);
+}
