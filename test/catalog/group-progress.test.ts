@@ -48,12 +48,25 @@ it.each(['SQLite', 'PostgreSQL'])('replicas on %s open and close a fault once', 
 
   await scene.done({ kind: 'reset_offset', group: GROUP, partition_id: 0, to: 'earliest' });
   expect(await two.closePassed()).toEqual([]);
+  const met = { partition_id: 4, offset: 9, reason: 'malformed' };
+  const listened = [{ ...reader, policy: undefined, fault: { ...met, byListener: true as const } }];
+  await one.note(listened);
+  expect(await two.listenerStops(GROUP)).toMatchObject({ stuck: [met] });
+  expect(await two.skipInListener(GROUP, fault, () => undefined), 'the fault of a scan').toBeUndefined();
+  expect(await two.skipInListener(GROUP, met, () => undefined)).toBe(true);
+  expect(await one.note(listened), 'a replica that has not seen the skip').toEqual([]);
+  expect(await one.listenerStops(GROUP)).toEqual({ stuck: [], skips: new Map([[4, [9]]]) });
+  expect(await one.closePassed()).toMatchObject([{ fault: met, isStuck: false }]);
   await scene.done({ kind: 'release', group: GROUP });
   expect((await Promise.all([one.closePassed(), two.closePassed()])).flat()).toMatchObject([{ fault, isStuck: false }]);
   expect(await one.note(notes), 'a late page of the old filter').toEqual([]);
 
   await scene.done({ kind: 'delete_group', group: GROUP });
   expect(
-    await database.read((sql) => sql.rows('SELECT identity FROM group_faults UNION SELECT identity FROM group_places')),
+    await database.read((sql) =>
+      sql.rows(
+        'SELECT identity FROM group_faults UNION SELECT identity FROM group_places UNION SELECT identity FROM group_skips',
+      ),
+    ),
   ).toEqual([]);
 });

@@ -1,0 +1,203 @@
+/** What a client sees in replies to Fetch (docs/contract/kafka-listener.md). */
+import { readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { describe, expect, it, vi } from 'vitest';
+import { GROUP, refusalOf } from '../../support/catalog-scene.js';
+import { batchOf, FetchStage, partitionsOf, savedOf, seenIn } from './stage.js';
+
+const ALL = [[0, 1, 2, 3, 4]];
+const UNCLEAR = { is: 'unclear', groups: ['a', 'b'] } as const;
+
+function breakCatalog(
+  { scene }: FetchStage,
+  answer: () => Promise<never> = () => Promise.reject(new Error('down')),
+): void {
+  for (const question of ['position', 'policy'] as const) vi.spyOn(scene.catalog, question).mockImplementation(answer);
+}
+
+async function endNamedFilter(stage: FetchStage, kind: 'archive' | 'drop'): Promise<void> {
+  stage.reader = { is: 'named', filter: 'ones' };
+  expect(await stage.read(0)).toEqual([[1, 3]]);
+  await stage.scene.done({ kind, filter_id: 1 });
+}
+
+describe('the table "Never widened"', () => {
+  const cases: Record<string, (stage: FetchStage) => unknown> = {
+    "The group isn't known yet, as after a restart": (stage) => (stage.reader = { is: 'unknown' }),
+    'One client id is in two groups': (stage) => (stage.reader = UNCLEAR),
+    'The group becomes unclear while the broker waits': async (stage) => {
+      stage.whileBrokerWaits = () => (stage.reader = UNCLEAR);
+      expect(await stage.read(0)).toEqual([[]]);
+    },
+    "The topic's id isn't known yet": (stage) => (stage.topicName = undefined),
+    'The catalog fails': (stage) => breakCatalog(stage),
+    "The catalog doesn't answer in time": (stage) => {
+      stage.restart({ confirmMsMax: 1, answerMsMax: 1 });
+      breakCatalog(stage, () => new Promise(() => undefined));
+    },
+    'The catalog fails, and the group had no filter': async (stage) => {
+      await stage.scene.done({ kind: 'release', group: GROUP });
+      expect(await stage.read(0)).toEqual(ALL);
+      breakCatalog(stage);
+    },
+    'The revision is paused': (stage) => stage.pause(),
+    "The filter can't be compiled": async (stage) => {
+      const group = { ...GROUP, group: 'newer' };
+      await stage.scene.createGroup(group);
+      const definition = { ...savedOf('n == 1'), filter_text: 'n ==' };
+      await stage.scene.done({ kind: 'configure_group', group, use: { definition } });
+      stage.reader = { is: 'group', group: 'newer' };
+    },
+    'No worker can run the filter': (stage) => {
+      stage.logs = [batchOf('x..x')];
+      stage.trims.onTask = () => true;
+    },
+    "A filter in `kafka.clients` doesn't exist": (stage) => (stage.reader = { is: 'named', filter: 'one' }),
+    'A filter in `kafka.clients` is archived': (stage) => endNamedFilter(stage, 'archive'),
+    'A filter in `kafka.clients` is dropped': (stage) => endNamedFilter(stage, 'drop'),
+    'The next record is a fault, and the policy is `stop`': (stage) => (stage.logs = [batchOf('!x')]),
+    'The next batch is damaged': (stage) => (stage.logs = [batchOf('xx').fill(7, 70)]),
+  };
+  const codes: Record<string, number> = { waits: 0, 'gets `INVALID_GROUP_ID`': 24, 'gets `UNKNOWN_TOPIC_ID`': 100 };
+  const table = readFileSync('docs/contract/kafka-listener.md', 'utf8')
+    .split('\n\n')
+    .find((one) => one.startsWith('| Case | The client |'))!;
+  const rows = table
+    .split('\n')
+    .slice(2)
+    .map((line) => line.slice(2, -2).split(' | ') as [string, string, string]);
+
+  it('has the cases that are tested', () => expect(rows.map(([name]) => name)).toEqual(Object.keys(cases)));
+
+  it.each(rows)('%s: the client %s', async (name, sees, reason) => {
+    const stage = await FetchStage.open();
+    expect(await stage.read(0)).toEqual([[1, 3]]);
+    await cases[name]!(stage);
+    for (let round = 0; round < 2; round++) {
+      expect(partitionsOf(await stage.fetch([0]))).toMatchObject([{ ErrorCode: codes[sees], Records: Buffer.of() }]);
+    }
+    expect(partitionsOf(stage.forwarded.at(-1)!), 'the broker is not asked again at once').toEqual([]);
+    const counted = (await stage.metrics.snapshot())['winnow_kafka_withheld_total']!.filter(({ value }) => value! > 0);
+    expect(counted.map(({ labels }) => `\`${labels['reason']}\``)).toEqual([reason]);
+    expect(reason === '`stuck`' ? stage.events : stage.warnings).toHaveLength(1);
+  });
+});
+
+describe('which filter applies', () => {
+  it("is the group's in every version, whatever its source generation", async () => {
+    const stage = await FetchStage.open(undefined, 'g7');
+    for (let version = 4; version <= 18; version++) {
+      stage.reader = { is: 'unknown' };
+      expect(partitionsOf(await stage.fetch([2], {}, version))).toMatchObject([
+        { HighWatermark: -1, LastStableOffset: -1 },
+      ]);
+      stage.reader = { is: 'group', group: GROUP.group };
+      expect(await seenIn(await stage.fetch([2], {}, version))).toEqual([[3]]);
+    }
+    const series = (await stage.metrics.snapshot())['winnow_kafka_group_records_examined_total'];
+    expect(series).toEqual([{ labels: GROUP, value: 45 }]);
+  });
+
+  it.each([
+    { is: 'group', group: 'other' },
+    { is: 'named', filter: null },
+  ] as const)('is none for %j', async (reader) => {
+    const stage = await FetchStage.open();
+    stage.reader = reader;
+    stage.more = { AbortedTransactions: [{ ProducerId: 7, FirstOffset: 0 }], Records: Buffer.from(stage.logs[0]!) };
+    expect(partitionsOf(await stage.fetch([0], { IsolationLevel: 1 }))).toMatchObject([stage.more]);
+  });
+
+  it('is one that was bound while the broker waited', async () => {
+    const stage = await FetchStage.open();
+    await stage.scene.done({ kind: 'release', group: GROUP });
+    expect(await stage.read(0)).toEqual(ALL);
+    stage.whileBrokerWaits = () => stage.scene.done({ kind: 'bind', group: GROUP, filter_id: 1, revision: 1 });
+    expect(await stage.read(0)).toEqual([[1, 3]]);
+  });
+
+  it('is the latest revision for a client without a group', async () => {
+    const stage = await FetchStage.open();
+    stage.reader = { is: 'named', filter: 'ones' };
+    expect(await stage.read(0)).toEqual([[1, 3]]);
+    await stage.scene.done({ kind: 'revise', filter_id: 1, expected_revision: 1, definition: savedOf('n == 0') });
+    expect(await stage.read(0)).toEqual([[0, 2, 4]]);
+  });
+});
+
+describe('a reply', () => {
+  it("has the broker's errors, and the listener's addresses", async () => {
+    const stage = await FetchStage.open();
+    stage.more = { ErrorCode: 6, CurrentLeader: { LeaderId: 2, LeaderEpoch: 9 } };
+    const reply = await stage.fetch([0]);
+    expect(partitionsOf(reply)).toMatchObject([{ ...stage.more, Records: Buffer.of() }]);
+    expect(reply['NodeEndpoints']).toEqual([{ NodeId: 2, Host: 'listener', Port: 9195, Rack: 'r' }]);
+  });
+
+  it('ends a session that the client had with the broker', async () => {
+    const stage = await FetchStage.open();
+    expect(await stage.fetch([], { SessionId: 5, SessionEpoch: 3 })).toMatchObject({ ErrorCode: 70, Responses: [] });
+  });
+
+  it('has neither aborted records nor their list', async () => {
+    const stage = await FetchStage.open();
+    stage.logs = [Buffer.concat([batchOf('x', { producerId: 7n, attributes: 0x10 }), batchOf('x', { baseOffset: 1 })])];
+    stage.more = { AbortedTransactions: [{ ProducerId: 7, FirstOffset: 0 }] };
+    const reply = await stage.fetch([0], { IsolationLevel: 1 });
+    expect(await seenIn(reply)).toEqual([[1]]);
+    expect(partitionsOf(reply)).toMatchObject([{ AbortedTransactions: [] }]);
+  });
+
+  it('shares its limit among partitions whose records grow, and exceeds it only to move on', async () => {
+    const stage = await FetchStage.open();
+    stage.logs = [0, 1].map(() => batchOf('x'.repeat(200), { codec: [1, gzipSync] }));
+    const sizes = partitionsOf(await stage.fetch([0, 0], { MaxBytes: 2000 })).map(({ Records }) => Records.length);
+    expect(sizes.map((size) => size > 800 && size <= 1000)).toEqual([true, true]);
+    expect(await seenIn(await stage.fetch([0, 0], { MaxBytes: 10 }))).toEqual([[0], []]);
+  });
+
+  it('is not sent at once if all partitions wait', async () => {
+    const stage = await FetchStage.open();
+    stage.reader = { is: 'unknown' };
+    const startedAtMs = performance.now();
+    await stage.fetch([0], { MaxWaitMs: 100 });
+    expect(performance.now() - startedAtMs).toBeGreaterThan(50);
+  });
+});
+
+describe('a fault', () => {
+  it('stops only its partition, until exactly that record is skipped', async () => {
+    const stage = await FetchStage.open();
+    stage.logs = [batchOf('x.!x!x'), batchOf('xx')];
+    expect(await stage.read(0, 0)).toEqual([[0], [0, 1]]);
+    expect(await stage.read(2, 1)).toEqual([[], [1]]);
+    expect(await refusalOf(stage.skip(4))).toMatchObject({ code: 'conflict' });
+    expect([await stage.skip(2), await stage.skip(2)]).toEqual([true, false]);
+    stage.endHolds();
+    expect(await stage.read(2)).toEqual([[3]]);
+    await stage.skip(4);
+    stage.restart();
+    expect(await stage.read(0)).toEqual([[0, 3, 5]]);
+    expect(stage.events.filter(({ isStuck }) => isStuck).map(({ fault }) => fault.offset)).toEqual([2, 4]);
+    expect(await stage.scene.catalog.offsets(GROUP)).toEqual(new Map());
+  });
+
+  it('ends when the client reads behind it, not by a stored offset', async () => {
+    const stage = await FetchStage.open();
+    const { catalog } = stage.scene;
+    await catalog.acknowledge(await stage.scene.page(), () => undefined);
+    stage.logs = [batchOf('!x')];
+    expect(await stage.read(0)).toEqual([[]]);
+    expect((await catalog.progress.listenerStops(GROUP)).stuck).toMatchObject([{ offset: 0, reason: 'malformed' }]);
+    stage.restart();
+    expect(await stage.read(1)).toEqual([[1]]);
+    expect((await catalog.progress.listenerStops(GROUP)).stuck).toEqual([]);
+  });
+
+  it("can't be skipped if it is damage", async () => {
+    const stage = await FetchStage.open();
+    stage.logs = [batchOf('xx').fill(7, 70)];
+    await stage.read(0);
+    expect(await refusalOf(stage.skip(0))).toMatchObject({ code: 'source_corrupt' });
+  });
+});

@@ -1,0 +1,154 @@
+/** The handler of fetches with a real catalog and trimmer, a clock that tests set, and a broker that is a function. */
+import { onTestFinished } from 'vitest';
+import type { Definition as Saved, FaultEvent } from '../../../src/catalog/catalog.js';
+import { HOLD_MS } from '../../../src/core/fetch-limits.js';
+import type { FetchCall, FetchHandler, Reader } from '../../../src/listener/exchange.js';
+import { createFetchHandler } from '../../../src/listener/fetch/handler.js';
+import { Metrics } from '../../../src/metrics/metrics.js';
+import { GroupWatch } from '../../../src/run/group-watch.js';
+import { Policies } from '../../../src/run/policies.js';
+import { type CatalogScene, GROUP, openScene } from '../../support/catalog-scene.js';
+import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka-writer.js';
+import { offsetsIn } from '../../support/kafkajs-batches.js';
+import { TrimStage } from '../../support/trim-stage.js';
+import { Definition, type Message } from './definitions.js';
+
+export const TOPIC = { Topic: GROUP.topic, TopicId: 'ab'.repeat(16) };
+const VALUES: Record<string, string> = { x: '{"n":1}', '.': '{"n":0}', '!': '{"n":' };
+
+/** One record for each character: `x` matches, `.` doesn't, and `!` is a fault. */
+export function batchOf(pattern: string, more: Partial<KafkaBatchInput> = {}): Uint8Array {
+  return kafkaBatch({ ...more, records: pattern.split('').map((mark) => ({ value: VALUES[mark]! })) });
+}
+
+export function partitionsOf({ Topics, Responses }: Message): Message[] {
+  return (Topics ?? Responses).flatMap(({ Partitions }: Message) => Partitions);
+}
+
+/** By partition: its error, or else the offsets that a consumer gets. */
+export async function seenIn(reply: Message): Promise<(number | number[])[]> {
+  const seen: (number | number[])[] = [];
+  for (const { PartitionIndex, ErrorCode, Records } of partitionsOf(reply)) {
+    seen[PartitionIndex] = ErrorCode === 0 ? await offsetsIn({ records: Records }) : ErrorCode;
+  }
+  return seen;
+}
+
+const trims = new TrimStage();
+
+export function savedOf(expression: string): Saved {
+  return trims.group({ dialect: 'cel', filter_text: expression, fault_policy: 'stop' }).definition!;
+}
+
+export class FetchStage {
+  readonly scene: CatalogScene;
+  readonly trims = trims;
+  readonly metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
+  readonly warnings: object[] = [];
+  readonly events: FaultEvent[] = [];
+  readonly forwarded: Message[] = [];
+  /** By partition. */
+  logs = [batchOf('.x.x.')];
+  reader: Reader = { is: 'group', group: GROUP.group };
+  topicName: string | undefined = GROUP.topic;
+  whileBrokerWaits: () => unknown = () => undefined;
+  /** Added to each partition of the broker's reply. */
+  more: Message = {};
+  readonly #gone = new AbortController().signal;
+  readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
+  readonly #watch: GroupWatch;
+  #handle!: FetchHandler;
+
+  private constructor(scene: CatalogScene) {
+    this.scene = scene;
+    const onEvent = (event: FaultEvent) => this.events.push(event);
+    this.#watch = new GroupWatch({ progress: scene.catalog.progress, clock: this.#clock, onEvent, onFault() {} });
+    this.#watch.start();
+    trims.onTask = () => false;
+    this.restart();
+    onTestFinished(() => this.#watch.stop());
+  }
+
+  /** The group is bound to filter 1, which is called `ones`. */
+  static async open(saved = savedOf('n == 1'), generation = ''): Promise<FetchStage> {
+    const scene = await openScene();
+    await scene.createGroup(GROUP, generation);
+    await scene.register('ones', saved);
+    await scene.done({ kind: 'bind', group: GROUP, filter_id: 1, revision: 1 });
+    return new FetchStage(scene);
+  }
+
+  restart(timeouts: { confirmMsMax?: number; answerMsMax?: number } = {}): void {
+    const shared = { metrics: this.metrics, clock: this.#clock };
+    const cache = { entriesMax: 8, ageMaxMs: 60_000, unboundAgeMaxMs: 60_000 };
+    this.#handle = createFetchHandler({
+      ...shared,
+      settings: { stream: GROUP.stream, compression: 'none' },
+      policies: new Policies({
+        ...shared,
+        catalog: this.scene.catalog,
+        cache,
+        onFault() {},
+        ...timeouts,
+      }),
+      groupWatch: this.#watch,
+      trimmer: trims.trimmer,
+      log: { warn: (fields) => this.warnings.push(fields) },
+    });
+  }
+
+  endHolds(): void {
+    this.#clock.ms += HOLD_MS;
+  }
+
+  skip(offset: number): Promise<boolean | undefined> {
+    return this.scene.catalog.progress.skipInListener(GROUP, { partition_id: 0, offset }, () => undefined);
+  }
+
+  pause(isPaused = true): Promise<unknown> {
+    return this.scene.done({ kind: 'set_revision_enabled', filter_id: 1, revision: 1, enabled: !isPaused });
+  }
+
+  async read(...offsets: number[]): Promise<(number | number[])[]> {
+    return seenIn(await this.fetch(offsets));
+  }
+
+  /** `offsets` are by partition. Each partition is its own entry, as `@platformatic/kafka` sends them. */
+  fetch(offsets: readonly number[], request: Message = {}, version = 17): Promise<Message> {
+    const Topics = offsets.map((FetchOffset, Partition) => ({
+      ...TOPIC,
+      Partitions: [{ Partition, FetchOffset, PartitionMaxBytes: 2 ** 20 }],
+    }));
+    return this.exchange('Fetch', version, { Topics, ...request }, (asked) =>
+      partitionsOf(asked).map(({ Partition }) => ({ PartitionIndex: Partition, Records: this.logs[Partition] })),
+    );
+  }
+
+  async exchange(
+    kind: FetchCall['kind'],
+    version: number,
+    request: Message,
+    broker: (asked: Message) => Message[],
+  ): Promise<Message> {
+    const [requests, replies] = [new Definition(`${kind}Request`, version), new Definition(`${kind}Response`, version)];
+    const parts = await this.#handle({
+      kind,
+      version,
+      clientId: 'till',
+      body: requests.encode(request),
+      gone: this.#gone,
+      reader: () => this.reader,
+      topicNamed: () => this.topicName,
+      advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),
+      forward: async (body) => {
+        this.forwarded.push(requests.decode(body));
+        await this.whileBrokerWaits();
+        const Partitions = broker(this.forwarded.at(-1)!).map((one) => ({ ...one, ...this.more }));
+        const NodeEndpoints = [{ NodeId: 2, Host: 'broker', Port: 9092, Rack: 'r' }];
+        return replies.encode({ Responses: [{ ...TOPIC, Partitions }], NodeEndpoints });
+      },
+    });
+    await this.#watch.saved();
+    return replies.decode(...parts);
+  }
+}
