@@ -18,6 +18,7 @@ import { orbitDataset } from './datasets/orbit.js';
 import { writeSegmentFile } from './datasets/write.js';
 import { type Case, type CaseResult, measure, type Side } from './harness.js';
 import type { Part, RunOptions } from './parts.js';
+import { ownNanoseconds } from './process-usage.js';
 import { ENGINES } from './programs.js';
 import { sliceSide } from './slices.js';
 
@@ -124,12 +125,6 @@ function checksumCase(log: string, size: Case['size']): Case {
 
 function scanOf(log: string, name: string, hasChecksums: boolean): Side {
   return sliceSide(ENGINES[0]!, name, log, [FILTER], { format: 'kafka', verify_checksums: hasChecksums });
-}
-
-/** Processor time of this process, all threads together. */
-function ownNanoseconds(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) * 1000;
 }
 
 /** The official consumer in a process of its own, which says how much processor time each command took. */

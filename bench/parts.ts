@@ -21,6 +21,7 @@ import { mixedCases } from './micro/mixed-cases.js';
 import { tapeCases } from './micro/tape-cases.js';
 import { walkerCases } from './micro/walker-cases.js';
 import { ENGINES } from './programs.js';
+import { trimPart } from './trim.js';
 
 export interface RunOptions {
   /** 1 is the real size. */
@@ -54,6 +55,7 @@ export function partsAt(scale: number): Part[] {
     ...ENGINES.map((engine) => servicePart(engine, scale)),
     columnsPart(scale),
     kafkaPart(scale),
+    trimPart(scale),
     catalogPart(scale),
   ];
 }

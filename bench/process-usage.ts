@@ -55,3 +55,9 @@ export function clockNanoseconds(): number {
 function processorMs(path: string): number {
   return Number(readFileSync(path, 'utf8').split(' ')[0]) / 1e6;
 }
+
+/** Processor time of this process, all threads together. */
+export function ownNanoseconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) * 1000;
+}
