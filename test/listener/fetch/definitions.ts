@@ -1,25 +1,13 @@
 /** Encodes and decodes messages by the definitions in Kafka's own jar, so no layout in these tests is ours. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { inflateRawSync } from 'node:zlib';
 import { MessageReader } from '../../../src/broker/message-reader.js';
 import { MessageWriter } from '../../../src/broker/message-writer.js';
-import { KAFKA_VERSION, kafkaJars } from '../../support/kafka-broker.js';
+import { covers, type Field, readDefinitions } from '../../support/kafka-definitions.js';
 import type { Seeded } from '../../support/seeded.js';
 
 // oxlint-disable-next-line no-explicit-any
 export type Message = Record<string, any>;
 
-interface Field {
-  readonly name: string;
-  readonly type: string;
-  readonly versions: string;
-  readonly tag?: number;
-  readonly default?: string;
-  readonly fields?: readonly Field[];
-}
-
-const jar = readFileSync(join(kafkaJars(KAFKA_VERSION), `kafka-clients-${KAFKA_VERSION}.jar`));
+const DEFINITIONS = readDefinitions();
 
 export class Definition {
   readonly #fields: readonly Field[];
@@ -27,14 +15,10 @@ export class Definition {
   readonly #isFlexible: boolean;
 
   constructor(name: string, version: number) {
-    // In a zip file, an entry's name stands between the length of its extra field and that field.
-    const path = `common/message/${name}.json`;
-    const at = jar.indexOf(path);
-    const text = inflateRawSync(jar.subarray(at + path.length + jar.readUInt16LE(at - 2))).toString();
-    const { fields, flexibleVersions } = JSON.parse(text.replaceAll(/^\s*\/\/.*$/gm, ''));
+    const { fields, flexibleVersions } = DEFINITIONS.get(name)!;
     this.#fields = fields;
     this.#version = version;
-    this.#isFlexible = this.#isIn(flexibleVersions);
+    this.#isFlexible = covers(flexibleVersions, this.#version);
   }
 
   /** Missing fields get their defaults. */
@@ -118,11 +102,6 @@ export class Definition {
   }
 
   #present(fields: readonly Field[]): Field[] {
-    return fields.filter(({ versions }) => this.#isIn(versions));
-  }
-
-  #isIn(versions: string): boolean {
-    const [first, last = first] = versions.replace('+', '-Infinity').split('-').map(Number);
-    return this.#version >= first! && this.#version <= last!;
+    return fields.filter(({ versions }) => covers(versions, this.#version));
   }
 }

@@ -1,26 +1,6 @@
 /** Writes sample messages from the definitions in Kafka's own jar, as a second opinion on the listener's layouts. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { MessageWriter } from '../../../src/broker/message-writer.js';
-import { KAFKA_VERSION, kafkaJars } from '../../support/kafka-broker.js';
-
-interface Field {
-  readonly name: string;
-  readonly type: string;
-  readonly versions: string;
-  readonly tag?: number;
-  readonly fields?: readonly Field[];
-}
-
-export interface Definition {
-  readonly apiKey: number;
-  readonly name: string;
-  readonly validVersions: string;
-  readonly flexibleVersions: string;
-  readonly fields: readonly Field[];
-}
+import { covers, type Definition, type Field } from '../../support/kafka-definitions.js';
 
 /** By field name. For a list, the number of its items. */
 export type Values = Readonly<Record<string, string | number>>;
@@ -35,27 +15,6 @@ const WIDTHS: Record<string, number> = {
   float64: 8,
   uuid: 16,
 };
-
-export function readDefinitions(): ReadonlyMap<string, Definition> {
-  const cwd = mkdtempSync(join(tmpdir(), 'winnow-messages-'));
-  try {
-    const jar = join(kafkaJars(KAFKA_VERSION), `kafka-clients-${KAFKA_VERSION}.jar`);
-    execFileSync('jar', ['-J-XX:TieredStopAtLevel=1', 'xf', jar, 'common/message'], { cwd });
-    const all = readdirSync(join(cwd, 'common/message'))
-      .filter((name) => name.endsWith('.json'))
-      .map((name) => readFileSync(join(cwd, 'common/message', name), 'utf8').replaceAll(/^\s*\/\/.*$/gm, ''))
-      .map((text) => JSON.parse(text) as Definition);
-    return new Map(all.map((one) => [one.name, one]));
-  } finally {
-    rmSync(cwd, { recursive: true });
-  }
-}
-
-/** `range` is like `3`, `3-5`, `3+` or `none`. */
-export function covers(range: string, version: number): boolean {
-  const [from, to = from] = range.replace('+', '-Infinity').split('-').map(Number);
-  return version >= from! && version <= to!;
-}
 
 /** Unless `values` says otherwise, lists have two items, strings hold their field's name, and other bytes are 7. */
 export function sample(definition: Definition, version: number, values: Values = {}): Buffer {

@@ -6,7 +6,8 @@ import { type ClusterView, rewriteAddresses } from '../../../src/listener/reply-
 import { groupsNamed, hasReply, readRequest } from '../../../src/listener/request.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/seeded.js';
-import { covers, readDefinitions, sample, type Values } from './definitions.js';
+import { covers, readDefinitions } from '../../support/kafka-definitions.js';
+import { sample, type Values } from './definitions.js';
 import { requestOf } from './stage.js';
 
 const definitions = readDefinitions();
