@@ -45,10 +45,13 @@ export const SHARED_PASSES_MAX = 64;
 
 /**
  * A pass is slow if it takes longer than this, for the bytes that it reads and writes. That is 20 MB/s, and ordinary
- * filters are over ten times as fast. A slow filter runs alone, so that it delays only its own group.
+ * filters are about ten times as fast. A slow filter runs alone, so that it delays only its own group.
  */
 export const SLOW_PASS_MS = 2;
 export const SLOW_PASS_BYTES_PER_MS = 20_000;
+
+/** One slow pass may only mean a busy machine. A filter runs alone once its slow passes outnumber the fast by this. */
+export const SLOW_PASSES_MAX = 3;
 
 /** How long a topic's filters run alone after they failed together. The failure may have cost a worker. */
 export const SHARING_PAUSE_MS = 60_000;

@@ -29,7 +29,8 @@ export function enterGate(
 ): Promise<{ readonly hold: Hold } | { readonly refusal: GateRefusal } | null> {
   if (signal.aborted) return Promise.resolve(null);
   let settle: (outcome: { readonly hold: Hold } | { readonly refusal: GateRefusal } | null) => void;
-  const decision = gate.take({ ...ask, nowMs: clock.nowMs() }, (refusal) =>
+  const { shard, units, deadlineAtMs } = ask;
+  const decision = gate.take({ shard, units, deadlineAtMs, nowMs: clock.nowMs() }, (refusal) =>
     settle(refusal === null && decision.state !== 'refused' ? { hold: decision.hold } : { refusal: refusal! }),
   );
   // Most slices get a turn at once, and need no timer or listener.

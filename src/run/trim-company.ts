@@ -4,12 +4,18 @@
  * A filter joins only after it has run alone, without a problem and fast. The program keeps the filters that sit a pass
  * out, because each change makes every worker compile it again.
  */
-import { SHARED_FILTERS_BYTES_MAX, SHARED_FILTERS_MAX, SHARING_PAUSE_MS } from '../core/trim-limits.js';
+import {
+  SHARED_FILTERS_BYTES_MAX,
+  SHARED_FILTERS_MAX,
+  SHARING_PAUSE_MS,
+  SLOW_PASSES_MAX,
+} from '../core/trim-limits.js';
 import type { TrimFilter, TrimFilters, TrimProgram } from './trim-filters.js';
 
 export class TrimCompany {
   private readonly filters: TrimFilters;
-  private readonly trusted = new WeakSet<TrimFilter>();
+  /** How many more slow passes a filter may share. */
+  private readonly trust = new WeakMap<TrimFilter, number>();
   /** The filters of the program, in its order, and when each was last wanted. */
   private readonly members = new Map<TrimFilter, number>();
   private program: TrimProgram | undefined;
@@ -21,7 +27,7 @@ export class TrimCompany {
 
   /** Returns true if the filter may share a pass, and makes it a member then. */
   admit(filter: TrimFilter, nowMs: number): boolean {
-    if (nowMs < this.pausedUntilMs || filter.hasFailed || !this.trusted.has(filter)) return false;
+    if (nowMs < this.pausedUntilMs || filter.hasFailed || this.trustIn(filter) <= 0) return false;
     if (!this.members.has(filter)) {
       if (!this.makeRoom(filter, nowMs)) return false;
       this.program = undefined;
@@ -37,16 +43,28 @@ export class TrimCompany {
     return { program: this.program, numbers: filters.map((filter) => members.indexOf(filter)) };
   }
 
-  /** After a slow or failed pass, each of its filters runs alone again, which shows whose fault it was. */
-  notePass(filters: readonly TrimFilter[], isBad: boolean): void {
-    if (isBad) for (const filter of filters) this.trusted.delete(filter);
-    else if (filters.length === 1) this.trusted.add(filters[0]!);
+  /** After some slow passes, each of their filters runs alone again. That shows whose fault it was. */
+  notePass(filters: readonly TrimFilter[], isSlow: boolean): void {
+    for (const filter of filters) {
+      const trust = this.trustIn(filter) + (isSlow ? -1 : 1);
+      const isProven = filters.length === 1 && !isSlow;
+      this.trust.set(filter, isProven ? SLOW_PASSES_MAX : Math.min(trust, SLOW_PASSES_MAX));
+    }
+  }
+
+  /** The filter failed alone. */
+  distrust(filter: TrimFilter): void {
+    this.trust.delete(filter);
   }
 
   /** The filters failed together. For example, they have too many patterns for one program. */
   pause(nowMs: number): void {
     this.pausedUntilMs = nowMs + SHARING_PAUSE_MS;
     this.members.clear();
+  }
+
+  private trustIn(filter: TrimFilter): number {
+    return this.trust.get(filter) ?? 0;
   }
 
   /** Removes the members that nobody wants any more. Returns true if the filter fits then. */

@@ -134,7 +134,7 @@ export class TrimSharing {
     const company = this.companyOf(leader);
     if ('problem' in reply) {
       if (filters.length > 1) company.pause(this.clock.nowMs());
-      else company.notePass(filters, true);
+      else company.distrust(leader.filter);
       return;
     }
     company.notePass(filters, reply.isSlow);

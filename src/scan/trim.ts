@@ -24,7 +24,13 @@ import type { TrimEnd, TrimJob, TrimReply } from './trim-task.js';
 /** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
 export function trimTurn({ compiler, cursor, deps }: SliceRunner, task: TrimTask): TrimReply {
   const { clock, isAwaited } = deps;
-  const control = new SliceControl({ ...task, clock, deadlineAtMs: Infinity, mayGoOn: () => isAwaited?.() === false });
+  const control = new SliceControl({
+    control: task.control,
+    bounds: task.bounds,
+    clock,
+    deadlineAtMs: Infinity,
+    mayGoOn: () => isAwaited?.() === false,
+  });
   const overdueAtMs = clock.nowMs() + 2 * task.bounds.timeMaxMs;
   const passes: TrimReply['passes'][number][] = [];
   for (const job of task.jobs) {

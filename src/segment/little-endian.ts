@@ -34,10 +34,13 @@ export function writeU64(bytes: Uint8Array, at: number, value: bigint): void {
   writeU32(bytes, at + 4, Number((value >> 32n) & 0xffff_ffffn));
 }
 
+const NO_BYTES = new Uint8Array(0);
+const NO_VIEW = new DataView(NO_BYTES.buffer);
+
 /** Caches a DataView of the current byte array. Reading a u32 then takes one load instead of four and three shifts. */
 export class ViewOfBytes {
-  #bytes: Uint8Array = new Uint8Array(0);
-  #view: DataView = new DataView(this.#bytes.buffer);
+  #bytes: Uint8Array = NO_BYTES;
+  #view: DataView = NO_VIEW;
 
   of(bytes: Uint8Array): DataView {
     if (bytes !== this.#bytes) {
