@@ -162,7 +162,7 @@ export const CONFIG_KEYS = [
   row('kafka', 'tls_ca', 'file', '', 'issuer of the certificates that clients must have'),
   row('kafka', 'connections_max', 'integer', 4096, 'connections of Kafka clients open at once', 1, 65_536),
   row('kafka', 'request_max', 'bytes', '16 MiB', 'largest Kafka request', KIB, 256 * MIB),
-  row('kafka', 'buffer_max', 'bytes', '128 MiB', 'large replies held at once, and large requests', MIB, 64 * GIB),
+  row('kafka', 'buffer_max', 'bytes', '128 MiB', 'large replies held at once, and large requests', MIB, 2 * GIB),
   row('kafka', 'transfer_timeout', 'duration', '30s', 'time to send or read one Kafka message', 10, 600_000),
   row('columns', 'enabled', 'flag', true, 'keep columns of sealed segments, to scan them faster next time'),
   row('columns', 'memory_max', 'bytes', '64 MiB', 'size of the columns in memory, without a folder', 16 * KIB, 2 * GIB),

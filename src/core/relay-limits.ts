@@ -8,9 +8,6 @@ const KIB = 1024;
  */
 export const SMALL_MESSAGE_BYTES = 32 * KIB;
 
-/** The smallest buffer for a message: one page of memory. */
-export const MESSAGE_BUFFER_BYTES_MIN = 4 * KIB;
-
 /**
  * While others wait for memory, a peer that holds some must move TRANSFER_STEP_BYTES in this time, in ms. Any link of 2
  * Mbit/s does. A client that has stopped reading is disconnected long before the others' requests time out.

@@ -32,5 +32,8 @@ export interface FetchCall {
   forward(body: Uint8Array): Promise<Buffer>;
 }
 
-/** Returns the reply's body in parts. If it rejects, the connection is closed. */
+/**
+ * Returns the reply's body in parts. If it rejects, the connection is closed.
+ * It must not settle while a worker still reads the broker's reply, even if the client is gone.
+ */
 export type FetchHandler = (call: FetchCall) => Promise<readonly Uint8Array[]>;

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { BrokenReply } from '../broker/message-reader.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
+import { BROKER_REPLY_BYTES_MAX } from '../core/broker-limits.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
@@ -58,8 +59,8 @@ export class KafkaListener {
     this.context = {
       settings,
       handleFetch,
-      requests: new MessageMemory(settings.bufferBytesMax),
-      replies: new MessageMemory(settings.bufferBytesMax),
+      requests: new MessageMemory(settings.bufferBytesMax, settings.requestBytesMax),
+      replies: new MessageMemory(settings.bufferBytesMax, BROKER_REPLY_BYTES_MAX),
       readers: new Readers(settings, clock),
       dial: dialerOf(settings),
       cluster: {

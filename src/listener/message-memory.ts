@@ -1,19 +1,20 @@
 /**
- * Bounds the memory of messages in flight, and reuses their buffers. They are shared memory, which workers read without
- * a copy, but which is freed only after every thread that saw it has collected its garbage.
+ * Bounds the memory of messages in flight. It is shared memory, which workers read without a copy.
+ *
+ * No buffer is ever dropped, because shared memory doesn't make V8 collect garbage: dropped buffers pile up to many
+ * times the bound. Large messages get spans of one arena, lowest first, so pages that are never needed cost nothing.
  *
  * Invariants:
  * - Large messages get memory in the order in which they asked. One that exceeds the bound gets it when it is alone.
- * - Small messages never wait and aren't counted. Each connection has only one exchange at a time.
- * - Idle buffers are dropped when they and the counted bytes together exceed the bound.
+ * - Small messages never wait and aren't counted. A connection has at most one of them here.
  */
-import { MESSAGE_BUFFER_BYTES_MIN, SMALL_MESSAGE_BYTES } from '../core/relay-limits.js';
+import { SMALL_MESSAGE_BYTES } from '../core/relay-limits.js';
 
 /** The memory of one message. */
 export interface Loan {
   readonly bytes: Buffer;
-  /** Only the first call counts. Pass false if a socket or a worker may still use the bytes. */
-  release(isReusable: boolean): void;
+  /** Only the first call counts. No open socket and no worker may use the bytes any more. */
+  release(): void;
 }
 
 interface Waiter {
@@ -22,14 +23,19 @@ interface Waiter {
 }
 
 export class MessageMemory {
+  /** The largest message that may be borrowed for. */
+  readonly messageBytesMax: number;
   private readonly bytesMax: number;
   private readonly waiters = new Set<Waiter>();
-  /** By capacity. */
-  private readonly idle = new Map<number, SharedArrayBuffer[]>();
-  private idleBytes = 0;
+  private readonly arena: SharedArrayBuffer;
+  /** The lent parts of the arena, in ascending order. */
+  private readonly spans: { readonly from: number; readonly to: number }[] = [];
+  private readonly idle: SharedArrayBuffer[] = [];
   private counted = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, messageBytesMax: number) {
+    this.arena = new SharedArrayBuffer(Math.max(bytesMax, messageBytesMax));
+    this.messageBytesMax = messageBytesMax;
     this.bytesMax = bytesMax;
   }
 
@@ -44,7 +50,7 @@ export class MessageMemory {
   /** Calls `grant` at once if there is room, or else later. Returns a function that gives up waiting. */
   borrow(length: number, grant: (loan: Loan) => void): () => void {
     const waiter = { length, grant };
-    if (length <= SMALL_MESSAGE_BYTES) grant(this.lend(length));
+    if (length <= SMALL_MESSAGE_BYTES) grant(this.lendSmall(length));
     else {
       this.waiters.add(waiter);
       this.serve();
@@ -68,46 +74,40 @@ export class MessageMemory {
 
   private serve(): void {
     for (const waiter of this.waiters) {
-      if (this.counted > 0 && this.counted + capacityFor(waiter.length) > this.bytesMax) return;
+      const loan = this.lendLarge(waiter.length);
+      if (loan === undefined) return;
       this.waiters.delete(waiter);
-      waiter.grant(this.lend(waiter.length));
+      waiter.grant(loan);
     }
   }
 
-  private lend(length: number): Loan {
-    const capacity = capacityFor(length);
-    const counted = length > SMALL_MESSAGE_BYTES ? capacity : 0;
-    const stack = this.idle.get(capacity) ?? [];
-    this.idle.set(capacity, stack);
-    if (stack.length > 0) this.idleBytes -= capacity;
-    const buffer = stack.pop() ?? new SharedArrayBuffer(capacity);
-    this.counted += counted;
-    this.dropIdle();
-    let isReleased = false;
-    const release = (isReusable: boolean): void => {
-      if (isReleased) return;
-      isReleased = true;
-      this.counted -= counted;
-      if (isReusable) {
-        stack.push(buffer);
-        this.idleBytes += capacity;
-      }
+  private lendSmall(length: number): Loan {
+    const buffer = this.idle.pop() ?? new SharedArrayBuffer(SMALL_MESSAGE_BYTES);
+    return loanOf(Buffer.from(buffer, 0, length), () => this.idle.push(buffer));
+  }
+
+  private lendLarge(length: number): Loan | undefined {
+    const { spans } = this;
+    let [index, from] = [0, 0];
+    for (; index < spans.length && spans[index]!.from - from < length; index += 1) from = spans[index]!.to;
+    if (this.counted > 0 && Math.max(from, this.counted) + length > this.bytesMax) return undefined;
+    const span = { from, to: from + length };
+    spans.splice(index, 0, span);
+    this.counted += length;
+    return loanOf(Buffer.from(this.arena, from, length), () => {
+      spans.splice(spans.indexOf(span), 1);
+      this.counted -= length;
       this.serve();
-      this.dropIdle();
-    };
-    return { bytes: Buffer.from(buffer, 0, length), release };
-  }
-
-  private dropIdle(): void {
-    for (const [capacity, stack] of this.idle) {
-      while (this.counted + this.idleBytes > this.bytesMax && stack.pop() !== undefined) this.idleBytes -= capacity;
-    }
+    });
   }
 }
 
-/** Rounds up to 4, 6, 8, 12, 16, 24 … KiB. With few sizes, most buffers can be used again. */
-function capacityFor(length: number): number {
-  if (length <= MESSAGE_BUFFER_BYTES_MIN) return MESSAGE_BUFFER_BYTES_MIN;
-  const power = 2 ** (32 - Math.clz32(length - 1));
-  return length <= power * 0.75 ? power * 0.75 : power;
+function loanOf(bytes: Buffer, giveBack: () => void): Loan {
+  let isReleased = false;
+  const release = (): void => {
+    if (isReleased) return;
+    isReleased = true;
+    giveBack();
+  };
+  return { bytes, release };
 }

@@ -23,7 +23,6 @@ const SCRATCH = Buffer.allocUnsafe(SMALL_MESSAGE_BYTES);
 export interface MessageSocketOptions {
   readonly peer: 'client' | 'broker';
   readonly memory: MessageMemory;
-  readonly bytesMax: number;
   /** A new socket should use `onread`: the system then puts large messages straight into their memory. */
   open(onread: OnReadOpts): Socket;
 }
@@ -143,7 +142,8 @@ export class MessageSocket {
   }
 
   private begin(reading: Reading): void {
-    const { peer, memory, bytesMax } = this.options;
+    const { peer, memory } = this.options;
+    const bytesMax = memory.messageBytesMax;
     const length = this.lengthField.readInt32BE();
     if (length < MESSAGE_BYTES_MIN || length > bytesMax) {
       const fault = TLS_STARTS.has(length >>> 16)
@@ -165,7 +165,7 @@ export class MessageSocket {
     const { reading } = this;
     this.reading = undefined;
     reading?.stopWaiting?.();
-    reading?.loan?.release(false);
+    reading?.loan?.release();
     reading?.resolve(undefined);
   }
 }

@@ -9,7 +9,7 @@
  */
 import type { Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
-import { BROKER_CONNECT_MS_MAX, BROKER_REPLY_BYTES_MAX } from '../core/broker-limits.js';
+import { BROKER_CONNECT_MS_MAX } from '../core/broker-limits.js';
 import { SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from '../core/relay-limits.js';
 import { askOlderVersion, capVersions } from './api-versions.js';
 import { LOGIN_APIS } from './apis.js';
@@ -67,8 +67,7 @@ export class Relay {
     this.context = context;
     this.route = route;
     this.address = socket.remoteAddress ?? '';
-    const bytesMax = context.settings.requestBytesMax;
-    this.client = new MessageSocket({ peer: 'client', memory: context.requests, bytesMax, open: () => socket });
+    this.client = new MessageSocket({ peer: 'client', memory: context.requests, open: () => socket });
     socket.on('close', () => this.endIfAbandoned());
   }
 
@@ -121,17 +120,15 @@ export class Relay {
   }
 
   private async serve(message: Loan): Promise<void> {
-    let isDone = false;
     try {
       const request = (this.request = readRequest(message.bytes));
       const link = (this.link ??= new Link(this.address, request.clientId));
       if (request.clientId !== link.clientId) throw new ConnectionFault('the client changed its client id');
       const parts = await this.answer(request, link, message);
       if (parts !== undefined) await this.send([replyHeader(request), ...parts]);
-      isDone = !this.gone.signal.aborted;
     } finally {
-      message.release(isDone);
-      this.reply?.release(isDone);
+      message.release();
+      this.reply?.release();
       this.request = this.reply = undefined;
       this.isOnlyReplyLeft = false;
     }
@@ -165,7 +162,7 @@ export class Relay {
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (link.isAccepted) this.learn(request, link, groups);
     const broker = await this.pass(request, body);
-    message.release(!broker.socket.destroyed);
+    message.release();
     if (!isAnswered) return undefined;
     const reply = await this.receive(broker, request, link, groups);
     return name === 'ApiVersions' ? capVersions(reply, request.isFlexible) : rewriteAddresses(request, reply, cluster);
@@ -173,7 +170,7 @@ export class Relay {
 
   private async pass({ header }: Request, body: Uint8Array): Promise<MessageSocket> {
     // Waiting for memory while holding some could block all connections for good.
-    this.reply?.release(true);
+    this.reply?.release();
     const broker = this.broker ?? (await this.connect());
     await broker.write([header, body]);
     return broker;
@@ -209,7 +206,7 @@ export class Relay {
     // A few bytes that wait for the client mustn't keep a large buffer.
     const isCopied = length <= SMALL_MESSAGE_BYTES;
     const sent = this.context.replies.counting(newBytes, this.client.write(isCopied ? [Buffer.concat(parts)] : parts));
-    if (isCopied || newBytes === length) this.reply?.release(!this.gone.signal.aborted);
+    if (isCopied || newBytes === length) this.reply?.release();
     return sent;
   }
 
@@ -227,7 +224,6 @@ export class Relay {
       const broker = new MessageSocket({
         peer: 'broker',
         memory: replies,
-        bytesMax: BROKER_REPLY_BYTES_MAX,
         open: (onread) => dial(address, onread, settle).once('close', settle),
       });
       this.broker = broker;

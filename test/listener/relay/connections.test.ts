@@ -133,7 +133,7 @@ describe('a client that stops reading', () => {
     const client = new RawClient(stage.port);
     client.socket.pause();
     const replies = Promise.all([client.ask('Fetch', 4), client.ask('Fetch', 4)]);
-    await until(() => expect(stage.listener.heldBytes).toBe(16 * MIB));
+    await until(() => expect(stage.listener.heldBytes).toBe(LARGE.length + 4));
     return { ...stage, client, replies };
   }
 
@@ -208,13 +208,15 @@ describe('a broker', () => {
 });
 
 describe('200 clients', () => {
-  it('each get their own bytes, from a few buffers within buffer_max', async () => {
-    const piece = (at: number): Buffer => LARGE.subarray(at, at + 200_000 + at);
+  it('each get their own bytes, of any size, from the same buffer_max of memory', async () => {
+    const piece = (at: number): Buffer => LARGE.subarray(at, at + 40_000 + ((at * 77_773) % 400_000));
     broker.answers.Fetch = ({ body }) => piece(body.readInt32BE());
     const buffers = new Set<ArrayBufferLike>();
+    let usedBytes = 0;
     const { port } = await listenTo(broker, { buffer_max: '2 MiB' }, async (call) => {
       const body = await call.forward(call.body);
       buffers.add(body.buffer);
+      usedBytes = Math.max(usedBytes, body.byteOffset + body.length);
       await setImmediate();
       return [body];
     });
@@ -222,7 +224,8 @@ describe('200 clients', () => {
       (await new RawClient(port).ask('Fetch', 4, int32(at)))?.equals(piece(at)),
     );
     expect(await Promise.all(areRight)).toEqual(Array(200).fill(true));
-    expect([...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0)).toBeLessThanOrEqual(2 * MIB);
+    expect(buffers.size).toBe(1);
+    expect(usedBytes).toBeLessThanOrEqual(2 * MIB);
   });
 });
 
