@@ -31,6 +31,8 @@ import {
 export interface ConnectionOptions {
   readonly tls: SecureContextOptions | undefined;
   readonly login: BrokerSettings['login'];
+  /** The default is `winnow`. */
+  readonly clientId?: string;
 }
 
 const CLIENT_ID = 'winnow';
@@ -51,6 +53,7 @@ export class BrokerConnection {
   /** When to replace the connection because its login expires, on the process clock. */
   private endsAtMs = Infinity;
   private readonly socket: Socket;
+  private readonly clientId: string;
   private readonly waiting: Waiting[] = [];
   private versions: ReadonlyMap<number, readonly [number, number]> = new Map();
   private lastId = 0;
@@ -61,7 +64,8 @@ export class BrokerConnection {
   private arrived = 0;
   private reply: Buffer | undefined;
 
-  private constructor(socket: Socket) {
+  private constructor(socket: Socket, clientId: string) {
+    this.clientId = clientId;
     this.socket = socket;
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => this.receive(chunk));
@@ -75,7 +79,7 @@ export class BrokerConnection {
     // TLS server names must be host names, not IP addresses.
     const servername = isIP(host) === 0 ? { servername: host } : {};
     const socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ ...tls, host, port, ...servername });
-    const connection = new BrokerConnection(socket);
+    const connection = new BrokerConnection(socket, options.clientId ?? CLIENT_ID);
     const late = new BrokerFault(`doesn't answer within ${BROKER_CONNECT_MS_MAX} ms`);
     const timer = setTimeout(() => connection.end(late), BROKER_CONNECT_MS_MAX);
     try {
@@ -104,7 +108,7 @@ export class BrokerConnection {
   async ask<Reply>(api: Api, write: WriteBody, read: ReadBody<Reply>): Promise<Reply> {
     const version = this.versionOf(api);
     const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);
-    const header = new MessageWriter().int16(api.key).int16(version).int32(id).text(CLIENT_ID);
+    const header = new MessageWriter().int16(api.key).int16(version).int32(id).text(this.clientId);
     if (api.isFlexible) header.noTags();
     const request = header.raw(write(version).finish()).finish();
     const reply = new MessageReader(await this.exchange(id, request));

@@ -15,6 +15,7 @@ import { register as registerFilter } from './filter.js';
 import { register as registerGrep } from './grep.js';
 import { register as registerGroup } from './group.js';
 import { register as registerInspect } from './inspect.js';
+import { register as registerKafka } from './kafka.js';
 import { register as registerPreview } from './preview.js';
 import { register as registerScan } from './scan.js';
 import { register as registerSchema } from './schema.js';
@@ -43,6 +44,7 @@ export async function runProgram(): Promise<void> {
     registerSchema,
     registerFilter,
     registerGroup,
+    registerKafka,
     registerCatalog,
     registerIndex,
     registerCompletion,

@@ -7,7 +7,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaClient } from '../support/kafka-broker-client.js';
 import { freePorts, startKafkaBroker } from '../support/kafka-broker.js';
 import { blocksOf, GUIDES, isNpmBlock, read, ROOT } from './pages.js';
@@ -38,10 +38,16 @@ function stepsOf(page: string): Step[] {
   });
 }
 
+/** The pages share one broker, because it takes seconds to start. None of them writes to its topic. */
+let sharedKafka: Promise<Replacement[]> | undefined;
+let stopKafka: (() => Promise<void>) | undefined;
+
+afterAll(() => stopKafka?.());
+
 /** Starts a broker whose topic `changes` holds the records of `fleet.ndjson`. */
 async function startKafka(): Promise<Replacement[]> {
   const broker = await startKafkaBroker({ settings: ['replica.high.watermark.checkpoint.interval.ms=100'] });
-  onTestFinished(() => broker.stop());
+  stopKafka = () => broker.stop();
   const client = KafkaClient.start(broker.address);
   onTestFinished(() => client.stop());
   const fleet = FILES.find(({ file }) => file === 'fleet.ndjson')!;
@@ -61,11 +67,14 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
   const steps = stepsOf(page);
   const folder = mkdtempSync(join(tmpdir(), 'winnow-docs-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const kafka = steps.some(({ commands }) => commands.includes(KAFKA_ADDRESS)) ? await startKafka() : [];
-  const [port] = await freePorts(1);
+  const used = blocksOf(page).filter(({ language, file }) => language === 'sh' || file !== undefined);
+  const kafka = used.some(({ text }) => text.includes(KAFKA_ADDRESS)) ? await (sharedKafka ??= startKafka()) : [];
+  const [port, listenerPort, nodePort] = await freePorts(3);
   const replacements: readonly Replacement[] = [
     ['npx winnow', 'winnow'],
     ['127.0.0.1:7373', `127.0.0.1:${port}`],
+    ['127.0.0.1:9192', `127.0.0.1:${listenerPort}`],
+    ['127.0.0.1:9194', `127.0.0.1:${nodePort}`],
     ['/var/lib/winnow', folder],
     ['/var/lib/iggy', join(ROOT, 'test/fixtures/iggy/iggy-0.9.0-edge.5')],
     ...kafka,
@@ -80,6 +89,8 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
       PATH: `${folder}:${process.env['PATH']}`,
       WINNOW_ADDRESS: `http://127.0.0.1:${port}`,
       WINNOW_HTTP_PORT: String(port),
+      WINNOW_KAFKA_PORTS: `1=${nodePort}`,
+      NODE_PATH: join(ROOT, 'node_modules'),
       WINNOW_POOL_WORKERS: '1',
     });
     onTestFinished(() => opened.close());
@@ -98,6 +109,6 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
     const output = await terminal.run(localize(commands));
     if (shown === undefined) continue;
     if (shown.startsWith('{')) expect(JSON.parse(output), commands + output).toMatchObject(JSON.parse(shown) as object);
-    else expect(output, commands).toBe(shown);
+    else expect(output, commands).toBe(localize(shown));
   }
 });
