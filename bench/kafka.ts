@@ -6,26 +6,19 @@
  * compared, and both are timed by the processor time of their whole process: the broker's own is in neither. A consumer that
  * stops at the field it looks for stands beside; it does not notice a payload that is broken behind it.
  */
-import { execFileSync } from 'node:child_process';
-import { once as event } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { kafkaJars, spawnJava, startKafkaBroker } from '../test/support/kafka-broker.js';
+import { startKafkaBroker } from '../test/support/kafka-broker.js';
 import { selectivityFilter } from './datasets/orbit-filters.js';
 import { orbitDataset } from './datasets/orbit.js';
 import { writeSegmentFile } from './datasets/write.js';
 import { type Case, type CaseResult, measure, type Side } from './harness.js';
+import { JavaConsumer, missingForKafka } from './java-consumer.js';
 import type { Part, RunOptions } from './parts.js';
 import { ownNanoseconds } from './process-usage.js';
 import { ENGINES } from './programs.js';
 import { sliceSide } from './slices.js';
-
-const CONSUMER = new URL(
-  import.meta.url.endsWith('.ts') ? 'FilteringConsumer.java' : '../../bench/FilteringConsumer.java',
-  import.meta.url,
-).pathname;
 
 /** Codecs by Kafka's names, with the least that Winnow is to be ahead by. */
 const CODECS = { none: 3, gzip: undefined, snappy: undefined, lz4: 2, zstd: undefined } as const;
@@ -52,25 +45,10 @@ export function kafkaPart(scale: number): Part {
   };
 }
 
-/** What this machine lacks, and how to get it; empty where everything is there. */
-function missingForKafka(): string {
-  try {
-    execFileSync('java', ['-version'], { stdio: 'ignore' });
-  } catch {
-    return 'Java is not installed: a JDK of at least version 17 is needed';
-  }
-  try {
-    kafkaJars('4.4.0');
-    return '';
-  } catch (thrown) {
-    return (thrown as Error).message;
-  }
-}
-
 async function measured(records: number, { rounds, warmups, only }: RunOptions): Promise<CaseResult[]> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-kafka-'));
   const broker = await startKafkaBroker({ settings: ['auto.create.topics.enable=true'] });
-  const consumer = new Consumer(broker.address);
+  const consumer = new JavaConsumer(broker.address);
   try {
     const lines = join(folder, 'records.ndjson');
     writeSegmentFile(orbitDataset(), 'ndjson', records, lines);
@@ -78,7 +56,7 @@ async function measured(records: number, { rounds, warmups, only }: RunOptions):
     for (const codec of Object.keys(CODECS) as Codec[]) {
       const isPlain = codec === 'none' && CHECKSUM_CASE.includes(only);
       if (!nameOf(codec).includes(only) && !isPlain) continue;
-      await consumer.ask(`fill ${codec} ${codec} ${lines}`);
+      await consumer.ask(`fill ${codec} ${codec} ${lines} 500`);
       const log = join(broker.dataFolder, `${codec}-0`, '00000000000000000000.log');
       const bytes = records * 600;
       const size = () => ({ records, bytes });
@@ -95,7 +73,7 @@ async function measured(records: number, { rounds, warmups, only }: RunOptions):
   }
 }
 
-function comparison(codec: Codec, log: string, size: Case['size'], consumer: Consumer): Case {
+function comparison(codec: Codec, log: string, size: Case['size'], consumer: JavaConsumer): Case {
   const bar = CODECS[codec];
   return {
     name: nameOf(codec),
@@ -125,45 +103,4 @@ function checksumCase(log: string, size: Case['size']): Case {
 
 function scanOf(log: string, name: string, hasChecksums: boolean): Side {
   return sliceSide(ENGINES[0]!, name, log, [FILTER], { format: 'kafka', verify_checksums: hasChecksums });
-}
-
-/** The official consumer in a process of its own, which says how much processor time each command took. */
-class Consumer {
-  private readonly process;
-  private readonly replies: AsyncIterator<string>;
-  private nanoseconds = 0;
-
-  constructor(address: string) {
-    // Java takes the last of options that say different things: broker and clients of tests are compiled in a hurry.
-    const java = ['-Xmx1g', '-XX:TieredStopAtLevel=4', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
-    this.process = spawnJava(kafkaJars('4.4.0'), [...java, CONSUMER, address]);
-    this.process.stderr!.pipe(process.stderr, { end: false });
-    this.replies = createInterface({ input: this.process.stdout! })[Symbol.asyncIterator]();
-  }
-
-  async ask(command: string): Promise<string> {
-    this.process.stdin!.write(`${command}\n`);
-    const { done, value } = await this.replies.next();
-    if (done === true) throw new Error(`Kafka's consumer ended at: ${command}`);
-    return value;
-  }
-
-  side(name: string, command: string): Side {
-    return {
-      name,
-      now: () => this.nanoseconds,
-      run: async () => {
-        const [checksum, nanoseconds] = (await this.ask(command)).split(' ').map(Number);
-        this.nanoseconds += nanoseconds!;
-        return checksum!;
-      },
-    };
-  }
-
-  async stop(): Promise<void> {
-    if (this.process.exitCode !== null) return;
-    const exit = event(this.process, 'exit');
-    this.process.stdin!.end();
-    await exit;
-  }
 }

@@ -1,9 +1,11 @@
 /**
  * The main job on real data, end to end: write two logs, start the service on a free loopback port, read them as
  * eight consumer groups over HTTP, and check every group's offsets against the independent evaluator. A ninth group reads a
- * log that a Kafka broker wrote, and is checked against what the official consumer returned.
+ * log that a Kafka broker wrote, and is checked against what the official consumer returned. Where Java is installed, an
+ * ordinary consumer then reads from a real broker, without and with the Kafka listener.
  *
- * Exits 0 when all agree, 1 when one differs or anything fails. Options: `--orbit N` and `--webhooks N` records.
+ * Exits 0 when all agree, 1 when one differs or anything fails. Options: `--orbit N`, `--webhooks N` and
+ * `--broker N` records. `--broker 0` starts no broker.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,6 +20,7 @@ import { writeSegmentFile } from '../datasets/write.js';
 import { oracleOffsets } from '../oracle-offsets.js';
 import { startService } from '../service-process.js';
 import { layOutKafkaLog } from './kafka-log.js';
+import { showListener } from './listener.js';
 import { readGroup } from './read-group.js';
 import { renderReport, type CheckedGroup } from './report.js';
 
@@ -31,6 +34,7 @@ const { values: options } = parseArgs({
   options: {
     orbit: { type: 'string', default: '50000' },
     webhooks: { type: 'string', default: '3290' },
+    broker: { type: 'string', default: '20000' },
   },
 });
 
@@ -41,7 +45,7 @@ const logs: readonly Log[] = [
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-demo-'));
 try {
-  process.exitCode = (await demo(folder)) ? 0 : 1;
+  process.exitCode = (await demo(folder)) && (await showListener(Number(options.broker))) ? 0 : 1;
 } finally {
   rmSync(folder, { recursive: true });
 }

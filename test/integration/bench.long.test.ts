@@ -70,3 +70,19 @@ it('a case is profiled', async () => {
   expect(tablesIn(out)[0]!.length).toBeGreaterThan(3);
   expect(out).toMatch(/^\| document records \(walker\), walker \| own time \|$/m);
 });
+
+it('the consumer keeps the same records alone and behind the listener', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['--records', '2000', '--rounds', '1'];
+  const { out } = await runBuilt([join(DIST, 'bench/listener/main.js'), ...small], BENCHMARKS_MS_MAX);
+  const [costs, latencies] = tablesIn(out);
+  expect(costs).toHaveLength(6);
+  for (const row of costs!) expect(row).toMatch(/ \| [0-9a-f]{8} \|$/);
+  expect(latencies).toHaveLength(4);
+});
+
+it('the demo shows a Kafka consumer without and with the listener', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['--orbit', '100', '--webhooks', '10', '--broker', '2000'];
+  const { out } = await runBuilt([join(DIST, 'bench/demo/main.js'), ...small], BENCHMARKS_MS_MAX);
+  expect(out).toMatch(/\(Kafka\) +2,000 +[\d,]+ +2,000$/m);
+  expect(out).toContain('Through Winnow the consumer received exactly the matching records');
+});

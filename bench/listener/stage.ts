@@ -1,0 +1,88 @@
+/** A real broker, the built service with its Kafka listener, and Kafka's Java consumer, each in its own process. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Winnow } from '../../src/client/winnow.js';
+import { freePorts, startKafkaBroker } from '../../test/support/kafka-broker.js';
+import { orbitDataset } from '../datasets/orbit.js';
+import { writeSegmentFile } from '../datasets/write.js';
+import { JavaConsumer } from '../java-consumer.js';
+import { startService } from '../service-process.js';
+
+/** About 15 kB, which fills a producer's default `batch.size`. */
+export const BATCH_RECORDS = 25;
+
+export interface Stage {
+  /** `HOST:PORT` of each. */
+  readonly broker: string;
+  readonly listener: string;
+  readonly servicePid: number;
+  /** Writes the change records to a new topic of one partition. */
+  fill(topic: string, codec: string): Promise<void>;
+  /** Gives a group the filter that selects this share of the records, and returns its text. */
+  filter(topic: string, group: string, percent: number): Promise<string>;
+  /** Reads a topic from start to end. With `percent`, the consumer itself selects that share. */
+  consume(address: string, topic: string, group: string, percent?: number): Promise<Consumed>;
+}
+
+export interface Consumed {
+  /** Of the offsets that the consumer kept. */
+  readonly checksum: number;
+  readonly cpuNs: number;
+  /** What arrived, kept or not. */
+  readonly records: number;
+  readonly bytes: number;
+  readonly committedOffset: number;
+}
+
+/** `source.slot` is spread evenly from 0 to 9,999. */
+const slotBelow = (percent: number): number => Math.round(percent * 100);
+
+export async function onStage<Result>(records: number, work: (stage: Stage) => Promise<Result>): Promise<Result> {
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
+  const started: { stop(): Promise<void> }[] = [];
+  try {
+    const broker = await startKafkaBroker({ settings: ['auto.create.topics.enable=true'] });
+    const consumer = new JavaConsumer(broker.address);
+    started.push(consumer, broker);
+    const lines = join(folder, 'records.ndjson');
+    writeSegmentFile(orbitDataset(), 'ndjson', records, lines);
+    const [port, nodePort] = await freePorts(2);
+    const listener = `127.0.0.1:${port}`;
+    const service = await startService({
+      WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
+      WINNOW_KAFKA_LISTEN: listener,
+      WINNOW_KAFKA_BROKER: broker.address,
+      WINNOW_KAFKA_PORTS: `1=${nodePort}`,
+    });
+    started.push(service);
+    const stream = new Winnow({ address: service.address }).stream('kafka');
+    return await work({
+      broker: broker.address,
+      listener,
+      servicePid: service.pid,
+      async fill(topic, codec) {
+        await consumer.ask(`fill ${topic} ${codec} ${lines} ${BATCH_RECORDS}`);
+      },
+      async filter(topic, group, percent) {
+        const filter = `source.slot < ${slotBelow(percent)}`;
+        await stream
+          .topic(topic)
+          .consumerGroup(group)
+          .create({ filter: { dialect: 'cel', filter } });
+        return filter;
+      },
+      async consume(address, topic, group, percent) {
+        const slot = percent === undefined ? 'all' : slotBelow(percent);
+        return consumedOf(await consumer.ask(`consume ${address} ${topic} ${group} ${slot}`));
+      },
+    });
+  } finally {
+    await Promise.all(started.map((one) => one.stop())).finally(() => rmSync(folder, { recursive: true }));
+  }
+}
+
+function consumedOf(line: string): Consumed {
+  const [checksum = NaN, cpuNs = NaN, records = NaN, bytes = NaN, committedOffset = NaN] = line.split(' ').map(Number);
+  return { checksum, cpuNs, records, bytes, committedOffset };
+}
