@@ -1,11 +1,14 @@
-/** Kafka's own library reads what a MessagePack reply holds, and finds what its consumer returned from the broker. */
+/** Kafka's own library reads the batches that we write, for MessagePack replies and for the listener. */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, expect, it } from 'vitest';
+import { packRecords } from '../../src/segment/kafka/pack.js';
 import { kafkaJars, spawnJava } from '../support/kafka-broker.js';
 import { expectedOf, KAFKA_PARTITIONS, recordedBytes } from '../support/kafka-fixtures.js';
 import { batchesOf, pagesOf } from '../support/kafka-pages.js';
+import { kafkaBatch } from '../support/kafka-writer.js';
 import { newRunner } from '../support/scan-harness.js';
+import { TrimStage } from '../support/trim-stage.js';
 
 const runner = newRunner();
 const reader = spawnJava(kafkaJars('4.4.0'), [new URL('ReadBatches.java', import.meta.url).pathname]);
@@ -48,4 +51,20 @@ it.each(KAFKA_PARTITIONS.map((partition) => [partition.name, partition] as const
     value: recorded(value),
   }));
   expect(shown).toEqual(expectedOf(partition, true));
+});
+
+it.each([1, 2, 3, 4])('reads a trimmed batch with codec %i, and the marker after it', async (codec) => {
+  const stage = new TrimStage();
+  const entry = stage.group('record.offset == 1');
+  for (const repeats of [100, 60_000]) {
+    const value = 'orbit'.repeat(repeats);
+    const pack = (bytes: Uint8Array) => packRecords(codec, bytes)!;
+    const records = kafkaBatch({ records: [{ value: '' }, { value }, { value: '' }], codec: [codec, pack] });
+    const trimmed = await stage.trim({ entry, records, keepsCodec: true });
+    expect(trimmed.records[22]).toBe(codec);
+    expect(await readByKafka(trimmed.records)).toMatchObject([
+      { offset: 1, value: btoa(value) },
+      { offset: 2, key: btoa('\0\0\0\u0001') },
+    ]);
+  }
 });
