@@ -5,6 +5,7 @@
 import type { Problem } from '../../core/error-codes.js';
 import { HOLD_MS, HOLDS_KEPT, SHARE_PROBE_BYTES_KEPT } from '../../core/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { sharedCopyOf } from '../../run/slice-driver.js';
 import type { TrimOrder } from '../../run/trim-order.js';
 import type { FilteringOptions } from './options.js';
 import type { Filtered } from './selections.js';
@@ -25,7 +26,8 @@ export class Probes {
   }
 
   keep(order: TrimOrder, problem: Problem): void {
-    const records = new Uint8Array(order.records);
+    // Otherwise every try would make a shared copy, and V8 is slow to collect those.
+    const records = new Uint8Array(sharedCopyOf(order.records));
     const probe = { order: { ...order, records }, problem, dueAtMs: this.#options.clock.nowMs() + HOLD_MS };
     this.#probes.set(keyOf(order), probe, records.length);
   }
