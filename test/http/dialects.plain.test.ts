@@ -42,6 +42,7 @@ describe('the capabilities', () => {
       { name: 'laser', versions: [1], beside: [], limits: { canonical_bytes_max: 8192 } },
       { name: 'net', versions: [1], codecs: ['json'], limits: { canonical_bytes_max: 8192 } },
       { name: 'iii', versions: [1], codecs: ['json', 'cbor', 'avro', 'protobuf'] },
+      { name: 'cel', versions: [1] },
     ]);
     expect(details[1]).toMatchObject({ beside: expect.arrayContaining(['fault_policy', 'net_compat']) });
     // A number that JSON readers may round is text.
@@ -52,7 +53,10 @@ describe('the capabilities', () => {
 describe('a filter of any language', () => {
   it('scans in one request with others, in JSON and in MessagePack', async () => {
     const laser = { filter: { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' } };
-    const filters = [laser, NET, III].map((entry, index) => ({ id: `f${index}`, ...entry }));
+    const filters = [laser, NET, III, { dialect: 'cel', filter_text: 'a > 1' }].map((entry, index) => ({
+      id: `f${index}`,
+      ...entry,
+    }));
     const body = scanBody({ filters, reply: 'offsets' });
     const accept = 'application/x-ndjson';
     const fromJson = await ask(service, { body, headers: { accept } });
@@ -66,6 +70,7 @@ describe('a filter of any language', () => {
         f0: [0, 2],
         f1: [0],
         f2: [2],
+        f3: [2],
       });
     }
     for (const dialect of DIALECTS.keys()) {

@@ -179,8 +179,10 @@ it('groups and filters that are sent go in one stream', async () => {
   });
   const frames = framesOfText(text);
   expect(frames[0]).toMatchObject({ filters: [{ policy: { mode: 'filtered' } }, { policy: { dialect: 'laser' } }] });
-  expect(frames.filter(({ frame }) => frame === 'page')).toMatchObject([
-    { id: 'group', offsets: [0, 2] },
-    { id: 'sent', offsets: [1, 3] },
+  // A slice that ends early sends the first match on a page of its own.
+  const offsetsOf = (id: string) => frames.flatMap((frame) => (frame['id'] === id ? frame['offsets'] : []));
+  expect([offsetsOf('group'), offsetsOf('sent')]).toEqual([
+    [0, 2],
+    [1, 3],
   ]);
 });

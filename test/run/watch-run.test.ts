@@ -41,7 +41,7 @@ function run(
     },
   };
   const planned = {
-    spec: { filters: [{ dialect: 'laser' }], schemas: [] },
+    spec: { filters: [{ dialect: 'laser', text: '{}' }], schemas: [] },
     scanKey: 'key',
     inline: [],
     bounds: { recordsMax: 1, bytesMax: 1, timeMaxMs: 1 },

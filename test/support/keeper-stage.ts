@@ -17,7 +17,7 @@ export function specOf(path: string, store = 'data'): ScanSpec {
     stream: 's',
     topic: 't',
     segments: [{ place: { store, path } }],
-    filters: [{}],
+    filters: [{ text: '{}' }],
     schemas: [],
   } as unknown as ScanSpec;
 }

@@ -2,6 +2,7 @@
  * Makes seeded random filter entries for requests, valid and invalid, in every language. The filter is a value or text,
  * and may come with options.
  */
+import { randomExpression } from './random-expressions.js';
 import { randomFilter } from './random-filter.js';
 import { randomIiiFilter } from './random-iii-filter.js';
 import { randomNetFilter, untidiedNet } from './random-net.js';
@@ -33,7 +34,7 @@ const DEBRIS = ['', '"', '{', '}', '[', ',', '0', '-', '.', '$', '\\', '\\ud800'
 
 /** A filter that compiles, with members beside it that its language takes. */
 export function wholeEntry(random: Seeded): Members {
-  switch (random.below(3)) {
+  switch (random.below(4)) {
     case 0:
       return { filter_text: randomFilter(random) };
     case 1: {
@@ -42,6 +43,8 @@ export function wholeEntry(random: Seeded): Members {
       const text = isLoose ? untidiedNet(filter, random, true) : filter;
       return { dialect: 'net', ...given(text, random), ...(isLoose ? { net_compat: true } : {}) };
     }
+    case 2:
+      return { dialect: 'cel', filter_text: randomExpression(random, ['a', 'b']) };
     default: {
       const beside = random.pick([{}, { document: 'input' }, { codec: 'cbor', fault_policy: 'drop' }]);
       return { dialect: 'iii', ...given(randomIiiFilter(random), random), ...beside };
