@@ -17,8 +17,8 @@ const CODECS = ['none', 'lz4'] as const;
 const PERCENTS = [0.1, 5, 50] as const;
 const CPU_GOAL_PERCENT = 5;
 const ADDED_MS_GOAL = 1;
-/** Compiling counts in a process's CPU time, so each topic is first read this often with each filter. */
-const WARMUPS = 2;
+/** Compiling counts in a process's CPU time, so these rounds aren't measured. The first topic warms up most code. */
+const WARMUPS = { none: 2, lz4: 1 } as const;
 const BATCHES_TIMED = 1500;
 
 interface Round {
@@ -28,7 +28,7 @@ interface Round {
 }
 
 const { values: options } = parseArgs({
-  options: { records: { type: 'string', default: '100000' }, rounds: { type: 'string', default: '5' } },
+  options: { records: { type: 'string', default: '100000' }, rounds: { type: 'string', default: '3' } },
 });
 const [records, rounds] = [Number(options.records), Number(options.rounds)];
 if (!(records >= 1000 && rounds >= 1)) throw new Error('Give at least 1000 records and 1 round.');
@@ -59,11 +59,11 @@ function groupFor(percent: number | undefined): string {
   return `matches-${percent ?? 'all'}`;
 }
 
-async function compareCost(stage: Stage, codec: string): Promise<void> {
+async function compareCost(stage: Stage, codec: (typeof CODECS)[number]): Promise<void> {
   await stage.fill(codec, codec);
   for (const percent of PERCENTS) await stage.filter(codec, groupFor(percent), percent);
   const measured = new Map(PERCENTS.map((percent) => [percent, [] as Round[]]));
-  for (let round = -WARMUPS; round < rounds; round += 1) {
+  for (let round = -WARMUPS[codec]; round < rounds; round += 1) {
     for (const [percent, list] of measured) {
       const result = await readBothWays(stage, codec, percent);
       if (round >= 0) list.push(result);

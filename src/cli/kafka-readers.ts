@@ -73,7 +73,11 @@ async function groupDelivery(
   for (const { partition_id: partition, stuck, last_fault: fault } of partitions) {
     if (!stuck || fault === undefined) continue;
     const skip = `winnow group skip ${stream} ${topic} ${group} --partition ${partition} --offset ${fault.offset}`;
-    findings.problems.push(`Group ${group} is stuck at a record (${fault.reason}). To go past it: ${skip}`);
+    findings.problems.push(
+      fault.reason === 'source_corrupt'
+        ? `Group ${group} is stuck at a damaged batch (${topic}, partition ${partition}, offset ${fault.offset}). Move its offset in Kafka.`
+        : `Group ${group} is stuck at a record (${fault.reason}). To go past it: ${skip}`,
+    );
   }
   return revisionDelivery(`Group ${group}`, binding.filter_id, binding.revision, filters, findings);
 }
@@ -86,11 +90,11 @@ async function clientDelivery(
 ): Promise<Delivery> {
   if (filter === null) return { receives: 'everything' };
   for await (const { id, name, revision, state } of everyFilter(filters, { name_contains: filter })) {
-    if (name === filter && state !== 'dropped')
+    if (name === filter && state === 'active')
       return revisionDelivery(`Client ${clientId}`, id, revision, filters, findings);
   }
   findings.problems.push(
-    `Client ${clientId} waits, because no saved filter is called ${filter}. Save it with "winnow filter register", or correct kafka.clients.`,
+    `Client ${clientId} waits, because no active filter is called ${filter}. Save it with "winnow filter register", or correct kafka.clients.`,
   );
   return { receives: 'nothing' };
 }

@@ -79,7 +79,10 @@ async function consume(address: string, groupId: string): Promise<string[]> {
   onTestFinished(() => consumer.disconnect());
   const offsets: string[] = [];
   await consumer.subscribe({ topic: 'changes', fromBeginning: true });
+  // `run` also returns if the first try to join has failed, as it can on a new broker.
+  const joined = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve));
   await consumer.run({ eachMessage: async ({ message }) => void offsets.push(message.offset) });
+  await joined;
   return offsets;
 }
 
@@ -147,10 +150,14 @@ it("calls no group unfiltered while the catalog can't be read", async () => {
   });
 });
 
-it('finds a client whose saved filter is missing', async () => {
-  expect(await check({ clients: ['board=safe'] })).toMatchObject({
+it('finds a client whose saved filter is missing or archived', async () => {
+  await client.filters.archive((await client.filters.register({ name: 'old', ...SAFE })).id);
+  expect(await check({ clients: ['board=safe', 'report=old'] })).toMatchObject({
     code: 1,
-    problems: [expect.stringContaining('no saved filter is called safe.')],
+    problems: [
+      expect.stringContaining('no active filter is called safe.'),
+      expect.stringContaining('no active filter is called old.'),
+    ],
   });
 });
 

@@ -90,6 +90,7 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
       WINNOW_ADDRESS: `http://127.0.0.1:${port}`,
       WINNOW_HTTP_PORT: String(port),
       WINNOW_KAFKA_PORTS: `1=${nodePort}`,
+      WINNOW_KAFKA_SETTLE_TIME: '0s',
       NODE_PATH: join(ROOT, 'node_modules'),
       WINNOW_POOL_WORKERS: '1',
     });
