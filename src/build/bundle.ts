@@ -66,7 +66,7 @@ export async function writeBundle(): Promise<string[]> {
         chunkFileNames: `${name}-[name]${EXTENSIONS[format]}`,
         // Only variables get shorter names. Node reads a file faster if it is all ASCII.
         minify: {
-          compress: false,
+          compress: { keepNames: { function: true, class: true } },
           mangle: { toplevel: true, keepNames: true },
           codegen: { removeWhitespace: true, asciiOnly: true },
         },
