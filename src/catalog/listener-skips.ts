@@ -36,8 +36,11 @@ export async function saveSkip(
   const refused = `Record ${offset} of partition ${partition_id} was not skipped`;
   const advice = 'Kafka has the offsets of this group, so move them with its tools.';
   if (stuck?.offset !== offset) {
-    const state = stuck === undefined ? 'is not stuck there' : `is stuck at ${stuck.offset}`;
-    refuse('conflict', `${refused}, because the group ${state}. ${advice}`, { field: '/offset' });
+    const state =
+      stuck === undefined
+        ? `is not stuck there. ${advice}`
+        : `is stuck at ${stuck.offset}. Only that record can be skipped.`;
+    refuse('conflict', `${refused}, because the group ${state}`, { field: '/offset' });
   }
   if (stuck.reason === 'source_corrupt')
     refuse('source_corrupt', `${refused}, because its batch can't be read. ${advice}`);

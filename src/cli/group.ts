@@ -68,6 +68,9 @@ interface ResetArguments extends ServiceArguments {
 /** A time must include its zone, so that it means the same on every machine. */
 const TIME_PATTERN = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,3})?)?(Z|[+-]\d{2}:\d{2})$/i;
 
+const OFFSETS_HELP =
+  '\nA group that reads through the Kafka listener has its offsets in Kafka.\nUse kafka-consumer-groups to see or move those.';
+
 /** The first three arguments of every group command. */
 type Names = readonly [stream: string, topic: string, group: string];
 
@@ -77,7 +80,10 @@ export function register(program: Command): void {
     .command('group')
     .description('manage the consumer groups of a running service, their filters and offsets');
   const command = (name: string, description: string): Command =>
-    serviceCommand(group, name, description).argument('<stream>').argument('<topic>').argument('<group>');
+    serviceCommand(group, name, description)
+      .argument('<stream>', 'the stream; for the Kafka listener "kafka", unless kafka.stream is set')
+      .argument('<topic>', 'the topic')
+      .argument('<group>', "the group; for the Kafka listener, the consumer's group.id");
 
   listCommand(group);
   command('show', 'show a group and its filter').action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
@@ -143,11 +149,13 @@ export function register(program: Command): void {
         return printPreview(await groupOf(winnow, [s, t, g]).filter().preview(range), options, output);
       }),
     );
-  command('offsets', 'show the last acknowledged offset of each partition').action(
-    (...[s, t, g, options]: [...Names, ServiceArguments]) =>
+  command('offsets', 'show the last acknowledged offset of each partition')
+    .addHelpText('after', OFFSETS_HELP)
+    .action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
       withService('group offsets', options, (access) => offsets(access, [s, t, g], options)),
-  );
+    );
   command('reset', "move a group's offset in a partition, forwards or backwards")
+    .addHelpText('after', OFFSETS_HELP)
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption(
       '--to <place>',
@@ -162,6 +170,7 @@ export function register(program: Command): void {
     );
   skipCommand(command('skip', 'move a group past the one record that stops it'));
   command('ack', 'acknowledge a partition up to an offset; the stored offset never goes back')
+    .addHelpText('after', OFFSETS_HELP)
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the last offset that is done')
     .option('--generation <text>', "source generation of the page; default: the group's current one")

@@ -53,7 +53,9 @@ export function reportLines({ bootstrap_servers, brokers, readers, problems, war
     ...table(['reader', 'topic', 'receives'], deliveries),
     ...warnings.map((text) => `warning: ${shown(text)}`),
     ...problems.map((text) => `problem: ${shown(text)}`),
-    ...(problems.length === 0 ? ['No problem found.'] : []),
+    ...(problems.length === 0
+      ? [warnings.length === 0 ? 'No problem found.' : 'The listener answers, but see the warnings above.']
+      : []),
   ];
 }
 

@@ -18,14 +18,15 @@ import { type GroupAddress, groupPath, type StoredOffsets } from './group-addres
 import { GroupFilter } from './group-filter.js';
 import { ReaderBuilder } from './reader-builder.js';
 
-/** The group exists now, and its filter could not be configured: it reads unfiltered until it is. */
+/** The group exists now, and its filter could not be configured. Unless it had one before, it reads unfiltered. */
 export class ConsumerGroupSetupError extends WinnowError {
   override readonly name = 'ConsumerGroupSetupError';
   /** The identity of the created group. */
   readonly identity: GroupObject['identity'];
 
-  constructor(identity: GroupObject['identity'], cause: WinnowError) {
-    const message = `Group ${identity.group_id} exists, but reads unfiltered until you configure its filter: ${cause.message}`;
+  constructor(identity: GroupObject['identity'], cause: WinnowError, hadFilter: boolean = false) {
+    const state = hadFilter ? 'already has a filter' : 'reads unfiltered until you configure its filter';
+    const message = `Group ${identity.group_id} exists, but ${state}: ${cause.message}`;
     super(cause.code, message, { cause, retryable: cause.retryable });
     this.identity = identity;
   }
@@ -61,7 +62,8 @@ export class ConsumerGroup {
     try {
       return await this.filter().configure(filter, options);
     } catch (error) {
-      if (error instanceof WinnowError) throw new ConsumerGroupSetupError(group.identity, error);
+      if (error instanceof WinnowError)
+        throw new ConsumerGroupSetupError(group.identity, error, group.binding !== undefined);
       throw error;
     }
   }

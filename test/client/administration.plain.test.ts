@@ -81,6 +81,13 @@ describe('a group', () => {
     expect((failed as Error).cause).toBeInstanceOf(WinnowError);
   });
 
+  it('is called unfiltered after a refused filter only if it had none', async () => {
+    const group = groupOf(client(), 'twice');
+    await expect(group.create({ filter: { filter: { v: 1 } } })).rejects.toThrow('but reads unfiltered');
+    await group.create({ filter: on('mode') });
+    await expect(group.create({ filter: on('battery') })).rejects.toThrow('but already has a filter');
+  });
+
   it('has a filter that is configured, revised, paused, tried, released and deleted', async () => {
     const filter = groupOf(client(), 'life').filter();
     await groupOf(client(), 'life').create();
