@@ -36,8 +36,11 @@ export const SKIPS_PER_GROUP_MAX = 1024;
 /** The faults that one partition of a ShareFetch steps over. Each costs another pass over its records. */
 export const SHARE_FAULTS_MAX = 64;
 
-/** The filtered records of one ShareFetch. What is cut off loses a delivery, so this is far above any usual reply. */
-export const SHARE_REPLY_BYTES_MAX = 64 * 1024 * 1024;
+/**
+ * The filtered records of one reply. A client may ask for 2 GiB, and a few compressed MiB can unpack to that. What is cut
+ * off a ShareFetch loses a delivery, so this is far above any usual reply.
+ */
+export const FILTERED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The records that are kept to find out when a share group's filter runs again: 1 MiB for each of 32 groups. */
 export const SHARE_PROBE_BYTES_KEPT = 32 * 1024 * 1024;

@@ -11,7 +11,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BrokenReply } from '../../broker/message-reader.js';
 import type { Problem } from '../../core/error-codes.js';
-import { HOLD_MS, HOLD_NAME_CHARS_KEPT, HOLDS_KEPT } from '../../core/fetch-limits.js';
+import { FILTERED_BYTES_MAX, HOLD_MS, HOLD_NAME_CHARS_KEPT, HOLDS_KEPT } from '../../core/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { TrimmedRecords, TrimOrder } from '../../run/trim-order.js';
 import type { FetchCall } from '../exchange.js';
@@ -54,6 +54,8 @@ export class Fetches {
   readonly #obstacles: Obstacles;
   /** By reader, then by partition and offset: when the hold ends. A client that seeks elsewhere is served at once. */
   readonly #holds = new RecentlyUsed<Map<string, number>>(HOLDS_KEPT, HOLD_NAME_CHARS_KEPT);
+  /** By connection: the partitions that didn't fit in its last reply, longest wait first. */
+  readonly #passedOver = new WeakMap<FetchCall['gone'], readonly string[]>();
 
   constructor(options: FilteringOptions, selections: Selections, obstacles: Obstacles) {
     this.#options = options;
@@ -102,9 +104,12 @@ export class Fetches {
   }
 
   /** Returns what the client gets in place of each fetched partition. */
-  async #serve(reading: Reading, pieces: readonly Piece[]): Promise<Map<FetchedPartition, FetchedPartition>> {
+  async #serve(reading: Reading, sent: readonly Piece[]): Promise<Map<FetchedPartition, FetchedPartition>> {
     const { call, reader, request } = reading;
     const { trimmer, metrics } = this.#options;
+    const pieces = startingWith(this.#passedOver.get(call.gone) ?? [], sent);
+    const passedOver: string[] = [];
+    this.#passedOver.set(call.gone, passedOver);
     const selections = await this.#selections.ofFetched(
       reader,
       pieces.map(({ wanted }) => wanted.topicName),
@@ -119,9 +124,11 @@ export class Fetches {
     let bytesServed = 0;
     const add = ({ wanted, fetched }: Piece, partition: FetchedPartition): boolean => {
       const { length } = partition.records;
-      // As with a broker, only the first records of a reply may exceed the limits, so that the client moves on.
-      if (bytesServed > 0 && length > Math.max(Math.min(wanted.bytesMax, request.bytesMax - bytesServed), 0))
+      // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
+      if (bytesServed > 0 && length > Math.max(Math.min(wanted.bytesMax, request.bytesMax - bytesServed), 0)) {
+        passedOver.push(keyOf(wanted));
         return false;
+      }
       bytesServed += length;
       served.set(fetched, partition);
       return true;
@@ -191,6 +198,13 @@ function piecesOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<st
   });
 }
 
+/** A record can outgrow the limits when it loses its compression. It would never get past a busy partition before it. */
+function startingWith(keys: readonly string[], pieces: readonly Piece[]): readonly Piece[] {
+  if (keys.length === 0) return pieces;
+  const byKey = new Map(pieces.map((piece) => [keyOf(piece.wanted), piece]));
+  return [...new Set([...keys.flatMap((key) => byKey.get(key) ?? []), ...pieces])];
+}
+
 function orderOf(
   { wanted, fetched }: Piece,
   { order, stops }: Filtered,
@@ -198,7 +212,7 @@ function orderOf(
   bytesFetched: number,
 ): TrimOrder {
   // Records can grow when they lose their compression. Each partition gets the share that it had in the broker's reply.
-  const share = Math.floor(request.bytesMax * (fetched.records.length / bytesFetched));
+  const share = Math.floor(Math.min(request.bytesMax, FILTERED_BYTES_MAX) * (fetched.records.length / bytesFetched));
   return {
     ...order,
     partition: wanted.index,

@@ -9,7 +9,7 @@
  * - Acknowledgments and the session's epoch reach the broker unchanged.
  */
 import { BrokenReply } from '../../broker/message-reader.js';
-import { FETCH_REQUEST_ITEMS_MAX, SHARE_FAULTS_MAX, SHARE_REPLY_BYTES_MAX } from '../../core/fetch-limits.js';
+import { FETCH_REQUEST_ITEMS_MAX, FILTERED_BYTES_MAX, SHARE_FAULTS_MAX } from '../../core/fetch-limits.js';
 import type { TrimOrder } from '../../run/trim-order.js';
 import type { FetchCall } from '../exchange.js';
 import { type Stop, stopOf } from '../filtering/group-stops.js';
@@ -76,7 +76,7 @@ export class ShareFetches {
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
     const after = await this.#select(reading, 'ofFetched', filled);
-    const bytesMax = Math.floor(SHARE_REPLY_BYTES_MAX / filled.length);
+    const bytesMax = Math.floor(FILTERED_BYTES_MAX / filled.length);
     const partitions = new Map<string, AcquiredPartition>();
     for (const one of held) {
       if (!before.has(one.topic)) partitions.set(keyOf(one), unacquired(one, KAFKA_ERRORS.unknownTopicId));

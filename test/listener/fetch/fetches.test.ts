@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
 import { GROUP, refusalOf } from '../../support/catalog-scene.js';
-import { batchOf, FetchStage, partitionsOf, savedOf, seenIn } from './stage.js';
+import { batchOf, FetchStage, partitionsOf, savedOf, seenIn, TOPIC } from './stage.js';
 
 const ALL = [[0, 1, 2, 3, 4]];
 const UNCLEAR = { is: 'unclear', groups: ['a', 'b'] } as const;
@@ -154,6 +154,26 @@ describe('a reply', () => {
     const sizes = partitionsOf(await stage.fetch([0, 0], { MaxBytes: 2000 })).map(({ Records }) => Records.length);
     expect(sizes.map((size) => size > 800 && size <= 1000)).toEqual([true, true]);
     expect(await seenIn(await stage.fetch([0, 0], { MaxBytes: 10 }))).toEqual([[0], []]);
+  });
+
+  it('lets partitions take turns to exceed its limit, even if the client keeps their order', async () => {
+    const stage = await FetchStage.open();
+    stage.logs = [0, 1, 2].map(() => batchOf('xxxxxx'));
+    const offsets = [0, 0, 0];
+    for (let round = 0; round < 6; round++) {
+      const seen = await seenIn(await stage.fetch(offsets, { MaxBytes: 10 }));
+      for (const [partition, got] of seen.entries()) offsets[partition]! += (got as number[]).length;
+    }
+    expect(offsets).toEqual([2, 2, 2]);
+  });
+
+  it('has a limit even if the client asks for 2 GiB', async () => {
+    const stage = await FetchStage.open();
+    const trim = vi.spyOn(stage.trims.trimmer, 'trim');
+    const Topics = [{ ...TOPIC, Partitions: [{ PartitionMaxBytes: 2 ** 31 - 1 }] }];
+    await stage.fetch([], { Topics, MaxBytes: 2 ** 31 - 1 });
+    expect(trim.mock.lastCall![0][0]!.bytesMax).toBe(64 * 2 ** 20);
+    trim.mockRestore();
   });
 
   it('is not sent at once if all partitions wait', async () => {
