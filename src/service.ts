@@ -227,6 +227,9 @@ async function openKafka(
 ): Promise<KafkaListener> {
   const { KafkaListener } = await import('./listener/kafka-listener.js');
   const { createFetchHandler } = await import('./listener/fetch/handler.js');
+  if (settings.isOpen) {
+    log.warn({ host: settings.listen.host }, 'anyone who can reach the Kafka listener can reach the broker behind it');
+  }
   return KafkaListener.open({
     settings,
     clock: PROCESS_CLOCK,

@@ -160,6 +160,7 @@ export const CONFIG_KEYS = [
   row('kafka', 'tls_cert', 'file', '', 'certificate that clients see; empty for no TLS'),
   row('kafka', 'tls_key', 'file', '', 'key of that certificate'),
   row('kafka', 'tls_ca', 'file', '', 'issuer of the certificates that clients must have'),
+  row('kafka', 'allow_anonymous', 'flag', false, 'allow a host other than loopback without client certificates'),
   row('kafka', 'connections_max', 'integer', 4096, 'connections of Kafka clients open at once', 1, 65_536),
   row('kafka', 'request_max', 'bytes', '16 MiB', 'largest Kafka request', KIB, 256 * MIB),
   row('kafka', 'buffer_max', 'bytes', '128 MiB', 'large replies held at once, and large requests', MIB, 2 * GIB),

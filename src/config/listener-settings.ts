@@ -15,6 +15,8 @@ export interface ListenerSettings {
   readonly ports: ReadonlyMap<number, number>;
   /** Paths of PEM files. With `ca`, clients need a certificate that it issued. */
   readonly tls?: { readonly cert: string; readonly key: string; readonly ca?: string };
+  /** True if anyone on the network reaches the broker through the listener. */
+  readonly isOpen: boolean;
   readonly compression: 'keep' | 'none';
   /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
   readonly clients: ReadonlyMap<string, string | null>;
@@ -54,8 +56,18 @@ export function readListener(
   if (/^[0.:]+$/.test(advertisedHost)) {
     refuse('advertised_host', `clients can't connect to ${advertisedHost}, so give this machine's name`);
   }
-  if (broker.tls?.cert !== undefined && tls?.ca === undefined && !isLoopback(listen.host)) {
+  if (broker.addresses.some(({ host, port }) => port === listen.port && [listen.host, advertisedHost].includes(host))) {
+    refuse('broker', "this is the listener's own address, so give the broker's");
+  }
+  const isOpen = tls?.ca === undefined && !isLoopback(listen.host);
+  if (isOpen && broker.tls?.cert !== undefined) {
     refuse('tls_ca', 'required, because anyone who reaches the listener would get the certificate of kafka.broker');
+  } else if (isOpen && values.get('kafka.allow_anonymous') !== true) {
+    refuse(
+      'listen',
+      `${shown(listen.host)} is not loopback, and anyone who reaches it would reach the broker. Set kafka.tls_ca, ` +
+        'or set kafka.allow_anonymous = true if the broker or a firewall controls access',
+    );
   }
   return Object.freeze({
     listen,
@@ -64,6 +76,7 @@ export function readListener(
     advertisedHost,
     ports,
     ...(tls === undefined ? {} : { tls }),
+    isOpen,
     compression,
     clients,
     settleMs: number('settle_time'),

@@ -57,7 +57,7 @@ export class Ports {
       throw new ConnectionFault(`broker ${nodeId} has an invalid address`);
     }
     const isOurHost = address.host === host || (isLoopback(address.host) && isLoopback(host));
-    if (isOurHost && address.port === this.first) return { ...address, port: this.shareFirst(nodeId) };
+    if (isOurHost && address.port === this.first) return { host, port: this.shareFirst(nodeId) };
     const port = await this.portOf(nodeId);
     if (isOurHost && address.port === port) {
       throw new ConnectionFault(`broker ${nodeId} advertises the listener's port ${port}. Let it advertise its own`);

@@ -20,7 +20,7 @@ import { MessageSocket, type Transfer } from './message-socket.js';
 import type { Route } from './ports.js';
 import { Link, type Readers } from './readers.js';
 import { type ClusterView, rewriteAddresses } from './reply-addresses.js';
-import { groupsNamed, hasReply, readRequest, replyBody, replyHeader, type Request } from './request.js';
+import { emptyQuestion, groupsNamed, hasReply, readRequest, replyBody, replyHeader, type Request } from './request.js';
 import type { Dial } from './transport.js';
 
 /** What all connections share. */
@@ -61,6 +61,7 @@ export class Relay {
   private reply: Loan | undefined;
   private watch: Watch | undefined;
   private isOnlyReplyLeft = false;
+  private isLoggingIn = false;
   private isDraining = false;
 
   constructor(socket: Socket, route: Route, context: RelayContext) {
@@ -144,6 +145,8 @@ export class Relay {
         throw new ConnectionFault("this port's broker isn't known yet");
       this.isDraining = true;
     }
+    if (name === 'SaslHandshake') this.isLoggingIn = !link.isAccepted;
+    else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.endLogin(request);
     if (name === 'Fetch' || name === 'ShareFetch') {
       this.isOnlyReplyLeft = name === 'Fetch';
       return handleFetch({
@@ -166,6 +169,17 @@ export class Relay {
     if (!isAnswered) return undefined;
     const reply = await this.receive(broker, request, link, groups);
     return name === 'ApiVersions' ? capVersions(reply, request.isFlexible) : rewriteAddresses(request, reply, cluster);
+  }
+
+  /**
+   * In the middle of a login, a broker answers one other request with an error, and then closes. So a question of ours
+   * goes first. If the client's request is answered too, the login was complete.
+   */
+  private async endLogin(next: Request): Promise<void> {
+    this.isLoggingIn = false;
+    const question = emptyQuestion(next);
+    const broker = await this.pass(question, question.body);
+    (await broker.read())?.release();
   }
 
   private async pass({ header }: Request, body: Uint8Array): Promise<MessageSocket> {

@@ -4,6 +4,8 @@
  *   header: key i16, version i16, correlation id i32, client id (never compact), tagged fields if flexible
  */
 import { MessageReader } from '../broker/message-reader.js';
+import { MessageWriter } from '../broker/message-writer.js';
+import { METADATA } from '../broker/requests.js';
 import { GROUPS_READ_MAX, HEADER_TAGS_MAX } from '../core/relay-limits.js';
 import { type ApiName, PASSED_APIS } from './apis.js';
 import { ConnectionFault } from './connection-fault.js';
@@ -59,6 +61,12 @@ export function readRequest(message: Buffer): Request {
   }
   const [header, body] = [message.subarray(0, reader.position), message.subarray(reader.position)];
   return { name, version, isFlexible, isTooNew, correlationId, clientId, header, body };
+}
+
+/** A request in the same client's name that needs no rights and changes nothing: Metadata 4 for no topics. */
+export function emptyQuestion({ correlationId, clientId }: Request): Request {
+  const header = new MessageWriter().int16(METADATA.key).int16(4).int32(correlationId).text(clientId);
+  return readRequest(Buffer.from(header.int32(0).int8(0).finish()));
 }
 
 /** Checks that a reply belongs to the request, and returns its body. */

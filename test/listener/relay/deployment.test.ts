@@ -14,6 +14,15 @@ const PASSWORD = Buffer.from('secret');
 
 describe('the settings', () => {
   const base = '[brokers]\nmain = "kafka://one:1"\n[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "main"';
+  const tls = { WINNOW_KAFKA_TLS_CERT: '/c', WINNOW_KAFKA_TLS_KEY: '/k' };
+
+  it.each([
+    [{}, false],
+    [{ WINNOW_KAFKA_LISTEN: 'two:9192', WINNOW_KAFKA_ALLOW_ANONYMOUS: 'true' }, true],
+    [{ WINNOW_KAFKA_LISTEN: 'two:9192', WINNOW_KAFKA_TLS_CA: '/ca', ...tls }, false],
+  ])('take %j, which opens the broker to the network: %s', (env, isOpen) => {
+    expect(loadConfig(base, env).kafka).toMatchObject({ isOpen });
+  });
 
   it('take a cluster by name, and clients with and without a filter', () => {
     expect(loadConfig(base, { WINNOW_KAFKA_CLIENTS: 'audit=cards, backup=*' }).kafka).toMatchObject({
@@ -35,6 +44,10 @@ describe('the settings', () => {
     [{ WINNOW_KAFKA_COMPRESSION: 'zstd' }, 'kafka.compression'],
     [{ WINNOW_KAFKA_TLS_CA: '/ca.pem' }, 'kafka.tls_cert'],
     [{ WINNOW_KAFKA_LISTEN: 'two:9192', WINNOW_KAFKA_BROKER: 'kafkas://one:1?cert=/c&key=/k' }, 'kafka.tls_ca'],
+    [{ WINNOW_KAFKA_LISTEN: 'two:9192' }, 'kafka.allow_anonymous'],
+    [{ WINNOW_KAFKA_LISTEN: 'two:9192', WINNOW_AUTH_ALLOW_ANONYMOUS: 'true' }, 'kafka.allow_anonymous'],
+    [{ WINNOW_KAFKA_LISTEN: 'two:9192', ...tls }, 'kafka.allow_anonymous'],
+    [{ WINNOW_KAFKA_BROKER: '127.0.0.1:9192' }, "the listener's own address"],
   ])('refuse %j', (env, fault) => {
     expect(() => loadConfig(base, env)).toThrow(fault);
   });
@@ -109,6 +122,14 @@ describe("a broker's port", () => {
     expect([await new RawClient(port).brokers(), await whoAnswers(port)]).toEqual([{ 1: `${HOST}:${port}` }, 'one']);
   });
 
+  it("has the listener's host, even if the broker has the same port on another loopback address", async () => {
+    const [one] = await twoBrokers();
+    const [port] = (await freePorts(1)) as [number];
+    one.nodes = new Map([[1, port]]);
+    await listenTo(one, { listen: `${HOST}:${port}`, advertised_host: '127.0.0.2' });
+    expect(await new RawClient(port).brokers()).toEqual({ 1: `127.0.0.2:${port}` });
+  });
+
   it("that can't be opened refuses the start or the reply, and never leaks the broker's address", async () => {
     const [one, two] = await twoBrokers(100_000, 100_001);
     await expect(listenTo(one, { ports: `2=${two.port}` })).rejects.toThrow(/broker 2 can't be opened \(EADDRINUSE/);
@@ -124,6 +145,7 @@ describe('SASL', () => {
     broker.password = 'secret';
     const { port, readers } = await listenTo(broker);
     const [fetcher, member, mistaken] = [new RawClient(port), new RawClient(port), new RawClient(port)];
+    await member.ask('SaslHandshake', 1);
     for (const client of [fetcher, member]) expect(await client.ask('SaslAuthenticate', 1, PASSWORD)).toEqual(PASSWORD);
     await fetcher.brokers();
     expect(String(await mistaken.ask('SaslAuthenticate', 1, Buffer.from('wrong')))).toBe('wrong');

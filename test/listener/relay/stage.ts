@@ -97,16 +97,20 @@ export class MockBroker {
 
   private serve(socket: Socket): void {
     let given: string | undefined;
+    let hasShakenHands = false;
     this.sockets.add(socket.on('close', () => this.sockets.delete(socket)));
     onMessages(socket, (message) => {
       const request = readRequest(message);
       if (request.clientId !== 'winnow') this.requests.push(request);
       if (request.name === 'SaslAuthenticate') given = request.body.toString();
       const isRefused = this.password !== undefined && given !== this.password;
-      if (isRefused && !/^Sasl|^ApiVersions/.test(request.name)) return void socket.destroy();
+      const isEarly = isRefused && !/^Sasl|^ApiVersions/.test(request.name);
+      hasShakenHands ||= request.name === 'SaslHandshake';
+      // In the middle of a login, Kafka answers one such request before it closes.
+      if (socket.writableEnded || (isEarly && !hasShakenHands)) return void socket.destroy();
       const body = (this.answers[request.name] ?? (() => request.body))(request, socket);
       if (body !== undefined) reply(socket, request, body);
-      if (isRefused && given !== undefined) socket.end();
+      if (isEarly || (isRefused && given !== undefined)) socket.end();
     });
   }
 }
