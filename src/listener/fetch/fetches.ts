@@ -30,6 +30,7 @@ import {
 import type { AskedPartition, FetchedPartition, FetchRequest } from './fetch-messages.js';
 import { advertise, keyOf, NO_BYTES } from './fields.js';
 import { KAFKA_ERRORS } from './kafka-errors.js';
+import { PartitionTurns } from './partition-turns.js';
 import type { TimedCall } from './timed-call.js';
 
 interface Wanted extends AskedPartition {
@@ -54,8 +55,8 @@ export class Fetches {
   readonly #obstacles: Obstacles;
   /** By reader, then by partition and offset: when the hold ends. A client that seeks elsewhere is served at once. */
   readonly #holds = new RecentlyUsed<Map<string, number>>(HOLDS_KEPT, HOLD_NAME_CHARS_KEPT);
-  /** By connection: the partitions that didn't fit in its last reply, longest wait first. */
-  readonly #passedOver = new WeakMap<FetchCall['gone'], readonly string[]>();
+  /** By connection. */
+  readonly #turns = new WeakMap<FetchCall['gone'], PartitionTurns>();
 
   constructor(options: FilteringOptions, selections: Selections, obstacles: Obstacles) {
     this.#options = options;
@@ -75,7 +76,7 @@ export class Fetches {
     const { wanted, left } = isKnown ? this.#sort({ call, reader, request }) : leaveAll(request, reader.is, version);
     const waitMs = left.length > 0 ? Math.min(request.waitMs, HOLD_MS) : request.waitMs;
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
-    const body = writeFetchRequest({ ...request, waitMs, partitions: [...wanted.values()] }, version);
+    const body = writeFetchRequest({ ...request, waitMs, partitions: this.#turnsOf(call).toAsk(wanted) }, version);
     const reply = readFetchReply(await timed.forward(body), version);
     const pieces = piecesOf(reply.partitions, wanted);
     if (!isKnown) this.#obstacles.noGroup(call, reader);
@@ -107,9 +108,8 @@ export class Fetches {
   async #serve(reading: Reading, sent: readonly Piece[]): Promise<Map<FetchedPartition, FetchedPartition>> {
     const { call, reader, request } = reading;
     const { trimmer, metrics } = this.#options;
-    const pieces = startingWith(this.#passedOver.get(call.gone) ?? [], sent);
-    const passedOver: string[] = [];
-    this.#passedOver.set(call.gone, passedOver);
+    const turns = this.#turnsOf(call);
+    const pieces = turns.toServe(new Map(sent.map((piece) => [keyOf(piece.wanted), piece])));
     const selections = await this.#selections.ofFetched(
       reader,
       pieces.map(({ wanted }) => wanted.topicName),
@@ -126,7 +126,7 @@ export class Fetches {
       const { length } = partition.records;
       // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
       if (bytesServed > 0 && length > Math.max(Math.min(wanted.bytesMax, request.bytesMax - bytesServed), 0)) {
-        passedOver.push(keyOf(wanted));
+        turns.notePassedOver(wanted);
         return false;
       }
       bytesServed += length;
@@ -155,16 +155,22 @@ export class Fetches {
     if (stop === undefined) return;
     stops?.noteStop(wanted.index, stop);
     this.#obstacles.stuck(call, reader, wanted.topicName, wanted.index, stop);
-    this.#hold(reader, wanted, trimmed.lastOffset + 1);
+    this.#hold(call, reader, wanted, trimmed.lastOffset + 1);
   }
 
   #withhold({ call, reader }: Reading, wanted: Wanted, problem: Problem): void {
     if (call.gone.aborted) return;
     this.#obstacles.problem(call, reader, wanted.topicName, problem);
-    this.#hold(reader, wanted, wanted.offset);
+    this.#hold(call, reader, wanted, wanted.offset);
   }
 
-  #hold(reader: KnownReader, wanted: Wanted, offset: number): void {
+  #turnsOf({ gone }: FetchCall): PartitionTurns {
+    if (!this.#turns.has(gone)) this.#turns.set(gone, new PartitionTurns());
+    return this.#turns.get(gone)!;
+  }
+
+  #hold(call: FetchCall, reader: KnownReader, wanted: Wanted, offset: number): void {
+    this.#turnsOf(call).noteHeld(wanted);
     const name = JSON.stringify(reader);
     const key = holdKey(wanted, offset);
     const holds = this.#holds.get(name) ?? new Map<string, number>();
@@ -196,13 +202,6 @@ function piecesOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<st
     if (wanted === undefined) throw new BrokenReply('a partition that was not asked for');
     return fetched.error === KAFKA_ERRORS.none && fetched.records.length > 0 ? [{ wanted, fetched }] : [];
   });
-}
-
-/** A record can outgrow the limits when it loses its compression. It would never get past a busy partition before it. */
-function startingWith(keys: readonly string[], pieces: readonly Piece[]): readonly Piece[] {
-  if (keys.length === 0) return pieces;
-  const byKey = new Map(pieces.map((piece) => [keyOf(piece.wanted), piece]));
-  return [...new Set([...keys.flatMap((key) => byKey.get(key) ?? []), ...pieces])];
 }
 
 function orderOf(

@@ -202,6 +202,22 @@ describe('a fault', () => {
     expect(await stage.scene.catalog.offsets(GROUP)).toEqual(new Map());
   });
 
+  it("doesn't starve another partition if the broker fills each reply from the first, and holds run out", async () => {
+    const stage = await FetchStage.open();
+    const logs = [batchOf('!'), batchOf('!'), batchOf('x')];
+    const Topics = [{ ...TOPIC, Partitions: logs.map((_, Partition) => ({ Partition })) }];
+    const filled: number[] = [];
+    for (let round = 0; round < 4; round++) {
+      await stage.exchange('Fetch', 17, { Topics }, (asked) => {
+        const { Partition } = partitionsOf(asked)[0]!;
+        filled.push(Partition);
+        return [{ PartitionIndex: Partition, Records: logs[Partition] }];
+      });
+      stage.endHolds();
+    }
+    expect(filled).toEqual([0, 1, 2, 0]);
+  });
+
   it('ends when the client reads behind it, not by a stored offset', async () => {
     const stage = await FetchStage.open();
     const { catalog } = stage.scene;
