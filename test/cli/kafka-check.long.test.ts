@@ -119,7 +119,7 @@ it("doesn't take a broker for the listener", async () => {
 it('says whether the listener is down, or the broker too', async () => {
   const down = expect.stringMatching(/^The listener .*ECONNREFUSED.*winnow serve/);
   expect(await check({ listen: closed })).toMatchObject({ code: 1, problems: [down] });
-  expect((await check({ listen: closed, broker: closed })).problems).toEqual([
+  expect((await check({ listen: closed, broker: `127.0.0.1:${(await freePorts(1))[0]}` })).problems).toEqual([
     down,
     expect.stringMatching(/^The broker .*ECONNREFUSED/),
   ]);
