@@ -21,6 +21,9 @@ export const KEEP_ALIVE_MS = 20_000;
 /** Time for the requests in flight at shutdown, in ms. A commit takes a few ms, but a JoinGroup can take minutes. */
 export const RELAY_DRAIN_MS_MAX = 2_000;
 
+/** Time for a client to close its side after we have closed ours, in ms. It takes one round trip. */
+export const LINGER_MS_MAX = 1_000;
+
 /** The most brokers that get a port. Large clusters have a few hundred. */
 export const BROKER_PORTS_MAX = 1_024;
 

@@ -8,7 +8,7 @@
  */
 import type { OnReadOpts, Socket } from 'node:net';
 import { copyBytes } from '../core/copy-bytes.js';
-import { KEEP_ALIVE_MS, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from '../core/relay-limits.js';
+import { KEEP_ALIVE_MS, LINGER_MS_MAX, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from '../core/relay-limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { Loan, MessageMemory } from './message-memory.js';
 
@@ -112,6 +112,20 @@ export class MessageSocket {
     this.socket.destroy();
     this.unread = Buffer.alloc(0);
     this.stopReading();
+  }
+
+  /**
+   * Closes our side, and drops what the peer sends until it closes too. `destroy` would answer those bytes with a reset,
+   * which can cost the peer our last message.
+   */
+  async close(): Promise<void> {
+    this.stopReading();
+    if (!this.socket.destroyed) {
+      const timer = setTimeout(() => this.destroy(), LINGER_MS_MAX);
+      await new Promise((resolve) => this.socket.removeAllListeners('data').once('close', resolve).resume().end());
+      clearTimeout(timer);
+    }
+    this.destroy();
   }
 
   private receive(chunk: Buffer): void {

@@ -60,6 +60,7 @@ export class Relay {
   private request: Request | undefined;
   private reply: Loan | undefined;
   private watch: Watch | undefined;
+  private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
   private isLoggingIn = false;
   private isDraining = false;
@@ -84,6 +85,7 @@ export class Relay {
     } catch (thrown) {
       this.end(thrown);
     }
+    await this.closing;
   }
 
   /** Ends after the request in flight. A Fetch changes nothing and may wait long, so it is cut off. */
@@ -97,7 +99,10 @@ export class Relay {
     if (this.gone.signal.aborted) return;
     if (fault !== undefined) this.context.onFault(fault, this.address, this.link?.clientId);
     this.gone.abort();
-    this.client.destroy();
+    // The broker's last reply may say why it has closed, such as a wrong password.
+    if (fault === undefined && this.request === undefined && this.broker?.socket.destroyed)
+      this.closing = this.client.close();
+    else this.client.destroy();
     this.broker?.destroy();
     if (this.link !== undefined) this.context.readers.forget(this.link);
   }

@@ -158,6 +158,21 @@ describe('SASL', () => {
     await fetcher.ask('Fetch', 4);
     expect(readers).toEqual([{ is: 'unknown' }, { is: 'group', group: 'alerts' }]);
   });
+
+  it("doesn't reset a refused client that still sends, and waits only briefly for it to close", async () => {
+    const broker = await MockBroker.start();
+    broker.password = 'secret';
+    const { port, listener } = await listenTo(broker);
+    const client = new RawClient(port);
+    client.socket.allowHalfOpen = true;
+    const ended = once(client.socket, 'end');
+    await client.ask('SaslAuthenticate', 1, Buffer.from('wrong'));
+    await ended;
+    // A reset would answer the first write, and fail the second.
+    for (const word of ['good', 'bye'])
+      expect(await new Promise((done) => client.socket.write(word, done))).toBeFalsy();
+    await until(() => expect(listener.connections).toBe(0));
+  });
 });
 
 describe('TLS', () => {
