@@ -13,7 +13,7 @@ import type { Delivery, Findings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 
 export async function checkReaders(
-  { stream, clients }: ListenerSettings,
+  { stream, clients, requiresFilter }: ListenerSettings,
   inKafka: readonly KafkaGroup[],
   winnow: Winnow,
   findings: Findings,
@@ -29,12 +29,16 @@ export async function checkReaders(
         `No group has a filter. Add one with: winnow group create ${stream} TOPIC GROUP --where EXPRESSION`,
       );
     }
-    return readers;
+    return requiresFilter ? readers.map(waitingIfUnfiltered) : readers;
   } catch (thrown) {
     if (!(thrown instanceof WinnowError)) throw thrown;
     findings.problems.push(`The catalog can't be read over HTTP (--address, WINNOW_TOKEN). ${thrown.message}`);
     return [];
   }
+}
+
+function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
+  return reader.kind === 'group' && reader.receives === 'everything' ? { ...reader, receives: 'nothing' } : reader;
 }
 
 async function groupReaders(

@@ -156,6 +156,7 @@ export const CONFIG_KEYS = [
   row('kafka', 'ports', 'texts', [], 'NODE_ID=PORT for brokers'),
   row('kafka', 'clients', 'texts', [], 'CLIENT_ID=FILTER for clients without a group'),
   row('kafka', 'settle_time', 'duration', '6s', 'time for returning clients to name their groups', 0, 300_000),
+  row('kafka', 'require_filter', 'flag', false, 'make a group without a filter wait, instead of getting everything'),
   row('kafka', 'compression', 'text', 'none', 'compression of filtered batches: keep or none'),
   row('kafka', 'tls_cert', 'file', '', 'certificate that clients see; empty for no TLS'),
   row('kafka', 'tls_key', 'file', '', 'key of that certificate'),

@@ -18,6 +18,8 @@ export interface ListenerSettings {
   /** True if anyone on the network reaches the broker through the listener. */
   readonly isOpen: boolean;
   readonly compression: 'keep' | 'none';
+  /** True if a group without a filter gets nothing. */
+  readonly requiresFilter: boolean;
   /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
   readonly clients: ReadonlyMap<string, string | null>;
   /** The time in which every running program names its group, with a heartbeat at the latest. */
@@ -78,6 +80,7 @@ export function readListener(
     ...(tls === undefined ? {} : { tls }),
     isOpen,
     compression,
+    requiresFilter: values.get('kafka.require_filter') === true,
     clients,
     settleMs: number('settle_time'),
     connectionsMax: number('connections_max'),

@@ -7,7 +7,7 @@ import type { Policies } from '../../run/policies.js';
 import type { Trims } from '../../run/trim-order.js';
 
 export interface FilteringOptions {
-  readonly settings: Pick<ListenerSettings, 'stream' | 'compression'>;
+  readonly settings: Pick<ListenerSettings, 'stream' | 'compression' | 'requiresFilter'>;
   /** The listener needs a catalog, because only that can say that a group has no filter. */
   readonly policies: Policies;
   readonly groupWatch: GroupWatch;

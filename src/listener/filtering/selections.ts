@@ -25,6 +25,11 @@ export interface Filtered {
 export type Selection =
   Filtered | { readonly is: 'everything' } | { readonly is: 'problem'; readonly problem: Problem };
 
+const NO_FILTER: Problem = {
+  code: 'not_found',
+  detail: 'The group has no filter for this topic, and kafka.require_filter is set. Give it one.',
+};
+
 export class Selections {
   readonly #options: FilteringOptions;
   readonly #stops = new RecentlyUsed<GroupStops>(LISTENER_GROUPS_KEPT, Infinity);
@@ -61,7 +66,7 @@ export class Selections {
 
   async #lookUp(reader: KnownReader, topic: string, isFetched: boolean): Promise<Selection> {
     const {
-      settings: { stream, compression },
+      settings: { stream, compression, requiresFilter },
       policies,
       groupWatch,
     } = this.#options;
@@ -72,11 +77,12 @@ export class Selections {
     }
     const group = { stream, topic, group: reader.group };
     const found = await policies.ofKafkaGroup(group);
-    if (found === undefined) return { is: 'everything' };
+    const unfiltered: Selection = requiresFilter ? { is: 'problem', problem: NO_FILTER } : { is: 'everything' };
+    if (found === undefined) return unfiltered;
     const { entry, generation } = found;
     const noted = { group, generation, policy: entry.policy.group };
     if (isFetched) groupWatch.takeListenerRead(noted);
-    if (entry.definition === null) return { is: 'everything' };
+    if (entry.definition === null) return unfiltered;
     const key = JSON.stringify([group, generation, entry.policy]);
     const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);
     this.#stops.set(key, stops, 0);

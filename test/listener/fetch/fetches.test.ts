@@ -40,6 +40,16 @@ describe('the table "Never widened"', () => {
       expect(await stage.read(0)).toEqual(ALL);
       breakCatalog(stage);
     },
+    'With `kafka.require_filter`, the group is not in the catalog': (stage) => {
+      stage.requiresFilter = true;
+      stage.restart();
+      stage.reader = { is: 'group', group: 'misspelt' };
+    },
+    'With `kafka.require_filter`, the group has lost its filter': (stage) => {
+      stage.requiresFilter = true;
+      stage.restart();
+      return stage.scene.done({ kind: 'release', group: GROUP });
+    },
     'The revision is paused': (stage) => stage.pause(),
     "The filter can't be compiled": async (stage) => {
       const group = { ...GROUP, group: 'newer' };

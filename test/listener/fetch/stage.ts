@@ -54,6 +54,8 @@ export class FetchStage {
   whileBrokerWaits: () => unknown = () => undefined;
   /** Added to each partition of the broker's reply. */
   more: Message = {};
+  /** Applies from the next `restart` on. */
+  requiresFilter = false;
   readonly #gone = new AbortController().signal;
   readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
   readonly #watch: GroupWatch;
@@ -83,7 +85,7 @@ export class FetchStage {
     const cache = { entriesMax: 8, ageMaxMs: 60_000, unboundAgeMaxMs: 60_000 };
     this.#handle = createFetchHandler({
       ...shared,
-      settings: { stream: GROUP.stream, compression: 'none' },
+      settings: { stream: GROUP.stream, compression: 'none', requiresFilter: this.requiresFilter },
       policies: new Policies({
         ...shared,
         catalog: this.scene.catalog,
