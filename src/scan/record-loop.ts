@@ -96,8 +96,19 @@ export class RecordLoop {
         const isBegun = this.examine();
         blocks?.met(isBegun);
         if (!roster.isRunning) return CHECK_GO_ON;
+        if (roster.activeCount === 0) this.endBeforeUnwanted();
       }
     }
+  }
+
+  /**
+   * Ends the slice if the remaining filters start later, because the next slice won't unpack the records in between.
+   * Otherwise it would depend on the length of slices whether a scan meets damage there.
+   */
+  private endBeforeUnwanted(): void {
+    const { cursor, control, roster } = this.deps;
+    const { waiting } = roster;
+    if (cursor.unpacks && !waiting.waitsForTime && waiting.nextStart > cursor.shownFrom) control.endSlice();
   }
 
   /** Offers the current record to every active filter. Returns false if there is none. */

@@ -11,7 +11,7 @@ import { encodeBatch } from '../support/iggy-writer.js';
 import { kafkaBatch } from '../support/kafka-writer.js';
 import { listed } from '../support/listed-partition.js';
 import { newRunner, scanned, WIDE_BOUNDS } from '../support/scan-harness.js';
-import { recordsOf, requestOf } from '../support/scan-requests.js';
+import { recordsOf, requestOf, filterText } from '../support/scan-requests.js';
 
 afterAll(removeFolders);
 
@@ -55,4 +55,14 @@ it.each([
   writeUnder(folder, `streams/1/topics/1/partitions/0/${fileNameOf(0)}`, sealed);
   writeUnder(folder, `streams/1/topics/1/partitions/0/${fileNameOf(2)}`, newest);
   expect(pageOf(folder, '1/1/0')).toMatchObject({ offsets: [0, 1, 2, 3], torn_bytes: 70 });
+});
+
+it.each([1, 4096])('passes a broken batch that no filter wants any more, in slices of %i', (recordsMax) => {
+  const records = [{ value: '{"n":1}' }];
+  const broken = kafkaBatch({ baseOffset: 1, records, codec: [1, (plain) => plain] });
+  const bytes = Buffer.concat([kafkaBatch({ records }), broken, kafkaBatch({ baseOffset: 2, records })]);
+  const filters = [0, 2].map((offset) => ({ id: `from ${offset}`, filter: filterText(), start: { offset } }));
+  const request = requestOf([{ format: 'kafka', bytes }], { filters, count: 1, pages: 1, reply: 'offsets' });
+  const { pages } = scanned([newRunner()], request, { framed: true, bounds: { ...WIDE_BOUNDS, recordsMax } });
+  expect(pages).toMatchObject([{ offsets: [0] }, { offsets: [2] }]);
 });
