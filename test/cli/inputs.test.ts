@@ -16,7 +16,10 @@ afterAll(removeFolders);
 const TEXT = '{"a":1}\n{"a":2}\n';
 /** Written by the zstd command, with checksums: TEXT, and 4 MiB of zeros. */
 const ZSTD = Buffer.from('KLUv/QRYgQAAeyJhIjoxfQp7ImEiOjJ9Cu7trPI=', 'base64');
-const ZSTD_ZEROS = Buffer.from('KLUv/QRYVAAAEAAAAQD7/znAAgIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAMAEAAonbx8', 'base64');
+const ZSTD_ZEROS = Buffer.from(
+  'KLUv/QRYVAAAEAAAAQD7/znAAgIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAIAEAACABAAAgAQAAMAEAAonbx8',
+  'base64',
+);
 
 async function* arriving(bytes: Buffer, size: number): Bytes {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
@@ -32,7 +35,10 @@ async function read(bytes: Buffer, size = bytes.length) {
   }
 }
 
-describe.each([['gzip', gzipSync(TEXT)], ['zstd', ZSTD]])('%s', (name, packed) => {
+describe.each([
+  ['gzip', gzipSync(TEXT)],
+  ['zstd', ZSTD],
+])('%s', (name, packed) => {
   const twice = Buffer.concat([packed, packed]);
 
   it('reads joined files in parts of any size', async () => {
@@ -41,13 +47,17 @@ describe.each([['gzip', gzipSync(TEXT)], ['zstd', ZSTD]])('%s', (name, packed) =
 
   it('reports a cut at any byte, after the data before it', async () => {
     for (let end = packed.length + 1; end < twice.length; end++) {
-      expect(await read(twice.subarray(0, end))).toEqual({ text: expect.stringContaining(TEXT), trouble: `The ${name} data is cut off.` });
+      expect(await read(twice.subarray(0, end))).toEqual({
+        text: expect.stringContaining(TEXT),
+        trouble: `The ${name} data is cut off.`,
+      });
     }
   });
 
   it('reports a wrong trailer, and data after a hole', async () => {
-    expect((await read(Buffer.from(packed.with(-1, 77)))).trouble).toContain('damaged');
-    for (const size of [1, 999]) expect((await read(Buffer.concat([packed, Buffer.alloc(9), packed]), size)).trouble).toContain('damaged');
+    expect((await read(Buffer.from(packed).fill(77, packed.length - 1))).trouble).toContain('damaged');
+    for (const size of [1, 999])
+      expect((await read(Buffer.concat([packed, Buffer.alloc(9), packed]), size)).trouble).toContain('damaged');
   });
 });
 
@@ -66,7 +76,11 @@ it.each([1, 2, 5, 99])('numbers lines and records that arrive %i bytes at a time
   for await (const chunk of lineChunks(arriving(Buffer.from('\uFEFFa\r\n \n\uFEFF b\n\nc'), size), 10, true)) {
     seen.push(...chunk.lines.map((line, at) => [chunk.firstOffset + at, line, chunk.text(at).toString()]));
   }
-  expect(seen).toEqual([[10, 1, 'a\r'], [11, 3, ' b'], [12, 5, 'c']]);
+  expect(seen).toEqual([
+    [10, 1, 'a\r'],
+    [11, 3, ' b'],
+    [12, 5, 'c'],
+  ]);
 });
 
 it('follows a renamed file to its end, and notices one that was emptied and has grown again', async () => {
@@ -88,5 +102,11 @@ it('follows a renamed file to its end, and notices one that was emptied and has 
 
 it('names other kinds of text, but not lines after a banner', () => {
   const texts = ['[\n {"a":1}]', '{\n "a":1}', 'a,b\n1,"2,3"\n', '<html>', 'up, ready\nok, go\n{"a":1}'];
-  expect(texts.map((text) => otherTextKind(Buffer.from(text))?.split(',')[0])).toEqual(['This is a JSON array', 'This is indented JSON', 'This looks like CSV', 'This is HTML or XML', undefined]);
+  expect(texts.map((text) => otherTextKind(Buffer.from(text))?.split(',')[0])).toEqual([
+    'This is a JSON array',
+    'This is indented JSON',
+    'This looks like CSV',
+    'This is HTML or XML',
+    undefined,
+  ]);
 });
