@@ -33,8 +33,11 @@ export const LISTENER_GROUP_LABELS_MAX = 256;
 /** The skips that a group keeps. An older one matters only if the group reads that record again, and then it stops. */
 export const SKIPS_PER_GROUP_MAX = 1024;
 
-/** The faults that one partition of a ShareFetch steps over. Each costs another pass over its records. */
-export const SHARE_FAULTS_MAX = 64;
+/**
+ * The faults that one partition of a ShareFetch steps over. Each costs another pass over its records, but a good record
+ * that is withheld can be lost. So this is as many records as Kafka 4.4 has in flight by default.
+ */
+export const SHARE_FAULTS_MAX = 2000;
 
 /**
  * The filtered records of one reply. A client may ask for 2 GiB, and a few compressed MiB can unpack to that. What is cut

@@ -80,7 +80,7 @@ it('withholds only faults, and acquires no more until the skip, also after a res
 
 it('withholds all that follows too many faults', async () => {
   const { fetch } = await share(`${'!'.repeat(SHARE_FAULTS_MAX)}x!x.`);
-  expect(await fetch(0)).toMatchObject({ seen: [[64]], acquired: ['64-64'] });
+  expect(await fetch(0)).toMatchObject({ seen: [[2000]], acquired: ['2000-2000'] });
 });
 
 it('spends one delivery on a filter that fails for long', async () => {
