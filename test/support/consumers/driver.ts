@@ -24,11 +24,12 @@ const DEFAULTS = {
   protocol: 'classic',
   isolation: 'read_uncommitted',
   partitionBytesMax: 1024 * 1024,
+  retries: 200,
   waitMs: 300,
   commitMs: 300,
   heartbeatMs: 500,
-  // A busy machine must not cause a rebalance.
-  sessionMs: 30_000,
+  // Long enough for a busy machine. After a crash, kafkajs waits this long for its former self to leave the group.
+  sessionMs: 15_000,
 } as const;
 
 export class Driver {

@@ -11,7 +11,7 @@ CompressionCodecs[CompressionTypes.ZSTD] = () => ({ decompress: fromZstd });
 
 export async function open(options: Opening, report: (report: Report) => void): Promise<NodeConsumer> {
   const { topic, login } = options;
-  const retry = { retries: 100, maxRetryTime: 1000 };
+  const retry = { retries: options.retries, maxRetryTime: 1000 };
   const consumer = new Kafka({
     brokers: [options.address],
     clientId: options.clientId,

@@ -15,6 +15,13 @@ interface Message {
   readonly headers: Map<string, string | undefined>;
 }
 
+interface LibraryError extends Error {
+  readonly serverErrorMessage?: string | null;
+  findBy?(property: string, value: unknown): unknown;
+}
+
+const RETRY_MS = 500;
+
 const entry = createRequire(join(PLATFORMATIC_FOLDER, 'package.json')).resolve('@platformatic/kafka');
 const { Consumer, compressionsAlgorithms, stringDeserializers } = await import(entry);
 if (!compressionsAlgorithms.zstd.available) {
@@ -34,8 +41,10 @@ export async function open(options: Opening, report: (report: Report) => void): 
     maxWaitTime: options.waitMs,
     heartbeatInterval: options.heartbeatMs,
     sessionTimeout: options.sessionMs,
-    retries: 200,
-    retryDelay: 500,
+    retries: options.retries,
+    // The library retries a fetch at the same broker even if the partition has moved, so those tries needn't wait.
+    retryDelay: (_client: unknown, operation: string, _attempt: number, _retries: number, error: LibraryError) =>
+      operation === 'fetch' && error.findBy?.('apiId', 'NOT_LEADER_OR_FOLLOWER') ? 0 : RETRY_MS,
     ...(login && {
       tls: { ca: readFileSync(login.ca) },
       sasl: { mechanism: login.mechanism, username: login.username, password: login.password },
@@ -43,11 +52,16 @@ export async function open(options: Opening, report: (report: Report) => void): 
   });
   const fail = (error: Error): void => report({ error: reasonsOf(error) });
   consumer.on('error', fail);
+  // After this error the library sends no more heartbeats, so the listener couldn't learn the group again.
+  consumer.on('consumer:heartbeat:error', ({ error }: { error: Error }) => {
+    fail(error);
+    consumer.joinGroup({}).catch(fail);
+  });
   consumer.on('consumer:group:join', () => report({ assigned: consumer.assignments?.[0]?.partitions ?? [] }));
 
   async function consume(start: object): Promise<{ close(): Promise<void> }> {
     const messages = await consumer.consume({ topics: [topic], fallbackMode: 'earliest', ...start });
-    return messages.on('error', fail).on('data', (message: Message) => {
+    return messages.on('error', reopen).on('data', (message: Message) => {
       const record = {
         partition: message.partition,
         offset: Number(message.offset),
@@ -60,6 +74,15 @@ export async function open(options: Opening, report: (report: Report) => void): 
     });
   }
 
+  /** An error ends a stream, so an application opens a new one. */
+  function reopen(error: Error): void {
+    fail(error);
+    setTimeout(() => {
+      if (!isClosing) consume({ mode: 'committed' }).then((next) => (stream = next), reopen);
+    }, RETRY_MS);
+  }
+
+  let isClosing = false;
   let stream = await consume({ mode: 'committed' }).catch((error: Error) =>
     Promise.reject(new Error(reasonsOf(error))),
   );
@@ -69,11 +92,14 @@ export async function open(options: Opening, report: (report: Report) => void): 
       await stream.close();
       stream = await consume({ mode: 'manual', offsets: [{ topic, partition, offset: BigInt(offset) }] });
     },
-    close: () => consumer.close(true),
+    close() {
+      isClosing = true;
+      return consumer.close(true);
+    },
   };
 }
 
-function reasonsOf(error: Error): string {
+function reasonsOf(error: LibraryError): string {
   const inner: unknown = error instanceof AggregateError ? error.errors.at(-1) : error.cause;
-  return inner instanceof Error ? `${error.message} ${reasonsOf(inner)}` : error.message;
+  return inner instanceof Error ? `${error.message} ${reasonsOf(inner)}` : (error.serverErrorMessage ?? error.message);
 }

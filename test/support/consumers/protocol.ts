@@ -15,6 +15,8 @@ export interface ConsumerOptions {
   readonly protocol?: 'classic' | 'consumer' | 'share';
   readonly isolation?: 'read_committed' | 'read_uncommitted';
   readonly partitionBytesMax?: number;
+  /** How often Node's libraries retry a request. The default outlasts a broker's restart. */
+  readonly retries?: number;
   /** SASL over TLS. `ca` is the path of a PEM file. */
   readonly login?: {
     readonly mechanism: 'PLAIN' | 'SCRAM-SHA-512';
@@ -26,7 +28,7 @@ export interface ConsumerOptions {
 
 /** The options with their defaults, and the times that all drivers share. */
 export type Opening = ConsumerOptions &
-  Required<Pick<ConsumerOptions, 'protocol' | 'isolation' | 'partitionBytesMax'>> &
+  Required<Pick<ConsumerOptions, 'protocol' | 'isolation' | 'partitionBytesMax' | 'retries'>> &
   Readonly<Record<'waitMs' | 'commitMs' | 'heartbeatMs' | 'sessionMs', number>>;
 
 export type Command =
