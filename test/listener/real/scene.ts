@@ -88,6 +88,10 @@ export class Scene {
     return `127.0.0.1:${this.#ports[0]}`;
   }
 
+  get httpAddress(): string {
+    return this.#service!.address;
+  }
+
   get winnow(): Winnow {
     return new Winnow({ address: this.#service!.address });
   }
