@@ -116,7 +116,9 @@ it('gives a group its own expression, which the guard knows in any spelling', as
 });
 
 it('builds columns for an expression', async () => {
-  expect(await sent('index build s t --store data --partition 0 --where', WRITTEN)).toContain('built 1 block');
+  // A file gets columns only once it has been unchanged for a while.
+  const build = () => sent('index build s t --store data --partition 0 --where', WRITTEN);
+  expect(await vi.waitFor(build, { timeout: 30_000, interval: 500 })).toContain('built 1 block');
 });
 
 it('explains a record by the parts that were written', async () => {
