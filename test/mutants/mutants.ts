@@ -93,8 +93,8 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'needles never drop a mismatch that should be delivered',
       file: 'src/filter/engine/needles.ts',
-      from: "mismatchPolicy === 'reject' ? conjunctsOf",
-      to: 'mismatchPolicy ? conjunctsOf',
+      from: "mismatchPolicy === 'reject' && !mayFault ? conjunctsOf",
+      to: 'mismatchPolicy && !mayFault ? conjunctsOf',
     },
     {
       rule: 'needles never drop a match that is written with escapes',
