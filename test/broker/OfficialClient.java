@@ -98,7 +98,12 @@ public final class OfficialClient {
     Map<String, String> configs = new HashMap<>();
     command.path("config").properties().forEach(one -> configs.put(one.getKey(), one.getValue().asText()));
     NewTopic topic = new NewTopic(topic(command), command.path("partitions").asInt(1), (short) 1).configs(configs);
-    return admin.createTopics(List.of(topic)).topicId(topic(command)).get().toString();
+    var id = admin.createTopics(List.of(topic)).topicId(topic.name()).get();
+    // The controller answers before the broker has heard of the topic.
+    while (admin.listTopics().listings().get().stream().noneMatch(one -> one.topicId().equals(id))) {
+      Thread.onSpinWait();
+    }
+    return id.toString();
   }
 
   private long deleteRecords(JsonNode command) throws Exception {
