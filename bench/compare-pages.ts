@@ -15,7 +15,7 @@ import { spreadOf } from './harness.js';
 import { PageReader } from './macro/loads.js';
 import { PageClient } from './macro/page-client.js';
 import { LOG } from './macro/services.js';
-import { usageOf } from './process-usage.js';
+import { usageOf } from './macro/process-usage.js';
 import { type ServiceProcess, startService } from './service-process.js';
 
 const LOG_RECORDS = 50_000;

@@ -6,7 +6,7 @@
  */
 
 import type { EngineName } from '../src/core/engine.js';
-import { clockNanoseconds, threadNanoseconds } from './process-usage.js';
+import { clockNanoseconds, threadNanoseconds } from './macro/process-usage.js';
 
 /**
  * One thing to time. `run` does the whole work once and returns a checksum of what it selected, or what works that out

@@ -2,7 +2,7 @@
 import { once as event } from 'node:events';
 import { createInterface } from 'node:readline';
 import { hasJdk } from '../test/support/installed.js';
-import { kafkaJars, spawnJava } from '../test/support/kafka-broker.js';
+import { kafkaJars, spawnJava } from '../test/support/kafka/kafka-broker.js';
 import type { Side } from './harness.js';
 
 const CONSUMER = new URL(

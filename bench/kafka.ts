@@ -9,14 +9,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startKafkaBroker } from '../test/support/kafka-broker.js';
+import { startKafkaBroker } from '../test/support/kafka/kafka-broker.js';
 import { selectivityFilter } from './datasets/orbit-filters.js';
 import { orbitDataset } from './datasets/orbit.js';
 import { writeSegmentFile } from './datasets/write.js';
 import { type Case, type CaseResult, measure, type Side } from './harness.js';
 import { JavaConsumer, missingForKafka } from './java-consumer.js';
-import type { Part, RunOptions } from './parts.js';
-import { ownNanoseconds } from './process-usage.js';
+import type { Part, RunOptions } from './micro/parts.js';
+import { ownNanoseconds } from './macro/process-usage.js';
 import { ENGINES } from './programs.js';
 import { sliceSide } from './slices.js';
 

@@ -16,7 +16,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { measureFairness } from './macro/fairness.js';
 import { measureCostRank } from './micro/cost-rank.js';
-import { type Part, type PartResult, partsAt } from './parts.js';
+import { type Part, type PartResult, partsAt } from './micro/parts.js';
 import { type BenchReport, reportMarkdown } from './report.js';
 
 const { values: options } = parseArgs({

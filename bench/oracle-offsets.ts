@@ -2,9 +2,9 @@
  * Selects records of a dataset with the slow, obvious evaluator. The demo and benchmarks check their results against
  * it.
  */
-import { SELECTED, verdictOf } from '../src/core/verdict.js';
-import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../src/core/limits.js';
-import { oracleOf, storedRecord } from '../test/support/oracle.js';
+import { SELECTED, verdictOf } from '../src/core/record/verdict.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../src/core/limits/limits.js';
+import { oracleOf, storedRecord } from '../test/support/filter/oracle.js';
 import type { Dataset } from './datasets/dataset.js';
 
 /** Indexes (= offsets) of the first `count` records that the filter document selects. */

@@ -17,7 +17,7 @@ import type { Engine } from './harness.js';
 import { inlineBody, PageReader, STORED_JOB } from './macro/loads.js';
 import { ScanClient } from './macro/scan-client.js';
 import { Services } from './macro/services.js';
-import { casesAt } from './parts.js';
+import { casesAt } from './micro/parts.js';
 import { ENGINES } from './programs.js';
 import type { ServiceProcess } from './service-process.js';
 

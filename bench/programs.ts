@@ -6,13 +6,13 @@ import { type Engine, once } from './harness.js';
 import type { DecoderLimits } from '../src/codec/walker.js';
 import { compileSchema, type WriterSchema } from '../src/codec/codecs.js';
 import { Kernel } from '../src/core/kernel.js';
-import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../src/core/limits.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../src/core/limits/limits.js';
 import type { FilterCost } from '../src/filter/advice/cost.js';
 import { compileFilter } from '../src/filter/dialect/dialects.js';
 import { compileLaser } from '../src/filter/dialect/laser/compile.js';
 import { compileProgram, type Program } from '../src/filter/engine/program.js';
-import { rustRegexEngine } from '../src/filter/rust-regex.js';
-import { programInputs } from '../src/scan/program-inputs.js';
+import { rustRegexEngine } from '../src/filter/text/rust-regex.js';
+import { programInputs } from '../src/scan/compile/program-inputs.js';
 import { hasWasmSimd, loadKernelModule } from '../workers/kernel-module.js';
 import { loadRegexModule } from '../workers/regex-module.js';
 

@@ -2,11 +2,11 @@
  * A side that scans a segment with any number of filters through the worker's own code, slice by slice, on this thread:
  * compiled filters, scan loop, pages, state. Only the threads and the socket are left out.
  */
-import { planScan } from '../src/scan/plan.js';
+import { planScan } from '../src/scan/plan/plan.js';
 import { SliceRunner } from '../src/scan/slice.js';
 import { CONTROL_CELLS, type ScanState, type SliceReply } from '../src/scan/task.js';
 import { inlineSource } from '../src/source/inline.js';
-import { openFile } from '../src/source/stored-file.js';
+import { openFile } from '../src/source/files/stored-file.js';
 import { decodeMsgpackFrames, encodeMsgpack } from '../src/wire/msgpack.js';
 import type { AnyFilter } from './datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from './harness.js';

@@ -3,7 +3,7 @@
  * walker reads them in place. The kernel gets them through its window in batches, as it gets a segment, and the time
  * includes that copy.
  */
-import { WINDOW_BYTES } from '../src/core/limits.js';
+import { WINDOW_BYTES } from '../src/core/limits/limits.js';
 import type { Engine } from './harness.js';
 import type { Utf8Bytes } from './naive.js';
 import { theKernel } from './programs.js';

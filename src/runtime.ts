@@ -7,21 +7,21 @@
  */
 import v8 from 'node:v8';
 import { type Admission, createAdmission } from './admission/admission.js';
-import { clustersOf } from './broker/cluster.js';
-import type { RegisteredSchema } from './catalog/schema-folder.js';
+import { clustersOf } from './kafka/client/cluster.js';
+import type { RegisteredSchema } from './registry/schema-folder.js';
 import type { IdentifiedSchema } from './codec/schema-source.js';
 import type { Config } from './config/config.js';
 import type { RegistrySettings } from './config/registry-url.js';
 import { PROCESS_CLOCK } from './core/clock.js';
 import { PageMemory } from './core/page-memory.js';
-import type { ColumnSetup } from './keeper/worker-view.js';
+import type { ColumnSetup } from './column-cache/worker-view.js';
 import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
 import { SchemaRegistry } from './registry/schema-registry.js';
 import { checkSchemas } from './run/check-schemas.js';
 import { FetchedSchemas } from './run/fetched-schemas.js';
-import { probeTask } from './run/probe.js';
+import { probeTask } from './run/warm-up.js';
 import { Runner, type RunnerOptions } from './run/runner.js';
-import { Trimmer } from './run/trimmer.js';
+import { Trimmer } from './listener/filtering/fetch-filter.js';
 import { TurnsAwaited } from './run/turns-awaited.js';
 import type { WorkerModules, WorkerTask } from './scan/task.js';
 

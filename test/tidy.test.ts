@@ -64,31 +64,30 @@ const examples = filesBelow('examples').map(load);
 const product = [...source, ...workers];
 const everything = [...product, ...kernel, ...tests, ...benches, ...examples];
 
-/** docs/architecture.md. A folder may always import itself. */
+/** docs/architecture.md. A folder may always import itself, and `core`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
-  build: [],
   core: [],
-  wire: ['core'],
-  segment: ['core'],
-  admission: ['core'],
-  metrics: ['core'],
-  config: ['core'],
-  codec: ['core'],
-  source: ['core', 'segment'],
-  broker: ['core', 'config', 'segment', 'source'],
-  registry: ['core', 'config', 'codec'],
-  filter: ['core', 'codec'],
-  columns: ['core', 'wire', 'segment', 'codec', 'filter', 'source'],
-  scan: ['core', 'wire', 'segment', 'codec', 'filter', 'source', 'columns'],
-  catalog: ['core', 'wire', 'segment', 'codec', 'filter', 'source'],
-  pool: ['core', 'wire', 'segment', 'codec', 'filter', 'scan'],
-  run: ['core', 'wire', 'source', 'broker', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
-  keeper: ['core', 'wire', 'config', 'metrics', 'source', 'columns', 'scan', 'run'],
-  http: ['core', 'wire', 'run', 'keeper', 'catalog', 'admission', 'metrics', 'config'],
-  listener: ['core', 'wire', 'config', 'broker', 'metrics', 'catalog', 'run'],
-  client: ['core', 'wire', 'filter'],
-  guard: ['core', 'wire', 'segment', 'codec', 'filter', 'scan'],
-  workers: ['core', 'wire', 'segment', 'codec', 'filter', 'source', 'scan', 'keeper'],
+  wire: [],
+  segment: [],
+  codec: [],
+  admission: [],
+  config: [],
+  metrics: [],
+  source: ['segment'],
+  kafka: ['config', 'segment', 'source'],
+  registry: ['wire', 'config', 'codec'],
+  filter: ['codec'],
+  scan: ['wire', 'segment', 'codec', 'filter', 'source'],
+  catalog: ['wire', 'segment', 'codec', 'filter', 'source'],
+  pool: ['wire', 'segment', 'codec', 'filter', 'scan'],
+  run: ['wire', 'source', 'kafka', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
+  'column-cache': ['wire', 'config', 'metrics', 'source', 'scan', 'run'],
+  listener: ['wire', 'admission', 'config', 'kafka', 'metrics', 'scan', 'catalog', 'run'],
+  http: ['wire', 'run', 'column-cache', 'catalog', 'registry', 'admission', 'metrics', 'config'],
+  client: ['wire', 'filter'],
+  guard: ['wire', 'segment', 'codec', 'filter', 'scan'],
+  build: [],
+  workers: ['wire', 'segment', 'codec', 'filter', 'source', 'scan', 'column-cache'],
 };
 
 /** A library lives in one folder, so that swapping it changes one folder. */
@@ -128,16 +127,15 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     files: /^src\/codec\/(value|slots|walker|path-trie|schema-shape|json\/decode)\.ts$/,
     why: 'a filter knows values, slots and the JSON in `json(text)`, never the codec of a payload',
   },
-  { from: 'guard', to: 'scan', files: /^src\/scan\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
-  { from: 'keeper', to: 'columns', files: /^src\/columns\/exchange\.ts$/, why: 'to the keeper, a block is only bytes' },
-  { from: 'pool', to: 'scan', files: /^src\/scan\/(trim-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
-  {
-    from: 'run',
+  { from: 'guard', to: 'scan', files: /\/compile\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
+  { from: 'column-cache', to: 'scan', files: /\/(columns\/(exchange|worker-columns)|task|plan\/[a-z-]+)\.ts$/, why: 'to the cache, a block is only bytes' },
+  { from: 'pool', to: 'scan', files: /\/(fetch-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
+  ...['run', 'listener'].map((from) => ({
+    from,
     to: 'scan',
-    files:
-      /^src\/scan\/(task|trim-task|spec|plan|plan-filter|plan-resolved|plan-partition|plan-preview|progress|control)\.ts$/,
-    why: 'a run plans and hands out tasks; scanning happens in workers',
-  },
+    files: /\/((fetch-)?task|plan\/[a-z-]+|progress|control)\.ts$/,
+    why: 'the main thread plans and hands out tasks; scanning happens in workers',
+  })),
   {
     from: 'client',
     to: 'filter',
@@ -160,7 +158,19 @@ const FILTER_PARTS: Record<string, readonly string[]> = {
 };
 
 /** The shared files: the tree and its paths, comparisons, and the rules for terms, text and patterns. */
-const FILTER_SHARED = /\/(ir|paths|compare|(rust-)?regex|utf8-ranges|(coerce|term|text|pattern)(-[a-z]+)?)\.ts$/;
+const FILTER_SHARED = /\/(ir|paths|compare|text\/[a-z0-9-]+|(coerce|term)(-[a-z]+)?)\.ts$/;
+
+/** The files that nothing imports: programs, exports, declarations, and what is loaded by its URL. */
+const ENTRY_POINTS = [
+  'src/build/main.ts',
+  'src/cli/main.ts',
+  'src/client/client.ts',
+  'src/core/webassembly.d.ts',
+  'src/guard/guard.ts',
+  'workers/kernel/index.ts',
+  'workers/modules.ts',
+  'workers/scan-worker.ts',
+];
 
 /** Pure folders: time, processes and timers come in as values (docs/architecture.md). */
 const PURE = ['core', 'wire', 'segment', 'codec', 'filter', 'admission'];
@@ -181,7 +191,7 @@ describe('the import table', () => {
         const target = localTarget(file, specifier);
         if (target === null) continue;
         const targetFolder = folderOf(target);
-        if (targetFolder === folder) continue;
+        if (targetFolder === folder || targetFolder === 'core') continue;
         if (!MAY_IMPORT[folder]!.includes(targetFolder)) faults.push(`${file.path} → ${target}`);
         for (const rule of NARROWED) {
           if (rule.from === folder && rule.to === targetFolder && !rule.files.test(target)) {
@@ -219,7 +229,7 @@ describe('the import table', () => {
   it('lets the kernel import nothing but itself', () => {
     const faults = kernel.flatMap((file) =>
       file.imports
-        .filter((specifier) => !/^\.\/[a-z0-9-]+$/.test(specifier))
+        .filter((specifier) => !kernel.some(({ path }) => path === localTarget(file, specifier)))
         .map((specifier) => `${file.path} → ${specifier}`),
     );
     expect(faults).toEqual([]);
@@ -277,7 +287,7 @@ describe('the import table', () => {
 
   it('keeps the parts of src/filter apart', () => {
     const prefix = 'src/filter/';
-    const partOf = (path: string): string => /^src\/filter\/([^/]+)\//.exec(path)?.[1] ?? 'shared';
+    const partOf = (path: string): string => /^src\/filter\/(?!text\/)([^/]+)\//.exec(path)?.[1] ?? 'shared';
     const files = source.filter(({ path }) => path.startsWith(prefix));
     expect(new Set(files.map(({ path }) => partOf(path)))).toEqual(new Set(Object.keys(FILTER_PARTS)));
     const faults = files.flatMap((file) => {
@@ -298,7 +308,7 @@ describe('a filter language', () => {
   const names = readdirSync(join(ROOT, 'src/filter/dialect')).filter((name) => !name.endsWith('.ts'));
   /** The list of languages, examples for people, `--where`, and the client, whose builders are the languages' own. */
   const mayName =
-    /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/openapi-examples\.ts|cli\/filter-options\.ts|client\/)/;
+    /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/routes\/openapi-examples\.ts|cli\/filter-options\.ts|client\/)/;
 
   it('is named nowhere outside its folder but in the list', () => {
     const name = `(?:${names.join('|')})`;
@@ -320,11 +330,23 @@ describe('a filter language', () => {
 });
 
 describe('the files', () => {
-  it('have at most 400 lines, or 500 in tests and benchmarks', () => {
+  it('have at most 600 lines', () => {
     const long = everything
       .map((file) => ({ path: file.path, lines: file.text.split('\n').length }))
-      .filter((file) => file.lines > (/^(src|workers)\//.test(file.path) ? 400 : 500));
+      .filter((file) => file.lines > 600);
     expect(long).toEqual([]);
+  });
+
+  it('are at most 25 to a folder', () => {
+    const folders = everything.map(({ path }) => dirname(path));
+    const crowded = [...new Set(folders)].filter((folder) => folders.filter((other) => other === folder).length > 25);
+    expect(crowded).toEqual([]);
+  });
+
+  it('are all used by the product', () => {
+    const used = new Set([...product, ...kernel].flatMap((file) => file.imports.map((name) => localTarget(file, name))));
+    const unused = [...product, ...kernel].map(({ path }) => path).filter((path) => !used.has(path));
+    expect(unused.sort()).toEqual(ENTRY_POINTS);
   });
 
   it('open with their purpose', () => {

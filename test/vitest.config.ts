@@ -21,7 +21,7 @@ const root = resolve(import.meta.dirname, '..');
 /** A mock needs freshly loaded modules, and memory figures depend on what the process has run before. */
 const NEEDS_OWN_PROCESS = /\bvi\.mock\(|\bheapGrowth\b|\bmemoryUsage\b/;
 const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|testSize)\b/;
-const SCAN_TESTS = /^test\/scan\/(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
+const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
 const PLAIN: Options = {
   pool: 'forks',

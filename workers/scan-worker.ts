@@ -9,17 +9,17 @@ import { workerData } from 'node:worker_threads';
 import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { Kernel } from '../src/core/kernel.js';
 import { PageMemory } from '../src/core/page-memory.js';
-import { rustRegexEngine } from '../src/filter/rust-regex.js';
-import { columnDepsOf, type ColumnSetup } from '../src/keeper/worker-view.js';
-import { diffSlice } from '../src/scan/diff.js';
+import { rustRegexEngine } from '../src/filter/text/rust-regex.js';
+import { columnDepsOf, type ColumnSetup } from '../src/column-cache/worker-view.js';
+import { diffSlice } from '../src/scan/preview/diff.js';
 import { listPartition } from '../src/scan/list-partition.js';
-import { defineFilter, testFilter, validateFilter } from '../src/scan/filter-tasks.js';
+import { defineFilter, testFilter, validateFilter } from '../src/scan/compile/filter-tasks.js';
 import { openPlace } from '../src/scan/segment-place.js';
-import { previewSlice } from '../src/scan/preview.js';
+import { previewSlice } from '../src/scan/preview/preview.js';
 import { problemFrom, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
-import { trimTurn } from '../src/scan/trim.js';
-import { Stores } from '../src/source/store.js';
+import { trimTurn } from '../src/scan/fetch/fetch-pass.js';
+import { Stores } from '../src/source/files/store.js';
 
 refuseCodeGeneration();
 

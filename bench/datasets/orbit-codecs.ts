@@ -5,7 +5,7 @@
  * of the keys; Avro and Protobuf have their schema's. Where JSON has null, Avro has null and Protobuf an unset field.
  */
 import { Encoder } from 'cbor-x';
-import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY } from '../../src/core/header-value.js';
+import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY } from '../../src/core/record/header-value.js';
 import type { HeaderInput } from '../../src/segment/header-encode.js';
 import type { Dataset } from './dataset.js';
 import type { FilterDocument } from './orbit-filters.js';

@@ -2,7 +2,7 @@
  * Writes records of a dataset as segments: whole in memory, or streamed to a file.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { iggyFrameBytes, writeIggyFrame, type IggyRecord } from '../../src/segment/iggy/writer.js';
+import { iggyFrameBytes, writeIggyFrame, type IggyRecord } from '../../test/support/segment/iggy-frames.js';
 import type { Dataset } from './dataset.js';
 
 export interface SegmentOptions {

@@ -2,8 +2,8 @@
  * The folder of a partition as a Kafka broker wrote it, with transactions that were committed, aborted and left open, and what
  * the official consumer returned from it.
  */
-import { KAFKA_PARTITIONS } from '../../test/support/kafka-fixtures.js';
-import { layOut } from '../../test/support/kafka-stores.js';
+import { KAFKA_PARTITIONS } from '../../test/support/kafka/kafka-fixtures.js';
+import { layOut } from '../../test/support/kafka/kafka-stores.js';
 import type { GroupJob } from './read-group.js';
 
 const RECORDED = 'transactions-open-at-end';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { aligned, figure } from '../../src/cli/terminal-text.js';
 import { findOnPath, hasJdk } from '../../test/support/installed.js';
-import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder } from '../../test/support/kafka-broker.js';
+import { fetchKafkaCommand, KAFKA_VERSION, kafkaFolder } from '../../test/support/kafka/kafka-broker.js';
 import { selectivityFilter } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { Checksum } from '../harness.js';

@@ -2,9 +2,9 @@
  * The time that the listener adds to a fetch of one batch, which is what a consumer at the end of a log gets. Each batch
  * is fetched from the broker and through the listener, in alternating order, one request at a time.
  */
-import { BrokerConnection } from '../../src/broker/connection.js';
-import { MessageWriter } from '../../src/broker/message-writer.js';
-import { type Api, FETCH_BY_NAME, readFetch, writeFetch } from '../../src/broker/requests.js';
+import { BrokerConnection } from '../../src/kafka/client/connection.js';
+import { MessageWriter } from '../../src/kafka/protocol/message-writer.js';
+import { type Api, FETCH_BY_NAME, readFetch, writeFetch } from '../../src/kafka/protocol/requests.js';
 import { readAddress } from '../../src/config/broker-url.js';
 import { BATCH_RECORDS, type Stage } from './stage.js';
 

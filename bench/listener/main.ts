@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { figure } from '../../src/cli/terminal-text.js';
 import { spreadOf } from '../harness.js';
 import { missingForKafka } from '../java-consumer.js';
-import { processNanoseconds, usageOf } from '../process-usage.js';
+import { processNanoseconds, usageOf } from '../macro/process-usage.js';
 import { timeFetches } from './latency.js';
 import { BATCH_RECORDS, type Consumed, onStage, type Stage } from './stage.js';
 

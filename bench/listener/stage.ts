@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Winnow } from '../../src/client/winnow.js';
-import { freePorts, startKafkaBroker } from '../../test/support/kafka-broker.js';
+import { freePorts, startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { writeSegmentFile } from '../datasets/write.js';
 import { JavaConsumer } from '../java-consumer.js';

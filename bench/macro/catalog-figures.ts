@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import type { Acknowledgment, Catalog, GroupKey, GroupObject, Mutation } from '../../src/catalog/catalog.js';
 import { type CatalogPlace, openCatalog } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { Policies } from '../../src/run/policies.js';
+import { Policies } from '../../src/run/groups/policies.js';
 import type { ScanRequest } from '../../src/wire/scan-request.js';
 import { findPostgres } from '../../test/support/installed.js';
-import { startPostgres } from '../../test/support/postgres.js';
+import { startPostgres } from '../../test/support/catalog/postgres.js';
 import { type Figure, figure } from '../figures.js';
 import { spreadOf } from '../harness.js';
 

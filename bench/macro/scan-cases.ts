@@ -8,7 +8,7 @@ import { segmentBytes } from '../datasets/write.js';
 import { framesSide } from '../frames.js';
 import { type Case, type Engine, once, type Side } from '../harness.js';
 import { ENGINES } from '../programs.js';
-import { processNanoseconds } from '../process-usage.js';
+import { processNanoseconds } from './process-usage.js';
 import type { ServiceProcess } from '../service-process.js';
 import { scanBody, ScanClient, checksumOf } from './scan-client.js';
 import { LOG, type Services } from './services.js';

@@ -6,7 +6,7 @@ import { ORBIT_GROUPS } from '../datasets/orbit-filters.js';
 import { readGroup } from '../demo/read-group.js';
 import { type Figure, figure } from '../figures.js';
 import { type Engine, spreadOf } from '../harness.js';
-import { type ProcessUsage, usageOf } from '../process-usage.js';
+import { type ProcessUsage, usageOf } from './process-usage.js';
 import type { ServiceProcess } from '../service-process.js';
 import { filterEntry, inlineBody, PageReader, STORED_JOB, STORED_SEGMENTS } from './loads.js';
 import { ScanClient, scanBody } from './scan-client.js';

@@ -16,11 +16,11 @@ import {
 import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from '../datasets/orbit-filters.js';
 import { type Case, Checksum, type Engine, once, type Side } from '../harness.js';
 import { compileNaive, type NaiveNode, type Utf8Bytes } from '../naive.js';
-import { type Payloads, payloadsOf } from '../payloads.js';
+import { type Payloads, payloadsOf } from './payloads.js';
 import { PEERS } from '../peers.js';
 import { ENGINES, programOf } from '../programs.js';
 import { bringerOf, stretchesOf } from '../stretches.js';
-import { SELECTED, verdictOf } from '../../src/core/verdict.js';
+import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 
 /** What the engine that serves by default has to reach against the library. */

@@ -6,7 +6,7 @@ import { orbitDataset } from '../datasets/orbit.js';
 import { segmentBytes } from '../datasets/write.js';
 import { framesSide, headerBlocksSide } from '../frames.js';
 import { type Case, once } from '../harness.js';
-import { naiveSide, payloadsOf } from '../payloads.js';
+import { naiveSide, payloadsOf } from './payloads.js';
 import { ENGINES } from '../programs.js';
 
 const HEADERS_ONLY = ORBIT_GROUPS.find((group) => group.filter.codec === 'headers_only')!.filter;

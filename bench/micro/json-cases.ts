@@ -2,7 +2,7 @@
  * Payload cases on one thread: the program over either engine against the baseline, same bytes, same selection.
  */
 import { type Case, type Engine, once, type Sides } from '../harness.js';
-import { copySide, engineSide, type Payloads, naiveSide, parseSide, payloadsOf } from '../payloads.js';
+import { copySide, engineSide, type Payloads, naiveSide, parseSide, payloadsOf } from './payloads.js';
 import { validateSide } from './walker-cases.js';
 import { ENGINES, kernelOf } from '../programs.js';
 import type { Dataset } from '../datasets/dataset.js';

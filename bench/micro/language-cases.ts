@@ -9,7 +9,7 @@ import { sharedSegmentBytes } from '../datasets/write.js';
 import { type Figure, figure } from '../figures.js';
 import { type Case, type Engine, once } from '../harness.js';
 import { ENGINES } from '../programs.js';
-import { engineSide, naiveSide, parseSide, payloadsOf } from '../payloads.js';
+import { engineSide, naiveSide, parseSide, payloadsOf } from './payloads.js';
 import { evaluationsPerRecord, sliceSide } from '../slices.js';
 
 /** Filters for one tenant each. */

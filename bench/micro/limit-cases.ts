@@ -3,9 +3,9 @@
  * only sum the bytes, only copy them. All of them bring the same payloads through the kernel's window.
  */
 import { readFileSync } from 'node:fs';
-import { WINDOW_BYTES } from '../../src/core/limits.js';
+import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import { type Case, once, type Side } from '../harness.js';
-import { copySide, engineSide, type Payloads, payloadsOf } from '../payloads.js';
+import { copySide, engineSide, type Payloads, payloadsOf } from './payloads.js';
 import { validateSide } from './walker-cases.js';
 import { ENGINES, theKernel } from '../programs.js';
 import { WindowPieces } from '../stretches.js';

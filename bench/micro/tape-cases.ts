@@ -2,7 +2,7 @@
  * Laying JSON values, by itself: on the kernel's tape, against copying them out in parts as large values need. What the
  * tables call a record is a cell here.
  */
-import { WINDOW_BYTES } from '../../src/core/limits.js';
+import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import { type Case, Checksum, once, type Side } from '../harness.js';
 import { ENGINES, LIMITS, theKernel } from '../programs.js';
 import { orbitDataset } from '../datasets/orbit.js';
@@ -10,9 +10,9 @@ import { Random } from '../datasets/random.js';
 import { webhooksDataset } from '../datasets/webhooks.js';
 import { JsonKernelWalker } from '../../src/codec/json/kernel-walker.js';
 import { TapeParts } from '../../src/codec/tape-parts.js';
-import type { Path } from '../../src/core/path.js';
-import { SLOT_ARRAY } from '../../src/core/slots.js';
-import { ValueTape } from '../../src/core/value-tape.js';
+import type { Path } from '../../src/core/record/path.js';
+import { SLOT_ARRAY } from '../../src/core/record/slots.js';
+import { ValueTape } from '../../src/core/record/value-tape.js';
 
 /** Elements of a wide array. */
 const WIDE = 10_000;

@@ -1,15 +1,15 @@
 /**
  * The kernel's walker by itself, without a program: against the adapter, and what it gains from walking rows ahead.
  */
-import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../src/core/slots.js';
+import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../src/core/record/slots.js';
 import { type Case, Checksum, type Engine, once, type Side } from '../harness.js';
-import { type Payloads, payloadsOf } from '../payloads.js';
+import { type Payloads, payloadsOf } from './payloads.js';
 import { ENGINES, kernelOf, LIMITS, regex, theKernel } from '../programs.js';
 import { bringerOf } from '../stretches.js';
 import { orbitDataset } from '../datasets/orbit.js';
-import { comparePaths, type Path } from '../../src/core/path.js';
+import { comparePaths, type Path } from '../../src/core/record/path.js';
 import { parsePath } from '../../src/filter/paths.js';
-import { programInputs } from '../../src/scan/program-inputs.js';
+import { programInputs } from '../../src/scan/compile/program-inputs.js';
 
 /** Those that the sixteen filters of the many-filter case read. */
 const EIGHT_PATHS = [

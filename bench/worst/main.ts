@@ -6,11 +6,11 @@
  */
 import { parseArgs } from 'node:util';
 import { compileSchema } from '../../src/codec/codecs.js';
-import { DEPTH_MAX } from '../../src/core/limits.js';
-import { FAULT, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../src/core/verdict.js';
+import { DEPTH_MAX } from '../../src/core/limits/limits.js';
+import { FAULT, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { compileFilter } from '../../src/filter/dialect/dialects.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
-import { programInputs } from '../../src/scan/program-inputs.js';
+import { programInputs } from '../../src/scan/compile/program-inputs.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { regex, theKernel } from '../programs.js';
 import { AVRO_CASES } from './avro.js';

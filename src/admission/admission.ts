@@ -5,8 +5,8 @@
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
  * `validate`, go through the `tasks` gate before they wait for a turn.
  */
-import { ADMISSION_QUEUE_MAX } from '../core/service-limits.js';
-import { FairGate } from './fair-gate.js';
+import { ADMISSION_QUEUE_MAX } from '../core/limits/service-limits.js';
+import { FairGate } from './fair-semaphore.js';
 
 /** From the configuration's `admission` section and the pool's size. */
 export interface AdmissionCaps {

@@ -3,7 +3,7 @@
  * admission limits each shard separately, and shards take turns on the workers.
  */
 import { refuse } from '../core/error-codes.js';
-import { SHARD_NAME_BYTES_MAX } from '../core/service-limits.js';
+import { SHARD_NAME_BYTES_MAX } from '../core/limits/service-limits.js';
 
 /** The shard of a request without the header. */
 export const DEFAULT_SHARD = 'default';

@@ -9,7 +9,7 @@
  * - A backup is a consistent snapshot.
  * - A restore is atomic. It needs an undamaged backup and a catalog that was never used, and begins a new epoch.
  * - A catalog with an older schema is backed up and checked without migrating it, so that this can be done before an
- *   upgrade. Its rows fit the current tables (see `migrations.ts`).
+ *   upgrade. Its rows fit the current tables (see `catalog/db/migrations.ts`).
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -17,9 +17,9 @@ import { open, rename, rm } from 'node:fs/promises';
 import { WALL_CLOCK } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { findDamage } from './check.js';
-import type { Database, Sql, SqlRow, SqlValue } from './database.js';
+import type { Database, Sql, SqlRow, SqlValue } from './db/database.js';
 import { beginEpoch, type NewEpoch } from './epochs.js';
-import { EPOCHS_SCHEMA, migrate, MIGRATIONS, schemaVersion } from './migrations.js';
+import { EPOCHS_SCHEMA, migrate, MIGRATIONS, schemaVersion } from './db/migrations.js';
 import { type CatalogPlace, openDatabase } from './open-catalog.js';
 
 const FORMAT = 'winnow-catalog';

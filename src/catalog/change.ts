@@ -5,9 +5,9 @@
  * transaction can store it as the outcome.
  */
 import { randomInt } from 'node:crypto';
-import { ID_GAP_MAX, ID_GAP_MIN } from '../core/catalog-limits.js';
+import { ID_GAP_MAX, ID_GAP_MIN } from '../core/limits/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
-import type { Sql, SqlRow } from './database.js';
+import type { Sql, SqlRow } from './db/database.js';
 import { integerOf } from './rows.js';
 import type { CatalogLimits } from './settings.js';
 

@@ -2,8 +2,8 @@
  * Checks the consistency rules between tables that the database doesn't enforce (docs/contract/catalog.md §6). Each
  * entry describes one kind of damage and has a query that counts it. In a healthy catalog, all counts are 0.
  */
-import type { Sql } from './database.js';
-import { EPOCHS_SCHEMA, MIGRATIONS } from './migrations.js';
+import type { Sql } from './db/database.js';
+import { EPOCHS_SCHEMA, MIGRATIONS } from './db/migrations.js';
 
 const faultsIn = (schema: number): readonly (readonly [string, string])[] => [
   ['the counters are missing', 'SELECT 1 - count(*) AS n FROM catalog_state'],

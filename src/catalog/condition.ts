@@ -4,8 +4,8 @@
  */
 import { refuse } from '../core/error-codes.js';
 import type { Mutation } from './catalog.js';
-import type { Sql } from './database.js';
-import { findGroupRow } from './groups.js';
+import type { Sql } from './db/database.js';
+import { findGroupRow } from './groups/groups.js';
 import { integerOf } from './rows.js';
 
 /**

@@ -11,8 +11,8 @@
  */
 import { refuse } from '../core/error-codes.js';
 import { randomGap, readPosition, refuseWithoutCounters } from './change.js';
-import type { Database, Sql } from './database.js';
-import { inKnownSchema } from './migrations.js';
+import type { Database, Sql } from './db/database.js';
+import { inKnownSchema } from './db/migrations.js';
 import { integerOf } from './rows.js';
 
 export interface NewEpoch {

@@ -7,7 +7,7 @@
 import { refuse } from '../core/error-codes.js';
 import type { Definition, FilterObject, FilterWithGroups, GroupKey, Revision } from './catalog.js';
 import type { Change } from './change.js';
-import type { Sql } from './database.js';
+import type { Sql } from './db/database.js';
 import { withGroups } from './filter-use.js';
 import { checkDescription, checkFilterName } from './naming.js';
 import { checkBytes, type Encoded, encodeDefinition, insertRevision, readRevision } from './revisions.js';

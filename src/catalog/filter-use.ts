@@ -1,7 +1,7 @@
 /** Finds the groups that run a filter, which are those that a drop releases (docs/contract/catalog.md §2). */
-import { FILTER_GROUPS_NAMED_MAX } from '../core/catalog-limits.js';
+import { FILTER_GROUPS_NAMED_MAX } from '../core/limits/catalog-limits.js';
 import type { FilterWithGroups, FilterObject } from './catalog.js';
-import type { Sql } from './database.js';
+import type { Sql } from './db/database.js';
 import { integerOf, textOf } from './rows.js';
 
 /** Adds the groups that are bound to any revision of the filter, paused ones included. */

@@ -3,10 +3,10 @@
  *
  * A page starts below a given id, and ids only grow. So adding or deleting items never shifts the later pages.
  */
-import { LIST_PAGE_MAX } from '../core/catalog-limits.js';
+import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
 import type { FilterObject, ListQuery, Revision } from './catalog.js';
-import type { Sql, SqlValue } from './database.js';
+import type { Sql, SqlValue } from './db/database.js';
 import { readFilter } from './filter-mutations.js';
 import { checkText } from './naming.js';
 import { filterOf, revisionOf } from './rows.js';

@@ -1,7 +1,7 @@
 /**
  * Validates the length and the characters of names and other strings before the catalog stores them.
  */
-import { FILTER_DESCRIPTION_BYTES_MAX, FILTER_NAME_BYTES_MAX } from '../core/catalog-limits.js';
+import { FILTER_DESCRIPTION_BYTES_MAX, FILTER_NAME_BYTES_MAX } from '../core/limits/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
 import { LOG_IDENTITY_BYTES_MAX } from '../core/log-identity.js';
 import type { GroupKey } from './catalog.js';

@@ -5,8 +5,8 @@
  */
 import { refuse } from '../core/error-codes.js';
 import type { Catalog } from './catalog.js';
-import type { Database } from './database.js';
-import { migrate } from './migrations.js';
+import type { Database } from './db/database.js';
+import { migrate } from './db/migrations.js';
 import type { CatalogSettings } from './settings.js';
 import { sqlCatalog } from './sql-catalog.js';
 
@@ -39,8 +39,8 @@ export async function openCatalog(settings: CatalogPlace & CatalogSettings): Pro
 
 /** Opens the database without changing its tables. */
 export async function openDatabase({ file, url, warn }: CatalogPlace): Promise<Database | undefined> {
-  if (url !== '') return withDriver(POSTGRES, async () => (await import('./postgres.js')).openPostgres(url, warn));
-  if (file !== '') return withDriver(SQLITE, async () => (await import('./sqlite.js')).openSqlite(file));
+  if (url !== '') return withDriver(POSTGRES, async () => (await import('./db/postgres.js')).openPostgres(url, warn));
+  if (file !== '') return withDriver(SQLITE, async () => (await import('./db/sqlite.js')).openSqlite(file));
   return undefined;
 }
 

@@ -9,7 +9,7 @@ import { domainDigest } from '../core/digest.js';
 import { refuse } from '../core/error-codes.js';
 import { compareByCodePoint } from '../core/text-order.js';
 import type { Mutation, Operation, Outcome } from './catalog.js';
-import type { Sql } from './database.js';
+import type { Sql } from './db/database.js';
 import { textOf } from './rows.js';
 
 const OPERATION_ID_MAX = 2n ** 128n - 1n;

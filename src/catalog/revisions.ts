@@ -6,7 +6,7 @@ import { domainDigest } from '../core/digest.js';
 import { refuse } from '../core/error-codes.js';
 import type { Definition, Revision } from './catalog.js';
 import type { Change } from './change.js';
-import type { Sql, SqlRow } from './database.js';
+import type { Sql, SqlRow } from './db/database.js';
 import { checkText } from './naming.js';
 import { revisionOf } from './rows.js';
 

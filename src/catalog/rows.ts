@@ -4,7 +4,7 @@
  */
 import { refuse } from '../core/error-codes.js';
 import type { Binding, FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
-import type { SqlRow } from './database.js';
+import type { SqlRow } from './db/database.js';
 
 export const FILTER_STATES: readonly FilterState[] = ['active', 'archived', 'dropped'];
 

@@ -2,7 +2,7 @@
  * The catalog's size limits and cache size (docs/contract/catalog.md §2). The values come from the service's
  * configuration.
  */
-import { CATALOG_LIMITS, OUTCOMES_CACHED } from '../core/catalog-limits.js';
+import { CATALOG_LIMITS, OUTCOMES_CACHED } from '../core/limits/catalog-limits.js';
 
 /** 0 means unlimited. Over `tombstones`, the oldest are deleted. The other limits throw `capacity_exhausted`. */
 export interface CatalogLimits {

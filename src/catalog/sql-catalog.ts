@@ -8,7 +8,7 @@
 import { WALL_CLOCK, type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import type { Assignment } from '../wire/members.js';
-import { adoptIdentity, readOffset, readOffsets, storeOffset } from './acknowledge.js';
+import { adoptIdentity, readOffset, readOffsets, storeOffset } from './groups/acknowledge.js';
 import type {
   Acknowledgment,
   Catalog,
@@ -28,19 +28,19 @@ import type {
 } from './catalog.js';
 import { beginChange, type Change, readEpoch, readPosition } from './change.js';
 import { checkUnchanged } from './condition.js';
-import type { Database, Sql } from './database.js';
+import type { Database, Sql } from './db/database.js';
 import { EpochGuard, hasLost } from './epochs.js';
 import * as filters from './filter-mutations.js';
 import { withGroups } from './filter-use.js';
-import * as bindings from './group-mutations.js';
-import { SqlGroupProgress } from './group-progress.js';
-import { createGroup, groupRow, groupWithId } from './groups.js';
+import * as bindings from './groups/group-mutations.js';
+import { SqlGroupProgress } from './groups/group-progress.js';
+import { createGroup, groupRow, groupWithId } from './groups/groups.js';
 import { listFilters, listRevisions } from './lists.js';
-import { Leases, removeMember } from './members.js';
-import { MutationGate } from './mutation-gate.js';
+import { Leases, removeMember } from './groups/members.js';
+import { MutationGate } from './mutation-limiter.js';
 import { type Asked, findOutcome, identifyOperation, OutcomeCache, readOutcome, saveOutcome } from './operations.js';
-import { readPolicy } from './policy.js';
-import { resetOffset } from './reset-offset.js';
+import { readPolicy } from './groups/policy.js';
+import { resetOffset } from './groups/reset-offset.js';
 import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
 

@@ -4,8 +4,8 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { problemOf, refuse, type Problem } from '../core/error-codes.js';
-import { OFFSET_MAX } from '../core/limits.js';
-import { readToEnd } from './read-to-end.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
+import { readToEnd } from './input/read-to-end.js';
 
 /** Exit code of a command that failed, as in grep. */
 export const EXIT_TROUBLE = 2;

@@ -141,7 +141,7 @@ export async function filterPairOf(
     ...(withWhere === undefined ? {} : { where: withWhere }),
     ...(dialect === undefined ? {} : { dialect }),
   });
-  const { besideMembers } = await import('../scan/plan-beside.js');
+  const { besideMembers } = await import('../scan/plan/plan-options.js');
   const { DEFAULT_DIALECT, dialectNamed } = await import('../filter/dialect/dialects.js');
   const known = (given: GivenFilter): readonly string[] =>
     besideMembers(dialectNamed(given.dialect ?? DEFAULT_DIALECT));

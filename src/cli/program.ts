@@ -6,22 +6,22 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../core/version.js';
 import { EXIT_TROUBLE } from './command-output.js';
-import { register as registerCatalog } from './catalog.js';
-import { register as registerIndex } from './column-index.js';
+import { register as registerCatalog } from './admin/catalog.js';
+import { register as registerIndex } from './admin/column-index.js';
 import { register as registerCompletion } from './completion.js';
-import { register as registerConvert } from './convert.js';
-import { register as registerDiff } from './diff.js';
-import { register as registerFilter } from './filter.js';
-import { register as registerGrep } from './grep.js';
-import { register as registerGroup } from './group.js';
-import { register as registerInspect } from './inspect.js';
-import { register as registerKafka } from './kafka.js';
-import { register as registerPreview } from './preview.js';
-import { register as registerScan } from './scan.js';
-import { register as registerSchema } from './schema.js';
-import { register as registerServe } from './serve.js';
-import { register as registerTest } from './test.js';
-import { register as registerValidate } from './validate.js';
+import { register as registerConvert } from './explain/convert.js';
+import { register as registerDiff } from './explain/diff.js';
+import { register as registerFilter } from './admin/filter.js';
+import { register as registerGrep } from './search/grep.js';
+import { register as registerGroup } from './admin/group.js';
+import { register as registerInspect } from './inspect/inspect.js';
+import { register as registerKafka } from './admin/kafka.js';
+import { register as registerPreview } from './explain/preview.js';
+import { register as registerScan } from './search/scan.js';
+import { register as registerSchema } from './admin/schema.js';
+import { register as registerServe } from './admin/serve.js';
+import { register as registerTest } from './explain/test.js';
+import { register as registerValidate } from './explain/validate.js';
 
 /** Runs the command that the process's arguments name, and sets the exit code. */
 export async function runProgram(): Promise<void> {

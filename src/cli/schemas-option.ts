@@ -2,7 +2,7 @@
  * The options that say where writer schemas are, for commands that read records or compile filters.
  */
 import type { Command } from 'commander';
-import { readSchemaFolder, type RegisteredSchema } from '../catalog/schema-folder.js';
+import { readSchemaFolder, type RegisteredSchema } from '../registry/schema-folder.js';
 import { readRegistry } from '../config/registry-url.js';
 import { refuse } from '../core/error-codes.js';
 import type { LocalMeans } from './local-engine.js';

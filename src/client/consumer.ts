@@ -6,7 +6,7 @@
  *
  * Invariant: no record is stored as done before the application has handled it.
  */
-import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/catalog-limits.js';
+import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/limits/catalog-limits.js';
 import { isRetryable } from './connection.js';
 import { ClosedError, WinnowError } from './errors.js';
 import type { LocalGuard } from './local-guard.js';

@@ -7,7 +7,7 @@
  * - No record is handed out after the lease may have ended. The lease counts from when its heartbeat was sent, so it
  *   ends here before it ends in the service.
  */
-import { HEARTBEATS_PER_LEASE } from '../core/catalog-limits.js';
+import { HEARTBEATS_PER_LEASE } from '../core/limits/catalog-limits.js';
 import type { Assignment } from '../wire/members.js';
 import { newOperationId } from './change.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';

@@ -1,7 +1,7 @@
 /**
  * Collects and checks the options of a group reader (docs/contract/catalog.md §7). It does no I/O.
  */
-import { COUNT_DEFAULT, COUNT_MAX, MAX_REPLY_BYTES_DEFAULT, MAX_REPLY_BYTES_MAX } from '../core/limits.js';
+import { COUNT_DEFAULT, COUNT_MAX, MAX_REPLY_BYTES_DEFAULT, MAX_REPLY_BYTES_MAX } from '../core/limits/limits.js';
 import type { Connection } from './connection.js';
 import { WinnowError } from './errors.js';
 import type { GroupAddress } from './group-address.js';

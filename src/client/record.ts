@@ -1,7 +1,7 @@
 /**
  * A delivered record (docs/contract/scan-protocol.md §1 "A page"). All 64-bit numbers stay exact.
  */
-import type { HeaderValue } from '../core/header-value.js';
+import type { HeaderValue } from '../core/record/header-value.js';
 import type { Page } from '../wire/page.js';
 import { bytesOf } from './wire-text.js';
 

@@ -5,7 +5,7 @@
  * Decoded text has no place in the record's bytes. Every text therefore poses as escaped text, whose range is an index
  * into a list of strings.
  */
-import type { Path } from '../core/path.js';
+import type { Path } from '../core/record/path.js';
 import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
@@ -19,9 +19,9 @@ import {
   SLOT_STRING_ESCAPED,
   SLOT_TRUE,
   Slots,
-} from '../core/slots.js';
-import type { ValueTape } from '../core/value-tape.js';
-import { NO_REASON, type Reason } from '../core/verdict.js';
+} from '../core/record/slots.js';
+import type { ValueTape } from '../core/record/value-tape.js';
+import { NO_REASON, type Reason } from '../core/record/verdict.js';
 import type { PayloadDecoder, Value } from './value.js';
 import type { DecoderLimits, SchemaWalker } from './walker.js';
 

@@ -7,7 +7,7 @@
 import type { PlainCodec, SchemaCodec } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
-import type { Path } from '../core/path.js';
+import type { Path } from '../core/record/path.js';
 import { Adapter } from './adapter.js';
 import { avroDecoder } from './avro/decode.js';
 import { describePath as describeAvroPath } from './avro/describe-path.js';

@@ -5,7 +5,7 @@
  * would be a verdict that scans don't give, and `drop` would lose the record.
  */
 import { refuse } from '../core/error-codes.js';
-import { DECODED_BYTES_MAX } from '../core/service-limits.js';
+import { DECODED_BYTES_MAX } from '../core/limits/service-limits.js';
 
 /** What V8 takes for a scalar with its place in a list, and for a small `Map` or array. */
 const VALUE_BYTES = 48;

@@ -2,7 +2,7 @@
  * Serializes the wanted paths for the kernel's JSON walker, which reads them in `workers/kernel/paths.ts`. The image
  * has a header with the payload limits and the number of slots, followed by the `PathTrie`.
  */
-import { DEPTH_CEILING } from '../core/limits.js';
+import { DEPTH_CEILING } from '../core/limits/limits.js';
 import { NONE, type PathTrie } from './path-trie.js';
 import type { DecoderLimits } from './walker.js';
 

@@ -5,9 +5,9 @@
  * Invariant: `unescape` and `lay` go to whichever of the two read the last payload. Both fill the same slots.
  */
 import type { Kernel } from '../core/kernel.js';
-import type { Slots } from '../core/slots.js';
-import type { ValueTape } from '../core/value-tape.js';
-import type { Reason } from '../core/verdict.js';
+import type { Slots } from '../core/record/slots.js';
+import type { ValueTape } from '../core/record/value-tape.js';
+import type { Reason } from '../core/record/verdict.js';
 import type { Adapter } from './adapter.js';
 import type { SchemaWalker } from './walker.js';
 

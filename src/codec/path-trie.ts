@@ -8,7 +8,7 @@
  * Invariants: node 0 is the root. The paths are sorted by `comparePaths` and distinct, so the slots below a node form
  * one range, `below[node]`…`belowEnd[node]`, which can be cleared at once when a key is repeated.
  */
-import { comparePaths, type Path } from '../core/path.js';
+import { comparePaths, type Path } from '../core/record/path.js';
 
 /** No node, no slot. */
 export const NONE = -1;

@@ -4,8 +4,8 @@
  *     Avro       00 id(4)                    or  c3 01 fingerprint(8)
  *     Protobuf   00 id(4) count index…       zigzag varints; a count of 0 stands for the one index 0
  */
-import { SCHEMA_DEPTH_MAX } from '../core/limits.js';
-import { MALFORMED, MISSING_SCHEMA, type Reason, SCHEMA_MISMATCH, UNKNOWN_SCHEMA } from '../core/verdict.js';
+import { SCHEMA_DEPTH_MAX } from '../core/limits/limits.js';
+import { MALFORMED, MISSING_SCHEMA, type Reason, SCHEMA_MISMATCH, UNKNOWN_SCHEMA } from '../core/record/verdict.js';
 import { fingerprintOf } from './avro/fingerprint.js';
 import type { AvroSchema } from './avro/schema.js';
 import type { IndexedMessage, ProtobufSchema } from './protobuf/message.js';

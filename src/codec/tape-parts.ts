@@ -14,8 +14,8 @@ import {
   SLOT_NEGATIVE_WIDE,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
-} from '../core/slots.js';
-import { type TapeColumn, ValueTape } from '../core/value-tape.js';
+} from '../core/record/slots.js';
+import { type TapeColumn, ValueTape } from '../core/record/value-tape.js';
 
 export class TapeParts {
   private readonly layPart: (base: number) => number;

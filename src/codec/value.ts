@@ -1,6 +1,6 @@
 /** The values that every codec decodes to (docs/contract/laser-filter.md §5). The obvious evaluator works on these. */
 import type { SchemaCodec } from '../core/codecs.js';
-import type { Reason } from '../core/verdict.js';
+import type { Reason } from '../core/record/verdict.js';
 import type { DecoderLimits } from './walker.js';
 
 /**

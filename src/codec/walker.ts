@@ -2,9 +2,9 @@
  * The interface between filter programs and codecs. A walker validates a payload and extracts the values that the
  * filters need. Each codec has one that uses the WebAssembly kernel. The adapter serves all codecs without it.
  */
-import type { Slots } from '../core/slots.js';
-import type { ValueTape } from '../core/value-tape.js';
-import type { Reason } from '../core/verdict.js';
+import type { Slots } from '../core/record/slots.js';
+import type { ValueTape } from '../core/record/value-tape.js';
+import type { Reason } from '../core/record/verdict.js';
 
 /** Limits on a payload (docs/contract/laser-filter.md §4). They are passed with each scan, so tests can lower them. */
 export interface DecoderLimits {

@@ -6,7 +6,7 @@
  * Names are snake_case. Section names contain no underscore, so `WINNOW_<SECTION>_<KEY>` is unambiguous. The sections
  * `stores` and `brokers` aren't in the table, because the operator chooses their keys.
  */
-import { CATALOG_LIMITS, OUTCOMES_CACHED } from '../core/catalog-limits.js';
+import { CATALOG_LIMITS, OUTCOMES_CACHED } from '../core/limits/catalog-limits.js';
 import { ENGINE_CHOICES } from '../core/engine.js';
 import {
   COUNT_MAX,
@@ -17,14 +17,14 @@ import {
   PAGES_MAX,
   PAYLOAD_BYTES_CEILING,
   PROGRESS_MS_CAP,
-} from '../core/limits.js';
-import { POLICIES_CACHED, POLICIES_CACHED_MAX, POLICY_AGE_MS_MAX, UNBOUND_AGE_MS_MAX } from '../core/read-limits.js';
+} from '../core/limits/limits.js';
+import { POLICIES_CACHED, POLICIES_CACHED_MAX, POLICY_AGE_MS_MAX, UNBOUND_AGE_MS_MAX } from '../core/limits/read-limits.js';
 import {
   JSON_BODY_BYTES_MAX,
   MSGPACK_BODY_BYTES_MAX,
   REPLY_FLUSH_MS_MAX,
   REQUEST_ARRIVAL_MS_MAX,
-} from '../core/service-limits.js';
+} from '../core/limits/service-limits.js';
 import { API_KEY_FORM } from './grant.js';
 
 const KIB = 1024;

@@ -8,7 +8,7 @@
  *
  * Invariant: the memory never grows, so views of it stay valid.
  */
-import { ValueTape } from './value-tape.js';
+import { ValueTape } from './record/value-tape.js';
 
 /** An exported constant of the module. */
 export interface KernelPlace {
@@ -174,7 +174,7 @@ export class FrameTable {
   /** The `Reason` from the last walk of a row's payload or header block, or 0 for none. */
   readonly payloadReasons: Uint8Array;
   readonly headerReasons: Uint8Array;
-  /** Each record's marks (`record-marks.ts`). Usually 0. */
+  /** Each record's marks (`core/record/record-marks.ts`). Usually 0. */
   readonly marks: Uint8Array;
   /** The number of rows in use. The code that steps through the frames maintains `count`, `row` and `batch`. */
   count = 0;

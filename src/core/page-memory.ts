@@ -13,7 +13,7 @@
  * - Nobody waits for a buffer. If none is free, the page gets ordinary memory.
  * - A buffer still has the bytes of earlier pages, so a page sends only what it wrote.
  */
-import { SHARED_PAGE_BUFFERS } from './page-limits.js';
+import { SHARED_PAGE_BUFFERS } from './limits/page-limits.js';
 
 const FREE = 0;
 const SENDING = -1;

@@ -6,7 +6,7 @@
  */
 import { refuse } from './error-codes.js';
 import { areOfTwoLogs, identityOfStamp, identityOfTopic, type RecordStamp, stampOfIdentity } from './log-identity.js';
-import { UNWRITTEN_RECORDS_MAX } from './read-limits.js';
+import { UNWRITTEN_RECORDS_MAX } from './limits/read-limits.js';
 
 /** What is known of a partition's log when a scan starts. Scans of named segments have none. */
 export interface LogState {

@@ -7,7 +7,7 @@
  * A `Decimal` has no leading or trailing zeros, so equal numbers have equal fields. If a function returns false, its
  * `out` argument must not be used.
  */
-import { COERCED_DIGITS_MAX } from '../core/limits.js';
+import { COERCED_DIGITS_MAX } from '../core/limits/limits.js';
 import { ABOVE, BELOW, EQUAL } from './compare.js';
 import type { Order } from './compare.js';
 

@@ -8,10 +8,10 @@
  * An integer and a double are ordered only if a double can represent the integer exactly. NaN is never ordered.
  * Comparing unordered values gives unknown, but is not a mismatch.
  */
-import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_NEGATIVE_WIDE } from '../core/slots.js';
-import type { Slots } from '../core/slots.js';
-import { MATCH, NO_MATCH, UNKNOWN } from '../core/truth.js';
-import type { Truth } from '../core/truth.js';
+import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_NEGATIVE_WIDE } from '../core/record/slots.js';
+import type { Slots } from '../core/record/slots.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../core/record/truth.js';
+import type { Truth } from '../core/record/truth.js';
 import type { CompareOp, Literal, NumberRule } from './ir.js';
 
 /** The classes of values that comparisons tell apart. */

@@ -12,8 +12,8 @@
  */
 import type { DecoderLimits } from '../codec/walker.js';
 import type { CodecName } from '../core/codecs.js';
-import type { Path } from '../core/path.js';
-import type { Truth } from '../core/truth.js';
+import type { Path } from '../core/record/path.js';
+import type { Truth } from '../core/record/truth.js';
 import type { ExpressionLeaf, TermInput } from './term.js';
 
 export type FaultPolicy = 'stop' | 'pass' | 'drop';

@@ -5,8 +5,8 @@
  * nothing else. Digits between dots are a key. Each path has one text form, so `pathText(parsePath(text)) === text` for
  * every accepted text.
  */
-import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../core/limits.js';
-import type { Path } from '../core/path.js';
+import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../core/limits/limits.js';
+import type { Path } from '../core/record/path.js';
 import { refuseIn, type RefuseAt } from '../core/text-place.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Reads and prints the times and durations of expressions, to the nanosecond (docs/contract/expressions.md). */
-import { CONVERTED_TEXT_MAX } from '../core/expression-limits.js';
+import { CONVERTED_TEXT_MAX } from '../core/limits/expression-limits.js';
 import type { Nanos } from './term.js';
 
 export const SECOND_NANOS = 1_000_000_000n;

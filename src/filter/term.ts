@@ -14,10 +14,10 @@
  * that gives an error, which is then its result. Where a condition is needed, null is *absent* and any other value that
  * is not a boolean is a *mismatch*.
  *
- * A fault is not an error: nothing absorbs it. `core/expression-limits.ts` says how work is counted.
+ * A fault is not an error: nothing absorbs it. `core/limits/expression-limits.ts` says how work is counted.
  * `term-values.ts` has the rules for values that are not containers.
  */
-import type { Path } from '../core/path.js';
+import type { Path } from '../core/record/path.js';
 
 /**
  * The record's own data. `key` is text if it is UTF-8, bytes if not, and null if the record has none. `offset` is an

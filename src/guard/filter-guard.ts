@@ -5,11 +5,11 @@
 import { compileSchema, type WriterSchema } from '../codec/codecs.js';
 import { refuse } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
-import { besideDefaults } from '../filter/dialect/beside.js';
+import { besideDefaults } from '../filter/dialect/filter-options.js';
 import type { BesideFilter, Dialect } from '../filter/dialect/compiled-filter.js';
 import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
 import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
-import type { RegexEngine } from '../filter/regex.js';
+import type { RegexEngine } from '../filter/text/regex.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
 import { RecordJudge } from './record-judge.js';
 

@@ -6,7 +6,7 @@
  *     const reader = group.reader().partition(0).localGuard(await openLocalGuard()).build();
  */
 import { Kernel } from '../core/kernel.js';
-import { rustRegexEngine } from '../filter/rust-regex.js';
+import { rustRegexEngine } from '../filter/text/rust-regex.js';
 import { FilterGuard, type GuardOptions } from './filter-guard.js';
 
 export {

@@ -7,17 +7,17 @@
  * form, so decoded headers are first encoded into a block again.
  */
 import type { WriterSchema } from '../codec/codecs.js';
-import type { HeaderValue } from '../core/header-value.js';
+import type { HeaderValue } from '../core/record/header-value.js';
 import type { Kernel } from '../core/kernel.js';
-import { DEPTH_CEILING, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits.js';
-import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record-marks.js';
-import { FAULT, isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/verdict.js';
+import { DEPTH_CEILING, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits/limits.js';
+import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record/record-marks.js';
+import { FAULT, isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/record/verdict.js';
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
 import type { LogEntry } from '../filter/engine/record.js';
-import type { RegexEngine } from '../filter/regex.js';
-import { commonSubjectBytesMax } from '../filter/pattern-bound.js';
-import { programInputs } from '../scan/program-inputs.js';
+import type { RegexEngine } from '../filter/text/regex.js';
+import { commonSubjectBytesMax } from '../filter/text/pattern-bound.js';
+import { programInputs } from '../scan/compile/program-inputs.js';
 import { encodeHeaders, type HeaderInput, type HeaderValueInput } from '../segment/header-encode.js';
 import { RECORD_KEY_HEADER } from '../segment/kafka/stored-record.js';
 import type { Page } from '../wire/page.js';
@@ -150,7 +150,7 @@ function blockOf({ headers, key: recordKey }: GuardedRecord): Uint8Array | undef
   }
 }
 
-/** Returns the facts about a record that its bytes can't express (see `core/record-marks.ts`). */
+/** Returns the facts about a record that its bytes can't express (see `core/record/record-marks.ts`). */
 function marksOf({ key, headerBlock, isTombstone = false }: GuardedRecord): number {
   const keyMark = key && headerBlock === undefined ? MARK_KEY_LAST : 0;
   return keyMark | (isTombstone ? MARK_NULL_PAYLOAD : 0) | (key === undefined ? 0 : MARK_ODD_HEADERS);

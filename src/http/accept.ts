@@ -2,7 +2,7 @@
  * Content negotiation: parses the `Accept` header and chooses the media type of a reply
  * (docs/contract/scan-protocol.md §1 "Reply").
  */
-import type { ScanOrder } from '../run/order.js';
+import type { ScanOrder } from '../run/run-request.js';
 
 /** Media types of replies. */
 export const JSON_TYPE = 'application/json';

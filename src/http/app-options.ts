@@ -5,16 +5,16 @@ import type { Catalog } from '../catalog/catalog.js';
 import type { Config } from '../config/config.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { EngineName } from '../core/engine.js';
-import type { ColumnIndex } from '../keeper/column-index.js';
+import type { ColumnIndex } from '../column-cache/column-index.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
-import type { GroupWatch } from '../run/group-watch.js';
+import type { GroupWatch } from '../run/groups/group-monitor.js';
 import type { Runner } from '../run/runner.js';
 import type { DialectDetails } from '../wire/capabilities.js';
 import type { SchemaList } from '../wire/schema-list.js';
-import type { KeyRing } from './key-ring.js';
+import type { KeyRing } from './auth/key-ring.js';
 import type { Log } from './log.js';
-import type { Access } from './access.js';
+import type { Access } from './auth/access.js';
 import type { RequestTrace } from './trace.js';
 
 declare module 'fastify' {

@@ -11,7 +11,7 @@ import type { Readable } from 'node:stream';
 import type { Config } from '../config/config.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
-import { SHARED_BODY_BYTES_MIN } from '../core/service-limits.js';
+import { SHARED_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
 import { readJsonBody } from '../wire/body.js';
 import { readMsgpackBody } from '../wire/msgpack-body.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';

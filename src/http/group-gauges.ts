@@ -5,11 +5,11 @@
  */
 import type { Catalog } from '../catalog/catalog.js';
 import { Refusal } from '../core/error-codes.js';
-import { SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/status-limits.js';
+import { SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/limits/status-limits.js';
 import { GroupFigures } from '../metrics/group-figures.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
-import { surveyOf } from './routes-status.js';
+import { surveyOf } from './routes/group-status.js';
 
 export class GroupGauges {
   readonly #options: AppOptions;

@@ -10,7 +10,7 @@
  * - A failed write loses its lines and has no other effect.
  */
 import { write } from 'node:fs';
-import { LOG_BYTES_MAX } from '../core/service-limits.js';
+import { LOG_BYTES_MAX } from '../core/limits/service-limits.js';
 
 /** How long to wait before retrying after EAGAIN. */
 const RETRY_MS = 20;

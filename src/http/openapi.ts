@@ -1,6 +1,6 @@
 /**
  * Defines `/openapi.json` (docs/contract/scan-protocol.md). The document is generated from the same schemas that
- * validate requests and describe replies. The catalog's routes are in `openapi-catalog.ts`.
+ * validate requests and describe replies. The catalog's routes are in `http/routes/openapi-catalog.ts`.
  */
 import type { FastifyDynamicSwaggerOptions } from '@fastify/swagger';
 import { CapabilitiesSchema } from '../wire/capabilities.js';
@@ -23,8 +23,8 @@ import {
   SCAN_EXAMPLES,
   TEST_EXAMPLES,
   VALIDATE_EXAMPLES,
-} from './openapi-examples.js';
-import * as replies from './openapi-replies.js';
+} from './routes/openapi-examples.js';
+import * as replies from './routes/openapi-replies.js';
 import {
   DOCUMENT_REPLY,
   METRICS_REPLY,
@@ -32,8 +32,8 @@ import {
   SCHEMAS_EXAMPLE,
   STATS_REPLY,
   STATUS_REPLY,
-} from './operation-replies.js';
-import { type Access, askedBy } from './access.js';
+} from './routes/operation-replies.js';
+import { type Access, askedBy } from './auth/access.js';
 import { JSON_TYPE, MSGPACK_FRAMES_TYPE, MSGPACK_TYPE, NDJSON_TYPE, PROBLEM_TYPE } from './accept.js';
 
 /** A schema that appears under `components.schemas`, named by its `$id`. */

@@ -12,11 +12,11 @@ import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
-import type { ScanSlot } from '../run/order.js';
+import type { ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Log } from './log.js';
-import { permit, type Permit } from './permit.js';
+import { permit, type Permit } from './auth/permissions.js';
 
 /** These routes are polled every few seconds, so they are logged at debug level. */
 const QUIET_ROUTES: readonly RouteLabel[] = ['livez', 'readyz', 'metrics', 'stats'];

@@ -3,8 +3,8 @@
  *
  *   reply: error i16, [key i16, oldest i16, newest i16], and fields that stay as they are
  */
-import { MessageWriter } from '../broker/message-writer.js';
-import { API_VERSIONS } from '../broker/requests.js';
+import { MessageWriter } from '../kafka/protocol/message-writer.js';
+import { API_VERSIONS } from '../kafka/protocol/requests.js';
 import { PASSED_APIS } from './apis.js';
 import { FieldWalk } from './field-walk.js';
 

@@ -3,12 +3,12 @@
  * must open before any client has asked. And a broker that can't be reached may have a new address.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Cluster } from '../broker/cluster.js';
-import { MessageWriter } from '../broker/message-writer.js';
-import { METADATA } from '../broker/requests.js';
+import { Cluster } from '../kafka/client/cluster.js';
+import { MessageWriter } from '../kafka/protocol/message-writer.js';
+import { METADATA } from '../kafka/protocol/requests.js';
 import type { BrokerSettings } from '../config/broker-url.js';
-import { BROKER_PAUSE_MS_MAX } from '../core/broker-limits.js';
-import { DISCOVERY_PAUSE_MS_MAX } from '../core/relay-limits.js';
+import { BROKER_PAUSE_MS_MAX } from '../core/limits/broker-limits.js';
+import { DISCOVERY_PAUSE_MS_MAX } from './limits.js';
 import { type ClusterView, rewriteAddresses } from './reply-addresses.js';
 
 export interface DiscoveryOptions {

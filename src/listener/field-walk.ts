@@ -1,5 +1,5 @@
 /** Steps through a message in the classic or the flexible encoding, without keeping its lists. */
-import { MessageReader } from '../broker/message-reader.js';
+import { MessageReader } from '../kafka/protocol/message-reader.js';
 
 export class FieldWalk extends MessageReader {
   readonly isFlexible: boolean;

@@ -1,8 +1,8 @@
 /** The Kafka listener (docs/contract/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
 import type { Socket } from 'node:net';
-import { BrokenReply } from '../broker/message-reader.js';
+import { BrokenReply } from '../kafka/protocol/message-reader.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
-import { BROKER_REPLY_BYTES_MAX } from '../core/broker-limits.js';
+import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
@@ -13,7 +13,7 @@ import {
   TRANSFER_STEP_MS_MAX,
   WARNING_PAUSE_MS,
   WARNINGS_KEPT_MAX,
-} from '../core/relay-limits.js';
+} from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';

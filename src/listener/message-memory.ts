@@ -8,7 +8,7 @@
  * - Large messages get memory in the order in which they asked. One that exceeds the bound gets it when it is alone.
  * - Small messages never wait and aren't counted. A connection has at most one of them here.
  */
-import { SMALL_MESSAGE_BYTES } from '../core/relay-limits.js';
+import { SMALL_MESSAGE_BYTES } from './limits.js';
 
 /** The memory of one message. */
 export interface Loan {

@@ -8,7 +8,7 @@
  */
 import type { OnReadOpts, Socket } from 'node:net';
 import { copyBytes } from '../core/copy-bytes.js';
-import { KEEP_ALIVE_MS, LINGER_MS_MAX, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from '../core/relay-limits.js';
+import { KEEP_ALIVE_MS, LINGER_MS_MAX, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { Loan, MessageMemory } from './message-memory.js';
 

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { isLoopback } from '../core/loopback.js';
-import { BROKER_PORTS_MAX } from '../core/relay-limits.js';
+import { BROKER_PORTS_MAX } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { BrokerAddress } from './exchange.js';
 

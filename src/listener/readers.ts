@@ -9,7 +9,7 @@
  */
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Clock } from '../core/clock.js';
-import { GROUPS_KEPT_MAX } from '../core/relay-limits.js';
+import { GROUPS_KEPT_MAX } from './limits.js';
 import type { Reader } from './exchange.js';
 
 /** One connection of a client. */

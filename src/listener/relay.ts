@@ -9,8 +9,8 @@
  */
 import type { Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
-import { BROKER_CONNECT_MS_MAX } from '../core/broker-limits.js';
-import { SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from '../core/relay-limits.js';
+import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
+import { SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from './limits.js';
 import { askOlderVersion, capVersions } from './api-versions.js';
 import { LOGIN_APIS } from './apis.js';
 import { ConnectionFault } from './connection-fault.js';

@@ -4,8 +4,8 @@
  *
  * Invariant: a reply that can't be read is never passed on. One leaked address would lead the client round its filter.
  */
-import { MessageWriter } from '../broker/message-writer.js';
-import { BROKER_PORTS_MAX } from '../core/relay-limits.js';
+import { MessageWriter } from '../kafka/protocol/message-writer.js';
+import { BROKER_PORTS_MAX } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { BrokerAddress, FetchCall } from './exchange.js';
 import { FieldWalk } from './field-walk.js';

@@ -3,10 +3,10 @@
  *
  *   header: key i16, version i16, correlation id i32, client id (never compact), tagged fields if flexible
  */
-import { MessageReader } from '../broker/message-reader.js';
-import { MessageWriter } from '../broker/message-writer.js';
-import { METADATA } from '../broker/requests.js';
-import { GROUPS_READ_MAX, HEADER_TAGS_MAX } from '../core/relay-limits.js';
+import { MessageReader } from '../kafka/protocol/message-reader.js';
+import { MessageWriter } from '../kafka/protocol/message-writer.js';
+import { METADATA } from '../kafka/protocol/requests.js';
+import { GROUPS_READ_MAX, HEADER_TAGS_MAX } from './limits.js';
 import { type ApiName, PASSED_APIS } from './apis.js';
 import { ConnectionFault } from './connection-fault.js';
 import { FieldWalk } from './field-walk.js';

@@ -2,8 +2,8 @@
  * Counts the fetches through the Kafka listener, in all and by group (docs/contract/kafka-listener.md). The groups that
  * examined the most bytes get series.
  */
-import { LISTENER_GROUP_LABELS_MAX, LISTENER_GROUPS_KEPT } from '../core/fetch-limits.js';
-import { PARTITION_LABELS_MAX } from '../core/status-limits.js';
+import { LISTENER_GROUP_LABELS_MAX, LISTENER_GROUPS_KEPT } from '../core/limits/fetch-limits.js';
+import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';
 import type { GaugeSeries } from './group-figures.js';
 import { FETCH_COUNTS, type MetricName, type WithheldReason } from './table.js';
 

@@ -2,7 +2,7 @@
  * Collects the status of all groups into a bounded set of series (docs/contract/catalog.md §8). Stuck partitions are
  * kept first, then those with the most lag.
  */
-import { PARTITION_LABELS_MAX } from '../core/status-limits.js';
+import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';
 import type { MetricName } from './table.js';
 
 interface PartitionFigures {

@@ -11,7 +11,7 @@
 import { CODEC_NAMES } from '../core/codecs.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
 import { STOP_NAMES } from '../core/stop-names.js';
-import { REASON_NAMES } from '../core/verdict.js';
+import { REASON_NAMES } from '../core/record/verdict.js';
 
 /** Routes as `requests_total` names them; anything else is `other`. */
 export const ROUTE_LABELS = [

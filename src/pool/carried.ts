@@ -3,9 +3,9 @@
  * a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views are empty afterwards. Pages in shared
  * memory stay where they are.
  */
-import { TRIM_TRANSFER_BYTES_MIN } from '../core/trim-limits.js';
+import { TRIM_TRANSFER_BYTES_MIN } from '../core/limits/fetch-filter-limits.js';
 import type { ScanState, SliceReply, WorkerReply, WorkerTask } from '../scan/task.js';
-import type { TrimReply } from '../scan/trim-task.js';
+import type { TrimReply } from '../scan/fetch/fetch-task.js';
 
 /** Returns a task's buffers: the progress table and the open pages. */
 export function taskBuffers(task: WorkerTask): ArrayBuffer[] {

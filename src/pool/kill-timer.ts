@@ -5,7 +5,7 @@
  * `slice.kill_after` for each MiB of its largest record, up to the payload limit. Otherwise an allowed record could get
  * a worker killed on every try. Tasks with ordinary records get no extra time, whatever the limit.
  */
-import { PAYLOAD_BYTES_MAX } from '../core/limits.js';
+import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import { CONTROL_LARGE_RECORD, type WorkerTask } from '../scan/task.js';
 
 export interface KillTimes {

@@ -9,8 +9,8 @@
  */
 import { Piscina } from 'piscina';
 import type { Problem } from '../core/error-codes.js';
-import { PAYLOAD_BYTES_MAX } from '../core/limits.js';
-import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../core/service-limits.js';
+import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
+import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../core/limits/service-limits.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { KillTimer } from './kill-timer.js';
 import { Lane } from './lane.js';

@@ -1,8 +1,8 @@
 /** Fetches one schema with all that it refers to. The texts stay unparsed, because only workers compile schemas. */
 import type { SchemaReference, SchemaSource } from '../codec/schema-source.js';
 import { refuse } from '../core/error-codes.js';
-import { SCHEMA_BYTES_MAX } from '../core/limits.js';
-import { REGISTRY_REFERENCES_MAX } from '../core/registry-limits.js';
+import { SCHEMA_BYTES_MAX } from '../core/limits/limits.js';
+import { REGISTRY_REFERENCES_MAX } from '../core/limits/registry-limits.js';
 import { type Connection, getJson, refuseUnavailable, type ReplyBody } from './request.js';
 
 export interface FetchedSchema {

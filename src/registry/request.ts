@@ -13,7 +13,7 @@ import {
   REGISTRY_RETRIES,
   REGISTRY_WAIT_MS,
   REGISTRY_WAIT_MS_MAX,
-} from '../core/registry-limits.js';
+} from '../core/limits/registry-limits.js';
 
 const RETRIED_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
 /** No such subject, version or schema. A 404 without one of these codes doesn't come from a registry. */

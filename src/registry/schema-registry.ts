@@ -6,9 +6,9 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../core/clock.js';
-import { SCHEMA_REGISTRY_BYTES_MAX, SCHEMA_REGISTRY_COUNT_MAX } from '../core/limits.js';
+import { SCHEMA_REGISTRY_BYTES_MAX, SCHEMA_REGISTRY_COUNT_MAX } from '../core/limits/limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import { REGISTRY_FAILURE_MS, REGISTRY_FETCHES_MAX } from '../core/registry-limits.js';
+import { REGISTRY_FAILURE_MS, REGISTRY_FETCHES_MAX } from '../core/limits/registry-limits.js';
 import { type FetchedSchema, fetchSchema } from './fetch-schema.js';
 import { type Connection, refuseUnavailable } from './request.js';
 

@@ -1,9 +1,9 @@
 /**
  * Opens the partition that a request wants from a Kafka broker.
  */
-import type { Cluster } from '../broker/cluster.js';
-import { LogReading } from '../broker/log-reading.js';
-import { PartitionLog } from '../broker/partition-log.js';
+import type { Cluster } from '../kafka/client/cluster.js';
+import { LogReading } from '../kafka/client/log-reading.js';
+import { PartitionLog } from '../kafka/client/partition-log.js';
 import { refuse } from '../core/error-codes.js';
 import type { LogState } from '../core/same-log.js';
 import type { ScanRequest } from '../wire/scan-request.js';

@@ -2,7 +2,7 @@
  * Compiles every schema of the registry once at start-up. A schema that doesn't compile stops the start, with a message
  * that names the file and the place in it.
  */
-import type { RegisteredSchema } from '../catalog/schema-folder.js';
+import type { RegisteredSchema } from '../registry/schema-folder.js';
 import { Refusal } from '../core/error-codes.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import { schemaCompileMs } from './compile-time.js';

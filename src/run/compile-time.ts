@@ -2,8 +2,8 @@
  * The extra time that a task gets for compiling, on top of `slice.kill_after`, before its worker is killed
  * (docs/contract/scan-protocol.md §4).
  */
-import { CEL_COMPILE_MS_PER_KIB } from '../core/expression-limits.js';
-import { FILTER_COMPILE_MS_MAX, SCHEMA_COMPILE_MS_PER_MIB } from '../core/limits.js';
+import { CEL_COMPILE_MS_PER_KIB } from '../core/limits/expression-limits.js';
+import { FILTER_COMPILE_MS_MAX, SCHEMA_COMPILE_MS_PER_MIB } from '../core/limits/limits.js';
 
 const MIB = 1024 * 1024;
 

@@ -4,7 +4,7 @@
  * entry and goes through the same checks.
  */
 import type { Definition } from '../catalog/catalog.js';
-import { besideWritten, type DefineRequest } from '../scan/plan-filter.js';
+import { besideWritten, type DefineRequest } from '../scan/plan/plan-filter.js';
 import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
 /** Returns what the catalog saves for a filter: its canonical text and its options, with defaults spelled out. */

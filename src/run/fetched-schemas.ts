@@ -6,11 +6,11 @@
  */
 import type { Clock } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
-import { SCHEMAS_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../core/limits.js';
-import { REGISTRY_FETCHES_PER_CALLER } from '../core/registry-limits.js';
+import { SCHEMAS_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../core/limits/limits.js';
+import { REGISTRY_FETCHES_PER_CALLER } from '../core/limits/registry-limits.js';
 import type { SchemaRegistry } from '../registry/schema-registry.js';
-import { namedSchemaIds } from '../scan/plan-filter.js';
-import type { FilterTextSpec, SchemaSpec } from '../scan/spec.js';
+import { namedSchemaIds } from '../scan/plan/plan-filter.js';
+import type { FilterTextSpec, SchemaSpec } from '../scan/plan/spec.js';
 
 /** When a request stops waiting. */
 interface Patience {

@@ -3,7 +3,7 @@
  * (docs/contract/scan-protocol.md §1 "Reply"). Pages aren't built here; they arrive from the workers already encoded.
  */
 import type { Problem } from '../core/error-codes.js';
-import type { ReplyEncoding, ScanSpec } from '../scan/spec.js';
+import type { ReplyEncoding, ScanSpec } from '../scan/plan/spec.js';
 import type { FilterPolicy, FilterProgress } from '../scan/task.js';
 import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../wire/frames.js';
 import { encodeMsgpack } from '../wire/msgpack.js';

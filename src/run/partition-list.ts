@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
-import { PARTITIONS_SEEN } from '../core/read-limits.js';
+import { PARTITIONS_SEEN } from '../core/limits/read-limits.js';
 import type { ListReply, ListTask } from '../scan/task.js';
 
 export type ListedPartition = NonNullable<ListReply['partition']>;

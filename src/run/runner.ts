@@ -9,19 +9,19 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Admission } from '../admission/admission.js';
-import type { FairGate, Hold } from '../admission/fair-gate.js';
+import type { FairGate, Hold } from '../admission/fair-semaphore.js';
 import { type LoopDelayGuard, SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
-import type { Cluster } from '../broker/cluster.js';
+import type { Cluster } from '../kafka/client/cluster.js';
 import type { Definition } from '../catalog/catalog.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
-import { DEADLINE_MS_DEFAULT } from '../core/limits.js';
+import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
-import { type DefineRequest, planDefine, planTest, planValidate } from '../scan/plan-filter.js';
-import { planDiff, planPreview } from '../scan/plan-preview.js';
-import { partitionName } from '../scan/plan-partition.js';
-import { namesPartition, plannedStarts, planScan, type ScanPlan } from '../scan/plan.js';
-import type { Budgets, FilterTextSpec } from '../scan/spec.js';
+import { type DefineRequest, planDefine, planTest, planValidate } from '../scan/plan/plan-filter.js';
+import { planDiff, planPreview } from '../scan/plan/plan-preview.js';
+import { partitionName } from '../scan/plan/plan-partition.js';
+import { namesPartition, plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
+import type { Budgets, FilterTextSpec } from '../scan/plan/spec.js';
 import type {
   DefinedFilter,
   DefineTask,
@@ -40,17 +40,17 @@ import { openBrokerLog } from './broker-log.js';
 import { schemaCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
-import { type GateAsk, enterGate, refuseAtGate, refuseClientGone } from './gate-wait.js';
-import type { ScanSlot, ScanOrder, Asker, PreparedScan } from './order.js';
+import { type GateAsk, enterGate, refuseAtGate, refuseClientGone } from './acquire.js';
+import type { ScanSlot, ScanOrder, Asker, PreparedScan } from './run-request.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
-import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './policies.js';
+import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
-import { SentIdentities } from './sent-identities.js';
+import { SentIdentities } from './groups/sent-identities.js';
 import type { ScanSink } from './sink.js';
 import { inSharedMemory, type ScanMeans, type ScanSignals } from './slice-driver.js';
 import { TopicPartitions } from './topic-partitions.js';
-import { runWatch, type WatchTaskOf } from './watch-run.js';
+import { runWatch, type WatchTaskOf } from './explain-run.js';
 
 export interface RunnerOptions extends Pick<ScanMeans, 'pageMemory' | 'onSlice'> {
   readonly pool: Pick<TaskPool, 'run'>;

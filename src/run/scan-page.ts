@@ -2,8 +2,8 @@
  * Runs a scan of one page that the service itself needs.
  */
 import type { Page } from '../wire/page.js';
-import { refuseClientGone } from './gate-wait.js';
-import type { Asker, ScanOrder } from './order.js';
+import { refuseClientGone } from './acquire.js';
+import type { Asker, ScanOrder } from './run-request.js';
 import type { Runner } from './runner.js';
 import type { ScanSink } from './sink.js';
 

@@ -19,7 +19,7 @@
 import { Refusal, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { isShared } from '../core/page-memory.js';
 import { ScanProgress } from '../scan/progress.js';
-import type { LogPiece } from '../source/log-piece.js';
+import type { LogPiece } from '../source/log-chunk.js';
 import type { ScanState, SliceReply, WorkerReply } from '../scan/task.js';
 import { beginFrame, encodeFrame, endFrame, errorFrame, ProgressReport } from './frames.js';
 import type { ScanSink } from './sink.js';

@@ -7,15 +7,15 @@
  * - Permission is checked after that wait, right before the slice starts.
  * - A busy worker reads no messages, so a run is cancelled through a flag in shared memory.
  */
-import type { FairGate, GateRefusal } from '../admission/fair-gate.js';
-import type { LogReading } from '../broker/log-reading.js';
+import type { FairGate, GateRefusal } from '../admission/fair-semaphore.js';
+import type { LogReading } from '../kafka/client/log-reading.js';
 import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import type { Problem } from '../core/error-codes.js';
 import type { PageMemory } from '../core/page-memory.js';
-import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/service-limits.js';
+import { SHARED_BODY_SEGMENTS_SHARE_MIN } from '../core/limits/service-limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
-import type { ScanSpec } from '../scan/spec.js';
+import type { ScanSpec } from '../scan/plan/spec.js';
 import {
   type BlockTask,
   CONTROL_CANCEL,
@@ -30,9 +30,9 @@ import {
 } from '../scan/task.js';
 import { packed } from '../wire/msgpack.js';
 import { compileMsOf } from './compile-time.js';
-import { enterGate } from './gate-wait.js';
+import { enterGate } from './acquire.js';
 import type { RunMetrics } from './run-metrics.js';
-import type { SentIdentities } from './sent-identities.js';
+import type { SentIdentities } from './groups/sent-identities.js';
 
 /** A scan that is ready for its first slice. */
 export interface PlannedScan {

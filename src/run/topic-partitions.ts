@@ -3,14 +3,14 @@
  *
  * Every member of every group asks with each heartbeat, so they share one listing for a short time.
  */
-import type { Cluster } from '../broker/cluster.js';
-import { partitionCount } from '../broker/partition-log.js';
-import { TOPIC_LISTING_MS, TOPICS_LISTED } from '../core/catalog-limits.js';
+import type { Cluster } from '../kafka/client/cluster.js';
+import { partitionCount } from '../kafka/client/partition-log.js';
+import { TOPIC_LISTING_MS, TOPICS_LISTED } from '../core/limits/catalog-limits.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import { topicName } from '../scan/plan-partition.js';
-import { checkBrokerStream } from '../scan/plan.js';
+import { topicName } from '../scan/plan/plan-partition.js';
+import { checkBrokerStream } from '../scan/plan/plan.js';
 import type { TopicTask } from '../scan/task.js';
 import { clusterNamed } from './broker-log.js';
 

@@ -4,7 +4,7 @@
  * Running out of budget is a stop, never an error. The first record of a response is always examined, so a budget
  * smaller than one record still makes progress.
  */
-import type { Budgets } from './spec.js';
+import type { Budgets } from './plan/spec.js';
 
 /** What a filter may use in one response. */
 export class ScanBudgets {

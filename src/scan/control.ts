@@ -7,7 +7,7 @@
  * expensive if many filters evaluate it, so the time is also checked every K evaluations, even within a record.
  */
 import type { Clock } from '../core/clock.js';
-import { QUICK_WORK_MAX } from '../core/expression-limits.js';
+import { QUICK_WORK_MAX } from '../core/limits/expression-limits.js';
 import type { FrameTable } from '../core/kernel.js';
 import {
   BYTES_BETWEEN_CHECKS,
@@ -15,7 +15,7 @@ import {
   PAYLOAD_BYTES_MAX,
   RECORDS_BETWEEN_CHECKS,
   REGEX_SUBJECT_BYTES_FLOOR,
-} from '../core/limits.js';
+} from '../core/limits/limits.js';
 import { CONTROL_CANCEL, CONTROL_LARGE_RECORD, type SliceBounds } from './task.js';
 
 /** Go on. */

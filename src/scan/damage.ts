@@ -8,7 +8,7 @@ import { describeFrameFault } from '../segment/frame-fault.js';
 import { describeUnknown } from '../segment/unknown-file.js';
 import { headOf } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
-import type { SegmentSpec } from './spec.js';
+import type { SegmentSpec } from './plan/spec.js';
 
 /** Faults that aren't damage. The bytes may be valid, but this service can't read them. */
 const CODES: Partial<Record<FrameFault, ErrorCode>> = {

@@ -3,14 +3,14 @@
  * reads that one payload again. Records that are passed or dropped don't pay for this.
  */
 import { Refusal } from '../core/error-codes.js';
-import { FAULT_DETAIL_BYTES_MAX } from '../core/page-limits.js';
+import { FAULT_DETAIL_BYTES_MAX } from '../core/limits/page-limits.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
 import { type EvaluatedRecord, readRecord } from '../filter/oracle/evaluate.js';
 import type { Frame } from '../segment/frame.js';
 import type { SliceControl } from './control.js';
-import { sharedDecoders } from './payload-decoders.js';
-import type { SeenSchemas } from './schema-shelf.js';
-import { watchedRecord } from './watched-record.js';
+import { sharedDecoders } from './compile/payload-decoders.js';
+import type { SeenSchemas } from './compile/schema-cache.js';
+import { watchedRecord } from './preview/explained-record.js';
 
 export type FaultDetails = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame) => string | undefined;
 

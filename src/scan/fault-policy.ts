@@ -1,5 +1,5 @@
 /** Decides what happens to a record whose verdict is `fault` (docs/contract/laser-filter.md §4). */
-import { isDataFault, type Reason, UNKNOWN_SCHEMA } from '../core/verdict.js';
+import { isDataFault, type Reason, UNKNOWN_SCHEMA } from '../core/record/verdict.js';
 import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
 
 export function policyFor({ faultPolicy, usesRegistry }: LoweredFilter, reason: Reason): FaultPolicy {

@@ -6,12 +6,12 @@
  * the proof fails and the scan counts lines from the start.
  */
 import { bytesDigest } from '../core/digest.js';
-import { HINT_PROOF_BYTES } from '../core/read-limits.js';
+import { HINT_PROOF_BYTES } from '../core/limits/read-limits.js';
 import { SEGMENT_FORMATS } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import type { ContinuationHint } from '../wire/continuation.js';
-import type { SegmentSpec } from './spec.js';
+import type { SegmentSpec } from './plan/spec.js';
 import type { OpenedSegment } from './task.js';
 
 /** True if a hint at `position` needs a proof and can have one. Inline bytes have no identity. */

@@ -7,8 +7,8 @@
 import type { Clock } from '../core/clock.js';
 import { stampOfIdentity } from '../core/log-identity.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
-import type { PartitionListing, WantedRecords, WantedStamp } from '../source/listed-partition.js';
-import type { Stores } from '../source/store.js';
+import type { PartitionListing, WantedRecords, WantedStamp } from '../source/files/listed-partition.js';
+import type { Stores } from '../source/files/store.js';
 import { type Continuation, peekContinuation } from '../wire/continuation.js';
 import type { StartInput } from '../wire/scan-request.js';
 import type { ListTask } from './task.js';

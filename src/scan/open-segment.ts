@@ -6,7 +6,7 @@
  * page holds one kind of frame.
  */
 import { refuse } from '../core/error-codes.js';
-import { OFFSET_MAX } from '../core/limits.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
 import {
   createReader,
   DEFAULT_FRAME_FORMAT,
@@ -20,7 +20,7 @@ import type { CursorMark } from '../source/cursor-place.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import { headOf } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
-import type { ScanSpec, SegmentSpec } from './spec.js';
+import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import type { OpenedSegment } from './task.js';
 
 /** Records a segment's length, identity and format. Throws `unsupported` if the format isn't given or recognised. */

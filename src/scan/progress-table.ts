@@ -4,7 +4,7 @@
  *
  * This state crosses threads twice per slice. For 4,096 filters, cloning objects would take tens of milliseconds,
  * longer than the slice itself. The array is transferred without a copy. Only filters that deliver or stop also get an
- * object (`filter-pager.ts`).
+ * object (`scan/pages/filter-pager.ts`).
  *
  * Invariants:
  * - In every row, examined = matched + rejected + unevaluated + dropped, for the response and for the page.

@@ -5,19 +5,19 @@
  * match, and read as much of the headers and payload as they need. A record that no filter delivers allocates nothing,
  * and costs nothing for filters that can't match it.
  */
-import { REJECTED, verdictOf } from '../core/verdict.js';
+import { REJECTED, verdictOf } from '../core/record/verdict.js';
 import type { Program } from '../filter/engine/program.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_FRAME, type CursorStatus } from '../source/cursor-status.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import { ROWS_UNLIMITED } from '../source/frame-rows.js';
-import { fingerprintOf } from '../source/record-stamps.js';
+import { fingerprintOf } from '../source/files/record-stamps.js';
 import type { SegmentSource } from '../source/segment-source.js';
-import type { BlockJumps } from './block-jumps.js';
+import type { BlockJumps } from './columns/block-jumps.js';
 import { type CheckResult, CHECK_GO_ON, type SliceControl } from './control.js';
-import type { SliceContext } from './filter-pager.js';
-import type { Roster } from './roster.js';
-import type { SegmentBlocks } from './segment-blocks.js';
+import type { SliceContext } from './pages/filter-pager.js';
+import type { Roster } from './active-filters.js';
+import type { SegmentBlocks } from './columns/segment-blocks.js';
 import type { ScanCursorState } from './task.js';
 import { Until } from './until.js';
 

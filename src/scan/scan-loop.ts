@@ -9,17 +9,17 @@
  * segments aren't read.
  */
 import { type Problem, Refusal } from '../core/error-codes.js';
-import { OFFSET_MAX } from '../core/limits.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-status.js';
-import type { LogPiece, PieceWanted } from '../source/log-piece.js';
+import type { LogPiece, PieceWanted } from '../source/log-chunk.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';
 import { damageProblem } from './damage.js';
 import { openCursor } from './open-segment.js';
 import { NONE, RecordLoop, type RecordLoopDeps } from './record-loop.js';
-import { SegmentBlocks, type SliceColumns } from './segment-blocks.js';
-import type { ScanSpec } from './spec.js';
+import { SegmentBlocks, type SliceColumns } from './columns/segment-blocks.js';
+import type { ScanSpec } from './plan/spec.js';
 import { firstMark, isBelow } from './start.js';
 import type { ScanCursorState } from './task.js';
 

@@ -4,8 +4,8 @@
  */
 import { inlineSource } from '../source/inline.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
-import type { Stores } from '../source/store.js';
-import type { SegmentSpec } from './spec.js';
+import type { Stores } from '../source/files/store.js';
+import type { SegmentSpec } from './plan/spec.js';
 import type { SliceTask } from './task.js';
 
 /** Opens segment `index` of the request. `before` is what an earlier slice saw of it. Throws like {@link Stores}. */

@@ -15,33 +15,33 @@ import type { IdentifiedSchema } from '../codec/schema-source.js';
 import type { Clock } from '../core/clock.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
-import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, WINDOW_BYTES } from '../core/limits.js';
+import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, WINDOW_BYTES } from '../core/limits/limits.js';
 import { isMemoryExhausted } from '../core/memory-exhausted.js';
 import type { PageMemory } from '../core/page-memory.js';
 import type { Program } from '../filter/engine/program.js';
-import type { RegexEngine } from '../filter/regex.js';
+import type { RegexEngine } from '../filter/text/regex.js';
 import { FrameCursor } from '../source/frame-cursor.js';
-import type { LogPiece } from '../source/log-piece.js';
+import type { LogPiece } from '../source/log-chunk.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
 import { Window } from '../source/window.js';
-import { buildBlock } from './build-block.js';
-import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile.js';
+import { buildBlock } from './columns/build-block.js';
+import { type CompiledFilterEntry, type CompiledScan, ScanCompiler } from './compile/compile.js';
 import { SliceControl } from './control.js';
 import { noCounters, addTo } from './counters.js';
 import { faultDetails } from './fault-detail.js';
-import { continuationOf, type SliceContext } from './filter-pager.js';
+import { continuationOf, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { needsProof, proofOf, provenMark } from './hint-proof.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
-import { PageBuffers } from './page-buffers.js';
-import { pageBatches } from './page.js';
-import { Roster } from './roster.js';
+import { PageBuffers } from './pages/page-buffers.js';
+import { pageBatches } from './pages/page.js';
+import { Roster } from './active-filters.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInPieces, ScanPass } from './scan-loop.js';
-import { checkTimestamps } from './plan-times.js';
-import { SliceColumns } from './segment-blocks.js';
+import { checkTimestamps } from './plan/plan-times.js';
+import { SliceColumns } from './columns/segment-blocks.js';
 import { SliceSources } from './slice-sources.js';
-import type { ScanSpec, SegmentSpec } from './spec.js';
+import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import { firstMark, givenFrontier, isBelow, startOf } from './start.js';
 import type {
   FilterChange,
@@ -54,7 +54,7 @@ import type {
   BlockReply,
   BlockTask,
 } from './task.js';
-import { type ColumnDeps, WorkerColumns } from './worker-columns.js';
+import { type ColumnDeps, WorkerColumns } from './columns/worker-columns.js';
 
 /** What a slice needs from outside: the clock, keys, the regex engine and a way to open segments. */
 export interface SliceDeps {

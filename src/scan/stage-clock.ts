@@ -7,9 +7,9 @@
  */
 import type { PayloadWalker, RowJudge, SchemaWalker } from '../codec/walker.js';
 import type { Clock } from '../core/clock.js';
-import type { Slots } from '../core/slots.js';
-import type { ValueTape } from '../core/value-tape.js';
-import type { Reason } from '../core/verdict.js';
+import type { Slots } from '../core/record/slots.js';
+import type { ValueTape } from '../core/record/value-tape.js';
+import type { Reason } from '../core/record/verdict.js';
 import type { SegmentSource } from '../source/segment-source.js';
 
 const SAMPLE_EVERY = 16;

@@ -5,14 +5,14 @@
  * Continuations are verified here, before anything is read. Their position hints aren't trusted: code that uses one
  * first checks the frame at that position.
  */
-import { OFFSET_MAX } from '../core/limits.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
 import { stampOfIdentity } from '../core/log-identity.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { type Continuation, readContinuation } from '../wire/continuation.js';
-import type { CompiledFilterEntry, CompiledScan } from './compile.js';
+import type { CompiledFilterEntry, CompiledScan } from './compile/compile.js';
 import type { RowStart } from './progress-table.js';
 import { checkContinued, identityAt } from '../core/same-log.js';
-import type { ScanSpec, SegmentSpec, StartSpec } from './spec.js';
+import type { ScanSpec, SegmentSpec, StartSpec } from './plan/spec.js';
 
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */
 export function startOf(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {

@@ -6,14 +6,14 @@
  * all progress travels in `ScanState`. Finished and open pages are shared or transferred, never cloned.
  */
 import type { IdentifiedSchema } from '../codec/schema-source.js';
-import type { ColumnReport, MadeBlock, WantedBlock } from '../columns/exchange.js';
+import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
-import type { Path } from '../core/path.js';
+import type { Path } from '../core/record/path.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
-import type { Isolation, PartitionListing, PartitionName, PartitionSeen } from '../source/listed-partition.js';
-import type { LogPiece, PieceWanted } from '../source/log-piece.js';
+import type { Isolation, PartitionListing, PartitionName, PartitionSeen } from '../source/files/listed-partition.js';
+import type { LogPiece, PieceWanted } from '../source/log-chunk.js';
 import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { StopName } from '../core/stop-names.js';
@@ -22,8 +22,8 @@ import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import type { ReaderPlace } from '../core/same-log.js';
-import type { SchemaSpec, FilterTextSpec } from './spec.js';
-import type { TrimJob } from './trim-task.js';
+import type { SchemaSpec, FilterTextSpec } from './plan/spec.js';
+import type { TrimJob } from './fetch/fetch-task.js';
 
 /** Bounds of one slice (docs/contract/scan-protocol.md §4). */
 export interface SliceBounds {
@@ -132,7 +132,7 @@ export interface ScanCursorState {
   readonly frontier: number;
 }
 
-/** An open page between two slices (`page.ts`). Its arrays are shared or transferred, not copied. */
+/** An open page between two slices (`scan/pages/page.ts`). Its arrays are shared or transferred, not copied. */
 export interface OpenPageState {
   /** Index of the filter in the request. */
   readonly filter: number;

@@ -1,7 +1,7 @@
 /**
  * Describes each frame fault in one sentence, for error messages, `winnow inspect` and logs.
  */
-import { FRAME_BYTES_MAX, OFFSET_MAX } from '../core/limits.js';
+import { FRAME_BYTES_MAX, OFFSET_MAX } from '../core/limits/limits.js';
 import type { FrameFault } from './frame.js';
 
 const DESCRIPTIONS: Readonly<Record<FrameFault, string>> = {

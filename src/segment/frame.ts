@@ -86,7 +86,7 @@ export class Frame {
   fault: FrameFault = '';
   /** Where to read on: `frameEnd`, for `ndjson` past the line end. */
   next = 0;
-  /** Flags from `core/record-marks.ts`, such as a null payload. 0 for frames that are read straight from a file. */
+  /** Flags from `core/record/record-marks.ts`, such as a null payload. 0 for frames that are read straight from a file. */
   marks = 0;
   /** After FRAME_SKIPPED: how many of the skipped bytes a crash left behind. Pages report them as `torn_bytes`. */
   tornBytes = 0;

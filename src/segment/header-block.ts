@@ -11,8 +11,8 @@
  *
  * Invariants: every length is checked before use. A block is either decoded completely or malformed.
  */
-import { CONTENT_TYPE_KEY } from '../core/header-value.js';
-import type { HeaderValue } from '../core/header-value.js';
+import { CONTENT_TYPE_KEY } from '../core/record/header-value.js';
+import type { HeaderValue } from '../core/record/header-value.js';
 import { isNullHeader } from './plain-frame.js';
 
 /** Key kind of entries that filters can name. */

@@ -49,7 +49,7 @@ const utf8 = new TextEncoder();
 
 /**
  * The block of all entries in order. Throws a RangeError for a key or value of 0 or more than 255 bytes, unless the
- * block may be odd (`core/record-marks.ts`, MARK_ODD_HEADERS).
+ * block may be odd (`core/record/record-marks.ts`, MARK_ODD_HEADERS).
  */
 export function encodeHeaders(entries: readonly HeaderInput[], mayBeOdd = false): Uint8Array {
   const parts: number[] = [];

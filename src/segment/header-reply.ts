@@ -6,7 +6,7 @@
  * by name, such as "NaN".
  */
 import { Buffer } from 'node:buffer';
-import type { HeaderValue } from '../core/header-value.js';
+import type { HeaderValue } from '../core/record/header-value.js';
 import { decodeHeaderBlock } from './header-block.js';
 
 /** One entry of a reply. */

@@ -15,8 +15,8 @@ import {
   SLOT_OBJECT,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
-} from '../core/slots.js';
-import type { ValueTape } from '../core/value-tape.js';
+} from '../core/record/slots.js';
+import type { ValueTape } from '../core/record/value-tape.js';
 import { TEXT_KEY_KIND } from './header-block.js';
 import { HeaderWalker } from './header-walker.js';
 import { readU32 } from './little-endian.js';

@@ -24,7 +24,7 @@ import {
   SLOT_OBJECT,
   SLOT_STRING,
   SLOT_TRUE,
-} from '../core/slots.js';
+} from '../core/record/slots.js';
 import { isUtf8 } from '../core/utf8.js';
 import { readU32 } from './little-endian.js';
 import { isNullHeader } from './plain-frame.js';

@@ -11,7 +11,7 @@
  * because a reader reloads the region if another used it last.
  */
 import type { Kernel } from '../core/kernel.js';
-import { Slots, SLOT_BYTES } from '../core/slots.js';
+import { Slots, SLOT_BYTES } from '../core/record/slots.js';
 import { HeaderWalker } from './header-walker.js';
 
 const WHOLE = -1;

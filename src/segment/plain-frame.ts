@@ -12,7 +12,7 @@
  *  40  origin timestamp u64, microseconds; 0 if the broker has none
  *  48  header block length u32
  *  52  payload length u32
- *  56  marks u32 (`core/record-marks.ts`)
+ *  56  marks u32 (`core/record/record-marks.ts`)
  *  60  zero u32
  *  64  payload, then header block
  *
@@ -30,7 +30,7 @@ export const PLAIN_HEADER_BYTES = 64;
 /** Where the marks are in the header. */
 export const PLAIN_MARKS_AT = 56;
 
-export { MARK_KEY_LAST, MARK_NO_TIMESTAMP, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS, MARKS } from '../core/record-marks.js';
+export { MARK_KEY_LAST, MARK_NO_TIMESTAMP, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS, MARKS } from '../core/record/record-marks.js';
 
 /** Kind of a header value that is null, with length 0; it occurs only in odd header blocks. */
 export const NULL_HEADER_KIND = 255;

@@ -14,8 +14,8 @@
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
 import type { Kernel } from '../core/kernel.js';
-import { BATCH_BYTES_MAX, INLINE_PIECE_BYTES, PROBE_RECORDS_MAX } from '../core/limits.js';
-import { MARKS } from '../core/record-marks.js';
+import { BATCH_BYTES_MAX, INLINE_PIECE_BYTES, PROBE_RECORDS_MAX } from '../core/limits/limits.js';
+import { MARKS } from '../core/record/record-marks.js';
 import type { BatchReader } from '../segment/batch.js';
 import {
   FRAME_CORRUPT,

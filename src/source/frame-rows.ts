@@ -1,6 +1,6 @@
 /** The frames that the kernel has parsed ahead of the cursor, as rows of its frame table. */
 import type { FrameTable, Kernel } from '../core/kernel.js';
-import { WINDOW_BYTES } from '../core/limits.js';
+import { WINDOW_BYTES } from '../core/limits/limits.js';
 import type { Frame, FrameReader } from '../segment/frame.js';
 import { pastLineEnd } from '../segment/ndjson/lines.js';
 import type { CursorOptions } from './cursor-place.js';

@@ -8,7 +8,7 @@
  * Invariant: `bytes` is never smaller than its initial size, and grows only to the requested size.
  */
 import type { Kernel } from '../core/kernel.js';
-import { FRAME_BYTES_MAX, WINDOW_BYTES } from '../core/limits.js';
+import { FRAME_BYTES_MAX, WINDOW_BYTES } from '../core/limits/limits.js';
 
 /** A recycled byte window. `bytes` is another array after a `reserve` that changed its size. */
 export class Window {

@@ -5,8 +5,8 @@
  * No precision is lost. Integers beyond ±(2^53−1) become decimal strings. Filters, test records and JSON Schemas stay
  * JSON text, which a worker parses exactly. Duplicate members are refused. `check.ts` validates the shape afterwards.
  */
-import { readJsonBytes } from '../core/exact-json.js';
-import { plainJson, type PlainJson } from '../core/plain-json.js';
+import { readJsonBytes } from '../core/json/exact-json.js';
+import { plainJson, type PlainJson } from '../core/json/plain-json.js';
 
 /** Pointers of the members that stay JSON text. */
 const EXACT_POINTER = /^(?:\/filters\/\d+|\/a|\/b)?\/filter$|^\/(?:record|input_schema|output_schema)$/;

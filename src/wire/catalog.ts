@@ -10,7 +10,7 @@ import {
   FILTER_GROUPS_NAMED_MAX,
   FILTER_NAME_BYTES_MAX,
   LIST_PAGE_MAX,
-} from '../core/catalog-limits.js';
+} from '../core/limits/catalog-limits.js';
 import { PROBLEM_MEMBERS } from './problem.js';
 import { CLOSED, Uint53, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';

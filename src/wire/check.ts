@@ -8,7 +8,7 @@ import type Type from 'typebox';
 import { Settings } from 'typebox/system';
 import { Value } from 'typebox/value';
 import { type Problem, Refusal } from '../core/error-codes.js';
-import { pointerToken } from '../core/json-pointer.js';
+import { pointerToken } from '../core/json/json-pointer.js';
 import { quickCheckOf } from './quick-check.js';
 
 interface SchemaFault {

@@ -5,7 +5,7 @@
  * text, so that integers in its headers stay exact. A worker parses and validates it.
  */
 import Type from 'typebox';
-import { DEPTH_CEILING } from '../core/limits.js';
+import { DEPTH_CEILING } from '../core/limits/limits.js';
 import { FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, words } from './primitives.js';
 import { FILTER_MEMBERS, SchemasSchema } from './scan-request.js';

@@ -3,7 +3,7 @@
  * (docs/contract/catalog.md §2, §4).
  */
 import Type from 'typebox';
-import { OFFSET_MAX } from '../core/limits.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
 import { LOG_IDENTITY_BYTES_MAX } from '../core/log-identity.js';
 import {
   BindingSchema,

@@ -12,8 +12,8 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { refuse } from '../core/error-codes.js';
-import { pointerToken } from '../core/json-pointer.js';
-import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../core/limits.js';
+import { pointerToken } from '../core/json/json-pointer.js';
+import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../core/limits/limits.js';
 import { staysJsonText } from './body.js';
 
 type Plain = null | boolean | number | string | Uint8Array | Plain[] | { [key: string]: Plain };

@@ -6,8 +6,8 @@
  * compared with the one inside an `iggy_polled` segment.
  */
 import Type from 'typebox';
-import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits.js';
-import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX, PREVIEW_TEXT_BYTES } from '../core/service-limits.js';
+import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
+import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX, PREVIEW_TEXT_BYTES } from '../core/limits/service-limits.js';
 import { ExplanationSchema, SpanSchema } from './filter-request.js';
 import { STOP_NAMES } from '../core/stop-names.js';
 import { FaultDetailSchema, PageFaultSchema } from './page.js';

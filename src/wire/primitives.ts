@@ -5,7 +5,7 @@
  * can't express: lengths in bytes, and the range of a 64-bit number given as a string.
  */
 import Type from 'typebox';
-import { INTEGER_DIGITS_MAX, OFFSET_MAX } from '../core/limits.js';
+import { INTEGER_DIGITS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
 
 /** Makes an object refuse unknown members, so that a misspelled option is never silently ignored. */
 export const CLOSED = { additionalProperties: false } as const;

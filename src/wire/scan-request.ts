@@ -2,18 +2,18 @@
  * The schema of the body of `POST /v1/scan` (docs/contract/scan-protocol.md §1 "Request").
  *
  * Unknown members are refused. Budgets have no upper bounds here, because values above a cap are lowered. The planner
- * (`scan/plan.ts`) checks rules that involve several members, such as one filter source per entry.
+ * (`scan/plan/plan.ts`) checks rules that involve several members, such as one filter source per entry.
  */
 import Type from 'typebox';
 import { CODEC_NAMES } from '../core/codecs.js';
-import { SCHEMA_ID_MAX } from '../core/header-value.js';
+import { SCHEMA_ID_MAX } from '../core/record/header-value.js';
 import {
   FILTERS_PER_SCAN_MAX,
   MESSAGE_TYPE_BYTES_MAX,
   SCHEMAS_PER_SCAN_MAX,
   SEGMENTS_PER_SCAN_MAX,
-} from '../core/limits.js';
-import { ABORTED_TRANSACTIONS_MAX } from '../core/read-limits.js';
+} from '../core/limits/limits.js';
+import { ABORTED_TRANSACTIONS_MAX } from '../core/limits/read-limits.js';
 import { Budget, Bytes, CLOSED, JsonValue, Uint64Input, words } from './primitives.js';
 
 /** The segment formats. A test checks that this list matches the readers in `segment/formats.ts`. */

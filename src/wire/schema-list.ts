@@ -2,7 +2,7 @@
  * The reply of `GET /v1/schemas`: the registered writer schemas, without their text.
  */
 import Type from 'typebox';
-import { SCHEMA_ID_MAX } from '../core/header-value.js';
+import { SCHEMA_ID_MAX } from '../core/record/header-value.js';
 import { Uint53, words } from './primitives.js';
 
 export const SchemaListSchema = Type.Object(

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/catalog/backup.js';
 import { findDamage } from '../../src/catalog/check.js';
-import type { Database } from '../../src/catalog/database.js';
+import type { Database } from '../../src/catalog/db/database.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog-trial.js';
-import { type PostgresServer, startPostgres } from '../support/postgres.js';
-import { Seeded } from '../support/seeded.js';
+import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
+import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-backup-'));
 let server: PostgresServer;

@@ -6,13 +6,13 @@ import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Database, Sql } from '../../src/catalog/database.js';
-import { migrate } from '../../src/catalog/migrations.js';
-import { openPostgres } from '../../src/catalog/postgres.js';
+import type { Database, Sql } from '../../src/catalog/db/database.js';
+import { migrate } from '../../src/catalog/db/migrations.js';
+import { openPostgres } from '../../src/catalog/db/postgres.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/sqlite.js';
+import { openSqlite } from '../../src/catalog/db/sqlite.js';
 import type { Refusal } from '../../src/core/error-codes.js';
-import { type PostgresServer, startPostgres } from '../support/postgres.js';
+import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-database-'));
 let server: PostgresServer;

@@ -7,7 +7,7 @@ import { backupCatalog, beginCatalogEpoch, checkCatalog, restoreCatalog } from '
 import { beginEpoch } from '../../src/catalog/epochs.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { CatalogScene, GROUP, OPEN, OTHER, PAID, refusalOf } from '../support/catalog-scene.js';
+import { CatalogScene, GROUP, OPEN, OTHER, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-epochs-'));
 afterAll(() => rmSync(folder, { recursive: true }));

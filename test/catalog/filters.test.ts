@@ -1,7 +1,7 @@
 /** The life of saved filters (docs/contract/catalog.md §1, §2). */
 import { expect, it } from 'vitest';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { GROUP, OPEN, openScene, OTHER, PAID, refusalOf } from '../support/catalog-scene.js';
+import { GROUP, OPEN, openScene, OTHER, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 
 it('a dropped filter reserves its name until its tombstone goes, and its id for ever', async () => {
   const scene = await openScene({ limits: { ...DEFAULT_SETTINGS.limits, tombstones: 1 } });

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { migrate } from '../../src/catalog/migrations.js';
-import { openPostgres } from '../../src/catalog/postgres.js';
+import { migrate } from '../../src/catalog/db/migrations.js';
+import { openPostgres } from '../../src/catalog/db/postgres.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/sqlite.js';
-import { CatalogScene, GROUP, PAID } from '../support/catalog-scene.js';
-import { type PostgresServer, startPostgres } from '../support/postgres.js';
+import { openSqlite } from '../../src/catalog/db/sqlite.js';
+import { CatalogScene, GROUP, PAID } from '../support/catalog/catalog-scene.js';
+import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
 
 let server: PostgresServer;
 beforeAll(async () => {

@@ -1,6 +1,6 @@
 /** Groups, their identities, and what they may run (docs/contract/catalog.md §1, §2). */
 import { expect, it } from 'vitest';
-import { GROUP, OPEN, openScene, OTHER, PAID, PAID_CBOR, refusalOf } from '../support/catalog-scene.js';
+import { GROUP, OPEN, openScene, OTHER, PAID, PAID_CBOR, refusalOf } from '../support/catalog/catalog-scene.js';
 
 const PAID_IN_GROUP = { kind: 'configure_group', group: GROUP, use: { definition: PAID } } as const;
 const OPEN_IN_GROUP = { kind: 'configure_group', group: GROUP, use: { definition: OPEN } } as const;

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import type { Mutation } from '../../src/catalog/catalog.js';
 import { type CatalogLimits, DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { GROUP, OPEN, openScene, OTHER, PAID } from '../support/catalog-scene.js';
-import { bytesOf } from '../support/catalog-model.js';
+import { GROUP, OPEN, openScene, OTHER, PAID } from '../support/catalog/catalog-scene.js';
+import { bytesOf } from '../support/catalog/catalog-model.js';
 
 const REGISTER = { kind: 'register', name: 'more', description: '', definition: PAID } as const;
 const REVISE = { kind: 'revise', filter_id: 1, expected_revision: 1, definition: OPEN } as const;

@@ -1,6 +1,6 @@
 /** Operations happen once and are answered for ever (docs/contract/catalog.md §2). */
 import { expect, it } from 'vitest';
-import { GROUP, openScene, PAID, refusalOf } from '../support/catalog-scene.js';
+import { GROUP, openScene, PAID, refusalOf } from '../support/catalog/catalog-scene.js';
 
 const REGISTER = { kind: 'register', name: 'paid', description: '', definition: PAID } as const;
 const SAME = { operation_id: '340282366920938463463374607431768211455' };

@@ -10,11 +10,11 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/catalog/backup.js';
-import type { SqlValue } from '../../src/catalog/database.js';
-import { migrate, MIGRATIONS } from '../../src/catalog/migrations.js';
+import type { SqlValue } from '../../src/catalog/db/database.js';
+import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { type PostgresServer, startPostgres } from '../support/postgres.js';
+import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
 
 const RELEASE = resolve(import.meta.dirname, '../fixtures/release-0.1.0');
 const BACKUP = join(RELEASE, 'catalog-backup.jsonl');

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { Database, Sql, SqlValue } from '../../src/catalog/database.js';
-import { migrate } from '../../src/catalog/migrations.js';
+import type { Database, Sql, SqlValue } from '../../src/catalog/db/database.js';
+import { migrate } from '../../src/catalog/db/migrations.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/sqlite.js';
-import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog-trial.js';
-import { Seeded } from '../support/seeded.js';
+import { openSqlite } from '../../src/catalog/db/sqlite.js';
+import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
+import { Seeded } from '../support/random/seeded.js';
 
 /** Every statement of both kinds of transactions, with values it was run with. */
 class Overheard implements Database {

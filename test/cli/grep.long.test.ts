@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
-import { fileNameOf } from '../../src/source/segment-name.js';
-import { removeFolders, writeUnder } from '../support/column-store.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { MAIN, winnow } from '../support/command.js';
 import { grepFolder, IDLE, SAFE } from '../support/grep-files.js';
-import { encodeBatch } from '../support/iggy-writer.js';
-import { segmentOf } from '../support/scan-requests.js';
+import { encodeBatch } from '../support/segment/iggy-writer.js';
+import { segmentOf } from '../support/scan/scan-requests.js';
 
 const folder = grepFolder();
 afterAll(removeFolders);

@@ -1,6 +1,6 @@
 /** What `winnow grep` prints, and its exit codes. */
 import { afterAll, expect, it } from 'vitest';
-import { removeFolders } from '../support/column-store.js';
+import { removeFolders } from '../support/scan/column-store.js';
 import { winnow } from '../support/command.js';
 import { grepFolder, IDLE, SAFE } from '../support/grep-files.js';
 

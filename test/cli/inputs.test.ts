@@ -3,13 +3,13 @@ import { appendFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
-import { type Bytes, gathered } from '../../src/cli/input-bytes.js';
-import { followed } from '../../src/cli/input-follow.js';
-import { lineChunks } from '../../src/cli/input-lines.js';
-import { troubleText } from '../../src/cli/input-trouble.js';
-import { unpacked } from '../../src/cli/input-unpack.js';
-import { otherTextKind } from '../../src/cli/text-kind.js';
-import { newFolder, removeFolders } from '../support/column-store.js';
+import { type Bytes, gathered } from '../../src/cli/input/bytes.js';
+import { followed } from '../../src/cli/input/follow.js';
+import { lineChunks } from '../../src/cli/input/lines.js';
+import { troubleText } from '../../src/cli/input/trouble.js';
+import { unpacked } from '../../src/cli/input/unpack.js';
+import { otherTextKind } from '../../src/cli/search/text-kind.js';
+import { newFolder, removeFolders } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);
 

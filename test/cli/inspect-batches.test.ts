@@ -5,9 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type InspectArguments, runInspect } from '../../src/cli/inspect.js';
-import { recordedPartitions } from '../support/iggy-fixtures.js';
-import { KAFKA_PARTITIONS } from '../support/kafka-fixtures.js';
+import { type InspectArguments, runInspect } from '../../src/cli/inspect/inspect.js';
+import { recordedPartitions } from '../support/segment/iggy-fixtures.js';
+import { KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
 
 let folder = '';
 

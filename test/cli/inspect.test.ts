@@ -10,10 +10,10 @@ import { orbitDataset } from '../../bench/datasets/orbit.js';
 import { shapeDataset } from '../../bench/datasets/shapes.js';
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { segmentBytes } from '../../bench/datasets/write.js';
-import { register, runInspect, type InspectArguments } from '../../src/cli/inspect.js';
-import { REPORT_KEYS_MAX } from '../../src/cli/segment-report.js';
+import { register, runInspect, type InspectArguments } from '../../src/cli/inspect/inspect.js';
+import { REPORT_KEYS_MAX } from '../../src/cli/inspect/segment-report.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
 
 let folder = '';
 

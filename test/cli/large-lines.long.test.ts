@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { FRAME_BYTES_MAX } from '../../src/core/limits.js';
+import { FRAME_BYTES_MAX } from '../../src/core/limits/limits.js';
 import { winnow } from '../support/command.js';
-import { linesFilter } from '../support/random-lines.js';
+import { linesFilter } from '../support/random/random-lines.js';
 
 /** 1,000 lines of 1,000,000 bytes in all. The last one matches. */
 const BLOCK = `${'{"a":0}'.padEnd(998)}\r\n`.repeat(999) + `${'{"a":1}'.padEnd(999)}\n`;

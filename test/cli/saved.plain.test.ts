@@ -9,10 +9,10 @@ import { Readable } from 'node:stream';
 import { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
-import { register as registerFilter } from '../../src/cli/filter.js';
-import { register as registerGroup } from '../../src/cli/group.js';
+import { register as registerFilter } from '../../src/cli/admin/filter.js';
+import { register as registerGroup } from '../../src/cli/admin/group.js';
 import { type Ended, winnow } from '../support/command.js';
-import { type FleetService, fleetService } from '../support/fleet-service.js';
+import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 let fleet: FleetService;
 let folder: string;

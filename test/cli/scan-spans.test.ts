@@ -3,25 +3,25 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { lineSpans } from '../../src/cli/line-spans.js';
-import { PageSink } from '../../src/cli/scan-pages.js';
-import { NdjsonPrinter } from '../../src/cli/scan-print.js';
-import { ProgressLine } from '../../src/cli/scan-progress.js';
-import { BUDGETS, EVERYTHING, readToTheEnd } from '../../src/cli/scan-requests.js';
-import { readSpans } from '../../src/cli/scan-spans.js';
+import { lineSpans } from '../../src/cli/search/line-spans.js';
+import { PageSink } from '../../src/cli/search/scan-pages.js';
+import { NdjsonPrinter } from '../../src/cli/search/scan-print.js';
+import { ProgressLine } from '../../src/cli/search/scan-progress.js';
+import { BUDGETS, EVERYTHING, readToTheEnd } from '../../src/cli/search/scan-requests.js';
+import { readSpans } from '../../src/cli/search/scan-spans.js';
 import { loadConfig } from '../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { ScanPool } from '../../src/pool/scan-pool.js';
 import { NO_METRICS } from '../../src/run/run-metrics.js';
 import { startRuntime } from '../../src/runtime.js';
-import { openFile } from '../../src/source/stored-file.js';
+import { openFile } from '../../src/source/files/stored-file.js';
 import type { ScanRequest } from '../../src/wire/scan-request.js';
 import { winnow } from '../support/command.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { workerModules } from '../support/kernel.js';
-import { linesFilter, randomLines } from '../support/random-lines.js';
-import { KEYS } from '../support/scan-harness.js';
-import { Seeded } from '../support/seeded.js';
+import { linesFilter, randomLines } from '../support/random/random-lines.js';
+import { KEYS } from '../support/scan/scan-harness.js';
+import { Seeded } from '../support/random/seeded.js';
 
 /** Small enough that the longest random line is too large for a reply. */
 const REPLY_BYTES = 4096;

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { winnow } from '../support/command.js';
 
 const SIGHTING = '{"type":"record","name":"Sighting","fields":[{"name":"count","type":"int"}]}';

@@ -3,7 +3,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { AckLedger } from '../../src/client/ack-ledger.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 describe('the ledger of acknowledgments', () => {
   it('knows nothing before anything is finished', () => {

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { laser, Winnow, WinnowError, type WinnowOptions } from '../../src/client/client.js';
-import { type FleetService, fleetService } from '../support/fleet-service.js';
+import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 let fleet: FleetService;
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { Commit, type ConsumerOptions } from '../../src/client/consumer.js';
 import { Winnow } from '../../src/client/winnow.js';
-import { stagedGroup } from '../support/simulated-group.js';
+import { stagedGroup } from '../support/client/simulated-group.js';
 
 const partitions = [0];
 

@@ -5,7 +5,7 @@ import { backfill, type Index } from '../../examples/backfill.js';
 import { followModes } from '../../examples/change-feed.js';
 import { compareFilters } from '../../examples/compare-groups.js';
 import { laser, Winnow } from '../../src/client/client.js';
-import { FLEET, type FleetService, fleetService } from '../support/fleet-service.js';
+import { FLEET, type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 let fleet: FleetService;
 let winnow: Winnow;

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { compileFilter } from '../../src/filter/dialect/dialects.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 import { entries } from '../../examples/build-filters.js';
 
 const ROOT = join(import.meta.dirname, '../..');

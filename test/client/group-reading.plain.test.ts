@@ -1,7 +1,7 @@
 /** A reader against a whole service: every start, what stops a partition, and policies that change while it reads. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ConsumerGroup, laser, type Start, Winnow } from '../../src/client/client.js';
-import { type FleetService, fleetService } from '../support/fleet-service.js';
+import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 let fleet: FleetService;
 const retries: string[] = [];

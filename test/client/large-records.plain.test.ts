@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ConsumerGroup, laser, Winnow } from '../../src/client/client.js';
 import { openLocalGuard } from '../../src/guard/guard.js';
-import { type FleetService, fleetService } from '../support/fleet-service.js';
+import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 const REGEX = new URL('../../dist/workers/regex-module.js', import.meta.url);
 const LIMIT = 25_000_000;

@@ -13,10 +13,10 @@ import { ReaderBuilder } from '../../src/client/reader-builder.js';
 import type { GroupReader } from '../../src/client/reader.js';
 import type { ScanPage } from '../../src/client/page.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { Seeded } from '../support/seeded.js';
-import { GROUP } from '../support/simulated-group.js';
-import { type Mishap, SimulatedService, type SimulatedRecord } from '../support/simulated-service.js';
-import { VirtualTimer } from '../support/virtual-timer.js';
+import { Seeded } from '../support/random/seeded.js';
+import { GROUP } from '../support/client/simulated-group.js';
+import { type Mishap, SimulatedService, type SimulatedRecord } from '../support/client/simulated-service.js';
+import { VirtualTimer } from '../support/client/virtual-timer.js';
 
 const MISHAPS: readonly Mishap[] = ['refused', 'request lost', 'reply lost', 'reply cut'];
 

@@ -3,7 +3,7 @@
  * case; `reader.property.test.ts` has the random ones.
  */
 import { describe, expect, it } from 'vitest';
-import { stagedGroup as staged } from '../support/simulated-group.js';
+import { stagedGroup as staged } from '../support/client/simulated-group.js';
 
 describe('a reader', () => {
   it('hands out pages with records and stores what is done, skipped ranges included', async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
 import { openLocalGuard } from '../../src/guard/guard.js';
-import { type FleetService, fleetService } from '../support/fleet-service.js';
+import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 const REGEX = new URL('../../dist/workers/regex-module.js', import.meta.url);
 const PLACE = { v: 1, source: { stream: 'fleet', topic: 'telemetry' }, partition_id: 0, store: 'data' };

@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { compileAvro } from '../../src/codec/avro/schema.js';
 import type { Value } from '../../src/codec/value.js';
-import { ValueTape } from '../../src/core/value-tape.js';
-import { NO_REASON } from '../../src/core/verdict.js';
-import { avroOnKernel, cborOnKernel, kernel } from '../support/binary-engines.js';
-import { fromHex } from '../support/cbor-bytes.js';
-import { compareLaid } from '../support/tape-comparison.js';
+import { ValueTape } from '../../src/core/record/value-tape.js';
+import { NO_REASON } from '../../src/core/record/verdict.js';
+import { avroOnKernel, cborOnKernel, kernel } from '../support/codec/binary-engines.js';
+import { fromHex } from '../support/codec/cbor-bytes.js';
+import { compareLaid } from '../support/codec/tape-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 32 << 20, maxDepth: 64 };
 /** The item takes seven cells, so seven parts in a row end at a different cell of it. */

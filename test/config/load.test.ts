@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
 import { CONFIG_KEYS } from '../../src/config/keys.js';
-import { CATALOG_LIMITS } from '../../src/core/catalog-limits.js';
+import { CATALOG_LIMITS } from '../../src/core/limits/catalog-limits.js';
 import { problemOf } from '../../src/core/error-codes.js';
 
 const folder = new URL('../../config/', import.meta.url);

@@ -1,6 +1,6 @@
 /** The corpora are whole: how many cases there are, each under a name of its own, so that a lost case fails. */
 import { expect, test } from 'vitest';
-import { CASE_FILES, type RawCase } from '../support/cases.js';
+import { CASE_FILES, type RawCase } from '../support/filter/cases.js';
 import { corpus } from '../support/jsonl.js';
 
 test('there are 1,230 cases in seven files', () => {

@@ -4,13 +4,13 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readJson, readJsonBytes, type JsonDocument } from '../../src/core/exact-json.js';
-import type { JsonNode } from '../../src/core/json-node.js';
-import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../../src/core/limits.js';
-import { plainJson } from '../../src/core/plain-json.js';
+import { readJson, readJsonBytes, type JsonDocument } from '../../src/core/json/exact-json.js';
+import type { JsonNode } from '../../src/core/json/json-node.js';
+import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../../src/core/limits/limits.js';
+import { plainJson } from '../../src/core/json/plain-json.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 import { problemFrom } from '../support/refused.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 /** What `JSON.parse` would give: repeats keep the last, every number is a double. */
 function lossy(document: JsonDocument, node: JsonNode): unknown {

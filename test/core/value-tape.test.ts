@@ -1,6 +1,6 @@
 /** How a tape grows, and when it gives its memory back. */
 import { describe, expect, it } from 'vitest';
-import { ValueTape } from '../../src/core/value-tape.js';
+import { ValueTape } from '../../src/core/record/value-tape.js';
 
 const MIB = 1 << 20;
 

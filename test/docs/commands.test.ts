@@ -8,8 +8,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { KafkaClient } from '../support/kafka-broker-client.js';
-import { freePorts, startKafkaBroker } from '../support/kafka-broker.js';
+import { KafkaClient } from '../support/kafka/kafka-broker-client.js';
+import { freePorts, startKafkaBroker } from '../support/kafka/kafka-broker.js';
 import { blocksOf, GUIDES, isNpmBlock, read, ROOT } from './pages.js';
 import { Terminal } from './terminal.js';
 

@@ -2,8 +2,8 @@
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { SCOPES } from '../../src/config/grant.js';
-import { LIST_PAGE_MAX } from '../../src/core/catalog-limits.js';
-import { LIST_PAGE_DEFAULT } from '../../src/http/catalog-request.js';
+import { LIST_PAGE_MAX } from '../../src/core/limits/catalog-limits.js';
+import { LIST_PAGE_DEFAULT } from '../../src/http/routes/catalog-request.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { blocksOf, sectionOf } from './pages.js';
 

@@ -19,7 +19,7 @@ import {
 import { decimalLiteral, instantLiteral, literalCoerces } from '../../src/filter/coerce.js';
 import type { TimestampFormat } from '../../src/filter/ir.js';
 import { heapGrowth } from '../support/allocation.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const INTEGER_MIN = -(2n ** 63n);
 const INTEGER_MAX = 2n ** 64n - 1n;

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { conversionBetween } from '../../src/filter/dialect/convert.js';
 import { problemFrom } from '../support/refused.js';
-import { cachedRegexEngine as regex } from '../support/regex-engine.js';
+import { cachedRegexEngine as regex } from '../support/filter/regex-engine.js';
 
 it('finds the conversion that a language has', () => {
   const { text } = conversionBetween('net', 'laser')('{"$or":[]}', { netCompat: false, document: 'payload', regex });

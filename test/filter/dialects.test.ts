@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { compileFilter, DEFAULT_DIALECT, DIALECTS, dialectTable } from '../../src/filter/dialect/dialects.js';
 import { problemFrom } from '../support/refused.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 
 const options = { strict: false, regex: cachedRegexEngine };
 const filter = '{"v":1,"evaluator_version":1,"expr":{"present":"a"},"codec":"json"}';

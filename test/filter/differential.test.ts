@@ -3,10 +3,10 @@
  * `WINNOW_PAIRS` choose another run; a failure names the seed, the engine, the filter and the record.
  */
 import { describe, expect, it } from 'vitest';
-import { VERDICT_NAMES } from '../../src/core/verdict.js';
-import { runDifferential } from '../support/differential.js';
+import { VERDICT_NAMES } from '../../src/core/record/verdict.js';
+import { runDifferential } from '../support/filter/differential.js';
 import { fuzzSeed, testSize } from '../support/fuzz-mode.js';
-import { WALKER_ENGINES } from '../support/walker-engines.js';
+import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 
 const SEED = fuzzSeed(20_301);
 const PAIRS = Number(process.env['WINNOW_PAIRS'] ?? { quick: 30_000, long: 200_000, fuzz: 250_000 }[testSize]);

@@ -1,9 +1,9 @@
 /** Every evaluation and explanation case of the corpora in the oracle. */
 import { describe, expect, test } from 'vitest';
-import { REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../src/core/verdict.js';
-import type { Outcome } from '../../src/core/verdict.js';
-import { recordCases } from '../support/cases.js';
-import { givenRecord, oracleOf, storedRecord } from '../support/oracle.js';
+import { REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../src/core/record/verdict.js';
+import type { Outcome } from '../../src/core/record/verdict.js';
+import { recordCases } from '../support/filter/cases.js';
+import { givenRecord, oracleOf, storedRecord } from '../support/filter/oracle.js';
 
 /** As the corpus spells it: no reason is null. */
 function shown(outcome: Outcome): { verdict: string; reason: string | null } {

@@ -1,14 +1,14 @@
 /** The oracle beside the contract: logic, mismatches, faults and policies, one rule a test. */
 import { describe, expect, test } from 'vitest';
-import type { HeaderValue } from '../../src/core/header-value.js';
-import { MATCH, NO_MATCH, UNKNOWN } from '../../src/core/truth.js';
-import type { Truth } from '../../src/core/truth.js';
-import { REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../src/core/verdict.js';
+import type { HeaderValue } from '../../src/core/record/header-value.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../src/core/record/truth.js';
+import type { Truth } from '../../src/core/record/truth.js';
+import { REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../src/core/record/verdict.js';
 import { decodeJson } from '../../src/codec/json/decode.js';
 import { Evaluator, headerNeed } from '../../src/filter/oracle/evaluate.js';
 import type { EvaluatedRecord } from '../../src/filter/oracle/evaluate.js';
 import type { LoweredFilter, Predicate } from '../../src/filter/ir.js';
-import { givenRecord, oracleOf, regexEngine } from '../support/oracle.js';
+import { givenRecord, oracleOf, regexEngine } from '../support/filter/oracle.js';
 
 const LIMITS = { maxPayloadBytes: 200, maxDepth: 3 };
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);

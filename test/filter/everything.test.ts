@@ -1,12 +1,12 @@
 /** What runs where a group has no filter: every engine selects every record, whatever it holds. */
 import { expect, it } from 'vitest';
-import { NO_REASON, outcome, SELECTED } from '../../src/core/verdict.js';
+import { NO_REASON, outcome, SELECTED } from '../../src/core/record/verdict.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import { EVERYTHING } from '../../src/filter/ir.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
-import { programInputs } from '../../src/scan/program-inputs.js';
+import { programInputs } from '../../src/scan/compile/program-inputs.js';
 import { newKernel } from '../support/kernel.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 
 const BYTES = Buffer.from('no json, and no header block');
 

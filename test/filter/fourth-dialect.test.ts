@@ -3,11 +3,11 @@
  */
 import { expect, test, vi } from 'vitest';
 import { DIALECTS, dialectTable } from '../../src/filter/dialect/dialects.js';
-import { testFilter, validateFilter } from '../../src/scan/filter-tasks.js';
-import { planTest, planValidate } from '../../src/scan/plan-filter.js';
+import { testFilter, validateFilter } from '../../src/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../src/scan/plan/plan-filter.js';
 import { problemFrom } from '../support/refused.js';
-import { newRunner, scanned } from '../support/scan-harness.js';
-import { filterText, requestOf, segmentOf } from '../support/scan-requests.js';
+import { newRunner, scanned } from '../support/scan/scan-harness.js';
+import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
 import { has } from './dialect/has/dialect.js';
 
 // The one line outside its folder.

@@ -10,13 +10,13 @@ import { ORBIT_SCHEMA_IDS } from '../../bench/datasets/orbit-schemas.js';
 import { ORBIT_CARGO } from '../../bench/datasets/orbit.js';
 import { orbitSchemasOf } from '../../bench/programs.js';
 import type { PayloadWalker } from '../../src/codec/walker.js';
-import { SELECTED, verdictOf } from '../../src/core/verdict.js';
+import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
-import { programInputs } from '../../src/scan/program-inputs.js';
+import { programInputs } from '../../src/scan/compile/program-inputs.js';
 import { decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
-import { beginRecord, DEFAULT_LIMITS } from '../support/program.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
+import { beginRecord, DEFAULT_LIMITS } from '../support/filter/program.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 
 const RECORDS = 1000;
 const log = mixedDataset();

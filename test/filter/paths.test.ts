@@ -1,10 +1,10 @@
 /** Path texts: what each names, what is refused and where, and that there is one text per path. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../src/core/limits.js';
+import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../src/core/limits/limits.js';
 import { parsePath, pathText } from '../../src/filter/paths.js';
 import { problemFrom } from '../support/refused.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 describe('a path text', () => {
   it.each([

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { SchemaSource } from '../../src/codec/schema-source.js';
-import { MESSAGE_WALKERS_MAX } from '../../src/core/schema-limits.js';
+import { MESSAGE_WALKERS_MAX } from '../../src/core/limits/schema-limits.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { agreedVerdicts, avroSource, equalTo, type SchemaRecord } from '../support/schema-verdicts.js';
-import { Seeded } from '../support/seeded.js';
+import { agreedVerdicts, avroSource, equalTo, type SchemaRecord } from '../support/filter/schema-verdicts.js';
+import { Seeded } from '../support/random/seeded.js';
 
 interface Recorded {
   readonly name: string;

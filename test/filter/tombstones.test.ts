@@ -3,20 +3,20 @@
  * it is a fault, in every language, codec and engine, whatever the headers say of the payload that isn't there.
  */
 import { describe, expect, it } from 'vitest';
-import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
-import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../src/core/record-marks.js';
+import { PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
+import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../src/core/record/record-marks.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
-import { loweredIn } from '../support/languages.js';
-import { storedRecord } from '../support/oracle.js';
-import { shown } from '../support/program.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
-import { compiledSchemas, decodersOf, type Sources } from '../support/schemas.js';
-import { Seeded } from '../support/seeded.js';
-import { beginStaged, gapsFor, type RecordBytes, stageBatch } from '../support/staged-batch.js';
-import { WALKER_ENGINES } from '../support/walker-engines.js';
+import { loweredIn } from '../support/filter/languages.js';
+import { storedRecord } from '../support/filter/oracle.js';
+import { shown } from '../support/filter/program.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
+import { compiledSchemas, decodersOf, type Sources } from '../support/filter/schemas.js';
+import { Seeded } from '../support/random/seeded.js';
+import { beginStaged, gapsFor, type RecordBytes, stageBatch } from '../support/codec/staged-batch.js';
+import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 
 const LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX };
 

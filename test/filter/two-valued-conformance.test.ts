@@ -1,19 +1,19 @@
 /** Every case of the corpora of `net` and `iii` that has a record, in the oracle and in the program over each engine. */
 import { describe, expect, it } from 'vitest';
-import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
-import type { Outcome } from '../../src/core/verdict.js';
+import { PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
+import type { Outcome } from '../../src/core/record/verdict.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
-import { compareFilters } from '../support/language-differential.js';
-import { storedRecord } from '../support/oracle.js';
-import { shown } from '../support/program.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
-import { decodersOf, NO_SOURCES } from '../support/schemas.js';
-import { Seeded } from '../support/seeded.js';
-import { bareRecords, beginStaged, gapsFor, stageBatch } from '../support/staged-batch.js';
-import { cborCases, iiiCases, netCases, RARE_PAIRS } from '../support/two-valued-cases.js';
-import { BATCH_RECORDS_MAX } from '../support/walker-engine.js';
-import { WALKER_ENGINES } from '../support/walker-engines.js';
+import { compareFilters } from '../support/filter/language-differential.js';
+import { storedRecord } from '../support/filter/oracle.js';
+import { shown } from '../support/filter/program.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
+import { decodersOf, NO_SOURCES } from '../support/filter/schemas.js';
+import { Seeded } from '../support/random/seeded.js';
+import { bareRecords, beginStaged, gapsFor, stageBatch } from '../support/codec/staged-batch.js';
+import { cborCases, iiiCases, netCases, RARE_PAIRS } from '../support/filter/two-valued-cases.js';
+import { BATCH_RECORDS_MAX } from '../support/codec/walker-engine.js';
+import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 
 /** The depth is the language's own. */
 const LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX };

@@ -3,9 +3,9 @@
  * `WINNOW_PAIRS` choose another run; a failure names the seed, the engine, the filter and the record.
  */
 import { describe, expect, it } from 'vitest';
-import { VERDICT_NAMES } from '../../src/core/verdict.js';
+import { VERDICT_NAMES } from '../../src/core/record/verdict.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { runLanguageDifferential } from '../support/language-differential.js';
+import { runLanguageDifferential } from '../support/filter/language-differential.js';
 
 const SEED = fuzzSeed(60_417);
 const PAIRS = Number(process.env['WINNOW_PAIRS'] ?? fuzzScale(40_000, 250_000));

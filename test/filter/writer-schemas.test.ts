@@ -6,18 +6,18 @@
 import { describe, expect, it } from 'vitest';
 import type { SchemaDecoder } from '../../src/codec/value.js';
 import type { SchemaWalker } from '../../src/codec/walker.js';
-import type { HeaderValue } from '../../src/core/header-value.js';
-import { Slots, SLOT_INTEGER } from '../../src/core/slots.js';
-import { MALFORMED, NO_REASON, TOO_LARGE } from '../../src/core/verdict.js';
+import type { HeaderValue } from '../../src/core/record/header-value.js';
+import { Slots, SLOT_INTEGER } from '../../src/core/record/slots.js';
+import { MALFORMED, NO_REASON, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { compileLaser } from '../../src/filter/dialect/laser/compile.js';
 import { Evaluator } from '../../src/filter/oracle/evaluate.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
 import type { FamilySchema, ProgramDeps } from '../../src/filter/engine/deps.js';
-import { programInputs } from '../../src/scan/program-inputs.js';
-import { headerBlock, type HeaderEntry } from '../support/cases.js';
-import { givenRecord } from '../support/oracle.js';
-import { beginRecord, shown } from '../support/program.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
+import { programInputs } from '../../src/scan/compile/program-inputs.js';
+import { headerBlock, type HeaderEntry } from '../support/filter/cases.js';
+import { givenRecord } from '../support/filter/oracle.js';
+import { beginRecord, shown } from '../support/filter/program.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
 
 const LIMITS = { maxPayloadBytes: 4, maxDepth: 3 };
 interface TestSchema extends FamilySchema {

@@ -5,12 +5,12 @@
 import { describe, expect, it } from 'vitest';
 import { avroDecoder } from '../../src/codec/avro/decode.js';
 import { compileAvro } from '../../src/codec/avro/schema.js';
-import { MALFORMED, NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../src/core/verdict.js';
-import { avroOnKernel } from '../support/binary-engines.js';
+import { MALFORMED, NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
+import { avroOnKernel } from '../support/codec/binary-engines.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { randomAvroDatum, randomAvroSchema } from '../support/random-avro.js';
-import { AvroTrial, randomAvroPaths } from '../support/random-avro-trial.js';
-import { Seeded } from '../support/seeded.js';
+import { randomAvroDatum, randomAvroSchema } from '../support/random/random-avro.js';
+import { AvroTrial, randomAvroPaths } from '../support/random/random-avro-trial.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(51);
 const PAYLOADS = fuzzScale(400, 20_000);

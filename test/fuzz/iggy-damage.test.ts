@@ -3,18 +3,18 @@
  * official client reads, and the damage is named by its place, or is an end that isn't written yet.
  */
 import { describe, expect, it } from 'vitest';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
-import { latin1 } from '../support/iggy-drain.js';
-import { type IggyFile, readIggyFiles, type VisibleRecords } from '../support/iggy-files.js';
-import { type RecordedPartition, recordedPartitions, recordedReplies, recordOf } from '../support/iggy-fixtures.js';
-import { encodeEarlySegment } from '../support/iggy-writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { latin1 } from '../support/segment/iggy-drain.js';
+import { type IggyFile, readIggyFiles, type VisibleRecords } from '../support/segment/iggy-files.js';
+import { type RecordedPartition, recordedPartitions, recordedReplies, recordOf } from '../support/segment/iggy-fixtures.js';
+import { encodeEarlySegment } from '../support/segment/iggy-writer.js';
 import { fuzzScale, FUZZ_SUITE, fuzzSeed } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
-import { EVERYTHING } from '../support/kafka-pages.js';
-import { newRunner, scan } from '../support/scan-harness.js';
-import { requestOf } from '../support/scan-requests.js';
-import { Seeded } from '../support/seeded.js';
-import { piecewiseSource } from '../support/segment-drain.js';
+import { EVERYTHING } from '../support/kafka/kafka-pages.js';
+import { newRunner, scan } from '../support/scan/scan-harness.js';
+import { requestOf } from '../support/scan/scan-requests.js';
+import { Seeded } from '../support/random/seeded.js';
+import { piecewiseSource } from '../support/segment/segment-drain.js';
 
 const kernel = newKernel();
 const seed = fuzzSeed(7);

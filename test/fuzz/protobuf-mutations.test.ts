@@ -5,12 +5,12 @@
 import { describe, expect, it } from 'vitest';
 import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
 import { compileProtobuf } from '../../src/codec/protobuf/schema.js';
-import { MALFORMED, NO_REASON, type Reason, TOO_DEEP } from '../../src/core/verdict.js';
+import { MALFORMED, NO_REASON, type Reason, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
-import { fittingProtobufPaths, randomDescriptorSet, randomPayload } from '../support/random-protobuf.js';
-import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../support/random-protobuf-messages.js';
-import { ProtobufTrial } from '../support/random-protobuf-trial.js';
-import { Seeded } from '../support/seeded.js';
+import { fittingProtobufPaths, randomDescriptorSet, randomPayload } from '../support/random/random-protobuf.js';
+import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../support/random/random-protobuf-messages.js';
+import { ProtobufTrial } from '../support/random/random-protobuf-trial.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 2 };
 const PAYLOADS = fuzzScale(400, 4000);

@@ -1,8 +1,8 @@
 /** The Protobuf walker on payloads of random schemas: it says what the decoder says, whatever it read before. */
 import { describe, expect, it } from 'vitest';
-import { MALFORMED, NO_REASON, TOO_DEEP } from '../../src/core/verdict.js';
+import { MALFORMED, NO_REASON, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { runProtobufTrials } from '../support/random-protobuf-trial.js';
+import { runProtobufTrials } from '../support/random/random-protobuf-trial.js';
 
 const SCHEMAS = fuzzScale(500, 40_000);
 const SEED = fuzzSeed(71);

@@ -6,24 +6,24 @@
  * through the kernel's window, which is full of what it held before.
  */
 import { describe, expect, it } from 'vitest';
-import { WINDOW_BYTES } from '../../src/core/limits.js';
+import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { Frame, type FrameReader, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../src/segment/frame.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
 import { inlineSource } from '../../src/source/inline.js';
-import { Seeded } from '../support/seeded.js';
-import { drain, type DrainOptions } from '../support/segment-drain.js';
+import { Seeded } from '../support/random/seeded.js';
+import { drain, type DrainOptions } from '../support/segment/segment-drain.js';
 import {
   referenceIggy,
   referenceNdjson,
   referencePolled,
   type ReferenceOptions,
   type ReferenceResult,
-} from '../support/segment-reference.js';
+} from '../support/segment/segment-reference.js';
 
 const BASE: ReferenceOptions = { sealed: true, verifyChecksums: false, partitionId: 3, baseOffset: 50 };
 const kernel = newKernel();

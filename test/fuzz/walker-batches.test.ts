@@ -5,16 +5,16 @@
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
 import type { DecoderLimits, PayloadWalker } from '../../src/codec/walker.js';
-import type { Path } from '../../src/core/path.js';
-import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/verdict.js';
+import type { Path } from '../../src/core/record/path.js';
+import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { datasetPayloads, pathsWithin, shortPayloads } from '../support/payload-corpus.js';
-import { ANY_DOCUMENT, breakJson, RANDOM_KEYS, randomJson } from '../support/random-json.js';
-import { Seeded } from '../support/seeded.js';
-import { bareRecords, gapsFor, stageBatch } from '../support/staged-batch.js';
-import { compareWithDecoded, RANDOM_PATHS, spellBytes } from '../support/walker-comparison.js';
-import { BATCH_RECORDS_MAX, type StagedRecord, type WalkerEngine } from '../support/walker-engine.js';
-import { WALKER_ENGINES } from '../support/walker-engines.js';
+import { datasetPayloads, pathsWithin, shortPayloads } from '../support/codec/payload-corpus.js';
+import { ANY_DOCUMENT, breakJson, RANDOM_KEYS, randomJson } from '../support/random/random-json.js';
+import { Seeded } from '../support/random/seeded.js';
+import { bareRecords, gapsFor, stageBatch } from '../support/codec/staged-batch.js';
+import { compareWithDecoded, RANDOM_PATHS, spellBytes } from '../support/codec/walker-comparison.js';
+import { BATCH_RECORDS_MAX, type StagedRecord, type WalkerEngine } from '../support/codec/walker-engine.js';
+import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 import { beginWatched, endWatched } from '../support/watchdog.js';
 
 const SEED = fuzzSeed(49);

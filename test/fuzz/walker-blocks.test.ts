@@ -3,7 +3,7 @@
  * start: runs of backslashes, escapes, characters of several bytes, numbers, words, keys and brackets.
  */
 import { describe, expect, it } from 'vitest';
-import { MALFORMED, NO_REASON, type Reason } from '../../src/core/verdict.js';
+import { MALFORMED, NO_REASON, type Reason } from '../../src/core/record/verdict.js';
 import {
   BEHIND_FILLER,
   BLOCK_MEMBERS,
@@ -12,10 +12,10 @@ import {
   SPACED_TEXTS,
   stringContents,
   UTF8_CONTENTS,
-} from '../support/block-texts.js';
+} from '../support/codec/block-texts.js';
 import { FUZZ_SUITE, fuzzScale } from '../support/fuzz-mode.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const BLOCK_BYTES = 64;

@@ -3,14 +3,14 @@
  * that take turns; and on payloads made to take long.
  */
 import { describe, expect, it } from 'vitest';
-import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/verdict.js';
+import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support/json-texts.js';
-import { ANY_DOCUMENT, breakJson, RANDOM_KEYS, randomJson } from '../support/random-json.js';
-import { Seeded } from '../support/seeded.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { WALKER_ENGINES } from '../support/walker-engines.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
+import { ANY_DOCUMENT, breakJson, RANDOM_KEYS, randomJson } from '../support/random/random-json.js';
+import { Seeded } from '../support/random/seeded.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 import { beginWatched, endWatched } from '../support/watchdog.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };

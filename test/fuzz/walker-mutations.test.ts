@@ -3,13 +3,13 @@
  */
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
-import { MALFORMED, NO_REASON, TOO_DEEP } from '../../src/core/verdict.js';
+import { MALFORMED, NO_REASON, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
-import { corpusPayloads, datasetPayloads, pathsWithin, shortPayloads } from '../support/payload-corpus.js';
-import { Seeded } from '../support/seeded.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { KERNEL_ENGINE } from '../support/walker-engines.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { corpusPayloads, datasetPayloads, pathsWithin, shortPayloads } from '../support/codec/payload-corpus.js';
+import { Seeded } from '../support/random/seeded.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { KERNEL_ENGINE } from '../support/codec/walker-engines.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const CUT_WHOLLY_BYTES_MAX = 4096;

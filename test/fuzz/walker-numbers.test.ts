@@ -3,14 +3,14 @@
  * are not.
  */
 import { describe, expect, it } from 'vitest';
-import { MALFORMED, NO_REASON } from '../../src/core/verdict.js';
-import { BEHIND_FILLER } from '../support/block-texts.js';
+import { MALFORMED, NO_REASON } from '../../src/core/record/verdict.js';
+import { BEHIND_FILLER } from '../support/codec/block-texts.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { DOUBLE_TEXTS, integerTexts, randomNumberText } from '../support/number-texts.js';
-import { pathsInOrder } from '../support/payload-corpus.js';
-import { Seeded } from '../support/seeded.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { DOUBLE_TEXTS, integerTexts, randomNumberText } from '../support/codec/number-texts.js';
+import { pathsInOrder } from '../support/codec/payload-corpus.js';
+import { Seeded } from '../support/random/seeded.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const SEED = fuzzSeed(44);

@@ -1,9 +1,9 @@
 /** Every engine on payloads that go on after their root: a second root, however joined, is no JSON. */
 import { expect, it } from 'vitest';
-import { MALFORMED, NO_REASON } from '../../src/core/verdict.js';
-import { rootTexts } from '../support/root-texts.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { MALFORMED, NO_REASON } from '../../src/core/record/verdict.js';
+import { rootTexts } from '../support/codec/root-texts.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const utf8 = new TextEncoder();

@@ -3,13 +3,13 @@
  * nearly equal keys, indexes, and containers of thousands.
  */
 import { describe, expect, it } from 'vitest';
-import type { Path } from '../../src/core/path.js';
-import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/verdict.js';
+import type { Path } from '../../src/core/record/path.js';
+import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { pathsInOrder } from '../support/payload-corpus.js';
-import { breakJson, type DocumentShape, randomJson, randomScalar } from '../support/random-json.js';
-import { Seeded } from '../support/seeded.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { pathsInOrder } from '../support/codec/payload-corpus.js';
+import { breakJson, type DocumentShape, randomJson, randomScalar } from '../support/random/random-json.js';
+import { Seeded } from '../support/random/seeded.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const PAYLOAD_BYTES = 1 << 20;
 const LIMITS = { maxPayloadBytes: PAYLOAD_BYTES, maxDepth: 64 };

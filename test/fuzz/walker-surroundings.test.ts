@@ -3,16 +3,16 @@
  * around it and at whatever alignment it begins, and writes nowhere.
  */
 import { describe, expect, it } from 'vitest';
-import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
-import { MALFORMED, NO_REASON } from '../../src/core/verdict.js';
+import { PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
+import { MALFORMED, NO_REASON } from '../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { WELL_FORMED_TEXTS } from '../support/json-texts.js';
-import { datasetPayloads, shortPayloads } from '../support/payload-corpus.js';
-import { Seeded } from '../support/seeded.js';
-import { SURROUNDINGS } from '../support/surroundings.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { WALKER_ENGINES } from '../support/walker-engines.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
+import { datasetPayloads, shortPayloads } from '../support/codec/payload-corpus.js';
+import { Seeded } from '../support/random/seeded.js';
+import { SURROUNDINGS } from '../support/random/surroundings.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: 64 };
 const ALIGNMENTS = Array.from({ length: 64 }, (_, alignment) => alignment);

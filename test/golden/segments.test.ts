@@ -5,9 +5,9 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { xxh3Of } from '../../src/segment/checksum.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
 import { readIggyIdentity } from '../../src/segment/iggy/frames.js';
-import { drain } from '../support/segment-drain.js';
+import { drain } from '../support/segment/segment-drain.js';
 
 function golden(name: string): Uint8Array {
   const hex = readFileSync(new URL(`${name}.hex`, import.meta.url), 'utf8').replaceAll(/\s/g, '');

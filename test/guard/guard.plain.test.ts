@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ConsumerGroup, laser, type LocalGuard, Winnow } from '../../src/client/client.js';
 import { type GuardOptions, openLocalGuard } from '../../src/guard/guard.js';
-import { type FleetService, fleetService } from '../support/fleet-service.js';
+import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 /** Built beside the guard, which looks for it there. */
 const REGEX = new URL('../../dist/workers/regex-module.js', import.meta.url);

@@ -6,13 +6,13 @@ import { describe, expect, it } from 'vitest';
 import { pageOf, type ScanPage } from '../../src/client/page.js';
 import { FilterGuard, type GuardedFilter, type GuardOptions } from '../../src/guard/filter-guard.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { SchemaInput } from '../../src/wire/scan-request.js';
-import { kafkaBatch } from '../support/kafka-writer.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { engineKernel } from '../support/kernel.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
-import { newRunner, scanned } from '../support/scan-harness.js';
-import { requestOf } from '../support/scan-requests.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
+import { newRunner, scanned } from '../support/scan/scan-harness.js';
+import { requestOf } from '../support/scan/scan-requests.js';
 
 const runner = newRunner();
 

@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { winnow } from '../support/command.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { MockRegistry } from '../support/mock-registry.js';

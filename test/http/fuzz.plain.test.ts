@@ -8,8 +8,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ERROR_CATALOGUE } from '../../src/core/error-codes.js';
 import { DIALECTS } from '../../src/filter/dialect/dialects.js';
 import { decodeMsgpack, decodeMsgpackFrames } from '../../src/wire/msgpack.js';
-import { newCatalog } from '../support/catalog.js';
-import { saveWhatExamplesSpeakOf } from '../support/catalog-examples.js';
+import { newCatalog } from '../support/catalog/catalog.js';
+import { saveWhatExamplesSpeakOf } from '../support/catalog/catalog-examples.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import {
   ask,
@@ -21,7 +21,7 @@ import {
   type TestService,
 } from '../support/http-service.js';
 import { RequestSource, type OpenApiDocument, type Shot, type ShotKind } from '../support/openapi-requests.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(20_261_130);
 const REQUESTS = fuzzScale(20_000);

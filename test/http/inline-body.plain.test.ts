@@ -3,8 +3,8 @@
  * piece by piece selects, wherever they stand in the body and whatever stands beside them.
  */
 import { afterAll, describe, expect, it } from 'vitest';
-import { SHARED_BODY_BYTES_MIN } from '../../src/core/service-limits.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { SHARED_BODY_BYTES_MIN } from '../../src/core/limits/service-limits.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { framesOfText, open, replyTo, scanBody, serviceWith, stopServices } from '../support/http-service.js';
 

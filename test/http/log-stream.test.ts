@@ -3,7 +3,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { LOG_BYTES_MAX } from '../../src/core/service-limits.js';
+import { LOG_BYTES_MAX } from '../../src/core/limits/service-limits.js';
 import { LogStream } from '../../src/http/log-stream.js';
 
 const FLUSH_MS_MAX = 60_000;

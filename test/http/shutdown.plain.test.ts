@@ -11,7 +11,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { encodeNdjson } from '../../src/segment/ndjson/writer.js';
+import { encodeNdjson } from '../support/segment/ndjson-lines.js';
 import { ask, eventually, open, replyTo, scanBody, stat } from '../support/http-service.js';
 
 const MAIN = new URL('../../dist/src/cli/main.js', import.meta.url).pathname;

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ADMISSION_QUEUE_MAX } from '../../src/core/service-limits.js';
+import { ADMISSION_QUEUE_MAX } from '../../src/core/limits/service-limits.js';
 import {
   ask,
   connections,

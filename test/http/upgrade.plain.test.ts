@@ -5,8 +5,8 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
-import { fileNameOf } from '../../src/source/segment-name.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 
 const root = mkdtempSync(join(tmpdir(), 'winnow-upgrade-'));

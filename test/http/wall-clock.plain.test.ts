@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { SignJWT } from 'jose';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { newCatalog } from '../support/catalog.js';
+import { newCatalog } from '../support/catalog/catalog.js';
 import { ask, framesOfText, open, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 
 const SECRET = 'a-secret-of-at-least-thirty-two-bytes';

@@ -13,7 +13,7 @@ import { type FilterDocument, selectivityFilter } from '../../bench/datasets/orb
 import { ORBIT_AVRO, ORBIT_MESSAGE, ORBIT_SCHEMA_IDS, orbitDescriptorSet } from '../../bench/datasets/orbit-schemas.js';
 import { writeSegmentFile } from '../../bench/datasets/write.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../support/http-service.js';
-import { filterText, ORBIT_FILTERS, oracleSelection } from '../support/orbit-scans.js';
+import { filterText, ORBIT_FILTERS, oracleSelection } from '../support/scan/orbit-scans.js';
 
 const RECORDS = 4000;
 

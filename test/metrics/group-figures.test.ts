@@ -1,6 +1,6 @@
 /** The series of groups are bounded (docs/contract/catalog.md §8). */
 import { expect, it } from 'vitest';
-import { PARTITION_LABELS_MAX } from '../../src/core/status-limits.js';
+import { PARTITION_LABELS_MAX } from '../../src/core/limits/status-limits.js';
 import { GroupFigures } from '../../src/metrics/group-figures.js';
 
 it('too many partitions leave out those with the least lag, but not a stuck one', () => {

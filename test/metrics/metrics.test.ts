@@ -5,7 +5,7 @@ import { STOP_NAMES } from '../../src/core/stop-names.js';
 import { METRICS, ROUTE_LABELS, SHARD_LABELS_MAX } from '../../src/metrics/table.js';
 import { Metrics } from '../../src/metrics/metrics.js';
 import type { SliceFigures, StatSeries } from '../../src/metrics/metrics.js';
-import { REFUSAL_REASONS } from '../../src/admission/fair-gate.js';
+import { REFUSAL_REASONS } from '../../src/admission/fair-semaphore.js';
 
 /** The names of docs/contract/scan-protocol.md §6, and the last two for docs/contract/catalog.md §3. */
 const CONTRACT_NAMES = [

@@ -5,12 +5,12 @@
  */
 import { compileAvro } from '../../src/codec/avro/schema.js';
 import { problemOf } from '../../src/core/error-codes.js';
-import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/slots.js';
-import { NO_REASON } from '../../src/core/verdict.js';
-import { avroOnKernel } from '../support/binary-engines.js';
-import { randomAvroDatum, randomAvroSchema } from '../support/random-avro.js';
-import { AvroTrial, randomAvroPaths, runAvroTrials } from '../support/random-avro-trial.js';
-import { Seeded } from '../support/seeded.js';
+import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/record/slots.js';
+import { NO_REASON } from '../../src/core/record/verdict.js';
+import { avroOnKernel } from '../support/codec/binary-engines.js';
+import { randomAvroDatum, randomAvroSchema } from '../support/random/random-avro.js';
+import { AvroTrial, randomAvroPaths, runAvroTrials } from '../support/random/random-avro-trial.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 

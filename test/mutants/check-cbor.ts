@@ -2,17 +2,17 @@
  * What a mutant of the CBOR codec has to survive, in one process without a test runner: chosen items in every place, maps
  * with repeated keys, and seeded random payloads, whole and damaged, against the decoder. Prints `agree` or fails.
  */
-import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/slots.js';
+import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/record/slots.js';
 import type { Value } from '../../src/codec/value.js';
 import type { PayloadWalker } from '../../src/codec/walker.js';
-import { comparePaths, type Path } from '../../src/core/path.js';
-import { NO_REASON } from '../../src/core/verdict.js';
-import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../support/cbor-bytes.js';
-import { CBOR_ENGINES } from '../support/binary-engines.js';
-import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../support/random-cbor.js';
-import { cborMap, CborTrial, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../support/random-cbor-trial.js';
-import { Seeded } from '../support/seeded.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
+import { comparePaths, type Path } from '../../src/core/record/path.js';
+import { NO_REASON } from '../../src/core/record/verdict.js';
+import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../support/codec/cbor-bytes.js';
+import { CBOR_ENGINES } from '../support/codec/binary-engines.js';
+import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../support/random/random-cbor.js';
+import { cborMap, CborTrial, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../support/random/random-cbor-trial.js';
+import { Seeded } from '../support/random/seeded.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 

@@ -3,9 +3,9 @@
  * across the edges of blocks, numbers, nesting and random documents against the decoder, header blocks in batches against
  * theirs, whole programs against the oracle, and frames against the portable reader. Prints `agree` or fails.
  */
-import { WINDOW_BYTES } from '../../src/core/limits.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
-import { alikeBlocks } from '../support/alike-blocks.js';
+import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { alikeBlocks } from '../support/segment/alike-blocks.js';
 import {
   BEHIND_FILLER,
   BLOCK_MEMBERS,
@@ -13,21 +13,21 @@ import {
   INSIDE_STRING,
   stringContents,
   UTF8_CONTENTS,
-} from '../support/block-texts.js';
-import { runDifferential } from '../support/differential.js';
-import { compareEngineScans } from '../support/engine-scans.js';
-import { compareBatch, kernelReader } from '../support/header-batch.js';
-import { AROUND, MALFORMED_TEXTS, WELL_FORMED_TEXTS } from '../support/json-texts.js';
+} from '../support/codec/block-texts.js';
+import { runDifferential } from '../support/filter/differential.js';
+import { compareEngineScans } from '../support/scan/engine-scans.js';
+import { compareBatch, kernelReader } from '../support/segment/header-batch.js';
+import { AROUND, MALFORMED_TEXTS, WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
 import { newKernel } from '../support/kernel.js';
-import { DOUBLE_TEXTS, integerTexts } from '../support/number-texts.js';
-import { randomBlock } from '../support/random-headers.js';
-import { ANY_DOCUMENT, breakJson, randomJson } from '../support/random-json.js';
-import { rootTexts } from '../support/root-texts.js';
-import { Seeded } from '../support/seeded.js';
-import { drain } from '../support/segment-drain.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { KERNEL_ENGINE } from '../support/walker-engines.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+import { DOUBLE_TEXTS, integerTexts } from '../support/codec/number-texts.js';
+import { randomBlock } from '../support/random/random-headers.js';
+import { ANY_DOCUMENT, breakJson, randomJson } from '../support/random/random-json.js';
+import { rootTexts } from '../support/codec/root-texts.js';
+import { Seeded } from '../support/random/seeded.js';
+import { drain } from '../support/segment/segment-drain.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { KERNEL_ENGINE } from '../support/codec/walker-engines.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const BLOCK_BYTES = 64;

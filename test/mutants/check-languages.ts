@@ -2,10 +2,10 @@
  * What a mistake in the parts that only `net` and `iii` need has to survive: their corpora and seeded random filters of
  * both, over JSON and CBOR, with and without an index, against the oracle. Prints `agree` if nothing differs.
  */
-import { PAYLOAD_BYTES_MAX } from '../../src/core/limits.js';
-import { compareFilters, runLanguageDifferential } from '../support/language-differential.js';
-import { Seeded } from '../support/seeded.js';
-import { cborCases, iiiCases, netCases, RARE_PAIRS } from '../support/two-valued-cases.js';
+import { PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
+import { compareFilters, runLanguageDifferential } from '../support/filter/language-differential.js';
+import { Seeded } from '../support/random/seeded.js';
+import { cborCases, iiiCases, netCases, RARE_PAIRS } from '../support/filter/two-valued-cases.js';
 
 const limits = { maxPayloadBytes: PAYLOAD_BYTES_MAX };
 const NO_HEADERS = new Uint8Array(0);

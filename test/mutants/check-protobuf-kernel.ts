@@ -5,17 +5,17 @@
  */
 import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
 import { compileProtobuf } from '../../src/codec/protobuf/schema.js';
-import { NO_REASON } from '../../src/core/verdict.js';
+import { NO_REASON } from '../../src/core/record/verdict.js';
 import {
   fittingProtobufPaths,
   randomDescriptorSet,
   randomPayload,
   randomProtobufPaths,
-} from '../support/random-protobuf.js';
-import { ProtobufBytes } from '../support/random-protobuf-bytes.js';
-import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../support/random-protobuf-messages.js';
-import { ProtobufTrial } from '../support/random-protobuf-trial.js';
-import { Seeded } from '../support/seeded.js';
+} from '../support/random/random-protobuf.js';
+import { ProtobufBytes } from '../support/random/random-protobuf-bytes.js';
+import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../support/random/random-protobuf-messages.js';
+import { ProtobufTrial } from '../support/random/random-protobuf-trial.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const PAYLOAD_BYTES_MAX = 4000;

@@ -4,9 +4,9 @@
  * entries replace each other, and the kinds of wide integers. Prints `agree` or fails.
  */
 import { compileProtoText } from '../../src/codec/protobuf/proto-text.js';
-import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/slots.js';
-import { ProtobufBytes } from '../support/random-protobuf-bytes.js';
-import { CopyingWalker, ProtobufTrial, runProtobufTrials } from '../support/random-protobuf-trial.js';
+import { SLOT_INTEGER, SLOT_INTEGER_WIDE, SLOT_NEGATIVE_WIDE } from '../../src/core/record/slots.js';
+import { ProtobufBytes } from '../support/random/random-protobuf-bytes.js';
+import { CopyingWalker, ProtobufTrial, runProtobufTrials } from '../support/random/random-protobuf-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const write = new ProtobufBytes();

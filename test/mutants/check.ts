@@ -12,21 +12,21 @@ import {
   SPACED_TEXTS,
   stringContents,
   UTF8_CONTENTS,
-} from '../support/block-texts.js';
-import { blockCases, recordCases } from '../support/cases.js';
-import { runDifferential } from '../support/differential.js';
-import { checkDouble, midpoint, randomDouble } from '../support/double-check.js';
-import { runGateDifferential } from '../support/gate-differential.js';
-import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support/json-texts.js';
-import { programOf, shown } from '../support/program.js';
-import { compareWithBlockDecoder, RANDOM_HEADER_KEYS, randomBlock } from '../support/random-headers.js';
-import { ANY_DOCUMENT, breakJson, randomJson } from '../support/random-json.js';
-import { runRowDifferential } from '../support/row-differential.js';
-import { Seeded } from '../support/seeded.js';
-import { beginStaged, stageBatch } from '../support/staged-batch.js';
-import { RANDOM_PATHS } from '../support/walker-comparison.js';
-import { WALKER_ENGINES } from '../support/walker-engines.js';
-import { WalkerTrial } from '../support/walker-trial.js';
+} from '../support/codec/block-texts.js';
+import { blockCases, recordCases } from '../support/filter/cases.js';
+import { runDifferential } from '../support/filter/differential.js';
+import { checkDouble, midpoint, randomDouble } from '../support/codec/double-check.js';
+import { runGateDifferential } from '../support/filter/needle-differential.js';
+import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
+import { programOf, shown } from '../support/filter/program.js';
+import { compareWithBlockDecoder, RANDOM_HEADER_KEYS, randomBlock } from '../support/random/random-headers.js';
+import { ANY_DOCUMENT, breakJson, randomJson } from '../support/random/random-json.js';
+import { runRowDifferential } from '../support/filter/row-differential.js';
+import { Seeded } from '../support/random/seeded.js';
+import { beginStaged, stageBatch } from '../support/codec/staged-batch.js';
+import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
+import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
+import { WalkerTrial } from '../support/codec/walker-trial.js';
 
 const utf8 = new TextEncoder();
 const NO_GAP = new Uint8Array(0);

@@ -156,37 +156,37 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   'check-kernel': [
     {
       rule: 'a JSON escape may cross the edge of a block',
-      file: 'workers/kernel/json-bitmaps.ts',
+      file: 'workers/kernel/json/json-bitmaps.ts',
       from: 'escapeCarry = (terminals & backslashes) >> 63;',
       to: 'escapeCarry = 0;',
     },
     {
       rule: 'a control character in a JSON string is malformed',
-      file: 'workers/kernel/json-bitmaps.ts',
+      file: 'workers/kernel/json/json-bitmaps.ts',
       from: 'broken |= controls & strings;',
       to: '',
     },
     {
       rule: 'the depth limit of JSON is exact',
-      file: 'workers/kernel/json-bitmaps.ts',
+      file: 'workers/kernel/json/json-bitmaps.ts',
       from: 'if (depth > maxDepth) return false;',
       to: 'if (depth > maxDepth + 1) return false;',
     },
     {
       rule: 'the last of two equal JSON keys wins',
-      file: 'workers/kernel/json-values.ts',
+      file: 'workers/kernel/json/json-values.ts',
       from: 'if (below != belowEnd) clearSlots(below, belowEnd);',
       to: '',
     },
     {
       rule: 'a large JSON integer does not wrap around',
-      file: 'workers/kernel/json-numbers.ts',
+      file: 'workers/kernel/json/json-numbers.ts',
       from: 'const fits = whole <= 19',
       to: 'const fits = whole <= 20',
     },
     {
       rule: 'a JSON number halfway between two doubles rounds to the even one',
-      file: 'workers/kernel/json-decimals.ts',
+      file: 'workers/kernel/json/json-decimals.ts',
       from: '(mantissa & 1) == 1',
       to: '(mantissa & 1) == 0',
     },
@@ -218,31 +218,31 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   'check-cbor': [
     {
       rule: 'a CBOR payload of exactly the size limit is accepted',
-      file: 'workers/kernel/cbor.ts',
+      file: 'workers/kernel/cbor/cbor.ts',
       from: '(end - start) > payloadBytesMax()',
       to: '(end - start) >= payloadBytesMax()',
     },
     {
       rule: 'bytes after a CBOR item are malformed',
-      file: 'workers/kernel/cbor.ts',
+      file: 'workers/kernel/cbor/cbor.ts',
       from: 'return p == end ? NO_REASON : MALFORMED;',
       to: 'return NO_REASON;',
     },
     {
       rule: 'a repeated CBOR key is malformed',
-      file: 'workers/kernel/cbor-keys.ts',
+      file: 'workers/kernel/cbor/cbor-keys.ts',
       from: 'return load<u32>(cell, 4) == stamp;',
       to: 'return false;',
     },
     {
       rule: 'a repeated key in a wide CBOR map is malformed',
-      file: 'workers/kernel/cbor-wide-keys.ts',
+      file: 'workers/kernel/cbor/cbor-wide-keys.ts',
       from: 'let at = top + 4;',
       to: 'let at = top + 8;',
     },
     {
       rule: 'a repeated key in a wide CBOR map comes before a value that is too deep',
-      file: 'workers/kernel/cbor.ts',
+      file: 'workers/kernel/cbor/cbor.ts',
       from: '!closeWideMaps()',
       to: 'false',
     },
@@ -250,19 +250,19 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   'check-avro': [
     {
       rule: 'bytes after an Avro datum are malformed',
-      file: 'workers/kernel/avro.ts',
+      file: 'workers/kernel/avro/avro.ts',
       from: 'return p == end ? NO_REASON : MALFORMED;',
       to: 'return NO_REASON;',
     },
     {
       rule: 'an Avro block has the size that it declares',
-      file: 'workers/kernel/avro.ts',
+      file: 'workers/kernel/avro/avro.ts',
       from: 'if (ends != 0 && ends != p) return MALFORMED;',
       to: '',
     },
     {
       rule: 'an Avro int fits in 32 bits',
-      file: 'workers/kernel/avro-scalars.ts',
+      file: 'workers/kernel/avro/avro-scalars.ts',
       from: 'p == 0 || !isInt(long)',
       to: 'p == 0',
     },
@@ -270,19 +270,19 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
   'check-protobuf-kernel': [
     {
       rule: 'a declared Protobuf field has its own wire type',
-      file: 'workers/kernel/protobuf.ts',
+      file: 'workers/kernel/protobuf/protobuf.ts',
       from: 'number == 0 || isDeclared(message, number)',
       to: 'number == 0',
     },
     {
       rule: 'required Protobuf fields are checked',
-      file: 'workers/kernel/protobuf.ts',
+      file: 'workers/kernel/protobuf/protobuf.ts',
       from: 'if (seen != message.requiredBits) hasDoubt = true;',
       to: '',
     },
     {
       rule: 'a Protobuf message that occurs twice is merged',
-      file: 'workers/kernel/protobuf-places.ts',
+      file: 'workers/kernel/protobuf/protobuf-places.ts',
       from: 'place.born > place.parent.born',
       to: 'place.shape != SINGULAR && place.born > place.parent.born',
     },

@@ -3,13 +3,13 @@ import type { ServerResponse } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { schemaHash } from '../../src/codec/schema-source.js';
 import { readRegistry } from '../../src/config/registry-url.js';
-import { SCHEMA_BYTES_MAX } from '../../src/core/limits.js';
+import { SCHEMA_BYTES_MAX } from '../../src/core/limits/limits.js';
 import {
   REGISTRY_FAILURE_MS,
   REGISTRY_FETCHES_MAX,
   REGISTRY_REFERENCES_MAX,
   REGISTRY_REPLY_BYTES_MAX,
-} from '../../src/core/registry-limits.js';
+} from '../../src/core/limits/registry-limits.js';
 import { SchemaRegistry } from '../../src/registry/schema-registry.js';
 import { MockRegistry } from '../support/mock-registry.js';
 

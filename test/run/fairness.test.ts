@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';
 import { runScan } from '../../src/run/scan-run.js';
 import type { WorkerReply } from '../../src/scan/task.js';
-import { plannedScan, quietMetrics, Receiver, slice, type Answer } from '../support/scan-stage.js';
+import { plannedScan, quietMetrics, Receiver, slice, type Answer } from '../support/scan/scan-stage.js';
 
 const WIDE_SCANS = 16;
 const ENDLESS = 1e9;

@@ -6,7 +6,7 @@ import { PageMemory } from '../../src/core/page-memory.js';
 import { runScan } from '../../src/run/scan-run.js';
 import type { ScanMeans } from '../../src/run/slice-driver.js';
 import type { SliceTask } from '../../src/scan/task.js';
-import { plannedScan, quietMetrics, Receiver } from '../support/scan-stage.js';
+import { plannedScan, quietMetrics, Receiver } from '../support/scan/scan-stage.js';
 
 it("a lost worker's page buffers stay held until its thread has stopped", async () => {
   const pageMemory = new PageMemory();

@@ -5,9 +5,9 @@
 import { describe, expect, it } from 'vitest';
 import { refuse } from '../../src/core/error-codes.js';
 import type { ScanRequest } from '../../src/wire/scan-request.js';
-import { refusal, revisionOf } from '../support/fake-catalog.js';
+import { refusal, revisionOf } from '../support/catalog/fake-catalog.js';
 import { GroupReads } from '../support/group-reads.js';
-import { filterText } from '../support/scan-requests.js';
+import { filterText } from '../support/scan/scan-requests.js';
 import type { Revision } from '../../src/catalog/catalog.js';
 
 const REVISION = revisionOf({}, { filter_text: filterText({ fault_policy: 'drop' }) });

@@ -5,10 +5,10 @@
 import { expect, test } from 'vitest';
 import type { SliceTask } from '../../src/scan/task.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { engineKernel } from '../support/kernel.js';
-import { newRunner, planOf } from '../support/scan-harness.js';
+import { newRunner, planOf } from '../support/scan/scan-harness.js';
 
 const RECORDS = 50_000;
 const ROUNDS_MAX = 40;

@@ -3,9 +3,9 @@
  */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { kafkaBatch } from '../support/kafka-writer.js';
-import { filterText } from '../support/scan-requests.js';
-import { newRunner, type ScanOptions, scan, scanned } from '../support/scan-harness.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
+import { filterText } from '../support/scan/scan-requests.js';
+import { newRunner, type ScanOptions, scan, scanned } from '../support/scan/scan-harness.js';
 
 const CONTROL_BATCH = 0x20;
 const runner = newRunner();

@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import { HEAD_BYTES } from '../../src/segment/head.js';
 import type { SegmentSource } from '../../src/source/segment-source.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { Page } from '../../src/wire/page.js';
-import { KEYS, newRunner, scan, scanned, type ScanResult } from '../support/scan-harness.js';
-import { filterText, requestOf, segmentOf } from '../support/scan-requests.js';
+import { KEYS, newRunner, scan, scanned, type ScanResult } from '../support/scan/scan-harness.js';
+import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
 
 const runner = newRunner();
 const YES = '{"n":1}';

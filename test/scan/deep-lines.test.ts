@@ -3,8 +3,8 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { openFile } from '../../src/source/stored-file.js';
-import { newRunner, scanned } from '../support/scan-harness.js';
+import { openFile } from '../../src/source/files/stored-file.js';
+import { newRunner, scanned } from '../support/scan/scan-harness.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-lines-'));
 const path = join(folder, 'lines');

@@ -3,17 +3,17 @@
  * preview and diff, with what stands beside the filters (docs/contract/scan-protocol.md §1 "A filter entry", "Continuation").
  */
 import { describe, expect, test } from 'vitest';
-import { testFilter, validateFilter } from '../../src/scan/filter-tasks.js';
-import { planTest, planValidate } from '../../src/scan/plan-filter.js';
+import { testFilter, validateFilter } from '../../src/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../src/scan/plan/plan-filter.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { TestRequest, ValidateRequest } from '../../src/wire/filter-request.js';
 import type { Page } from '../../src/wire/page.js';
 import { problemFrom } from '../support/refused.js';
-import { newRunner, scan, scanned } from '../support/scan-harness.js';
-import { filterText, requestOf, segmentOf } from '../support/scan-requests.js';
-import { diff, preview } from '../support/watch-harness.js';
-import { digestOf } from '../support/page-policy.js';
+import { newRunner, scan, scanned } from '../support/scan/scan-harness.js';
+import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
+import { diff, preview } from '../support/scan/explain-harness.js';
+import { digestOf } from '../support/scan/page-policy.js';
 
 const runner = newRunner();
 

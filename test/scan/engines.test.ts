@@ -1,8 +1,8 @@
 /** Scans over more records than one batch of the kernel holds. */
 import { expect, it } from 'vitest';
-import { compareEngineScans } from '../support/engine-scans.js';
+import { compareEngineScans } from '../support/scan/engine-scans.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(6);
 

@@ -1,8 +1,8 @@
 /** An expression can't keep a worker busy until it is killed: neither on one record, nor on many small ones. */
 import { expect, it } from 'vitest';
 import { answerOf } from '../filter/dialect/cel/judge.js';
-import { newRunner, scanned, SteppingClock, WIDE_BOUNDS } from '../support/scan-harness.js';
-import { requestOf, segmentOf } from '../support/scan-requests.js';
+import { newRunner, scanned, SteppingClock, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
+import { requestOf, segmentOf } from '../support/scan/scan-requests.js';
 
 const payloadOf = (length: number, text = ''): string => JSON.stringify({ a: Array(length).fill(0), text });
 

@@ -3,15 +3,15 @@
  * leaves in the worker's window, caches or kernel is seen by another.
  */
 import { expect, test } from 'vitest';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { fuzzSeed } from '../support/fuzz-mode.js';
-import { newRunner, planOf, type ScanOptions, slicesOf, WIDE_BOUNDS } from '../support/scan-harness.js';
-import { PARTITION_ID, randomPartition } from '../support/scan-model.js';
-import { randomFilter } from '../support/random-filter.js';
-import { randomRecord } from '../support/random-record.js';
-import { cachedRegexEngine } from '../support/regex-engine.js';
-import { requestOf } from '../support/scan-requests.js';
-import { Seeded } from '../support/seeded.js';
+import { newRunner, planOf, type ScanOptions, slicesOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
+import { PARTITION_ID, randomPartition } from '../support/scan/scan-model.js';
+import { randomFilter } from '../support/random/random-filter.js';
+import { randomRecord } from '../support/random/random-record.js';
+import { cachedRegexEngine } from '../support/filter/regex-engine.js';
+import { requestOf } from '../support/scan/scan-requests.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(4096);
 const ROUNDS = 8;

@@ -3,10 +3,10 @@
  * headers that say what the payload is as the integers that they write.
  */
 import { describe, expect, it } from 'vitest';
-import { kafkaBatch, type KafkaRecordInput } from '../support/kafka-writer.js';
+import { kafkaBatch, type KafkaRecordInput } from '../support/kafka/kafka-writer.js';
 import { newKernel } from '../support/kernel.js';
-import { newRunner, scanned } from '../support/scan-harness.js';
-import { requestOf } from '../support/scan-requests.js';
+import { newRunner, scanned } from '../support/scan/scan-harness.js';
+import { requestOf } from '../support/scan/scan-requests.js';
 
 const ENGINES = [
   { name: 'kernel', runner: newRunner({ kernel: newKernel() }) },

@@ -3,13 +3,13 @@
  * `last_offset` and `aborted` inline segments give what a consumer of the broker gets.
  */
 import { describe, expect, it } from 'vitest';
-import { ABORTED_TRANSACTIONS_MAX } from '../../src/core/read-limits.js';
-import { drainKafka } from '../support/kafka-drain.js';
-import { asRecorded, expectedOf, KAFKA_PARTITIONS } from '../support/kafka-fixtures.js';
-import { batchesOf } from '../support/kafka-pages.js';
+import { ABORTED_TRANSACTIONS_MAX } from '../../src/core/limits/read-limits.js';
+import { drainKafka } from '../support/kafka/kafka-drain.js';
+import { asRecorded, expectedOf, KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
+import { batchesOf } from '../support/kafka/kafka-pages.js';
 import { problemFrom } from '../support/refused.js';
-import { newRunner, scan, scanned } from '../support/scan-harness.js';
-import { filterText, requestOf } from '../support/scan-requests.js';
+import { newRunner, scan, scanned } from '../support/scan/scan-harness.js';
+import { filterText, requestOf } from '../support/scan/scan-requests.js';
 
 const EVERYTHING = filterText({ expr: { not: { present: 'none' } }, fault_policy: 'pass', foreign_policy: 'pass' });
 const runner = newRunner();

@@ -3,9 +3,9 @@
  * of slices and workers, with the equality index and without it (docs/contract/scan-protocol.md §1 "All filters run in one pass").
  */
 import { expect, test } from 'vitest';
-import { EVALUATIONS_BETWEEN_CHECKS } from '../../src/core/limits.js';
+import { EVALUATIONS_BETWEEN_CHECKS } from '../../src/core/limits/limits.js';
 import type { SliceRunner } from '../../src/scan/slice.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { Page } from '../../src/wire/page.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import {
@@ -16,12 +16,12 @@ import {
   type ScanResult,
   SteppingClock,
   WIDE_BOUNDS,
-} from '../support/scan-harness.js';
-import { PARTITION_ID, randomPartition } from '../support/scan-model.js';
-import { randomFilter } from '../support/random-filter.js';
-import { randomRecord } from '../support/random-record.js';
-import { filterText, requestOf, segmentOf } from '../support/scan-requests.js';
-import { Seeded } from '../support/seeded.js';
+} from '../support/scan/scan-harness.js';
+import { PARTITION_ID, randomPartition } from '../support/scan/scan-model.js';
+import { randomFilter } from '../support/random/random-filter.js';
+import { randomRecord } from '../support/random/random-record.js';
+import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(64);
 const SCANS = fuzzScale(120);

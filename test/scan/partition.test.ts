@@ -6,18 +6,18 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, unlinkSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PARTITION_ENTRIES_MAX } from '../../src/core/read-limits.js';
-import { SEGMENTS_PER_SCAN_MAX } from '../../src/core/limits.js';
+import { PARTITION_ENTRIES_MAX } from '../../src/core/limits/read-limits.js';
+import { SEGMENTS_PER_SCAN_MAX } from '../../src/core/limits/limits.js';
 import { openPlace } from '../../src/scan/segment-place.js';
-import { partitionName, planPartition } from '../../src/scan/plan-partition.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
-import { fileNameOf } from '../../src/source/segment-name.js';
-import { Stores } from '../../src/source/store.js';
+import { partitionName, planPartition } from '../../src/scan/plan/plan-partition.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { Stores } from '../../src/source/files/store.js';
 import type { ScanRequest, StartInput } from '../../src/wire/scan-request.js';
-import { listed } from '../support/listed-partition.js';
+import { listed } from '../support/segment/listed-partition.js';
 import { problemFrom } from '../support/refused.js';
-import { newRunner, scan, type ScanResult } from '../support/scan-harness.js';
-import { filterText } from '../support/scan-requests.js';
+import { newRunner, scan, type ScanResult } from '../support/scan/scan-harness.js';
+import { filterText } from '../support/scan/scan-requests.js';
 
 let base = '';
 let stores: Stores;

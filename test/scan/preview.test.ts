@@ -4,10 +4,10 @@
  */
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
-import { PREVIEW_EXAMINED_MAX, PREVIEW_TEXT_BYTES } from '../../src/core/service-limits.js';
-import { decodingOnce } from '../../src/scan/payload-decoders.js';
-import { planPreview } from '../../src/scan/plan-preview.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { PREVIEW_EXAMINED_MAX, PREVIEW_TEXT_BYTES } from '../../src/core/limits/service-limits.js';
+import { decodingOnce } from '../../src/scan/compile/payload-decoders.js';
+import { planPreview } from '../../src/scan/plan/plan-preview.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { checked } from '../../src/wire/check.js';
 import {
   DiffReplySchema,
@@ -16,14 +16,14 @@ import {
   type PreviewRequest,
   PreviewRequestSchema,
 } from '../../src/wire/preview.js';
-import { recountFunnel } from '../support/funnel-model.js';
+import { recountFunnel } from '../support/filter/funnel-model.js';
 import { fuzzSeed } from '../support/fuzz-mode.js';
-import { oracleOf, storedRecord } from '../support/oracle.js';
+import { oracleOf, storedRecord } from '../support/filter/oracle.js';
 import { problemFrom } from '../support/refused.js';
-import { CAPS, newRunner, scan, SteppingClock, WIDE_BOUNDS } from '../support/scan-harness.js';
-import { judge, PARTITION_ID, type Partition, randomPartition, walk } from '../support/scan-model.js';
-import { Seeded } from '../support/seeded.js';
-import { diff, expectSchema, preview, RANGE_INPUT, type Runs, tryDiff, tryPreview } from '../support/watch-harness.js';
+import { CAPS, newRunner, scan, SteppingClock, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
+import { judge, PARTITION_ID, type Partition, randomPartition, walk } from '../support/scan/scan-model.js';
+import { Seeded } from '../support/random/seeded.js';
+import { diff, expectSchema, preview, RANGE_INPUT, type Runs, tryDiff, tryPreview } from '../support/scan/explain-harness.js';
 
 const SEED = fuzzSeed(20_261_201);
 const LIMITS = { maxPayloadBytes: 1024 * 1024, maxDepth: 64 };

@@ -2,16 +2,16 @@
 import { realpathSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
 import { openPlace } from '../../src/scan/segment-place.js';
-import { encodeIggySegment, type IggyRecord } from '../../src/segment/iggy/writer.js';
-import { fileNameOf } from '../../src/source/segment-name.js';
-import { Stores } from '../../src/source/store.js';
-import { replyOf } from '../support/column-stage.js';
-import { newFolder, removeFolders, writeUnder } from '../support/column-store.js';
-import { encodeBatch } from '../support/iggy-writer.js';
-import { kafkaBatch } from '../support/kafka-writer.js';
-import { listed } from '../support/listed-partition.js';
-import { newRunner, scanned, WIDE_BOUNDS } from '../support/scan-harness.js';
-import { recordsOf, requestOf, filterText } from '../support/scan-requests.js';
+import { encodeIggySegment, type IggyRecord } from '../support/segment/iggy-frames.js';
+import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { Stores } from '../../src/source/files/store.js';
+import { replyOf } from '../support/scan/column-stage.js';
+import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
+import { encodeBatch } from '../support/segment/iggy-writer.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
+import { listed } from '../support/segment/listed-partition.js';
+import { newRunner, scanned, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
+import { recordsOf, requestOf, filterText } from '../support/scan/scan-requests.js';
 
 afterAll(removeFolders);
 

@@ -3,8 +3,8 @@
  * shows in nothing else.
  */
 import { describe, expect, test } from 'vitest';
-import { request } from '../support/number-scans.js';
-import { newRunner, type ScanOptions, type ScanResult, scanned, SteppingClock } from '../support/scan-harness.js';
+import { request } from '../support/scan/number-scans.js';
+import { newRunner, type ScanOptions, type ScanResult, scanned, SteppingClock } from '../support/scan/scan-harness.js';
 
 /** Slices of two records. */
 function pairs(more: Partial<ScanOptions> = {}): ScanOptions {

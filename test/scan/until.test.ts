@@ -1,8 +1,8 @@
 /** A scan with `until` ends before the first record of that time, with exact progress. */
 import { expect, it } from 'vitest';
-import { kafkaBatch } from '../support/kafka-writer.js';
-import { newRunner, scan, scanned, WIDE_BOUNDS } from '../support/scan-harness.js';
-import { filterText, requestOf, segmentOf } from '../support/scan-requests.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
+import { newRunner, scan, scanned, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
+import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
 
 const runners = [newRunner()];
 /** The low half of the times wraps around at offset 100. */

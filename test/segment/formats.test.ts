@@ -5,13 +5,13 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { checkSegmentFormat, recogniseFormat, SEGMENT_FORMATS } from '../../src/segment/formats.js';
 import { describeUnknown } from '../../src/segment/unknown-file.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { headOf } from '../../src/source/segment-head.js';
-import { recordedPartitions, recordedReplies } from '../support/iggy-fixtures.js';
-import { KAFKA_PARTITIONS } from '../support/kafka-fixtures.js';
+import { recordedPartitions, recordedReplies } from '../support/segment/iggy-fixtures.js';
+import { KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
 import { problemFrom } from '../support/refused.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 function formatOf(bytes: Uint8Array | string) {
   return recogniseFormat(headOf(inlineSource(Buffer.from(bytes))));

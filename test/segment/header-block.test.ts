@@ -1,10 +1,10 @@
 /** Header blocks as values: every block case of the corpus, widths, repeats, and the content-type-only reading. */
 import { expect, test } from 'vitest';
-import type { HeaderValue } from '../../src/core/header-value.js';
+import type { HeaderValue } from '../../src/core/record/header-value.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { blockCases, headerBlock } from '../support/cases.js';
-import { Seeded } from '../support/seeded.js';
+import { blockCases, headerBlock } from '../support/filter/cases.js';
+import { Seeded } from '../support/random/seeded.js';
 
 function headersOf(block: Uint8Array, contentTypeOnly: boolean): ReadonlyMap<string, HeaderValue> | undefined {
   if (contentTypeOnly) return decodeContentType(block, 0, block.length);

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
-import { blockCases } from '../support/cases.js';
+import { blockCases } from '../support/filter/cases.js';
 import {
   compareWithBlockDecoder,
   RANDOM_HEADER_KEYS,
@@ -10,8 +10,8 @@ import {
   randomEntry,
   seen,
   wanted,
-} from '../support/random-headers.js';
-import { Seeded } from '../support/seeded.js';
+} from '../support/random/random-headers.js';
+import { Seeded } from '../support/random/seeded.js';
 
 describe('conformance', () => {
   it.each(blockCases().map((one) => [one.id, one] as const))('%s', (_, { block, contentTypeOnly, entries }) => {

@@ -1,9 +1,9 @@
 /** The kernel's header walker on batches of blocks that are nearly the same. */
 import { expect, it } from 'vitest';
-import { alikeBlocks } from '../support/alike-blocks.js';
-import { compareBatch, kernelReader } from '../support/header-batch.js';
+import { alikeBlocks } from '../support/segment/alike-blocks.js';
+import { compareBatch, kernelReader } from '../support/segment/header-batch.js';
 import { newKernel } from '../support/kernel.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const SEED = Number(process.env['WINNOW_SEED'] ?? 11);
 

@@ -1,13 +1,13 @@
 /** The kernel's header walker against the decoder of whole blocks and the corpus, for frames of whole batches. */
 import { describe, expect, it } from 'vitest';
-import { WINDOW_BYTES } from '../../src/core/limits.js';
+import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import type { Kernel } from '../../src/core/kernel.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { headerReader, KernelHeaders } from '../../src/segment/kernel-headers.js';
-import { blockCases } from '../support/cases.js';
-import { compareRows } from '../support/header-batch.js';
+import { blockCases } from '../support/filter/cases.js';
+import { compareRows } from '../support/segment/header-batch.js';
 import { newKernel } from '../support/kernel.js';
 import {
   compareBlockAt,
@@ -17,8 +17,8 @@ import {
   randomEntry,
   seen,
   wanted,
-} from '../support/random-headers.js';
-import { Seeded } from '../support/seeded.js';
+} from '../support/random/random-headers.js';
+import { Seeded } from '../support/random/seeded.js';
 
 const kernel = newKernel();
 

@@ -1,12 +1,12 @@
 /** The kernel finds the same lines as the `ndjson` reader does alone. */
 import { describe, expect, it } from 'vitest';
-import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits.js';
+import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
-import { linesFilter, randomLines } from '../support/random-lines.js';
-import { newRunner, scanned } from '../support/scan-harness.js';
-import { Seeded } from '../support/seeded.js';
-import { drain, type DrainOptions } from '../support/segment-drain.js';
+import { linesFilter, randomLines } from '../support/random/random-lines.js';
+import { newRunner, scanned } from '../support/scan/scan-harness.js';
+import { Seeded } from '../support/random/seeded.js';
+import { drain, type DrainOptions } from '../support/segment/segment-drain.js';
 
 const kernel = newKernel();
 

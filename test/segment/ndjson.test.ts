@@ -2,7 +2,7 @@
  * `ndjson` lines: line ends, blank lines, offsets, the open last line (docs/contract/formats.md §4).
  */
 import { describe, expect, it } from 'vitest';
-import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../src/core/limits.js';
+import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
@@ -10,7 +10,7 @@ import { CURSOR_END, CURSOR_FRAME, CURSOR_SKIPPED } from '../../src/source/curso
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Window } from '../../src/source/window.js';
-import { drain } from '../support/segment-drain.js';
+import { drain } from '../support/segment/segment-drain.js';
 
 const utf8 = new TextEncoder();
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);

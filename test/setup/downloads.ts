@@ -1,6 +1,6 @@
 /** The brokers and client libraries that tests need beside `node_modules`. Every version is pinned. */
 import { CONFLUENT_VERSION, confluentFolder, PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
-import { fetchKafkaCommand, KAFKA_VERSIONS, kafkaFolder } from '../support/kafka-broker.js';
+import { fetchKafkaCommand, KAFKA_VERSIONS, kafkaFolder } from '../support/kafka/kafka-broker.js';
 
 export interface Download {
   readonly what: string;

@@ -2,15 +2,15 @@
  * The frame cursor over formats whose records are unpacked: windows, marks inside a batch, progress without records.
  */
 import { describe, expect, it } from 'vitest';
-import { MARK_NULL_PAYLOAD } from '../../src/core/record-marks.js';
+import { MARK_NULL_PAYLOAD } from '../../src/core/record/record-marks.js';
 import { type CursorOptions, startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Window } from '../../src/source/window.js';
-import { encodeBatches, TestBatchReader } from '../support/batch-format.js';
+import { encodeBatches, TestBatchReader } from '../support/segment/batch-format.js';
 import { newKernel } from '../support/kernel.js';
-import { piecewiseSource } from '../support/segment-drain.js';
+import { piecewiseSource } from '../support/segment/segment-drain.js';
 
 const BATCHES = [
   { first: 1, last: 4, records: [1, 2, 4] },

@@ -4,11 +4,11 @@
  * A file of its own, so that the engine has not seen the loop in other shapes before.
  */
 import { expect, it } from 'vitest';
-import { WINDOW_BYTES } from '../../src/core/limits.js';
+import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
-import { encodeNdjson } from '../../src/segment/ndjson/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { encodeNdjson } from '../support/segment/ndjson-lines.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { CURSOR_FRAME } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
@@ -16,7 +16,7 @@ import { inlineSource } from '../../src/source/inline.js';
 import type { SegmentSource } from '../../src/source/segment-source.js';
 import { Window } from '../../src/source/window.js';
 import { newKernel } from '../support/kernel.js';
-import { piecewiseSource } from '../support/segment-drain.js';
+import { piecewiseSource } from '../support/segment/segment-drain.js';
 
 const FRAMES = 60_000;
 const PASSES = 4;

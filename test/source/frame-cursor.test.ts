@@ -3,18 +3,18 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits.js';
+import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
-import { encodeIggySegment, encodePolledBody } from '../../src/segment/iggy/writer.js';
-import { encodeNdjson } from '../../src/segment/ndjson/writer.js';
+import { encodeIggySegment, encodePolledBody } from '../support/segment/iggy-frames.js';
+import { encodeNdjson } from '../support/segment/ndjson-lines.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_END, CURSOR_FRAME } from '../../src/source/cursor-status.js';
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Window } from '../../src/source/window.js';
 import { newKernel } from '../support/kernel.js';
-import { drain, piecewiseSource } from '../support/segment-drain.js';
+import { drain, piecewiseSource } from '../support/segment/segment-drain.js';
 
 const READER_OPTIONS = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: false };
 

@@ -6,12 +6,12 @@ import { appendFileSync, mkdtempSync, readdirSync, readFileSync, realpathSync, r
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { ListedLog } from '../../src/source/listed-partition.js';
-import { Stores } from '../../src/source/store.js';
-import { KAFKA_PARTITIONS } from '../support/kafka-fixtures.js';
-import { type LaidOutPartition, layOut } from '../support/kafka-stores.js';
-import { kafkaBatch } from '../support/kafka-writer.js';
-import { listed, listing, type ListOptions } from '../support/listed-partition.js';
+import type { ListedLog } from '../../src/source/files/listed-partition.js';
+import { Stores } from '../../src/source/files/store.js';
+import { KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
+import { type LaidOutPartition, layOut } from '../support/kafka/kafka-stores.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
+import { listed, listing, type ListOptions } from '../support/segment/listed-partition.js';
 import { problemFrom } from '../support/refused.js';
 
 let store = '';

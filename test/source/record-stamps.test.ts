@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { identityOfStamp } from '../../src/core/log-identity.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
-import { fileNameOf } from '../../src/source/segment-name.js';
-import { Stores } from '../../src/source/store.js';
-import { encodeBatch } from '../support/iggy-writer.js';
-import { listing } from '../support/listed-partition.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { Stores } from '../../src/source/files/store.js';
+import { encodeBatch } from '../support/segment/iggy-writer.js';
+import { listing } from '../support/segment/listed-partition.js';
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), 'winnow-stamps-')));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -17,9 +17,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { problemOf } from '../../src/core/error-codes.js';
-import { STORE_PATH_BYTES_MAX } from '../../src/core/limits.js';
+import { STORE_PATH_BYTES_MAX } from '../../src/core/limits/limits.js';
 import type { SegmentSource } from '../../src/source/segment-source.js';
-import { Stores } from '../../src/source/store.js';
+import { Stores } from '../../src/source/files/store.js';
 import { problemFrom } from '../support/refused.js';
 
 let base = '';

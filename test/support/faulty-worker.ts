@@ -3,7 +3,7 @@
  * the work of the fourth slice and before its reply. Other scans run normally.
  */
 import runTask from '../../workers/scan-worker.js';
-import type { ScanSpec } from '../../src/scan/spec.js';
+import type { ScanSpec } from '../../src/scan/plan/spec.js';
 import type { WorkerReply, WorkerTask } from '../../src/scan/task.js';
 import { decodeMsgpack } from '../../src/wire/msgpack.js';
 

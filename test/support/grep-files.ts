@@ -1,9 +1,9 @@
 /** A folder of small inputs for `winnow grep`. */
 import { gzipSync } from 'node:zlib';
-import { fileNameOf } from '../../src/source/segment-name.js';
-import { newFolder, writeUnder } from './column-store.js';
-import { kafkaBatch } from './kafka-writer.js';
-import { segmentOf } from './scan-requests.js';
+import { fileNameOf } from '../../src/source/files/segment-name.js';
+import { newFolder, writeUnder } from './scan/column-store.js';
+import { kafkaBatch } from './kafka/kafka-writer.js';
+import { segmentOf } from './scan/scan-requests.js';
 
 export const SAFE = '{"mode": "safe", "id":18446744073709551615}';
 export const IDLE = '{"mode":"idle"}';

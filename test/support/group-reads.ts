@@ -3,12 +3,12 @@
  * test.
  */
 import { problemOf, type Problem } from '../../src/core/error-codes.js';
-import { Policies, type PoliciesOptions } from '../../src/run/policies.js';
+import { Policies, type PoliciesOptions } from '../../src/run/groups/policies.js';
 import { checked } from '../../src/wire/check.js';
 import { type ScanRequest, ScanRequestSchema } from '../../src/wire/scan-request.js';
-import { FakeCatalog } from './fake-catalog.js';
-import { newRunner, scan, type ScanOptions, type ScanResult } from './scan-harness.js';
-import { requestOf, segmentOf } from './scan-requests.js';
+import { FakeCatalog } from './catalog/fake-catalog.js';
+import { newRunner, scan, type ScanOptions, type ScanResult } from './scan/scan-harness.js';
+import { requestOf, segmentOf } from './scan/scan-requests.js';
 
 /** Payloads of offsets 0…4; `{"n":1}` stands at 1 and 3, offset 2 is no JSON. */
 export const SEGMENT = segmentOf(['{"n":0}', '{"n":1}', 'no json', '{"n":1}', '{"n":2}']);

@@ -3,8 +3,8 @@
  * of its operations. Everything is bounded (a body is a few KiB, a list a few items) and comes from a seeded source.
  */
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
-import { faultyEntry, wholeEntry } from './random-entries.js';
-import type { Seeded } from './seeded.js';
+import { faultyEntry, wholeEntry } from './random/random-entries.js';
+import type { Seeded } from './random/seeded.js';
 
 type Schema = Readonly<Record<string, unknown>>;
 type Json = unknown;

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Problem } from '../../src/core/error-codes.js';
 import { readJsonBody } from '../../src/wire/body.js';
 import { readMsgpackBody } from '../../src/wire/msgpack-body.js';
-import { Seeded } from '../support/seeded.js';
+import { Seeded } from '../support/random/seeded.js';
 import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../src/wire/msgpack.js';
 
 function json(text: string): unknown {

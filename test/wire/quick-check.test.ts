@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import { Value } from 'typebox/value';
 import { expect, it } from 'vitest';
-import { DIFF_EXAMPLES, PREVIEW_EXAMPLES, SCAN_EXAMPLES } from '../../src/http/openapi-examples.js';
+import { DIFF_EXAMPLES, PREVIEW_EXAMPLES, SCAN_EXAMPLES } from '../../src/http/routes/openapi-examples.js';
 import { readJsonBody } from '../../src/wire/body.js';
 import { DiffRequestSchema, PreviewRequestSchema } from '../../src/wire/preview.js';
 import { quickCheckOf } from '../../src/wire/quick-check.js';

@@ -8,13 +8,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ScanPool } from '../../src/pool/scan-pool.js';
-import { planTest, planValidate } from '../../src/scan/plan-filter.js';
+import { planTest, planValidate } from '../../src/scan/plan/plan-filter.js';
 import type { SliceReply, SliceTask } from '../../src/scan/task.js';
-import { encodeIggySegment } from '../../src/segment/iggy/writer.js';
+import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { TestReply, ValidateReply } from '../../src/wire/filter-request.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { workerModules } from '../support/kernel.js';
-import { planOf, WIDE_BOUNDS } from '../support/scan-harness.js';
+import { planOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 
 const WORKER = new URL('../../dist/workers/scan-worker.js', import.meta.url);
 const THREAD = new URL('../../dist/src/pool/thread.js', import.meta.url);

@@ -1,5 +1,5 @@
 /**
- * Positive integers of up to 3,040 bits, for exact rounding in `json-decimals.ts`.
+ * Positive integers of up to 3,040 bits, for exact rounding in `workers/kernel/json/json-decimals.ts`.
  *
  * An integer is an address. The word there counts its 32-bit limbs, which follow from the lowest to the highest. The
  * highest limb is never zero. Callers make sure that results fit.

@@ -12,7 +12,7 @@
  * start of the image. `heads` and `next` form the hash chains (see `hashOf`). They hold a slot number plus one, or 0 at
  * the end.
  *
- * Slots are stored in columns of `cells` cells (see `src/core/slots.ts`). A row has `keys` slots, and row 0 belongs to
+ * Slots are stored in columns of `cells` cells (see `src/core/record/slots.ts`). A row has `keys` slots, and row 0 belongs to
  * the first requested frame.
  *
  * Invariant: up to 32 bytes outside a block may be loaded, but they never affect the result.
@@ -21,11 +21,11 @@ import { FRAME_END_AT, HEADER_REASON_AT, PAYLOAD_END_AT } from './frames';
 import { HEADER_IMAGE_AT, HEADER_SLOTS_AT, WINDOW_AT } from './layout';
 import { isText } from './texts';
 
-/** `NO_REASON` and `MALFORMED` of `src/core/verdict.ts`. */
+/** `NO_REASON` and `MALFORMED` of `src/core/record/verdict.ts`. */
 const GOOD: u8 = 0;
 const MALFORMED: u8 = 6;
 
-// Kinds of slots, of `src/core/slots.ts`.
+// Kinds of slots, of `src/core/record/slots.ts`.
 const MISSING: u8 = 0;
 const FALSE: u8 = 2;
 const INTEGER: u8 = 4;

@@ -58,25 +58,25 @@ export {
   WINDOW_AT,
   WINDOW_BYTES,
 } from './layout';
-export { walkAvro } from './avro';
-export { beginAvroValue, layAvro, layAvroPart } from './avro-tape';
-export { walkCbor } from './cbor';
-export { unescapeCbor } from './cbor-chunks';
-export { walkLenientCbor } from './cbor-lenient';
-export { beginCborValue, layCbor, layCborPart } from './cbor-tape';
+export { walkAvro } from './avro/avro';
+export { beginAvroValue, layAvro, layAvroPart } from './avro/avro-tape';
+export { walkCbor } from './cbor/cbor';
+export { unescapeCbor } from './cbor/cbor-chunks';
+export { walkLenientCbor } from './cbor/cbor-lenient';
+export { beginCborValue, layCbor, layCborPart } from './cbor/cbor-tape';
 export { foldCrc32c } from './crc32c';
 export { readFrames } from './frames';
 export { readHeader, readHeaders } from './headers';
-export { BARREN, walkJson } from './json';
-export { beginJsonValue, layJson, layJsonPart } from './json-tape';
-export { unescapeJson } from './json-unescape';
+export { BARREN, walkJson } from './json/json';
+export { beginJsonValue, layJson, layJsonPart } from './json/json-tape';
+export { unescapeJson } from './json/json-unescape';
 export { writeKafkaRecords } from './kafka-records';
 export { readLines } from './lines';
 export { unpackLz4 } from './lz4';
 export { findNeedles } from './needles';
-export { walkProtobuf } from './protobuf';
-export { printProtobufKey } from './protobuf-maps';
-export { beginProtobufValue, layProtobuf, layProtobufPart } from './protobuf-tape';
+export { walkProtobuf } from './protobuf/protobuf';
+export { printProtobufKey } from './protobuf/protobuf-maps';
+export { beginProtobufValue, layProtobuf, layProtobufPart } from './protobuf/protobuf-tape';
 export { judgeRows } from './row-filters';
 export { unpackSnappy } from './snappy';
 export { hasXxh3 } from './xxh3';

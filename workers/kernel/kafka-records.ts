@@ -18,7 +18,7 @@ import { isText } from './texts';
 const HEADER_BYTES: usize = 64;
 const TIMESTAMP_MAX: i64 = (1 << 53) - 1;
 
-// Marks: `src/core/record-marks.ts`.
+// Marks: `src/core/record/record-marks.ts`.
 const MARK_NULL_PAYLOAD: u64 = 1;
 const MARK_ODD_HEADERS: u64 = 2;
 const MARK_KEY_LAST: u64 = 4;

@@ -33,7 +33,7 @@ export const PATH_SLOTS_AT: usize = PATH_IMAGE_AT + PATH_IMAGE_BYTES;
 export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 
 /**
- * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for `src/core/row-limits.ts`.
+ * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for `src/filter/engine/row-limits.ts`.
  * A condition takes at least 32 bytes of the image and 16 of the bounds. A band takes 256 bytes of the answers.
  */
 export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
@@ -43,7 +43,7 @@ export const ROW_BOUNDS_BYTES: usize = ROW_IMAGE_BYTES / 2;
 export const ROW_ANSWERS_AT: usize = ROW_BOUNDS_AT + ROW_BOUNDS_BYTES;
 export const ROW_ANSWERS_BYTES: usize = 64 * KIB;
 
-/** Tables and scratch space of `json-decimals.ts`. */
+/** Tables and scratch space of `workers/kernel/json/json-decimals.ts`. */
 export const DECIMALS_AT: usize = ROW_ANSWERS_AT + ROW_ANSWERS_BYTES;
 export const DECIMALS_BYTES: usize = 48 * KIB;
 /** The JSON or CBOR string that was unescaped last. */
@@ -64,7 +64,7 @@ export const CBOR_IMAGE_AT: usize = ODDS_AT + ODDS_BYTES;
 export const CBOR_IMAGE_BYTES: usize = 1024 * KIB;
 export const CBOR_SLOTS_AT: usize = CBOR_IMAGE_AT + CBOR_IMAGE_BYTES;
 export const CBOR_SLOTS_BYTES: usize = 512 * KIB;
-/** Cells for the keys of maps, a table for each level of nesting: see `cbor-keys.ts`. */
+/** Cells for the keys of maps, a table for each level of nesting: see `workers/kernel/cbor/cbor-keys.ts`. */
 export const CBOR_CELLS_AT: usize = CBOR_SLOTS_AT + CBOR_SLOTS_BYTES;
 export const CBOR_CELLS_BYTES: usize = 256 * KIB;
 /** Room for the largest plan, which has 16 MiB, and for its types. */
@@ -80,14 +80,14 @@ export const PROTOBUF_SLOTS_BYTES: usize = 512 * KIB;
 export const PROTOBUF_KEY_AT: usize = PROTOBUF_SLOTS_AT + PROTOBUF_SLOTS_BYTES;
 export const PROTOBUF_KEY_BYTES: usize = 64;
 /**
- * The stack of groups, and a link for every two bytes of a payload: see `protobuf-chains.ts`. The stack has room for a
+ * The stack of groups, and a link for every two bytes of a payload: see `workers/kernel/protobuf/protobuf-chains.ts`. The stack has room for a
  * payload of 1 MiB with any schema, and for any payload if no message has more than 4,096 fields.
  */
 export const PROTOBUF_GROUPS_AT: usize = PROTOBUF_KEY_AT + PROTOBUF_KEY_BYTES;
 export const PROTOBUF_GROUPS_BYTES: usize = 8 * 1024 * KIB + 16 * KIB;
 export const PROTOBUF_LINKS_AT: usize = PROTOBUF_GROUPS_AT + PROTOBUF_GROUPS_BYTES;
 export const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
-/** Hash tables for the keys of maps: see `protobuf-merged.ts`. */
+/** Hash tables for the keys of maps: see `workers/kernel/protobuf/protobuf-merged.ts`. */
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
 export const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
@@ -96,7 +96,7 @@ export const NEEDLES_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const NEEDLES_BYTES: usize = 4 * KIB;
 
 /**
- * The value tape, with columns in the order of `src/core/value-tape.ts`. The column length is deliberately not a power
+ * The value tape, with columns in the order of `src/core/record/value-tape.ts`. The column length is deliberately not a power
  * of two; otherwise all fields of a cell would map to the same cache set.
  */
 export const TAPE_CELLS: i32 = 64 * 1024 - 360;
@@ -110,7 +110,7 @@ export const PART_ENDS_AT: usize = PART_AT + PART_BYTES;
 export const PART_ENDS_BYTES: usize = 4 * KIB;
 
 /**
- * The stack of keys and the hash table of `cbor-wide-keys.ts`. The table's size is a power of two. It has 16 million
+ * The stack of keys and the hash table of `workers/kernel/cbor/cbor-wide-keys.ts`. The table's size is a power of two. It has 16 million
  * cells, and a payload has room for about 6 million distinct keys.
  */
 export const CBOR_WIDE_KEYS_AT: usize = PART_ENDS_AT + PART_ENDS_BYTES;

@@ -7,7 +7,7 @@
  * Invariant: up to 63 bytes after `end` are loaded, but they never change the result.
  */
 import { storeLine } from './frames';
-import { isSpace } from './json-bitmaps';
+import { isSpace } from './json/json-bitmaps';
 import { WINDOW_AT } from './layout';
 
 const LINE_FEED: u8 = 0x0a;

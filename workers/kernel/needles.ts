@@ -11,7 +11,7 @@
  * The probe bytes are tested at 64 positions at a time, and each hit takes a single vector comparison, so hostile
  * payloads cost little more than others. Up to 63 bytes past the payload are read and ignored.
  */
-import { hasBackslash } from './json-bitmaps';
+import { hasBackslash } from './json/json-bitmaps';
 import { FRAME_ROWS, FRAMES_AT, NEEDLES_AT, WINDOW_AT } from './layout';
 
 const PLACES: usize = 16;

@@ -9,7 +9,7 @@
  *
  * Invariant: text is read only for valid rows. The slots of the others may point anywhere.
  */
-import { closingQuote, hasEscape, skipSpace } from './json-tape';
+import { closingQuote, hasEscape, skipSpace } from './json/json-tape';
 import { PATH_SLOTS_AT, WINDOW_AT } from './layout';
 
 // Answers and tests: `src/filter/engine/row-conditions.ts`.

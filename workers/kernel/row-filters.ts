@@ -15,7 +15,7 @@
  *     filter = 1 if an unknown truth may deliver the record | node
  *     node   = kind + 8 × (the condition's number, or the number of children) | children, in evaluation order
  */
-import { PAYLOAD_REASONS } from './json';
+import { PAYLOAD_REASONS } from './json/json';
 import { ROW_ANSWERS_AT, ROW_BOUNDS_AT, ROW_IMAGE_AT } from './layout';
 import { beginRows, testCondition } from './row-conditions';
 

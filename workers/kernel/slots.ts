@@ -1,11 +1,11 @@
 /**
- * Writes to the current row of slots, for all of the kernel's walkers. `src/core/slots.ts` defines what slots mean and
+ * Writes to the current row of slots, for all of the kernel's walkers. `src/core/record/slots.ts` defines what slots mean and
  * the order of their columns.
  *
  * A walker must call `openRow` before each payload.
  */
 
-// Slot kinds: `src/core/slots.ts`.
+// Slot kinds: `src/core/record/slots.ts`.
 export const SLOT_NULL: u8 = 1;
 export const SLOT_FALSE: u8 = 2;
 export const SLOT_TRUE: u8 = 3;
@@ -18,7 +18,7 @@ export const SLOT_STRING_ESCAPED: u8 = 9;
 export const SLOT_ARRAY: u8 = 10;
 export const SLOT_OBJECT: u8 = 11;
 
-// Columns of the slots, in the order of `src/core/slots.ts`.
+// Columns of the slots, in the order of `src/core/record/slots.ts`.
 
 /** Where the row that is being filled begins, in every column. */
 let numbersAt: usize = 0;

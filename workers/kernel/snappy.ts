@@ -11,7 +11,7 @@
  * overwritten.
  */
 import { copySpan, repeatSpan } from './byte-spans';
-import { skipVarint, varintAt } from './protobuf-wire';
+import { skipVarint, varintAt } from './protobuf/protobuf-wire';
 
 const NO_ROOM: i32 = -1;
 const BROKEN: i32 = -2;

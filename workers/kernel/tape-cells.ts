@@ -1,5 +1,5 @@
 /**
- * Writes the columns that a tape has beside those of its slots (see `src/core/value-tape.ts`).
+ * Writes the columns that a tape has beside those of its slots (see `src/core/record/value-tape.ts`).
  *
  * Cells go either straight to the kernel's tape or, if that is too short, to one *part* after another, which the host
  * copies to a larger tape (`src/codec/tape-parts.ts`). PART_ENDS then holds a count, followed by the cell and the `past`

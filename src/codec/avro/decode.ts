@@ -8,9 +8,9 @@
  * Invariants: the depth check at the start of each value bounds recursion. The bytes read and the value budget bound
  * allocation. Faults are returned, never thrown to the caller.
  */
-import { AVRO_FREE_VALUES_MAX } from '../../core/limits.js';
+import { AVRO_FREE_VALUES_MAX } from '../../core/limits/limits.js';
 import { isUtf8 } from '../../core/utf8.js';
-import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { PayloadDecoder, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';

@@ -2,8 +2,8 @@
  * Turns the default of a reader's field into a type that takes no bytes and always has that value. For example, the
  * default `{"tags": ["new"]}` becomes a record with a tuple with one constant. Decoders then need no other rule for it.
  */
-import { type JsonDocument, readJson } from '../../core/exact-json.js';
-import type { JsonNode, JsonObject } from '../../core/json-node.js';
+import { type JsonDocument, readJson } from '../../core/json/exact-json.js';
+import type { JsonNode, JsonObject } from '../../core/json/json-node.js';
 import type { AvroConstant, AvroField, AvroMap, AvroRecord, AvroType } from './schema.js';
 
 /** Counts steps of work at a level of recursion. Throws if there are too many of either. */

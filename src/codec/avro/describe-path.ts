@@ -4,7 +4,7 @@
  *
  * A path through a union exists if it exists in at least one branch.
  */
-import type { Path } from '../../core/path.js';
+import type { Path } from '../../core/record/path.js';
 import type { PathShape, ShapeType } from '../schema-shape.js';
 import type { AvroSchema, AvroType } from './schema.js';
 

@@ -1,5 +1,5 @@
-/** Serializes an Avro walk plan for the kernel. `workers/kernel/avro-image.ts` reads the image and documents its layout. */
-import { AVRO_FREE_VALUES_MAX } from '../../core/limits.js';
+/** Serializes an Avro walk plan for the kernel. `workers/kernel/avro/avro-image.ts` reads the image and documents its layout. */
+import { AVRO_FREE_VALUES_MAX } from '../../core/limits/limits.js';
 import type { DecoderLimits } from '../walker.js';
 import type { AvroPlan } from './plan.js';
 

@@ -7,11 +7,11 @@
  * Invariant: if another walker has used the kernel, this one reloads its image before it walks or lays.
  */
 import type { Kernel } from '../../core/kernel.js';
-import { DEPTH_CEILING } from '../../core/limits.js';
-import type { Path } from '../../core/path.js';
-import { SLOT_BYTES, Slots } from '../../core/slots.js';
-import type { ValueTape } from '../../core/value-tape.js';
-import type { Reason } from '../../core/verdict.js';
+import { DEPTH_CEILING } from '../../core/limits/limits.js';
+import type { Path } from '../../core/record/path.js';
+import { SLOT_BYTES, Slots } from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
+import type { Reason } from '../../core/record/verdict.js';
 import { Adapter } from '../adapter.js';
 import { KernelWalker } from '../kernel-walker.js';
 import type { NameTable } from '../name-table.js';

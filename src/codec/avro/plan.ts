@@ -10,7 +10,7 @@
  * size is bounded.
  */
 import { refuse } from '../../core/error-codes.js';
-import { AVRO_PLAN_WORDS_MAX } from '../../core/limits.js';
+import { AVRO_PLAN_WORDS_MAX } from '../../core/limits/limits.js';
 import { NONE, type PathTrie } from '../path-trie.js';
 import * as op from './instructions.js';
 import type { AvroArray, AvroMap, AvroRecord, AvroSchema, AvroTuple, AvroType, AvroUnion } from './schema.js';

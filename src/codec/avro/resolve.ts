@@ -9,7 +9,7 @@
  * recursion of the survey and the planner too.
  */
 import { refuse } from '../../core/error-codes.js';
-import { RESOLUTION_DEPTH_MAX, RESOLUTION_STEPS_MAX } from '../../core/schema-limits.js';
+import { RESOLUTION_DEPTH_MAX, RESOLUTION_STEPS_MAX } from '../../core/limits/schema-limits.js';
 import { defaultOf, type Spend } from './defaults.js';
 import { type AvroEnum, type AvroField, type AvroRecord, type AvroSchema, type AvroType, quoted } from './schema.js';
 

@@ -10,11 +10,11 @@
  * Invariants: types are shared by reference, so a recursive type is a cycle. A union contains neither another union nor
  * two indistinguishable branches. The schema depth limit bounds recursion.
  */
-import { type JsonDocument, readJson } from '../../core/exact-json.js';
-import type { JsonArray, JsonNode, JsonObject, JsonString } from '../../core/json-node.js';
-import { pointerToken } from '../../core/json-pointer.js';
+import { type JsonDocument, readJson } from '../../core/json/exact-json.js';
+import type { JsonArray, JsonNode, JsonObject, JsonString } from '../../core/json/json-node.js';
+import { pointerToken } from '../../core/json/json-pointer.js';
 import { refuse } from '../../core/error-codes.js';
-import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits.js';
+import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
 import type { ProblemExtras } from '../../core/text-place.js';
 import type { SchemaReference } from '../schema-source.js';
 import type { Aliased, AvroEnum, AvroField, AvroFixed, AvroNamed, AvroPrimitive, AvroRecord } from './type-tree.js';

@@ -9,7 +9,7 @@
  * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
  */
 import { isUtf8 } from 'node:buffer';
-import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';

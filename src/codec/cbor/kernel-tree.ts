@@ -1,9 +1,9 @@
 /**
- * Serializes the wanted paths for the kernel's CBOR walker, which reads them in `workers/kernel/cbor-tree.ts`. The
+ * Serializes the wanted paths for the kernel's CBOR walker, which reads them in `workers/kernel/cbor/cbor-tree.ts`. The
  * image is a `PathTrie` whose nodes and tables refer to each other by their addresses in kernel memory.
  */
 import { randomFillSync } from 'node:crypto';
-import { DEPTH_CEILING } from '../../core/limits.js';
+import { DEPTH_CEILING } from '../../core/limits/limits.js';
 import { NONE, type PathTrie } from '../path-trie.js';
 import type { DecoderLimits } from '../walker.js';
 
@@ -14,7 +14,7 @@ const SEED_BYTES = 24;
 const NODE_WORDS = 12;
 /** The null address. */
 const NO_NODE = 0;
-// As in `workers/kernel/cbor-tree.ts`.
+// As in `workers/kernel/cbor/cbor-tree.ts`.
 const SECOND_FACTOR = 0x9e3779b97f4a7c15n;
 const HASH_FACTOR = 0xff51afd7ed558ccdn;
 const SHORT_TEXT_BYTES = 16;

@@ -1,5 +1,5 @@
 /** What CBOR tags mean to the obvious decoder when it reads leniently (docs/contract/lenient-cbor.md). */
-import { CBOR_BIGNUM_BYTES_MAX } from '../../core/limits.js';
+import { CBOR_BIGNUM_BYTES_MAX } from '../../core/limits/limits.js';
 import type { Value } from '../value.js';
 
 export const BIGNUM = 2n;

@@ -8,7 +8,7 @@
  * Invariants: the depth check runs before parsing and bounds recursion. Faults are returned, never thrown.
  */
 import { isUtf8 } from 'node:buffer';
-import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';

@@ -9,7 +9,7 @@
  * Invariant: only the owner of the kernel's path region writes the table, and it loads both together.
  */
 import type { Kernel } from '../../core/kernel.js';
-import { NO_REASON } from '../../core/verdict.js';
+import { NO_REASON } from '../../core/record/verdict.js';
 import type { NeedleGate } from '../walker.js';
 import { needleTable, NEEDLES_MAX, seek } from './needle-table.js';
 

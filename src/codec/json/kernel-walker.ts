@@ -7,10 +7,10 @@
  * Invariants: those of `PayloadWalker`. Rows belong to one batch and one owner, and both are checked before use.
  */
 import type { FrameTable, Kernel } from '../../core/kernel.js';
-import type { Path } from '../../core/path.js';
-import { SLOT_BYTES, Slots } from '../../core/slots.js';
-import { NO_REASON, type Reason } from '../../core/verdict.js';
-import type { ValueTape } from '../../core/value-tape.js';
+import type { Path } from '../../core/record/path.js';
+import { SLOT_BYTES, Slots } from '../../core/record/slots.js';
+import { NO_REASON, type Reason } from '../../core/record/verdict.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
 import { Adapter } from '../adapter.js';
 import { pathImage } from '../kernel-paths.js';
 import { KernelWalker } from '../kernel-walker.js';

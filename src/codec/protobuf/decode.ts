@@ -8,7 +8,7 @@
  *
  * Invariants: the depth limit bounds recursion. Faults are returned, never thrown.
  */
-import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, PayloadDecoder, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';

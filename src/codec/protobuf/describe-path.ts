@@ -2,7 +2,7 @@
  * Finds the types that a Protobuf schema allows at a path (see `schema-shape.ts`). A message has only its declared
  * fields, while anything under a map key is `open`. Only repeated fields and bytes can be indexed.
  */
-import type { Path } from '../../core/path.js';
+import type { Path } from '../../core/record/path.js';
 import type { PathShape, ShapeType } from '../schema-shape.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 import type { ProtobufSchema } from './schema.js';

@@ -15,7 +15,7 @@ import type {
   FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
 import { refuse } from '../../core/error-codes.js';
-import { SCHEMA_DEPTH_MAX } from '../../core/limits.js';
+import { SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
 import {
   type DeclaredEnum,
   type DeclaredField,

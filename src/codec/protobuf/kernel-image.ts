@@ -1,12 +1,12 @@
 /**
  * Builds the image from which the kernel walks Protobuf payloads: the tables of each schema, and the places of the wanted
- * paths. `workers/kernel/protobuf-image.ts` declares its records.
+ * paths. `workers/kernel/protobuf/protobuf-image.ts` declares its records.
  */
 import { refuse } from '../../core/error-codes.js';
 import type { KernelExports } from '../../core/kernel.js';
-import { DEPTH_CEILING, PROTOBUF_PLAN_WORDS_MAX } from '../../core/limits.js';
-import type { Path } from '../../core/path.js';
-import { SLOT_BYTES } from '../../core/slots.js';
+import { DEPTH_CEILING, PROTOBUF_PLAN_WORDS_MAX } from '../../core/limits/limits.js';
+import type { Path } from '../../core/record/path.js';
+import { SLOT_BYTES } from '../../core/record/slots.js';
 import { NameTable } from '../name-table.js';
 import type { DecoderLimits } from '../walker.js';
 import { ImageWords } from './image-words.js';

@@ -1,10 +1,10 @@
 /**
  * Matches the wanted paths against one schema, and writes them to an image as the records `Place` and `WantedKey` of
- * `workers/kernel/protobuf-image.ts`. A path that the schema doesn't have gets no place, so its slot stays missing.
+ * `workers/kernel/protobuf/protobuf-image.ts`. A path that the schema doesn't have gets no place, so its slot stays missing.
  *
  * Invariant: recursion is no deeper than the paths.
  */
-import type { Path } from '../../core/path.js';
+import type { Path } from '../../core/record/path.js';
 import type { ImageWords } from './image-words.js';
 import { RAW_BYTE, SHAPES, TYPES } from './kernel-codes.js';
 import { type FieldRecord, fieldWords, type MessageTables, type OwnField } from './kernel-tables.js';

@@ -1,6 +1,6 @@
 /**
  * Writes the message types of one schema to an image, as the records `Message`, `Field` and `Defaults` of
- * `workers/kernel/protobuf-image.ts`.
+ * `workers/kernel/protobuf/protobuf-image.ts`.
  *
  * Types may refer to each other in long chains and in cycles. So a table is reserved when it is first named, and filled
  * by `finish`, without recursion.

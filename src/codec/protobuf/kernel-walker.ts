@@ -4,10 +4,10 @@
  * Invariant: if another walker has used the kernel, this one reloads its image before it walks or lays.
  */
 import type { Kernel } from '../../core/kernel.js';
-import type { Path } from '../../core/path.js';
-import { Slots } from '../../core/slots.js';
-import type { ValueTape } from '../../core/value-tape.js';
-import type { Reason } from '../../core/verdict.js';
+import type { Path } from '../../core/record/path.js';
+import { Slots } from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
+import type { Reason } from '../../core/record/verdict.js';
 import { Adapter } from '../adapter.js';
 import { KernelWalker } from '../kernel-walker.js';
 import { TapeParts } from '../tape-parts.js';

@@ -8,7 +8,7 @@
 import type { FileDescriptorProto } from '@bufbuild/protobuf/wkt';
 import type protobuf from 'protobufjs';
 import { refuse } from '../../core/error-codes.js';
-import { SCHEMA_BYTES_MAX } from '../../core/limits.js';
+import { SCHEMA_BYTES_MAX } from '../../core/limits/limits.js';
 import type { SchemaReference } from '../schema-source.js';
 import {
   type DeclaredEnum,

@@ -7,7 +7,7 @@
  * can't be read.
  */
 import { refuse } from '../../core/error-codes.js';
-import { MESSAGE_TYPE_BYTES_MAX, SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits.js';
+import { MESSAGE_TYPE_BYTES_MAX, SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
 import type { DeclaredEnum, DeclaredField, DeclaredFile, DeclaredMessage, FieldType } from './declaration.js';
 import { readDescriptorSet } from './descriptor-set.js';
 import type { IndexedMessage, ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';

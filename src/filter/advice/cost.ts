@@ -6,8 +6,8 @@
  * rate, because the length and content of the values are unknown. Scores don't add up either: a scan with several
  * filters validates each payload only once.
  */
-import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../core/limits.js';
-import { MATCH } from '../../core/truth.js';
+import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { MATCH } from '../../core/record/truth.js';
 import { equalityOf, hasBoundedText } from '../engine/equality.js';
 import {
   forEachLeaf,

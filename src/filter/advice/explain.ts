@@ -6,9 +6,9 @@
  *
  * The tree mirrors the filter in written order. If a node has no truth, neither do its ancestors.
  */
-import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/truth.js';
-import type { Truth } from '../../core/truth.js';
-import type { Outcome } from '../../core/verdict.js';
+import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
+import type { Truth } from '../../core/record/truth.js';
+import type { Outcome } from '../../core/record/verdict.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
 import { isUnjudged } from '../oracle/evaluate.js';
 import type { EvaluatedRecord, Evaluator, Reading } from '../oracle/evaluate.js';

@@ -11,9 +11,9 @@
  * - A record that was evaluated and rejected is attributed to exactly one node.
  * - Memory depends on the number of nodes and `EXAMPLE_OFFSETS_MAX`, not on the number of records.
  */
-import { EXAMPLE_OFFSETS_MAX } from '../../core/limits.js';
-import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
-import type { Truth } from '../../core/truth.js';
+import { EXAMPLE_OFFSETS_MAX } from '../../core/limits/limits.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
+import type { Truth } from '../../core/record/truth.js';
 import {
   type Outcome,
   type Reason,
@@ -22,8 +22,8 @@ import {
   REJECTED,
   TYPE_MISMATCH,
   verdictOf,
-} from '../../core/verdict.js';
-import { NO_REASON } from '../../core/verdict.js';
+} from '../../core/record/verdict.js';
+import { NO_REASON } from '../../core/record/verdict.js';
 import { headerFirst } from '../ir.js';
 import type { EvaluationLimits, Predicate } from '../ir.js';
 import { isUnjudged } from '../oracle/evaluate.js';

@@ -5,7 +5,7 @@
  *
  * Labels are meant for people. No program parses them.
  */
-import { MATCH } from '../../core/truth.js';
+import { MATCH } from '../../core/record/truth.js';
 import type { CoerceLeaf, CompareLeaf, Literal, LoweredFilter, Predicate, ValueSource } from '../ir.js';
 import { pathText } from '../paths.js';
 

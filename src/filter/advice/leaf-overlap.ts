@@ -10,11 +10,11 @@
  * which values exist between two numbers.
  */
 import type { Value } from '../../codec/value.js';
-import type { Path } from '../../core/path.js';
-import { MATCH } from '../../core/truth.js';
+import type { Path } from '../../core/record/path.js';
+import { MATCH } from '../../core/record/truth.js';
 import type { CoerceLeaf, CompareLeaf, ValueLeaf, Literal, Step, TextLeaf, ValueSource } from '../ir.js';
 import { leafJudge } from '../oracle/evaluate-leaf.js';
-import type { RegexEngine } from '../regex.js';
+import type { RegexEngine } from '../text/regex.js';
 
 /** Kinds of value as bits; a header's raw bytes count as an object. */
 const KIND_MISSING = 1;

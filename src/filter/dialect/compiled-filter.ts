@@ -6,7 +6,7 @@ import type { CodecName } from '../../core/codecs.js';
 import type { FilterSummary } from '../advice/summary.js';
 import type { WarningReason } from '../advice/warning-reasons.js';
 import type { FaultPolicy, LoweredFilter, RecordPolicy } from '../ir.js';
-import type { RegexEngine } from '../regex.js';
+import type { RegexEngine } from '../text/regex.js';
 import type { KnownSchemas } from './known-schemas.js';
 
 /**

@@ -5,10 +5,10 @@
  * name that can't be encoded as UTF-8, is always refused (docs/contract/laser-filter.md §1).
  */
 import type { ErrorCode } from '../../core/error-codes.js';
-import type { JsonDocument } from '../../core/exact-json.js';
-import type { JsonNode, JsonString } from '../../core/json-node.js';
-import { pointerToken } from '../../core/json-pointer.js';
-import { FILTER_WARNINGS_MAX } from '../../core/limits.js';
+import type { JsonDocument } from '../../core/json/exact-json.js';
+import type { JsonNode, JsonString } from '../../core/json/json-node.js';
+import { pointerToken } from '../../core/json/json-pointer.js';
+import { FILTER_WARNINGS_MAX } from '../../core/limits/limits.js';
 import type { ProblemExtras } from '../../core/text-place.js';
 import type { FilterWarning } from './compiled-filter.js';
 

@@ -1,7 +1,7 @@
 /** The interface through which filter compilers query writer schemas. This folder knows no schema format itself. */
 import type { PathShape } from '../../codec/schema-shape.js';
 import type { SchemaCodec } from '../../core/codecs.js';
-import type { Path } from '../../core/path.js';
+import type { Path } from '../../core/record/path.js';
 
 /** A schema, as filters see it. */
 export interface KnownSchema {

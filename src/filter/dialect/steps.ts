@@ -8,7 +8,7 @@
  *
  * Both methods find the same value, so the split only affects speed.
  */
-import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../core/limits.js';
+import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../core/limits/limits.js';
 import type { Step, ValueSource } from '../ir.js';
 
 /** The source of a payload path whose segments are `steps`; `written` is the path as the filter spells it. */

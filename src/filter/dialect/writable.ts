@@ -3,7 +3,7 @@
  * the service checks everything else, including limits. This file also runs in browsers.
  */
 import { refuse } from '../../core/error-codes.js';
-import { isWellFormed } from '../../core/json-node.js';
+import { isWellFormed } from '../../core/json/json-node.js';
 
 /** Returns the text. Refuses (`invalid_request`) an unpaired surrogate, which UTF-8 can't encode. */
 export function writableText(text: string): string {

@@ -16,9 +16,9 @@ import {
   SLOT_STRING_ESCAPED,
   SLOT_TRUE,
   type Slots,
-} from '../../core/slots.js';
-import { MATCH, NO_MATCH, type Truth, UNKNOWN } from '../../core/truth.js';
-import type { ValueTape } from '../../core/value-tape.js';
+} from '../../core/record/slots.js';
+import { MATCH, NO_MATCH, type Truth, UNKNOWN } from '../../core/record/truth.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
 import {
   CLASS_ARRAY,
   CLASS_NULL,
@@ -42,7 +42,7 @@ import {
   UNORDERED,
 } from '../compare.js';
 import type { CompareLeaf, Literal, Undecided } from '../ir.js';
-import { literalMatcher, TEXT_YES, type TextMatcher } from '../text.js';
+import { literalMatcher, TEXT_YES, type TextMatcher } from '../text/text.js';
 import { incomparable, type Test } from './leaf-tests.js';
 import { NumberPlaces, TextTable } from './literal-table.js';
 import type { SlotSource, Texts } from './record.js';

@@ -5,11 +5,11 @@
 import type { SchemaFamily } from '../../codec/value.js';
 import type { DecoderLimits, NeedleGate, PayloadWalker, PrefixReader, SchemaWalker } from '../../codec/walker.js';
 import type { PlainCodec } from '../../core/codecs.js';
-import type { Path } from '../../core/path.js';
-import type { Slots } from '../../core/slots.js';
-import type { ValueTape } from '../../core/value-tape.js';
+import type { Path } from '../../core/record/path.js';
+import type { Slots } from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
 import type { EvaluationLimits } from '../ir.js';
-import type { RegexEngine } from '../regex.js';
+import type { RegexEngine } from '../text/regex.js';
 
 /** Reads header blocks; the segment formats implement it. Slot `i` gets the value of the reader's key `i`. */
 export interface HeaderReader {

@@ -10,7 +10,7 @@
  *   equality that is evaluated after one is therefore left out.
  * - The caller must check that the header block and the payload are valid.
  */
-import { MATCH, NO_MATCH } from '../../core/truth.js';
+import { MATCH, NO_MATCH } from '../../core/record/truth.js';
 import {
   forEachLeaf,
   headerFirst,
@@ -24,7 +24,7 @@ import {
   type Undecided,
   type ValueSource,
 } from '../ir.js';
-import { expressionMayFault, isLinear } from './term-faults.js';
+import { expressionMayFault, isLinear } from './expression/term-faults.js';
 
 export type LiteralKind = Scalar['kind'];
 

@@ -14,16 +14,16 @@ import {
   SLOT_NULL,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
-} from '../../core/slots.js';
-import { MATCH, NO_MATCH, type Truth } from '../../core/truth.js';
-import { TOO_LARGE } from '../../core/verdict.js';
+} from '../../core/record/slots.js';
+import { MATCH, NO_MATCH, type Truth } from '../../core/record/truth.js';
+import { TOO_LARGE } from '../../core/record/verdict.js';
 import { Decimal, decimalOfDouble, decimalOfWideInteger, orderDecimals, parseDecimal } from '../coerce-decimal.js';
 import { Instant, instantOfInteger, instantOfWideInteger, orderInstants, parseInstant } from '../coerce-instant.js';
 import { decimalLiteral, instantLiteral } from '../coerce.js';
 import { ABOVE, BELOW, opCode, type Order, truthOfOrder } from '../compare.js';
 import type { CoerceLeaf, ConstantLeaf, PresenceLeaf, TextLeaf, TimestampFormat, Undecided } from '../ir.js';
-import type { RegexEngine } from '../regex.js';
-import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text.js';
+import type { RegexEngine } from '../text/regex.js';
+import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import { type BARREN, FAULTED, type SlotSource, type Texts } from './record.js';
 
 /** FAULTED and BARREN are not truths: they end the evaluation of the filter. */

@@ -18,7 +18,7 @@ import {
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
   SLOT_TRUE,
-} from '../../core/slots.js';
+} from '../../core/record/slots.js';
 import { CompareLiteral, FORM_SAFE } from '../compare.js';
 import type { Scalar } from '../ir.js';
 import type { LiteralKind } from './equality.js';

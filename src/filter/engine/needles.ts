@@ -18,11 +18,11 @@
  * appears in the payload byte for byte unless `\u` escapes are used. The search has to allow for those.
  */
 import type { NeedleGate, Needles } from '../../codec/walker.js';
-import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits.js';
+import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
 import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
 import type { Term } from '../term.js';
 import { mayMatchUndecided } from './equality.js';
-import { expressionMayFault } from './term-faults.js';
+import { expressionMayFault } from './expression/term-faults.js';
 
 /** Returns the gate for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
 export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | null {

@@ -1,8 +1,8 @@
 /** Keeps the values of the current payload for the filters that see it alike, and walks it no more than needed. */
 import type { PayloadWalker, RowJudge } from '../../codec/walker.js';
-import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, type Slots } from '../../core/slots.js';
-import type { ValueTape } from '../../core/value-tape.js';
-import { NO_REASON, type Reason } from '../../core/verdict.js';
+import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, type Slots } from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
+import { NO_REASON, type Reason } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
 import { type ProgramRecord, type Reading, Texts } from './record.js';
 

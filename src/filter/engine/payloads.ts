@@ -8,8 +8,8 @@
  */
 import type { NeedleGate } from '../../codec/walker.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
-import { comparePaths, type Path, pathKey } from '../../core/path.js';
-import { NO_REASON, TOO_DEEP, TOO_LARGE } from '../../core/verdict.js';
+import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
+import { NO_REASON, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { forEachLeaf, limitsFor, type LoweredFilter, readsLeniently, sourcesOf } from '../ir.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { needleGateOf } from './needles.js';

@@ -18,9 +18,9 @@
  * every filter. It allocates nothing per record.
  */
 import type { FrameTable } from '../../core/kernel.js';
-import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits.js';
-import type { Slots } from '../../core/slots.js';
-import { isDataFault, NO_REASON } from '../../core/verdict.js';
+import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits/limits.js';
+import type { Slots } from '../../core/record/slots.js';
+import { isDataFault, NO_REASON } from '../../core/record/verdict.js';
 import type { LoweredFilter, Scalar, ValueSource } from '../ir.js';
 import type { HeaderReader } from './deps.js';
 import { type Equality, equalitiesOf, type FilterEqualities, literalKey } from './equality.js';

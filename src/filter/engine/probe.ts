@@ -1,8 +1,8 @@
 /** Shows one value of a program's current record exactly as a filter's leaves get it, so that it can be kept. */
-import { pathKey } from '../../core/path.js';
-import { SLOT_MISSING, type Slots } from '../../core/slots.js';
-import type { ValueTape } from '../../core/value-tape.js';
-import { NO_REASON, type Reason } from '../../core/verdict.js';
+import { pathKey } from '../../core/record/path.js';
+import { SLOT_MISSING, type Slots } from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
+import { NO_REASON, type Reason } from '../../core/record/verdict.js';
 import type { LoweredFilter, ValueSource } from '../ir.js';
 import type { Payload } from './payloads.js';
 import { BARREN, NO_NEEDLES, type SlotSource, type Texts } from './record.js';

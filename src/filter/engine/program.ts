@@ -11,10 +11,10 @@
  * `compileProgram`. Tests check the program against the oracle, so the two share only the comparison, coercion and
  * text code.
  */
-import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/header-value.js';
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import type { FrameTable } from '../../core/kernel.js';
-import { pathKey } from '../../core/path.js';
-import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
+import { pathKey } from '../../core/record/path.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
 import {
   FAULT,
   isDataFault,
@@ -27,7 +27,7 @@ import {
   SELECTED,
   TYPE_MISMATCH,
   verdictOf,
-} from '../../core/verdict.js';
+} from '../../core/record/verdict.js';
 import {
   forEachLeaf,
   headerFirst,
@@ -42,7 +42,7 @@ import {
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { isQuickOnHeaders } from './equality.js';
-import { expressionTest, type ProgramParts } from './expression-test.js';
+import { expressionTest, type ProgramParts } from './expression/expression-test.js';
 import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex, type PlaceOf } from './prefilter.js';
@@ -58,7 +58,7 @@ export interface Program {
   readonly count: number;
   /**
    * Moves to a record. Its payload and its header block (empty if it has none) are half-open ranges of `bytes`. `marks`
-   * flags what the bytes can't show, such as a null payload (`core/record-marks.ts`), and defaults to none. Without
+   * flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`), and defaults to none. Without
    * `entry`, the record has no offset and no time.
    */
   begin(
@@ -75,7 +75,7 @@ export interface Program {
    * `needles.ts`) is rejected without a reason, even if a full evaluation would have found a type mismatch.
    */
   evaluate(i: number): Outcome;
-  /** The work of the expressions in the last evaluation (`core/expression-limits.ts`). */
+  /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
   readonly work: number;
   /** Sets whether `select` considers filter `i`. All filters start inactive. */
   setActive(i: number, isActive: boolean): void;

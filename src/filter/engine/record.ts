@@ -8,11 +8,11 @@
  * Nothing is allocated per record. Slots are never used after a failed read.
  */
 import type { PayloadCodec } from '../../core/codecs.js';
-import { CONTENT_TYPE_NAMES, SCHEMA_ID_MAX } from '../../core/header-value.js';
-import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../core/record-marks.js';
-import { SLOT_INTEGER, SLOT_STRING, type Slots } from '../../core/slots.js';
-import type { ValueTape } from '../../core/value-tape.js';
-import { FOREIGN_CODEC, NO_REASON, type Reason } from '../../core/verdict.js';
+import { CONTENT_TYPE_NAMES, SCHEMA_ID_MAX } from '../../core/record/header-value.js';
+import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../core/record/record-marks.js';
+import { SLOT_INTEGER, SLOT_STRING, type Slots } from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
+import { FOREIGN_CODEC, NO_REASON, type Reason } from '../../core/record/verdict.js';
 import type { HeaderReader } from './deps.js';
 import type { Unescaper } from './literal-table.js';
 
@@ -74,7 +74,7 @@ export class ProgramRecord {
     this.isReadWhole = isReadWhole;
   }
 
-  /** Moves to a record. `marks` flags what the bytes can't show, such as a null payload (`core/record-marks.ts`). */
+  /** Moves to a record. `marks` flags what the bytes can't show, such as a null payload (`core/record/record-marks.ts`). */
   begin(
     bytes: Uint8Array,
     payloadStart: number,

@@ -5,7 +5,7 @@
  * tested if it has plain text, and open if it has escaped text or a number. Open means that the closures decide. It is
  * the answer to everything that this file doesn't name, so a new operator is exact without a change here.
  */
-import { ROW_LITERALS_MAX } from '../../core/row-limits.js';
+import { ROW_LITERALS_MAX } from './row-limits.js';
 import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
@@ -16,8 +16,8 @@ import {
   SLOT_STRING,
   SLOT_TRUE,
   Slots,
-} from '../../core/slots.js';
-import { MATCH, NO_MATCH } from '../../core/truth.js';
+} from '../../core/record/slots.js';
+import { MATCH, NO_MATCH } from '../../core/record/truth.js';
 import { ABOVE, BELOW, CLASS_NUMBER, CLASS_STRING, CompareLiteral, EQUAL, opCode, truthOfOrder } from '../compare.js';
 import type { CompareLeaf, CompareOp, Leaf, TextKind, TextLeaf, Undecided } from '../ir.js';
 import { comparisonOf } from './compare-tests.js';

@@ -6,8 +6,8 @@
  * may spare them the payload, and those that it tells apart by many values, like a thousand times `tenant eq "…"`.
  */
 import type { RowJudge } from '../../codec/walker.js';
-import { pathKey } from '../../core/path.js';
-import { ROW_FILTERS_MAX, ROW_FILTERS_MIN, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from '../../core/row-limits.js';
+import { pathKey } from '../../core/record/path.js';
+import { ROW_FILTERS_MAX, ROW_FILTERS_MIN, ROW_IMAGE_BYTES_MAX, ROW_LITERALS_MAX } from './row-limits.js';
 import {
   forEachLeaf,
   headerFirst,
@@ -21,7 +21,7 @@ import { type Equality, equalitiesOf, equalityOf, literalKey } from './equality.
 import type { Payload } from './payloads.js';
 import type { SlotSource } from './record.js';
 import { conditionWords } from './row-conditions.js';
-import { expressionMayFault } from './term-faults.js';
+import { expressionMayFault } from './expression/term-faults.js';
 
 const NODE_CONDITION = 0;
 const NODE_ALL = 1;

@@ -9,9 +9,9 @@
  */
 import type { SchemaFamily } from '../../codec/value.js';
 import type { PrefixReader, SchemaWalker } from '../../codec/walker.js';
-import type { Path } from '../../core/path.js';
-import { MESSAGE_WALKERS_MAX } from '../../core/schema-limits.js';
-import { Slots } from '../../core/slots.js';
+import type { Path } from '../../core/record/path.js';
+import { MESSAGE_WALKERS_MAX } from '../../core/limits/schema-limits.js';
+import { Slots } from '../../core/record/slots.js';
 import {
   MISSING_SCHEMA,
   NO_REASON,
@@ -20,7 +20,7 @@ import {
   SCHEMA_NOT_ALLOWED,
   TOO_DEEP,
   TOO_LARGE,
-} from '../../core/verdict.js';
+} from '../../core/record/verdict.js';
 import { limitsFor, type LoweredFilter } from '../ir.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { type CodecReadings, PayloadValues, type Walk, walkBy } from './payload-values.js';

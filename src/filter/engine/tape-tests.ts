@@ -11,10 +11,10 @@
  * All but `contains` are two-valued. A leaf below a `some` never lays anything, so cells don't move during a loop over
  * elements. Nothing is allocated per record unless the tape has to grow.
  */
-import { type Path, pathKey } from '../../core/path.js';
-import { SLOT_ARRAY, SLOT_OBJECT } from '../../core/slots.js';
-import { MATCH, NO_MATCH } from '../../core/truth.js';
-import type { ValueTape } from '../../core/value-tape.js';
+import { type Path, pathKey } from '../../core/record/path.js';
+import { SLOT_ARRAY, SLOT_OBJECT } from '../../core/record/slots.js';
+import { MATCH, NO_MATCH } from '../../core/record/truth.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
 import {
   forEachLeaf,
   type Leaf,

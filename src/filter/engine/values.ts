@@ -24,8 +24,8 @@ import {
   SLOT_STRING_ESCAPED,
   SLOT_TRUE,
   type Slots,
-} from '../../core/slots.js';
-import type { ValueTape } from '../../core/value-tape.js';
+} from '../../core/record/slots.js';
+import type { ValueTape } from '../../core/record/value-tape.js';
 import {
   CLASS_ARRAY,
   CLASS_BOOLEAN,

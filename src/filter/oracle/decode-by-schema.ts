@@ -4,8 +4,8 @@
  */
 import type { Decoded, SchemaDecoder } from '../../codec/value.js';
 import type { DecoderLimits } from '../../codec/walker.js';
-import { type HeaderValue, SCHEMA_ID_MAX } from '../../core/header-value.js';
-import { SCHEMA_DEPTH_MAX } from '../../core/limits.js';
+import { type HeaderValue, SCHEMA_ID_MAX } from '../../core/record/header-value.js';
+import { SCHEMA_DEPTH_MAX } from '../../core/limits/limits.js';
 import {
   MALFORMED,
   MISSING_SCHEMA,
@@ -15,7 +15,7 @@ import {
   TOO_DEEP,
   TOO_LARGE,
   UNKNOWN_SCHEMA,
-} from '../../core/verdict.js';
+} from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../ir.js';
 
 /** `decoders` has one for each of the filter's schema ids. */

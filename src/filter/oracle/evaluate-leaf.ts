@@ -7,8 +7,8 @@
  * Judges keep no state between calls. The caller tracks whether a record had a mismatch.
  */
 import type { Value } from '../../codec/value.js';
-import { MATCH, NO_MATCH } from '../../core/truth.js';
-import type { Truth } from '../../core/truth.js';
+import { MATCH, NO_MATCH } from '../../core/record/truth.js';
+import type { Truth } from '../../core/record/truth.js';
 import { Decimal, decimalOfDouble, orderDecimals } from '../coerce-decimal.js';
 import { Instant, orderInstants } from '../coerce-instant.js';
 import { decimalLiteral, instantLiteral } from '../coerce.js';
@@ -48,9 +48,9 @@ import {
   type TimestampFormat,
   type Undecided,
 } from '../ir.js';
-import type { RegexEngine } from '../regex.js';
-import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text.js';
-import type { TextMatcher } from '../text.js';
+import type { RegexEngine } from '../text/regex.js';
+import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
+import type { TextMatcher } from '../text/text.js';
 import { isSameNumber, isWhole, someElement } from './evaluate-element.js';
 
 /** The input of a leaf: a value, the bytes of a composite header, or undefined if it is missing. */

@@ -1,6 +1,6 @@
 /**
  * Evaluates an `expression` leaf for the reference evaluator. `term.ts` says what each term means, and
- * `core/expression-limits.ts` what it costs.
+ * `core/limits/expression-limits.ts` what it costs.
  */
 import { decodeJson } from '../../codec/json/decode.js';
 import type { Value } from '../../codec/value.js';
@@ -10,11 +10,11 @@ import {
   JSON_BYTE_WORK,
   MEMBER_WORK,
   TERM_WORK,
-} from '../../core/expression-limits.js';
-import { MATCH, NO_MATCH, UNKNOWN } from '../../core/truth.js';
-import { MALFORMED, type Reason, TOO_LARGE } from '../../core/verdict.js';
-import { subjectBytesMaxOf } from '../pattern-bound.js';
-import type { CompiledRegex, RegexEngine } from '../regex.js';
+} from '../../core/limits/expression-limits.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
+import { MALFORMED, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
+import { subjectBytesMaxOf } from '../text/pattern-bound.js';
+import type { CompiledRegex, RegexEngine } from '../text/regex.js';
 import {
   type Atom,
   calculate,
@@ -26,7 +26,7 @@ import {
   relationHolds,
 } from '../term-values.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
-import { literalMatcher, TEXT_YES } from '../text.js';
+import { literalMatcher, TEXT_YES } from '../text/text.js';
 import type { Judgement } from './evaluate-leaf.js';
 
 export type TermValue = Value | Atom;

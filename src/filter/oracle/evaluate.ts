@@ -12,11 +12,11 @@
  */
 import type { Decoded, PayloadDecoders, Value } from '../../codec/value.js';
 import type { DecoderLimits } from '../../codec/walker.js';
-import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY } from '../../core/header-value.js';
-import type { HeaderValue } from '../../core/header-value.js';
-import type { Path } from '../../core/path.js';
-import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/truth.js';
-import type { Truth } from '../../core/truth.js';
+import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
+import type { HeaderValue } from '../../core/record/header-value.js';
+import type { Path } from '../../core/record/path.js';
+import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
+import type { Truth } from '../../core/record/truth.js';
 import {
   FAULT,
   FOREIGN_CODEC,
@@ -28,11 +28,11 @@ import {
   SELECTED,
   TOO_LARGE,
   TYPE_MISMATCH,
-} from '../../core/verdict.js';
-import type { Outcome, Reason } from '../../core/verdict.js';
+} from '../../core/record/verdict.js';
+import type { Outcome, Reason } from '../../core/record/verdict.js';
 import { forEachLeaf, headerFirst, limitsFor, readsHeaders, readsPayload } from '../ir.js';
 import type { EvaluationLimits, Leaf, LoweredFilter, Predicate, ValueSource } from '../ir.js';
-import type { RegexEngine } from '../regex.js';
+import type { RegexEngine } from '../text/regex.js';
 import type { ExpressionLeaf, RecordField } from '../term.js';
 import { decodeBySchema } from './decode-by-schema.js';
 import { stepInto } from './evaluate-element.js';

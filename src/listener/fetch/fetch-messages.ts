@@ -9,9 +9,9 @@
  *   partition  index, error, high watermark, last stable offset, log start (5–), aborted transactions,
  *              preferred replica (11–), records
  */
-import { BrokenReply, MessageReader } from '../../broker/message-reader.js';
-import { FETCH_REPLY_ITEMS_MAX, FETCH_REQUEST_ITEMS_MAX } from '../../core/fetch-limits.js';
-import type { TrimOrder } from '../../run/trim-order.js';
+import { BrokenReply, MessageReader } from '../../kafka/protocol/message-reader.js';
+import { FETCH_REPLY_ITEMS_MAX, FETCH_REQUEST_ITEMS_MAX } from '../../core/limits/fetch-limits.js';
+import type { TrimOrder } from '../filtering/filter-request.js';
 import { type Encoding, type Endpoint, FieldReader, FieldWriter, NO_BYTES, type PartitionName } from './fields.js';
 
 const CONSUMER_ID = -1;

@@ -9,14 +9,14 @@
  *   answer at once with the same records, and the client would spin.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { BrokenReply } from '../../broker/message-reader.js';
+import { BrokenReply } from '../../kafka/protocol/message-reader.js';
 import type { Problem } from '../../core/error-codes.js';
-import { FILTERED_BYTES_MAX, HOLD_MS, HOLD_NAME_CHARS_KEPT, HOLDS_KEPT } from '../../core/fetch-limits.js';
+import { FILTERED_BYTES_MAX, HOLD_MS, HOLD_NAME_CHARS_KEPT, HOLDS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import type { TrimmedRecords, TrimOrder } from '../../run/trim-order.js';
+import type { TrimmedRecords, TrimOrder } from '../filtering/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { stopOf } from '../filtering/group-stops.js';
-import type { Obstacles } from '../filtering/obstacles.js';
+import type { Obstacles } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import type { Filtered, KnownReader, Selections } from '../filtering/selections.js';
 import {

@@ -3,9 +3,9 @@
  *
  * Invariant: fields that the listener doesn't change are copied as bytes, so they arrive as they were sent.
  */
-import { BrokenReply, MessageReader } from '../../broker/message-reader.js';
-import { MessageWriter } from '../../broker/message-writer.js';
-import { TOPIC_NAME_CHARS_MAX } from '../../core/fetch-limits.js';
+import { BrokenReply, MessageReader } from '../../kafka/protocol/message-reader.js';
+import { MessageWriter } from '../../kafka/protocol/message-writer.js';
+import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
 import type { BrokerAddress, FetchCall } from '../exchange.js';
 
 const TOPIC_ID_BYTES = 16;

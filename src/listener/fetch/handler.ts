@@ -1,6 +1,6 @@
 /** Puts messages, policies and the trimmer together into the one function that connections call for a fetch. */
 import type { FetchHandler } from '../exchange.js';
-import { Obstacles } from '../filtering/obstacles.js';
+import { Obstacles } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import { Selections } from '../filtering/selections.js';
 import { Fetches } from './fetches.js';

@@ -8,14 +8,14 @@
  *   delivery, and gives a record up after a few.
  * - Acknowledgments and the session's epoch reach the broker unchanged.
  */
-import { BrokenReply } from '../../broker/message-reader.js';
-import { FETCH_REQUEST_ITEMS_MAX, FILTERED_BYTES_MAX, SHARE_FAULTS_MAX } from '../../core/fetch-limits.js';
-import type { TrimOrder } from '../../run/trim-order.js';
+import { BrokenReply } from '../../kafka/protocol/message-reader.js';
+import { FETCH_REQUEST_ITEMS_MAX, FILTERED_BYTES_MAX, SHARE_FAULTS_MAX } from '../../core/limits/fetch-limits.js';
+import type { TrimOrder } from '../filtering/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { type Stop, stopOf } from '../filtering/group-stops.js';
-import type { Obstacles } from '../filtering/obstacles.js';
+import type { Obstacles } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
-import { Probes } from '../filtering/probes.js';
+import { Probes } from '../filtering/filter-checks.js';
 import type { Filtered, KnownReader, Selection, Selections } from '../filtering/selections.js';
 import { advertise, keyOf, NO_BYTES, type PartitionName } from './fields.js';
 import { KAFKA_ERRORS } from './kafka-errors.js';

@@ -9,7 +9,7 @@
  *   partition  index, error, message, error and message of the acknowledgments, leader, records,
  *              acquired ranges (first offset, last offset, deliveries)
  */
-import { FETCH_REPLY_ITEMS_MAX, FETCH_REQUEST_ITEMS_MAX } from '../../core/fetch-limits.js';
+import { FETCH_REPLY_ITEMS_MAX, FETCH_REQUEST_ITEMS_MAX } from '../../core/limits/fetch-limits.js';
 import { type Encoding, type Endpoint, FieldReader, FieldWriter, NO_BYTES, type PartitionName } from './fields.js';
 
 const ENCODING: Encoding = { isFlexible: true, hasTopicIds: true };

@@ -1,7 +1,7 @@
 /** The waits of one fetch: for the broker, and in place of it. The rest of its time is what the listener adds. */
 import { setTimeout } from 'node:timers/promises';
 import type { Clock } from '../../core/clock.js';
-import { HOLD_MS } from '../../core/fetch-limits.js';
+import { HOLD_MS } from '../../core/limits/fetch-limits.js';
 import type { FetchCall } from '../exchange.js';
 
 export class TimedCall {

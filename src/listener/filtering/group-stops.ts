@@ -3,8 +3,8 @@
  * a restart and reach every replica.
  */
 import type { ListenerStops, NotedReader } from '../../catalog/catalog.js';
-import { HOLD_MS, STOPS_AGE_MS_MAX } from '../../core/fetch-limits.js';
-import type { TrimmedRecords } from '../../run/trim-order.js';
+import { HOLD_MS, STOPS_AGE_MS_MAX } from '../../core/limits/fetch-limits.js';
+import type { TrimmedRecords } from './filter-request.js';
 import type { FilteringOptions } from './options.js';
 
 export interface Stop {

@@ -2,9 +2,9 @@
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { Clock } from '../../core/clock.js';
 import type { Metrics } from '../../metrics/metrics.js';
-import type { GroupWatch } from '../../run/group-watch.js';
-import type { Policies } from '../../run/policies.js';
-import type { Trims } from '../../run/trim-order.js';
+import type { GroupWatch } from '../../run/groups/group-monitor.js';
+import type { Policies } from '../../run/groups/policies.js';
+import type { Trims } from './filter-request.js';
 
 export interface FilteringOptions {
   readonly settings: Pick<ListenerSettings, 'stream' | 'compression' | 'requiresFilter'>;

@@ -5,9 +5,9 @@
  * group has no filter for the topic. Any failure is a problem.
  */
 import { type Problem, Refusal } from '../../core/error-codes.js';
-import { LISTENER_GROUPS_KEPT } from '../../core/fetch-limits.js';
+import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import type { TrimOrder } from '../../run/trim-order.js';
+import type { TrimOrder } from './filter-request.js';
 import type { Reader } from '../exchange.js';
 import { GroupStops } from './group-stops.js';
 import type { FilteringOptions } from './options.js';

@@ -23,7 +23,7 @@
  * The batch checksum covers the header fields and the frames' checksums, so together they cover everything. From 0.10
  * on, byte 52 may say that the frames are stored elsewhere. Such a batch has the fault `version`.
  */
-import { BATCH_BYTES_MAX, OFFSET_MAX } from '../../core/limits.js';
+import { BATCH_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import type { Batch, BatchDetails } from '../batch.js';
 import { Checksums } from '../checksum.js';
 import {

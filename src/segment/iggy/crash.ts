@@ -16,7 +16,7 @@
  * In an unsealed file it is not yet written. After a sealed file, the next file's first offset is checked. Anything
  * else is damage, including a file with an unknown layout.
  */
-import { FRAME_BYTES_MAX } from '../../core/limits.js';
+import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import {
   FRAME_CORRUPT,
   FRAME_NEEDS_BYTES,

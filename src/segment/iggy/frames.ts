@@ -15,7 +15,7 @@
  * Checks are in this order: length, presence in full, reserved, offset, checksum. So a frame that is not there in full
  * is torn whatever else its header says: a header half overwritten by the next append must not look like damage.
  */
-import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits.js';
+import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import { Checksums } from '../checksum.js';
 import {
   CHECK_ALL,

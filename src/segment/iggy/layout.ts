@@ -12,7 +12,7 @@
  * first record is larger than the head, is cut off or has no checksum, the fields decide: each layout has the server's
  * timestamp at a different position, and no other field looks like one.
  */
-import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits.js';
+import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import { hasXxh3 } from '../checksum.js';
 import type { SegmentHead } from '../head.js';
 import { readU53 } from '../little-endian.js';

@@ -10,7 +10,7 @@
  * incomplete, names another partition or has the wrong count. An extra record is reported at its first byte (or its
  * batch's), and a missing one at the end of the body.
  */
-import { OFFSET_MAX } from '../../core/limits.js';
+import { OFFSET_MAX } from '../../core/limits/limits.js';
 import {
   type ChecksumRule,
   FRAME_CORRUPT,

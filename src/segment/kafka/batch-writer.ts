@@ -6,7 +6,7 @@
  * record, so another thread can continue a page from its bytes alone. Only the checksums wait until `seal`.
  */
 import { crc32cOf } from '../checksum.js';
-import { copyToPage } from '../copy-piece.js';
+import { copyToPage } from '../copy-chunk.js';
 import { readU32, ViewOfBytes } from '../little-endian.js';
 import { MARK_KEY_LAST, MARK_NO_TIMESTAMP, MARK_NULL_PAYLOAD, PLAIN_HEADER_BYTES, readMarks } from '../plain-frame.js';
 import type { ReplyBatches } from '../reply-format.js';

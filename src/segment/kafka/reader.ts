@@ -9,7 +9,7 @@
  * (`preallocate=true`). A last batch that is short or has a wrong checksum counts as not yet written. It is damage if
  * more data follows, and so is any fault in a batch with a correct checksum.
  */
-import { BATCH_BYTES_MAX, FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits.js';
+import { BATCH_BYTES_MAX, FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import type { Batch, BatchReader } from '../batch.js';
 import { crc32Of, crc32cOf } from '../checksum.js';
 import {

@@ -1,7 +1,7 @@
 /**
  * Detects from a segment's first bytes whether it contains Kafka batches.
  */
-import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits.js';
+import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import type { SegmentHead } from '../head.js';
 import {
   BATCH_ATTRIBUTES_AT,

@@ -2,7 +2,7 @@
  * Converts a plain frame's header block back into Kafka headers, reversing `stored-record.ts`. Each header is key
  * length, key, value length (−1 for null) and value. The record's own key is returned separately.
  */
-import { copyPiece } from '../copy-piece.js';
+import { copyPiece } from '../copy-chunk.js';
 import { HEADER_KIND_CODES } from '../header-encode.js';
 import { readU32 } from '../little-endian.js';
 import { isNullHeader } from '../plain-frame.js';

@@ -7,9 +7,9 @@
  *
  * Invariant: the only allocations per record are the views used to copy long values.
  */
-import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/header-value.js';
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { isUtf8 } from '../../core/utf8.js';
-import { copyPiece } from '../copy-piece.js';
+import { copyPiece } from '../copy-chunk.js';
 import { TEXT_KEY_KIND } from '../header-block.js';
 import { readU32, writeU32 } from '../little-endian.js';
 import {

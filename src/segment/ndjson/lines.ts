@@ -9,7 +9,7 @@
  * With a kernel, `workers/kernel/lines.ts` finds most lines, and this reader gets only those that it stops at.
  */
 import { Buffer } from 'node:buffer';
-import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits.js';
+import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import {
   CHECK_NONE,
   FRAME_CORRUPT,

@@ -5,10 +5,10 @@ import { bigintLong } from '../../../bench/datasets/orbit-schemas.js';
 import { avroDecoder } from '../../../src/codec/avro/decode.js';
 import { type AvroType, compileAvro } from '../../../src/codec/avro/schema.js';
 import type { Value } from '../../../src/codec/value.js';
-import { NO_REASON } from '../../../src/core/verdict.js';
-import { randomAvroSchema } from '../../support/random-avro.js';
-import { AvroTrial, randomAvroPaths } from '../../support/random-avro-trial.js';
-import { Seeded } from '../../support/seeded.js';
+import { NO_REASON } from '../../../src/core/record/verdict.js';
+import { randomAvroSchema } from '../../support/random/random-avro.js';
+import { AvroTrial, randomAvroPaths } from '../../support/random/random-avro-trial.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 127 };
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { describePath } from '../../../src/codec/avro/describe-path.js';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
-import type { Path } from '../../../src/core/path.js';
+import type { Path } from '../../../src/core/record/path.js';
 
 const SCHEMA = compileAvro(
   JSON.stringify({

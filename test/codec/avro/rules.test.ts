@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { avroDecoder } from '../../../src/codec/avro/decode.js';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
 import type { Value } from '../../../src/codec/value.js';
-import { REASON_NAMES } from '../../../src/core/verdict.js';
-import type { Path } from '../../../src/core/path.js';
-import { AvroTrial } from '../../support/random-avro-trial.js';
+import { REASON_NAMES } from '../../../src/core/record/verdict.js';
+import type { Path } from '../../../src/core/record/path.js';
+import { AvroTrial } from '../../support/random/random-avro-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const PATHS: readonly Path[] = [[], [0], [1], ['a'], ['a', 0], ['b'], ['b', 'a']];

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { type AvroSchema, compileAvro } from '../../../src/codec/avro/schema.js';
 import { problemOf, type Problem } from '../../../src/core/error-codes.js';
-import { SCHEMA_BYTES_MAX } from '../../../src/core/limits.js';
+import { SCHEMA_BYTES_MAX } from '../../../src/core/limits/limits.js';
 
 function compile(schema: unknown): AvroSchema {
   return compileAvro(JSON.stringify(schema));

@@ -1,14 +1,14 @@
 /** Avro values on tapes: everything in an array or object, as the obvious decoder has it, over the adapter and the kernel. */
 import { describe, expect, it } from 'vitest';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
-import type { Path } from '../../../src/core/path.js';
-import { NO_REASON } from '../../../src/core/verdict.js';
+import type { Path } from '../../../src/core/record/path.js';
+import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { avroOnKernel, kernel } from '../../support/binary-engines.js';
-import { randomAvroDatum, randomAvroSchema } from '../../support/random-avro.js';
-import { AvroTrial } from '../../support/random-avro-trial.js';
-import { Seeded } from '../../support/seeded.js';
-import { valueOfTape } from '../../support/tape-value.js';
+import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
+import { randomAvroDatum, randomAvroSchema } from '../../support/random/random-avro.js';
+import { AvroTrial } from '../../support/random/random-avro-trial.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { valueOfTape } from '../../support/codec/tape-value.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 127 };
 const QUIET_BYTES = 32 * 1024;

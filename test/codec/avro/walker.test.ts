@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { compileAvro } from '../../../src/codec/avro/schema.js';
 import { problemOf } from '../../../src/core/error-codes.js';
-import { AVRO_PLAN_WORDS_MAX } from '../../../src/core/limits.js';
-import { comparePaths, type Path } from '../../../src/core/path.js';
+import { AVRO_PLAN_WORDS_MAX } from '../../../src/core/limits/limits.js';
+import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
@@ -15,13 +15,13 @@ import {
   SLOT_OBJECT,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
-} from '../../../src/core/slots.js';
-import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../../src/core/verdict.js';
+} from '../../../src/core/record/slots.js';
+import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { avroOnKernel, kernel } from '../../support/binary-engines.js';
-import { AvroTrial, runAvroTrials } from '../../support/random-avro-trial.js';
-import { Seeded } from '../../support/seeded.js';
-import { MISSING, slotValue } from '../../support/slot-value.js';
+import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
+import { AvroTrial, runAvroTrials } from '../../support/random/random-avro-trial.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { MISSING, slotValue } from '../../support/codec/slot-value.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 

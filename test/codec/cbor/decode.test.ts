@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { decodeCbor } from '../../../src/codec/cbor/decode.js';
 import type { Value } from '../../../src/codec/value.js';
-import { REASON_NAMES } from '../../../src/core/verdict.js';
-import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/cbor-bytes.js';
-import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random-cbor.js';
-import { Seeded } from '../../support/seeded.js';
+import { REASON_NAMES } from '../../../src/core/record/verdict.js';
+import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
+import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 

@@ -6,12 +6,12 @@ import { webhooksDataset } from '../../../bench/datasets/webhooks.js';
 import { decodeCbor } from '../../../src/codec/cbor/decode.js';
 import { decodeJson } from '../../../src/codec/json/decode.js';
 import type { Value } from '../../../src/codec/value.js';
-import { MALFORMED, NO_REASON } from '../../../src/core/verdict.js';
-import { cborOnKernel } from '../../support/binary-engines.js';
-import { pathsWithin } from '../../support/payload-corpus.js';
-import { ANY_CBOR, randomCborValue } from '../../support/random-cbor.js';
-import { Seeded } from '../../support/seeded.js';
-import { compareWithDecoder } from '../../support/walker-comparison.js';
+import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
+import { cborOnKernel } from '../../support/codec/binary-engines.js';
+import { pathsWithin } from '../../support/codec/payload-corpus.js';
+import { ANY_CBOR, randomCborValue } from '../../support/random/random-cbor.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { compareWithDecoder } from '../../support/codec/walker-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 

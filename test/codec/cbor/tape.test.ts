@@ -1,16 +1,16 @@
 /** CBOR values on tapes: everything in an array or object, as the obvious decoder has it. */
 import { describe, expect, it } from 'vitest';
 import type { Value } from '../../../src/codec/value.js';
-import type { Path } from '../../../src/core/path.js';
-import { SLOT_ARRAY } from '../../../src/core/slots.js';
-import { NO_REASON } from '../../../src/core/verdict.js';
+import type { Path } from '../../../src/core/record/path.js';
+import { SLOT_ARRAY } from '../../../src/core/record/slots.js';
+import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { WELL_FORMED_ITEMS } from '../../support/cbor-bytes.js';
-import { cborOnKernel, kernel } from '../../support/binary-engines.js';
-import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random-cbor.js';
-import { CborTrial } from '../../support/random-cbor-trial.js';
-import { Seeded } from '../../support/seeded.js';
-import { RANDOM_PATHS } from '../../support/walker-comparison.js';
+import { WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
+import { cborOnKernel, kernel } from '../../support/codec/binary-engines.js';
+import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
+import { CborTrial } from '../../support/random/random-cbor-trial.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { RANDOM_PATHS } from '../../support/codec/walker-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 127 };
 

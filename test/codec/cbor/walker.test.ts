@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { decodeCbor } from '../../../src/codec/cbor/decode.js';
 import type { Value } from '../../../src/codec/value.js';
-import { comparePaths, type Path } from '../../../src/core/path.js';
+import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import {
   SLOT_ARRAY,
   SLOT_DOUBLE,
@@ -11,16 +11,16 @@ import {
   SLOT_NEGATIVE_WIDE,
   SLOT_OBJECT,
   SLOT_STRING,
-} from '../../../src/core/slots.js';
-import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/verdict.js';
+} from '../../../src/core/record/slots.js';
+import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { CBOR_ENGINES, cborOnKernel } from '../../support/binary-engines.js';
-import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/cbor-bytes.js';
-import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../../support/random-cbor.js';
-import { cborMap, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../../support/random-cbor-trial.js';
-import { Seeded } from '../../support/seeded.js';
-import { MISSING, slotValue } from '../../support/slot-value.js';
-import { compareWithDecoder, RANDOM_PATHS, wholeValue } from '../../support/walker-comparison.js';
+import { CBOR_ENGINES, cborOnKernel } from '../../support/codec/binary-engines.js';
+import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
+import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
+import { cborMap, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../../support/random/random-cbor-trial.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { MISSING, slotValue } from '../../support/codec/slot-value.js';
+import { compareWithDecoder, RANDOM_PATHS, wholeValue } from '../../support/codec/walker-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const DEEP = { maxPayloadBytes: 1 << 20, maxDepth: 127 };

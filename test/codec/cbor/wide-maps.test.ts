@@ -1,10 +1,10 @@
 /** The kernel reads CBOR maps of any width, and finds their duplicate keys. */
 import { describe, expect, it } from 'vitest';
-import { MALFORMED, NO_REASON, TOO_DEEP } from '../../../src/core/verdict.js';
-import { cborOnKernel } from '../../support/binary-engines.js';
-import { fromHex } from '../../support/cbor-bytes.js';
-import { cborMap, CborTrial } from '../../support/random-cbor-trial.js';
-import { Seeded } from '../../support/seeded.js';
+import { MALFORMED, NO_REASON, TOO_DEEP } from '../../../src/core/record/verdict.js';
+import { cborOnKernel } from '../../support/codec/binary-engines.js';
+import { fromHex } from '../../support/codec/cbor-bytes.js';
+import { cborMap, CborTrial } from '../../support/random/random-cbor-trial.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 32 << 20, maxDepth: 127 };
 

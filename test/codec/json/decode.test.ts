@@ -6,9 +6,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeJson } from '../../../src/codec/json/decode.js';
 import type { Decoded, Value } from '../../../src/codec/value.js';
-import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../../src/core/verdict.js';
+import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
-import { Seeded } from '../../support/seeded.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1024 * 1024, maxDepth: 64 };
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);

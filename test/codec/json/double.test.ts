@@ -1,7 +1,7 @@
 /** Decimal text to the nearest double, against the language's own conversion. */
 import { test } from 'vitest';
-import { checkDouble, midpoint, randomDouble } from '../../support/double-check.js';
-import { Seeded } from '../../support/seeded.js';
+import { checkDouble, midpoint, randomDouble } from '../../support/codec/double-check.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 test('random doubles, in shortest and in other spellings', () => {
   const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 4));

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { KernelNeedles } from '../../../src/codec/json/kernel-needles.js';
 import { newKernel } from '../../support/kernel.js';
-import { Seeded } from '../../support/seeded.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 const kernel = newKernel();
 const { window, frames, exports } = kernel;

@@ -1,16 +1,16 @@
 /** The JSON walkers against the obvious decoder: the same verdict on every payload, the same values in the slots. */
 import { describe, expect, it } from 'vitest';
-import { comparePaths, type Path } from '../../../src/core/path.js';
-import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING, SLOT_STRING_ESCAPED } from '../../../src/core/slots.js';
-import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/verdict.js';
-import { recordCases } from '../../support/cases.js';
-import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../../support/json-texts.js';
-import { ANY_DOCUMENT, breakJson, randomJson } from '../../support/random-json.js';
-import { Seeded } from '../../support/seeded.js';
-import { MISSING, slotValue } from '../../support/slot-value.js';
-import { RANDOM_PATHS, wholeValue } from '../../support/walker-comparison.js';
-import { KERNEL_ENGINE, WALKER_ENGINES } from '../../support/walker-engines.js';
-import { WalkerTrial } from '../../support/walker-trial.js';
+import { comparePaths, type Path } from '../../../src/core/record/path.js';
+import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING, SLOT_STRING_ESCAPED } from '../../../src/core/record/slots.js';
+import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
+import { recordCases } from '../../support/filter/cases.js';
+import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../../support/codec/json-texts.js';
+import { ANY_DOCUMENT, breakJson, randomJson } from '../../support/random/random-json.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { MISSING, slotValue } from '../../support/codec/slot-value.js';
+import { RANDOM_PATHS, wholeValue } from '../../support/codec/walker-comparison.js';
+import { KERNEL_ENGINE, WALKER_ENGINES } from '../../support/codec/walker-engines.js';
+import { WalkerTrial } from '../../support/codec/walker-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const utf8 = new TextEncoder();

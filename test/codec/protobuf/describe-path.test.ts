@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { describePath } from '../../../src/codec/protobuf/describe-path.js';
 import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
-import type { Path } from '../../../src/core/path.js';
+import type { Path } from '../../../src/core/record/path.js';
 
 const SCHEMA = compileProtoText(
   `syntax = "proto3";

@@ -15,17 +15,17 @@ import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';
 import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
 import { compileProtobuf, type ProtobufSchema } from '../../../src/codec/protobuf/schema.js';
 import type { Value } from '../../../src/codec/value.js';
-import { NO_REASON } from '../../../src/core/verdict.js';
-import { pathsWithin } from '../../support/payload-corpus.js';
+import { NO_REASON } from '../../../src/core/record/verdict.js';
+import { pathsWithin } from '../../support/codec/payload-corpus.js';
 import {
   EVERY_KIND,
   EVERY_KIND_MESSAGE,
   type KindMessage,
   meaningOf,
   randomKindMessage,
-} from '../../support/random-protobuf-messages.js';
-import { ProtobufTrial } from '../../support/random-protobuf-trial.js';
-import { Seeded } from '../../support/seeded.js';
+} from '../../support/random/random-protobuf-messages.js';
+import { ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const MESSAGES = 150;

@@ -7,9 +7,9 @@ import { protobufDecoder } from '../../../src/codec/protobuf/decode.js';
 import { compileProtoText } from '../../../src/codec/protobuf/proto-text.js';
 import type { ProtobufSchema } from '../../../src/codec/protobuf/schema.js';
 import type { Value } from '../../../src/codec/value.js';
-import { MALFORMED, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/verdict.js';
-import { pathsWithin } from '../../support/payload-corpus.js';
-import { ProtobufTrial } from '../../support/random-protobuf-trial.js';
+import { MALFORMED, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
+import { pathsWithin } from '../../support/codec/payload-corpus.js';
+import { ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const PATHS_MAX = 40;

@@ -14,7 +14,7 @@ import {
 import { describe, expect, it } from 'vitest';
 import type { ProtobufField } from '../../../src/codec/protobuf/message.js';
 import { compileProtobuf } from '../../../src/codec/protobuf/schema.js';
-import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../../src/core/limits.js';
+import { SCHEMA_BYTES_MAX, SCHEMA_DEPTH_MAX } from '../../../src/core/limits/limits.js';
 import { problemFrom } from '../../support/refused.js';
 
 type File = MessageInitShape<typeof FileDescriptorProtoSchema>;

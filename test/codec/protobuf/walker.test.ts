@@ -9,8 +9,8 @@ import {
   PAYLOAD_BYTES_CEILING,
   PAYLOAD_BYTES_MAX,
   PROTOBUF_PLAN_WORDS_MAX,
-} from '../../../src/core/limits.js';
-import { comparePaths, type Path } from '../../../src/core/path.js';
+} from '../../../src/core/limits/limits.js';
+import { comparePaths, type Path } from '../../../src/core/record/path.js';
 import {
   SLOT_ARRAY,
   SLOT_INTEGER,
@@ -19,13 +19,13 @@ import {
   SLOT_NEGATIVE_WIDE,
   SLOT_OBJECT,
   SLOT_STRING,
-} from '../../../src/core/slots.js';
-import { MALFORMED, NO_REASON } from '../../../src/core/verdict.js';
+} from '../../../src/core/record/slots.js';
+import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { ProtobufBytes } from '../../support/random-protobuf-bytes.js';
-import { CopyingWalker, kernelTape, ProtobufTrial } from '../../support/random-protobuf-trial.js';
+import { ProtobufBytes } from '../../support/random/random-protobuf-bytes.js';
+import { CopyingWalker, kernelTape, ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
 import { problemFrom } from '../../support/refused.js';
-import { valueOfTape } from '../../support/tape-value.js';
+import { valueOfTape } from '../../support/codec/tape-value.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const write = new ProtobufBytes();

@@ -1,8 +1,8 @@
 /** Encodes and decodes messages by the definitions in Kafka's own jar, so no layout in these tests is ours. */
-import { MessageReader } from '../../../src/broker/message-reader.js';
-import { MessageWriter } from '../../../src/broker/message-writer.js';
-import { covers, type Field, readDefinitions } from '../../support/kafka-definitions.js';
-import type { Seeded } from '../../support/seeded.js';
+import { MessageReader } from '../../../src/kafka/protocol/message-reader.js';
+import { MessageWriter } from '../../../src/kafka/protocol/message-writer.js';
+import { covers, type Field, readDefinitions } from '../../support/kafka/kafka-definitions.js';
+import type { Seeded } from '../../support/random/seeded.js';
 
 // oxlint-disable-next-line no-explicit-any
 export type Message = Record<string, any>;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
-import { GROUP, refusalOf } from '../../support/catalog-scene.js';
+import { GROUP, refusalOf } from '../../support/catalog/catalog-scene.js';
 import { batchOf, FetchStage, partitionsOf, savedOf, seenIn, TOPIC } from './stage.js';
 
 const ALL = [[0, 1, 2, 3, 4]];

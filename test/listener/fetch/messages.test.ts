@@ -1,11 +1,11 @@
 /** The layouts of Fetch and ShareFetch against Kafka's definitions, and what damaged messages do. */
 import { describe, expect, it } from 'vitest';
-import { BrokenReply } from '../../../src/broker/message-reader.js';
-import { FETCH_REQUEST_ITEMS_MAX } from '../../../src/core/fetch-limits.js';
+import { BrokenReply } from '../../../src/kafka/protocol/message-reader.js';
+import { FETCH_REQUEST_ITEMS_MAX } from '../../../src/core/limits/fetch-limits.js';
 import * as fetches from '../../../src/listener/fetch/fetch-messages.js';
 import * as shares from '../../../src/listener/fetch/share-messages.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { Seeded } from '../../support/seeded.js';
+import { Seeded } from '../../support/random/seeded.js';
 import { Definition, type Message } from './definitions.js';
 
 const FETCH_VERSIONS = Array.from({ length: 15 }, (_, index) => 4 + index);

@@ -1,7 +1,7 @@
 /** What a share consumer sees, and what the listener lets the broker acquire (docs/contract/kafka-listener.md). */
 import { expect, it, vi } from 'vitest';
-import { SHARE_FAULTS_MAX } from '../../../src/core/fetch-limits.js';
-import { GROUP } from '../../support/catalog-scene.js';
+import { SHARE_FAULTS_MAX } from '../../../src/core/limits/fetch-limits.js';
+import { GROUP } from '../../support/catalog/catalog-scene.js';
 import type { Message } from './definitions.js';
 import { batchOf, FetchStage, partitionsOf, seenIn, TOPIC } from './stage.js';
 

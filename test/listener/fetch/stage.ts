@@ -1,16 +1,16 @@
 /** The handler of fetches with a real catalog and trimmer, a clock that tests set, and a broker that is a function. */
 import { onTestFinished } from 'vitest';
 import type { Definition as Saved, FaultEvent } from '../../../src/catalog/catalog.js';
-import { HOLD_MS } from '../../../src/core/fetch-limits.js';
+import { HOLD_MS } from '../../../src/core/limits/fetch-limits.js';
 import type { FetchCall, FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { createFetchHandler } from '../../../src/listener/fetch/handler.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
-import { GroupWatch } from '../../../src/run/group-watch.js';
-import { Policies } from '../../../src/run/policies.js';
-import { type CatalogScene, GROUP, openScene } from '../../support/catalog-scene.js';
-import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka-writer.js';
-import { offsetsIn } from '../../support/kafkajs-batches.js';
-import { TrimStage } from '../../support/trim-stage.js';
+import { GroupWatch } from '../../../src/run/groups/group-monitor.js';
+import { Policies } from '../../../src/run/groups/policies.js';
+import { type CatalogScene, GROUP, openScene } from '../../support/catalog/catalog-scene.js';
+import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka/kafka-writer.js';
+import { offsetsIn } from '../../support/kafka/kafkajs-batches.js';
+import { TrimStage } from '../../support/kafka/fetch-filter-stage.js';
 import { Definition, type Message } from './definitions.js';
 
 export const TOPIC = { Topic: GROUP.topic, TopicId: 'ab'.repeat(16) };

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { replyHeader, type Request } from '../../../src/listener/request.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { Seeded } from '../../support/seeded.js';
+import { Seeded } from '../../support/random/seeded.js';
 import {
   framed,
   int32,

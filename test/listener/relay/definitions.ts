@@ -1,6 +1,6 @@
 /** Writes sample messages from the definitions in Kafka's own jar, as a second opinion on the listener's layouts. */
-import { MessageWriter } from '../../../src/broker/message-writer.js';
-import { covers, type Definition, type Field } from '../../support/kafka-definitions.js';
+import { MessageWriter } from '../../../src/kafka/protocol/message-writer.js';
+import { covers, type Definition, type Field } from '../../support/kafka/kafka-definitions.js';
 
 /** By field name. For a list, the number of its items. */
 export type Values = Readonly<Record<string, string | number>>;

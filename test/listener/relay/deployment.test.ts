@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
-import { freePorts } from '../../support/kafka-broker.js';
+import { freePorts } from '../../support/kafka/kafka-broker.js';
 import { HOST, listenTo, MIB, MockBroker, portOf, RawClient, text, until } from './stage.js';
 
 const PASSWORD = Buffer.from('secret');

@@ -5,8 +5,8 @@ import { PASSED_APIS } from '../../../src/listener/apis.js';
 import { type ClusterView, rewriteAddresses } from '../../../src/listener/reply-addresses.js';
 import { groupsNamed, hasReply, readRequest } from '../../../src/listener/request.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { Seeded } from '../../support/seeded.js';
-import { covers, readDefinitions } from '../../support/kafka-definitions.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
 import { sample, type Values } from './definitions.js';
 import { requestOf } from './stage.js';
 

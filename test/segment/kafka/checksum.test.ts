@@ -4,7 +4,7 @@
 import { expect, it } from 'vitest';
 import { crc32cOf } from '../../../src/segment/checksum.js';
 import { newKernel } from '../../support/kernel.js';
-import { Seeded } from '../../support/seeded.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 it('is the same with the kernel, at any length and alignment', () => {
   const kernel = newKernel();

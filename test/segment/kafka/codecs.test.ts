@@ -7,9 +7,9 @@ import { compress as compressZstd, init } from '@bokuweb/zstd-wasm';
 import { compressFrameSync, compressSync as compressLz4Block } from 'lz4-napi';
 import { compressSync as compressSnappy } from 'snappy';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { drainKafka } from '../../support/kafka-drain.js';
-import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka-writer.js';
-import { Seeded } from '../../support/seeded.js';
+import { drainKafka } from '../../support/kafka/kafka-drain.js';
+import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 beforeAll(init);
 

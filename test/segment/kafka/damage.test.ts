@@ -7,10 +7,10 @@ import { Batch } from '../../../src/segment/batch.js';
 import { FRAME_END, FRAME_NEEDS_BYTES, FRAME_TORN } from '../../../src/segment/frame.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
-import { drainKafka, storedBatches } from '../../support/kafka-drain.js';
-import { KAFKA_PARTITIONS } from '../../support/kafka-fixtures.js';
-import { kafkaBatch, sealBatch, varint } from '../../support/kafka-writer.js';
-import { Seeded } from '../../support/seeded.js';
+import { drainKafka, storedBatches } from '../../support/kafka/kafka-drain.js';
+import { KAFKA_PARTITIONS } from '../../support/kafka/kafka-fixtures.js';
+import { kafkaBatch, sealBatch, varint } from '../../support/kafka/kafka-writer.js';
+import { Seeded } from '../../support/random/seeded.js';
 
 const SEALED = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true };
 const UNSEALED = { ...SEALED, sealed: false, verifyChecksums: false };

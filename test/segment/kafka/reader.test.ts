@@ -11,9 +11,9 @@ import {
   MARK_ODD_HEADERS,
   NULL_HEADER_KIND,
 } from '../../../src/segment/plain-frame.js';
-import type { BatchDrainOptions } from '../../support/batch-drain.js';
-import { drainKafka } from '../../support/kafka-drain.js';
-import { kafkaBatch, kafkaMessage, type KafkaBatchInput, type KafkaRecordInput } from '../../support/kafka-writer.js';
+import type { BatchDrainOptions } from '../../support/segment/batch-drain.js';
+import { drainKafka } from '../../support/kafka/kafka-drain.js';
+import { kafkaBatch, kafkaMessage, type KafkaBatchInput, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 
 const SEALED = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true };
 const THREE = [{ value: 'a' }, { value: 'b' }, { value: 'c' }];

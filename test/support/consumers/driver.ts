@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { endingWithUs } from '../installed.js';
-import { KAFKA_VERSION, type KafkaVersion, kafkaJars, spawnJava } from '../kafka-broker.js';
+import { KAFKA_VERSION, type KafkaVersion, kafkaJars, spawnJava } from '../kafka/kafka-broker.js';
 import { confluentFolder } from './libraries.js';
 import type { Command, ConsumedRecord, ConsumerOptions, Line, Report } from './protocol.js';
 

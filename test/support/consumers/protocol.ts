@@ -2,7 +2,7 @@
  * What a test and a driver say to each other, as one JSON object per line. A driver is a process that runs any number
  * of consumers with one client library. They start at the earliest offset and commit automatically.
  */
-import type { KafkaRecordRead } from '../kafka-broker-client.js';
+import type { KafkaRecordRead } from '../kafka/kafka-broker-client.js';
 
 export interface ConsumerOptions {
   readonly address: string;

@@ -3,7 +3,7 @@
  * suggestion. It is only a warning if some schema has it, or if the expression asks whether it is there.
  */
 import type { PathShape, ShapeType } from '../../../codec/schema-shape.js';
-import type { Path } from '../../../core/path.js';
+import type { Path } from '../../../core/record/path.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import type { LoweredFilter } from '../../ir.js';
 import { shown } from '../filter-reader.js';

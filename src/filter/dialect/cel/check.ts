@@ -5,8 +5,8 @@
  * Each node gets the list of types that it can have. To learn what an operation takes and gives, we try the evaluators'
  * own rules on a sample of each type, so there is no second table of them.
  */
-import { CEL_LIMITS } from '../../../core/expression-limits.js';
-import { FILTER_HEADER_KEY_BYTES_MAX } from '../../../core/limits.js';
+import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
+import { FILTER_HEADER_KEY_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import { type Atom, calculate, convert, isNanos, orderAtoms } from '../../term-values.js';
 import type { Conversion } from '../../term.js';

@@ -4,12 +4,12 @@
  */
 import { CODEC_NAMES } from '../../../core/codecs.js';
 import { domainDigest } from '../../../core/digest.js';
-import { CEL_LIMITS } from '../../../core/expression-limits.js';
-import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
+import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
 import { byteOffset, type RefuseAt, refuseIn } from '../../../core/text-place.js';
 import { summarize } from '../../advice/summary.js';
 import type { LoweredFilter, Span } from '../../ir.js';
-import { besideDefaults } from '../beside.js';
+import { besideDefaults } from '../filter-options.js';
 import type { BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { canonicalText } from './canonical.js';
 import { checkCel } from './check.js';

@@ -4,7 +4,7 @@
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { LoweredFilter } from '../../ir.js';
-import { besideDefaults } from '../beside.js';
+import { besideDefaults } from '../filter-options.js';
 import type { BesideRules, CompileFilter, ConvertFilter, ConvertOptions } from '../compiled-filter.js';
 import { compileIii } from '../iii/compile.js';
 import { laserText } from '../laser/build.js';

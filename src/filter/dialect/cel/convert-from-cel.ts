@@ -4,8 +4,8 @@
  * Negations are pushed down to the tests. What a target writes must match exactly where its test is true. Where the
  * test is false or an error, it may be either no match or unknown.
  */
-import { CEL_LIMITS } from '../../../core/expression-limits.js';
-import type { Path } from '../../../core/path.js';
+import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
+import type { Path } from '../../../core/record/path.js';
 import { type RefuseAt, refuseIn } from '../../../core/text-place.js';
 import { OPPOSITE_ORDER } from './convert-rules.js';
 import { MIRRORED } from './lower.js';

@@ -4,7 +4,7 @@
  * Each piece is true exactly where it says. Everywhere else it may be false or an error, so it must never be negated.
  * Expressions have no test for a type. A piece gets one from an operation that fails on all other types.
  */
-import type { Path } from '../../../core/path.js';
+import type { Path } from '../../../core/record/path.js';
 import { KEYWORDS, RESERVED, ROOTS } from './tree.js';
 
 export type Part = string | { readonly joint: '&&' | '||'; readonly parts: readonly Part[] };

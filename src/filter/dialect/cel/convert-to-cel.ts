@@ -10,8 +10,8 @@
  * | `net` and `iii`, which also select a missing field | `!has(mode) || mode != "safe"` |
  */
 import { refuse } from '../../../core/error-codes.js';
-import { CONVERTED_PATHS_MAX } from '../../../core/expression-limits.js';
-import { MATCH, NO_MATCH } from '../../../core/truth.js';
+import { CONVERTED_PATHS_MAX } from '../../../core/limits/expression-limits.js';
+import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
 import { labelOf, literalText } from '../../advice/labels.js';
 import type { CompareLeaf, Leaf, Literal, Predicate, SomeLeaf, Step, TextLeaf, ValueLeaf } from '../../ir.js';
 import { shown } from '../filter-reader.js';

@@ -1,11 +1,11 @@
 /** Describes the `cel` language for the table of dialects (docs/contract/expressions.md). */
-import { CEL_LIMITS } from '../../../core/expression-limits.js';
+import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import {
   COMPILED_PATTERNS_MAX,
   FILTER_HEADER_KEY_BYTES_MAX,
   PATTERN_BYTES_MAX,
   REGEX_PROGRAM_BYTES_MAX,
-} from '../../../core/limits.js';
+} from '../../../core/limits/limits.js';
 import type { Dialect } from '../compiled-filter.js';
 import { CEL_BESIDE, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';

@@ -1,6 +1,6 @@
 /** Lowers any checked condition to one `expression` leaf. Parts that read nothing are worked out here, once. */
-import { EXPRESSION_WORK_MAX } from '../../../core/expression-limits.js';
-import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits.js';
+import { EXPRESSION_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits/limits.js';
 import { pathText } from '../../paths.js';
 import { calculate, convert, INT_MAX } from '../../term-values.js';
 import {

@@ -9,8 +9,8 @@
  * | `!=` | unknown | match unless the literal is null | match |
  * | `<` … `>=`, text tests, a field as a condition | unknown | unknown | unknown, and a mismatch |
  */
-import { FILTER_WORK_MAX } from '../../../core/expression-limits.js';
-import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/truth.js';
+import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import type { CompareLeaf, NumberRule, Predicate, Scalar, Undecided, ValueLeaf, ValueSource } from '../../ir.js';
 import { isNumber } from '../../term-values.js';
 import type { Relation, TermInput } from '../../term.js';

@@ -6,7 +6,7 @@
  * in the last line and over names such as `true_count`, and would expand `exists` into a general loop.
  */
 import type { parse } from '@bufbuild/cel';
-import { CEL_LIMITS } from '../../../core/expression-limits.js';
+import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import { lazyModule } from '../../../core/lazy-module.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import { INT_MIN, UINT_MAX } from '../../term-values.js';

@@ -1,9 +1,9 @@
 /** Checks the patterns of `matches` against the limits that all languages share, and rewrites them for the engine. */
 import { Refusal } from '../../../core/error-codes.js';
-import { COMPILED_PATTERNS_MAX, PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../core/limits.js';
+import { COMPILED_PATTERNS_MAX, PATTERN_BYTES_MAX, REGEX_PROGRAM_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { RefuseAt } from '../../../core/text-place.js';
-import { flaggedProgramBytes } from '../../pattern-size.js';
-import type { RegexEngine } from '../../regex.js';
+import { flaggedProgramBytes } from '../../text/pattern-size.js';
+import type { RegexEngine } from '../../text/regex.js';
 import { fromRe2 } from './re2.js';
 import { readText } from './tokens.js';
 import { type CelNode, refuseOver, textOf } from './tree.js';

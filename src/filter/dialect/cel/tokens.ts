@@ -5,9 +5,9 @@
  * condition ended: for `a == 1 && (b > )` it blames the `&&`. Here a refusal points at the first character that can't
  * be meant.
  */
-import { CEL_LIMITS } from '../../../core/expression-limits.js';
+import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import type { RefuseAt } from '../../../core/text-place.js';
-import { matchAt } from '../../pattern-classes.js';
+import { matchAt } from '../../text/pattern-classes.js';
 import { shown } from '../filter-reader.js';
 import { KEYWORDS, refuseOver, RESERVED } from './tree.js';
 

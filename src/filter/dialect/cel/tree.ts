@@ -1,5 +1,5 @@
 /** A parsed CEL expression, with its names resolved (docs/contract/expressions.md). */
-import type { Path } from '../../../core/path.js';
+import type { Path } from '../../../core/record/path.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import type { Arithmetic, Quantifier, Relation } from '../../term.js';
 

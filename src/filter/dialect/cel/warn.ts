@@ -1,13 +1,13 @@
 /** Warns about probable mistakes in a valid expression. Each warning has the position of the part that it is about. */
-import { CONTRADICTION_ITEMS_MAX } from '../../../core/expression-limits.js';
-import { FILTER_WARNINGS_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
+import { CONTRADICTION_ITEMS_MAX } from '../../../core/limits/expression-limits.js';
+import { FILTER_WARNINGS_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { byteOffset } from '../../../core/text-place.js';
 import { isHeavyLeaf } from '../../advice/cost.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
 import { forEachLeaf, type Leaf, type Predicate, readsPayload, type ValueLeaf } from '../../ir.js';
-import { subjectBytesMaxOf } from '../../pattern-bound.js';
-import type { RegexEngine } from '../../regex.js';
+import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
+import type { RegexEngine } from '../../text/regex.js';
 import { forEachTerm } from '../../term.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import { shown } from '../filter-reader.js';

@@ -10,8 +10,8 @@
  * false, so their order and repeats don't matter.
  */
 import { domainDigest } from '../../../core/digest.js';
-import type { JsonDocument } from '../../../core/exact-json.js';
-import type { JsonNode } from '../../../core/json-node.js';
+import type { JsonDocument } from '../../../core/json/exact-json.js';
+import type { JsonNode } from '../../../core/json/json-node.js';
 import { filterText, type Member, objectText, orderClauses, orderOperators } from './normal-form.js';
 import type { IiiClause, IiiFilter, IiiOperator } from './tree.js';
 

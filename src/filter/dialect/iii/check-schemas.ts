@@ -7,9 +7,9 @@
  * schema are not checked. Warnings never change what the filter selects.
  */
 import { refuse, Refusal } from '../../../core/error-codes.js';
-import { readJson } from '../../../core/exact-json.js';
-import type { JsonNode } from '../../../core/json-node.js';
-import { SCHEMA_BYTES_MAX } from '../../../core/limits.js';
+import { readJson } from '../../../core/json/exact-json.js';
+import type { JsonNode } from '../../../core/json/json-node.js';
+import { SCHEMA_BYTES_MAX } from '../../../core/limits/limits.js';
 import { BESIDE_FIELD, type BesideFilter, type FilterWarning } from '../compiled-filter.js';
 import { type FilterReader, nameOfKind, shown, type Spot } from '../filter-reader.js';
 import { nearKey } from '../nearest-word.js';

@@ -4,9 +4,9 @@
  */
 import { PAYLOAD_CODECS } from '../../../core/codecs.js';
 import { Refusal } from '../../../core/error-codes.js';
-import { readJson } from '../../../core/exact-json.js';
-import { III_LIMITS } from '../../../core/limits.js';
-import { besideDefaults } from '../beside.js';
+import { readJson } from '../../../core/json/exact-json.js';
+import { III_LIMITS } from '../../../core/limits/limits.js';
+import { besideDefaults } from '../filter-options.js';
 import type { BesideFilter, BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { FilterReader } from '../filter-reader.js';
 import { summarize } from '../../advice/summary.js';

@@ -1,5 +1,5 @@
 /** Describes the `iii` language for the table of dialects (docs/contract/iii-filter.md). */
-import { III_LIMITS } from '../../../core/limits.js';
+import { III_LIMITS } from '../../../core/limits/limits.js';
 import { toCel } from '../cel/conversions.js';
 import type { Dialect } from '../compiled-filter.js';
 import { compileIii, III_BESIDE } from './compile.js';

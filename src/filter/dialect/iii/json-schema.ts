@@ -9,8 +9,8 @@
  * Only the parts that a path leads to are read. Results are cached per object, so even a crafted schema costs no more
  * than its length. Circular references stop at `HOPS_MAX`.
  */
-import type { JsonDocument } from '../../../core/exact-json.js';
-import type { JsonNode, JsonObject } from '../../../core/json-node.js';
+import type { JsonDocument } from '../../../core/json/exact-json.js';
+import type { JsonNode, JsonObject } from '../../../core/json/json-node.js';
 import { shown } from '../filter-reader.js';
 import type { Step } from '../../ir.js';
 

@@ -12,8 +12,8 @@
  * explained alike, and all required conditions end up in the root `all`, where the equality index looks for them.
  * Reordering changes no result, because every leaf is decided and reads the payload.
  */
-import { DEPTH_MAX } from '../../../core/limits.js';
-import { MATCH, NO_MATCH, type Truth } from '../../../core/truth.js';
+import { DEPTH_MAX } from '../../../core/limits/limits.js';
+import { MATCH, NO_MATCH, type Truth } from '../../../core/record/truth.js';
 import type { BesideFilter } from '../compiled-filter.js';
 import { payloadBytesMaxOf } from '../../advice/cost.js';
 import type { CompareOp, ValueLeaf, LoweredFilter, Predicate, Undecided, ValueSource } from '../../ir.js';

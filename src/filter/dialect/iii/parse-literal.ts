@@ -5,8 +5,8 @@
  * All numbers are doubles in this language, so `1`, `1.0` and `-0` are stored as the integers they equal, which the
  * equality index can use. The size limit applies to the rounded double, not to the digits as written.
  */
-import { III_LIMITS } from '../../../core/limits.js';
-import type { JsonNumber } from '../../../core/json-node.js';
+import { III_LIMITS } from '../../../core/limits/limits.js';
+import type { JsonNumber } from '../../../core/json/json-node.js';
 import { type FilterReader, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 

@@ -5,7 +5,7 @@
  * `\.` and `\\` are the only escapes. A segment of digits without leading zeros is an index in an array and a key
  * anywhere else. Every other segment after the root is a plain key, even `@` or `$eq`.
  */
-import { III_LIMITS, PATH_INDEX_MAX } from '../../../core/limits.js';
+import { III_LIMITS, PATH_INDEX_MAX } from '../../../core/limits/limits.js';
 import { type FilterReader, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Step } from '../../ir.js';
 import { nearestWord } from '../nearest-word.js';

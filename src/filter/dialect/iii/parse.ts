@@ -10,7 +10,7 @@
  *
  * The JSON reader's depth limit bounds the recursion.
  */
-import { III_LIMITS } from '../../../core/limits.js';
+import { III_LIMITS } from '../../../core/limits/limits.js';
 import { type Entry, type FilterReader, nameOfKind, shown, type Spot, textAt } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import { nearestWord } from '../nearest-word.js';

@@ -2,8 +2,8 @@
  * Compares an `iii` filter with the limits of the language itself, which are lower than ours
  * (docs/contract/iii-filter.md §6). The filter is already within our limits, and those bound the recursion.
  */
-import { III_LANGUAGE_LIMITS } from '../../../core/iii-limits.js';
-import type { JsonNode } from '../../../core/json-node.js';
+import { III_LANGUAGE_LIMITS } from './limits.js';
+import type { JsonNode } from '../../../core/json/json-node.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { FilterReader, Spot } from '../filter-reader.js';
 import type { IiiFilter, IiiOperator } from './tree.js';

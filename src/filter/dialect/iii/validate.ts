@@ -4,7 +4,7 @@
  *
  * `parse.ts` checks the limits on single parts, and `compile.ts` the limit on the text.
  */
-import { III_LIMITS } from '../../../core/limits.js';
+import { III_LIMITS } from '../../../core/limits/limits.js';
 import type { FilterReader, Spot } from '../filter-reader.js';
 import type { IiiFilter, IiiOperator } from './tree.js';
 

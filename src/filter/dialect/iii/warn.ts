@@ -5,12 +5,12 @@
  * The checks are local: an operator is only compared with the others in the same object. The filter's node count bounds
  * the number of warnings, and they never change what it selects.
  */
-import type { JsonDocument } from '../../../core/exact-json.js';
-import { PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
+import type { JsonDocument } from '../../../core/json/exact-json.js';
+import { PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
 import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
 import type { ValueLeaf, LoweredFilter } from '../../ir.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
-import type { RegexEngine } from '../../regex.js';
+import type { RegexEngine } from '../../text/regex.js';
 import { clauseText, normalForm } from './canonical.js';
 import { operatorLeaf } from './lower.js';
 import type { IiiClause, IiiFilter, IiiOperator, IiiPath } from './tree.js';

@@ -8,7 +8,7 @@
  * filter selects.
  */
 import type { PathShape, ShapeType } from '../../../codec/schema-shape.js';
-import type { Path } from '../../../core/path.js';
+import type { Path } from '../../../core/record/path.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { KnownSchemas } from '../known-schemas.js';
 import { kindsCompared, kindsMatched, matchesMissing, VALUE_KINDS } from '../../advice/leaf-overlap.js';

@@ -7,10 +7,10 @@
  */
 import { domainDigest } from '../../../core/digest.js';
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import { readJson } from '../../../core/exact-json.js';
-import { FILTER_CANONICAL_BYTES_MAX } from '../../../core/limits.js';
+import { readJson } from '../../../core/json/exact-json.js';
+import { FILTER_CANONICAL_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { CompiledFilter, CompileOptions } from '../compiled-filter.js';
-import type { RegexEngine } from '../../regex.js';
+import type { RegexEngine } from '../../text/regex.js';
 import { summarize } from '../../advice/summary.js';
 import { canonicalText } from './canonical.js';
 import { lowerLaser } from './lower.js';

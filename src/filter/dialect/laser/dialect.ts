@@ -11,7 +11,7 @@ import {
   PATH_SEGMENTS_MAX,
   PATTERN_BYTES_MAX,
   REGEX_PROGRAM_BYTES_MAX,
-} from '../../../core/limits.js';
+} from '../../../core/limits/limits.js';
 import { toCel } from '../cel/conversions.js';
 import type { Dialect } from '../compiled-filter.js';
 import { compileLaser } from './compile.js';

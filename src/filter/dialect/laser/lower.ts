@@ -10,8 +10,8 @@
  * | null, `ne` | no match | no match | match |
  * | any other | unknown | unknown | by type; not comparable: unknown, flagged |
  */
-import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
-import { MATCH, NO_MATCH, UNKNOWN, negate } from '../../../core/truth.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
+import { MATCH, NO_MATCH, UNKNOWN, negate } from '../../../core/record/truth.js';
 import type { ValueLeaf, LoweredFilter, Predicate, Scalar, Undecided, ValueSource } from '../../ir.js';
 import type { Comparison, LaserFilter, LaserNode, LeafNode, PathRef, ScalarLiteral, TextMatch } from './tree.js';
 

@@ -9,7 +9,7 @@
  * so a deep document gets a proper refusal instead of a stack overflow.
  */
 import { CODEC_NAMES } from '../../../core/codecs.js';
-import { FILTER_HEADER_KEY_BYTES_MAX, LITERAL_BYTES_MAX } from '../../../core/limits.js';
+import { FILTER_HEADER_KEY_BYTES_MAX, LITERAL_BYTES_MAX } from '../../../core/limits/limits.js';
 import { parsePath } from '../../paths.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind, TimestampFormat } from '../../ir.js';
 import { nameOfKind, shown, textAt, type FilterReader, type Members, type Spot } from '../filter-reader.js';

@@ -5,7 +5,7 @@
  * paths. `parse.ts` builds it, `validate.ts` checks it, and `canonical.ts` and `lower.ts` read it.
  */
 import type { CodecName } from '../../../core/codecs.js';
-import type { Path } from '../../../core/path.js';
+import type { Path } from '../../../core/record/path.js';
 import type { Spot } from '../filter-reader.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind } from '../../ir.js';
 

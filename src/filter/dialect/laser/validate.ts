@@ -13,10 +13,10 @@ import {
   IN_ITEMS_MAX,
   PATTERN_BYTES_MAX,
   REGEX_PROGRAM_BYTES_MAX,
-} from '../../../core/limits.js';
+} from '../../../core/limits/limits.js';
 import { literalCoerces } from '../../coerce.js';
-import { GLOB_BACKSLASH } from '../../text-glob.js';
-import { regexProgramBytes } from '../../pattern-size.js';
+import { GLOB_BACKSLASH } from '../../text/text-glob.js';
+import { regexProgramBytes } from '../../text/pattern-size.js';
 import { scalarOf } from './lower.js';
 import type { FilterReader } from '../filter-reader.js';
 import type { Comparison, LaserFilter, LaserNode, ListLiteral, Literal, ScalarLiteral, TextMatch } from './tree.js';

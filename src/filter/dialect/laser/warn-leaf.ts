@@ -5,13 +5,13 @@
  * Every warning states a fact, but only the user knows whether it is a mistake. The rules are therefore narrow, and a
  * filter that is merely unusual gets no warning.
  */
-import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/header-value.js';
-import { PAYLOAD_BYTES_MAX } from '../../../core/limits.js';
+import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
+import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { FilterWarning } from '../compiled-filter.js';
-import type { RegexEngine } from '../../regex.js';
-import { subjectBytesMaxOf } from '../../pattern-bound.js';
-import { GLOB_BACKSLASH } from '../../text-glob.js';
-import { compileText, TEXT_YES } from '../../text.js';
+import type { RegexEngine } from '../../text/regex.js';
+import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
+import { GLOB_BACKSLASH } from '../../text/text-glob.js';
+import { compileText, TEXT_YES } from '../../text/text.js';
 import { scalarOf } from './lower.js';
 import { shown } from '../filter-reader.js';
 import type { Comparison, LeafNode, ScalarLiteral, TextMatch } from './tree.js';

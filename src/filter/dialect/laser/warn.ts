@@ -17,7 +17,7 @@ import {
   KIND_TEXT,
   kindsMatched,
 } from '../../advice/leaf-overlap.js';
-import type { RegexEngine } from '../../regex.js';
+import type { RegexEngine } from '../../text/regex.js';
 import { nodeText } from './canonical.js';
 import { lowerLeaf, lowerNode } from './lower.js';
 import { shown } from '../filter-reader.js';

@@ -6,7 +6,7 @@
  * (`invalid_request`) values that can't be written at all; the service checks limits.
  */
 import { refuse } from '../../../core/error-codes.js';
-import { NET_TEXT_DEPTH_MAX } from '../../../core/limits.js';
+import { NET_TEXT_DEPTH_MAX } from '../../../core/limits/limits.js';
 import { compareByCodePoint } from '../../../core/text-order.js';
 import type { Literal } from '../../ir.js';
 import { writableDouble, writableInteger, writableText } from '../writable.js';

@@ -9,9 +9,9 @@
  * `strict` refuses everything that `netCompat` would ignore with a warning. If both are set, `strict` wins.
  */
 import { domainDigest } from '../../../core/digest.js';
-import { readJson } from '../../../core/exact-json.js';
-import { NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits.js';
-import { besideDefaults } from '../beside.js';
+import { readJson } from '../../../core/json/exact-json.js';
+import { NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits/limits.js';
+import { besideDefaults } from '../filter-options.js';
 import type { BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { FilterReader } from '../filter-reader.js';
 import { summarize } from '../../advice/summary.js';

@@ -2,7 +2,7 @@
  * Describes the `net` language for the table of dialects (docs/contract/net-filter.md,
  * docs/contract/scan-protocol.md §1).
  */
-import { NET_FILTERS_MAX, NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits.js';
+import { NET_FILTERS_MAX, NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits/limits.js';
 import { toCel } from '../cel/conversions.js';
 import type { Dialect } from '../compiled-filter.js';
 import { compileNet, NET_BESIDE } from './compile.js';

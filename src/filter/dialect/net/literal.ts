@@ -5,9 +5,9 @@
  * An integer in −2^63 … 2^64−1 is parsed straight to a `bigint`, never through a double. Every other number becomes a
  * finite double, including `-0` and integers beyond 64 bits.
  */
-import type { JsonDocument } from '../../../core/exact-json.js';
-import type { JsonNode, JsonNumber, JsonObject } from '../../../core/json-node.js';
-import { pointerToken } from '../../../core/json-pointer.js';
+import type { JsonDocument } from '../../../core/json/exact-json.js';
+import type { JsonNode, JsonNumber, JsonObject } from '../../../core/json/json-node.js';
+import { pointerToken } from '../../../core/json/json-pointer.js';
 import { compareByCodePoint } from '../../../core/text-order.js';
 import type { Spot } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';

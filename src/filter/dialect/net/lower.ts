@@ -8,8 +8,8 @@
  * | null | no match | match | no match | |
  * | any other | no match | no match | no match | by deep equality |
  */
-import { DEPTH_CEILING, PATH_INDEX_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits.js';
-import { MATCH, NO_MATCH } from '../../../core/truth.js';
+import { DEPTH_CEILING, PATH_INDEX_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
+import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
 import type { BesideFilter } from '../compiled-filter.js';
 import type { Literal, LoweredFilter, Predicate, Step, Undecided } from '../../ir.js';
 import { payloadSource } from '../steps.js';

@@ -8,9 +8,9 @@
  * Each part of the text is tried under only one form, so parsing takes linear time. A form that doesn't fit returns a
  * `Misfit` instead of throwing, because a later form may still fit. The JSON reader's depth limit bounds the recursion.
  */
-import type { JsonDocument } from '../../../core/exact-json.js';
-import type { JsonObject } from '../../../core/json-node.js';
-import { pointerToken } from '../../../core/json-pointer.js';
+import type { JsonDocument } from '../../../core/json/exact-json.js';
+import type { JsonObject } from '../../../core/json/json-node.js';
+import { pointerToken } from '../../../core/json/json-pointer.js';
 import { nameOfKind, shown, type FilterReader, type Spot } from '../filter-reader.js';
 import { nearestWord } from '../nearest-word.js';
 import { isReadable, readLiteral } from './literal.js';

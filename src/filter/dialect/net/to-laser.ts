@@ -19,8 +19,8 @@
  * A segment of digits may be a key or an index. Both paths are written, and a record has at most one of them.
  */
 import { Refusal } from '../../../core/error-codes.js';
-import { DEPTH_CEILING, DEPTH_MAX, FILTER_NODES_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits.js';
-import type { Path } from '../../../core/path.js';
+import { DEPTH_CEILING, DEPTH_MAX, FILTER_NODES_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits/limits.js';
+import type { Path } from '../../../core/record/path.js';
 import type { BesideFilter, ConvertedFilter } from '../compiled-filter.js';
 import * as laser from '../laser/build.js';
 import type { LaserNode, ValueLiteral } from '../laser/build.js';
@@ -32,7 +32,7 @@ import { warnOfIgnored } from './warn.js';
 import type { FilterReader, Spot } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import { pathText } from '../../paths.js';
-import type { RegexEngine } from '../../regex.js';
+import type { RegexEngine } from '../../text/regex.js';
 
 /** Any field will do, since it is either present or absent. Testing it keeps a broken payload a fault. */
 const SOME_FIELD = 'a';

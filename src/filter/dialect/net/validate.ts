@@ -3,7 +3,7 @@
  *
  * The JSON reader checks the nesting, and `compile.ts` checks the size of the canonical text.
  */
-import { NET_FILTERS_MAX } from '../../../core/limits.js';
+import { NET_FILTERS_MAX } from '../../../core/limits/limits.js';
 import type { FilterReader } from '../filter-reader.js';
 import type { NetNode } from './tree.js';
 

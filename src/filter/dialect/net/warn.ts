@@ -5,7 +5,7 @@
  * Pointers are relative to the filter, and a warning about a setting beside it has the empty pointer. The number of
  * warnings is bounded, and they never change what the filter selects.
  */
-import { FILTER_WARNINGS_MAX } from '../../../core/limits.js';
+import { FILTER_WARNINGS_MAX } from '../../../core/limits/limits.js';
 import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
 import type { NetNode } from './tree.js';
 

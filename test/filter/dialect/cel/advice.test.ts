@@ -1,11 +1,11 @@
 /** What `validate` says about an expression, and the template that builds one. */
 import { describe, expect, it } from 'vitest';
 import { cel } from '../../../../src/filter/dialect/cel/build.js';
-import { testFilter, validateFilter } from '../../../../src/scan/filter-tasks.js';
-import { planTest, planValidate } from '../../../../src/scan/plan-filter.js';
+import { testFilter, validateFilter } from '../../../../src/scan/compile/filter-tasks.js';
+import { planTest, planValidate } from '../../../../src/scan/plan/plan-filter.js';
 import type { ValidateReply, ValidateRequest } from '../../../../src/wire/filter-request.js';
 import { problemFrom } from '../../../support/refused.js';
-import { newRunner } from '../../../support/scan-harness.js';
+import { newRunner } from '../../../support/scan/scan-harness.js';
 
 const { compiler } = newRunner();
 

@@ -1,12 +1,12 @@
 /** Refusals, limits, canonical texts and spans of expressions. */
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { CEL_LIMITS } from '../../../../src/core/expression-limits.js';
-import { besideDefaults } from '../../../../src/filter/dialect/beside.js';
+import { CEL_LIMITS } from '../../../../src/core/limits/expression-limits.js';
+import { besideDefaults } from '../../../../src/filter/dialect/filter-options.js';
 import { CEL_BESIDE, compileCel } from '../../../../src/filter/dialect/cel/compile.js';
-import { regexesOf } from '../../../../src/filter/pattern-bound.js';
+import { regexesOf } from '../../../../src/filter/text/pattern-bound.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { compiled } from './judge.js';
 
 describe('a refusal', () => {

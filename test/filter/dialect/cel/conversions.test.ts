@@ -1,18 +1,18 @@
 /** A converted filter selects what the original selects, or the conversion is refused. */
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../../../src/core/error-codes.js';
-import { NO_REASON, reasonOf, SELECTED, TYPE_MISMATCH, verdictOf } from '../../../../src/core/verdict.js';
-import { besideDefaults } from '../../../../src/filter/dialect/beside.js';
+import { NO_REASON, reasonOf, SELECTED, TYPE_MISMATCH, verdictOf } from '../../../../src/core/record/verdict.js';
+import { besideDefaults } from '../../../../src/filter/dialect/filter-options.js';
 import type { BesideFilter, ConvertedFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
 import { dialectNamed } from '../../../../src/filter/dialect/dialects.js';
 import { type EvaluatedRecord, Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
-import { givenRecord } from '../../../support/oracle.js';
+import { givenRecord } from '../../../support/filter/oracle.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine as regex } from '../../../support/regex-engine.js';
-import { decodersOf, NO_SOURCES } from '../../../support/schemas.js';
-import { Seeded } from '../../../support/seeded.js';
+import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';
+import { decodersOf, NO_SOURCES } from '../../../support/filter/schemas.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const document: BesideFilter['document'] = 'input';
 

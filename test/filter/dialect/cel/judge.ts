@@ -1,13 +1,13 @@
 /** Compiles an expression, and names what the reference evaluator makes of a record. */
 import { decodeJson } from '../../../../src/codec/json/decode.js';
-import { MATCH, UNKNOWN } from '../../../../src/core/truth.js';
-import { REASON_NAMES } from '../../../../src/core/verdict.js';
+import { MATCH, UNKNOWN } from '../../../../src/core/record/truth.js';
+import { REASON_NAMES } from '../../../../src/core/record/verdict.js';
 import { compileCel } from '../../../../src/filter/dialect/cel/compile.js';
 import type { CompiledFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { type EvaluatedRecord, Evaluator, isUnjudged } from '../../../../src/filter/oracle/evaluate.js';
-import { givenRecord } from '../../../support/oracle.js';
-import { DEFAULT_LIMITS } from '../../../support/program.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { givenRecord } from '../../../support/filter/oracle.js';
+import { DEFAULT_LIMITS } from '../../../support/filter/program.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 export function compiled(text: string): CompiledFilter {
   return compileCel(text, { strict: true, regex: cachedRegexEngine });

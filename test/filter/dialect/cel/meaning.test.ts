@@ -7,11 +7,11 @@ import { compileProgram } from '../../../../src/filter/engine/program.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { encodeHeaders, type HeaderValueInput } from '../../../../src/segment/header-encode.js';
 import { fuzzScale, fuzzSeed, testSize } from '../../../support/fuzz-mode.js';
-import { givenRecord, storedRecord } from '../../../support/oracle.js';
-import { beginRecord, DEFAULT_LIMITS, shown } from '../../../support/program.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
-import { ADAPTER_ENGINE } from '../../../support/walker-engine.js';
+import { givenRecord, storedRecord } from '../../../support/filter/oracle.js';
+import { beginRecord, DEFAULT_LIMITS, shown } from '../../../support/filter/program.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
+import { ADAPTER_ENGINE } from '../../../support/codec/walker-engine.js';
 import { answerOf, compiled } from './judge.js';
 
 describe('an expression', () => {

@@ -2,7 +2,7 @@
  * Random expressions and records that the library can judge. A field usually has the type that its name says, and
  * sometimes any other. The values avoid what the contract names as the library's differences; `meaning.test.ts` has those.
  */
-import type { Seeded } from '../../../support/seeded.js';
+import type { Seeded } from '../../../support/random/seeded.js';
 
 const VALUES = {
   n: ['0', '1', '2', '-1', '3', '7', '20', '1.0', '2.5', '-0.5', '20.0'],

@@ -5,9 +5,9 @@ import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../../../src/codec/json/decode.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../../../support/fuzz-mode.js';
-import { givenRecord } from '../../../support/oracle.js';
-import { DEFAULT_LIMITS } from '../../../support/program.js';
-import { Seeded } from '../../../support/seeded.js';
+import { givenRecord } from '../../../support/filter/oracle.js';
+import { DEFAULT_LIMITS } from '../../../support/filter/program.js';
+import { Seeded } from '../../../support/random/seeded.js';
 import { celAnswerOf, compiled } from './judge.js';
 import { randomExpression, randomPayload } from './random-expression.js';
 

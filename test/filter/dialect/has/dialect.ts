@@ -1,8 +1,8 @@
 /** The language `has`: `{"has": "after.mode"}` selects the records whose payload has that field. */
 import { domainDigest } from '../../../../src/core/digest.js';
-import { readJson } from '../../../../src/core/exact-json.js';
-import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../src/core/limits.js';
-import { besideDefaults } from '../../../../src/filter/dialect/beside.js';
+import { readJson } from '../../../../src/core/json/exact-json.js';
+import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../src/core/limits/limits.js';
+import { besideDefaults } from '../../../../src/filter/dialect/filter-options.js';
 import type {
   BesideRules,
   CompiledFilter,

@@ -4,9 +4,9 @@ import { dirname, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type IiiFilter, iiiFilter, iiiPath } from '../../../../src/filter/dialect/iii/build.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
-import { randomIiiFilter } from '../../../support/random-iii-filter.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
+import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const options = { strict: true, regex: cachedRegexEngine };
 

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
 import type { FilterWarning } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
-import { iiiBeside } from '../../../support/iii-options.js';
+import { iiiBeside } from '../../../support/filter/iii-options.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 function warnings(filter: unknown, inputSchema: unknown, outputSchema?: unknown): readonly FilterWarning[] {
   const beside = iiiBeside({

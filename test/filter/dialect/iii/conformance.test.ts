@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { corpus } from '../../../support/jsonl.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 const options = { strict: true, regex: cachedRegexEngine };
 

@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { randomIiiFilter } from '../../../support/random-iii-filter.js';
+import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const options = { strict: false, regex: cachedRegexEngine, seeksMistakes: true };
 

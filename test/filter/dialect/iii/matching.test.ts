@@ -3,21 +3,21 @@
  * documents against the language's rules written once more (`iii-reference.ts`).
  */
 import { describe, expect, it } from 'vitest';
-import type { HeaderValue } from '../../../../src/core/header-value.js';
-import { PAYLOAD_BYTES_MAX } from '../../../../src/core/limits.js';
-import { NO_REASON, outcome, REJECTED, SELECTED } from '../../../../src/core/verdict.js';
+import type { HeaderValue } from '../../../../src/core/record/header-value.js';
+import { PAYLOAD_BYTES_MAX } from '../../../../src/core/limits/limits.js';
+import { NO_REASON, outcome, REJECTED, SELECTED } from '../../../../src/core/record/verdict.js';
 import { iii } from '../../../../src/filter/dialect/iii/dialect.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
-import type { HeaderEntry } from '../../../support/cases.js';
+import type { HeaderEntry } from '../../../support/filter/cases.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { referenceMatches } from '../../../support/iii-reference.js';
-import { iiiBeside } from '../../../support/iii-options.js';
+import { referenceMatches } from '../../../support/filter/iii-reference.js';
+import { iiiBeside } from '../../../support/filter/iii-options.js';
 import { corpus } from '../../../support/jsonl.js';
-import { givenRecord } from '../../../support/oracle.js';
-import { III_NUMBERS, III_TEXTS, randomIiiDocument, randomIiiFilter } from '../../../support/random-iii-filter.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { decodersOf, NO_SOURCES } from '../../../support/schemas.js';
-import { Seeded } from '../../../support/seeded.js';
+import { givenRecord } from '../../../support/filter/oracle.js';
+import { III_NUMBERS, III_TEXTS, randomIiiDocument, randomIiiFilter } from '../../../support/random/random-iii-filter.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { decodersOf, NO_SOURCES } from '../../../support/filter/schemas.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: 64 };
 

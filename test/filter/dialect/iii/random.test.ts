@@ -1,17 +1,17 @@
 /** Properties of the language over random filters, and what the generator covers (it is shared, so it must). */
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { readJson } from '../../../../src/core/exact-json.js';
-import { III_LIMITS } from '../../../../src/core/limits.js';
+import { readJson } from '../../../../src/core/json/exact-json.js';
+import { III_LIMITS } from '../../../../src/core/limits/limits.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { parseIii } from '../../../../src/filter/dialect/iii/parse.js';
 import type { IiiFilter, IiiOperator } from '../../../../src/filter/dialect/iii/tree.js';
 import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { randomIiiFilter } from '../../../support/random-iii-filter.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
-import { untidiedIii } from '../../../support/untidied-iii-filter.js';
+import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
+import { untidiedIii } from '../../../support/filter/untidied-iii-filter.js';
 
 const options = { strict: true, regex: cachedRegexEngine };
 

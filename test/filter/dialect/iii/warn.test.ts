@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import type { BesideFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
-import { referenceMatches } from '../../../support/iii-reference.js';
-import { iiiBeside } from '../../../support/iii-options.js';
-import { randomIiiDocument, randomIiiFilter } from '../../../support/random-iii-filter.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
+import { referenceMatches } from '../../../support/filter/iii-reference.js';
+import { iiiBeside } from '../../../support/filter/iii-options.js';
+import { randomIiiDocument, randomIiiFilter } from '../../../support/random/random-iii-filter.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 function warned(text: string, more: Partial<BesideFilter> = {}): string[] {
   const options = { strict: true, regex: cachedRegexEngine, seeksMistakes: true, beside: iiiBeside(more) };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 const options = { strict: false, regex: cachedRegexEngine };
 

@@ -1,15 +1,15 @@
 /** The builder of `laser` documents writes exactly the canonical text. */
 import { describe, expect, it } from 'vitest';
-import { readJson } from '../../../../src/core/exact-json.js';
+import { readJson } from '../../../../src/core/json/exact-json.js';
 import * as laser from '../../../../src/filter/dialect/laser/build.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { parseLaser } from '../../../../src/filter/dialect/laser/parse.js';
 import type * as tree from '../../../../src/filter/dialect/laser/tree.js';
 import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
-import { randomFilter } from '../../../support/random-filter.js';
+import { randomFilter } from '../../../support/random/random-filter.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const strict = { strict: true, regex: cachedRegexEngine };
 const { all, any, not, pred, present, string, long } = laser;

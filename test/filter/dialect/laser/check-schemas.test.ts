@@ -5,10 +5,10 @@
 import { describe, expect, it } from 'vitest';
 import type { PathShape, ShapeType } from '../../../../src/codec/schema-shape.js';
 import type { Problem } from '../../../../src/core/error-codes.js';
-import type { Path } from '../../../../src/core/path.js';
+import type { Path } from '../../../../src/core/record/path.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import type { KnownSchema } from '../../../../src/filter/dialect/known-schemas.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 type Fields = { readonly [key: string]: Fields | readonly ShapeType[] | '*' };
 

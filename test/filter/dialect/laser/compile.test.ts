@@ -1,12 +1,12 @@
 /** What compiling says: places of faults, unknown and repeated members, versions, lowering, summaries. */
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
-import { MATCH, NO_MATCH, UNKNOWN } from '../../../../src/core/truth.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../../../src/core/record/truth.js';
 import type { CompiledFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { doubleText } from '../../../../src/filter/dialect/laser/canonical.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 function compile(text: string, strict = false): CompiledFilter {
   return compileLaser(text, { strict, regex: cachedRegexEngine });

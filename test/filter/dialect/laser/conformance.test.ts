@@ -1,11 +1,11 @@
 /** The corpora of validation and digests, whole: a lost case fails by the counts. */
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
-import { readJson } from '../../../../src/core/exact-json.js';
+import { readJson } from '../../../../src/core/json/exact-json.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { corpus } from '../../../support/jsonl.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 const options = { strict: false, regex: cachedRegexEngine };
 

@@ -1,13 +1,13 @@
 /** Damaged filter texts: compiling ends, with a filter or a refusal whose place lies in the text, never otherwise. */
 import { describe, expect, it } from 'vitest';
-import { readJsonBytes } from '../../../../src/core/exact-json.js';
+import { readJsonBytes } from '../../../../src/core/json/exact-json.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { randomFilter } from '../../../support/random-filter.js';
+import { randomFilter } from '../../../support/random/random-filter.js';
 import { problemFrom } from '../../../support/refused.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
-import { untidied } from '../../../support/untidied-filter.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
+import { untidied } from '../../../support/filter/untidied-filter.js';
 
 /** Compiles, and checks what is promised of a refusal. True when the text was accepted. */
 function survives(text: string, strict: boolean): boolean {

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { forEachLeaf, type Leaf } from '../../../../src/filter/ir.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { randomFilter } from '../../../support/random-filter.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
-import { untidied } from '../../../support/untidied-filter.js';
+import { randomFilter } from '../../../support/random/random-filter.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
+import { untidied } from '../../../support/filter/untidied-filter.js';
 
 const tolerant = { strict: false, regex: cachedRegexEngine, seeksMistakes: true };
 const strict = { strict: true, regex: cachedRegexEngine, seeksMistakes: true };

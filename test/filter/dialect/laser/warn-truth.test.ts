@@ -1,16 +1,16 @@
 /** What warnings claim of truth and of texts holds: asked of the independent evaluator and of the regex engine. */
 import { describe, expect, it } from 'vitest';
-import { SELECTED, verdictOf } from '../../../../src/core/verdict.js';
+import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { decodeJson } from '../../../../src/codec/json/decode.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
-import { compileText, TEXT_YES } from '../../../../src/filter/text.js';
+import { compileText, TEXT_YES } from '../../../../src/filter/text/text.js';
 import type { TextKind } from '../../../../src/filter/ir.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { givenRecord } from '../../../support/oracle.js';
-import { FILTER_DOUBLES, FILTER_INTEGERS, FILTER_TEXTS, randomFilter } from '../../../support/random-filter.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { Seeded } from '../../../support/seeded.js';
+import { givenRecord } from '../../../support/filter/oracle.js';
+import { FILTER_DOUBLES, FILTER_INTEGERS, FILTER_TEXTS, randomFilter } from '../../../support/random/random-filter.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const VALUES = [

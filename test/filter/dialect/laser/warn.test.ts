@@ -1,14 +1,14 @@
 /** Warnings: for each reason what warns and at which pointer, and what looks alike and does not. */
 import { describe, expect, it } from 'vitest';
-import { SELECTED, verdictOf } from '../../../../src/core/verdict.js';
+import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { WARNING_REASONS, type WarningReason } from '../../../../src/filter/advice/warning-reasons.js';
 import { ORBIT_GROUPS, SELECTIVITY_PERCENTS, selectivityFilter } from '../../../../bench/datasets/orbit-filters.js';
 import { WEBHOOK_GROUPS } from '../../../../bench/datasets/webhook-groups.js';
-import { cachedRegexEngine } from '../../../support/regex-engine.js';
-import { randomFilter } from '../../../support/random-filter.js';
-import { givenRecord, oracleOf } from '../../../support/oracle.js';
-import { Seeded } from '../../../support/seeded.js';
+import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { randomFilter } from '../../../support/random/random-filter.js';
+import { givenRecord, oracleOf } from '../../../support/filter/oracle.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const s = (value: string) => ({ kind: 'string', value });
 const n = (value: number) => ({ kind: 'int', value });

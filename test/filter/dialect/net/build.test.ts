@@ -11,12 +11,12 @@ import {
 import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
 import { parseNet } from '../../../../src/filter/dialect/net/parse.js';
 import type { NetNode } from '../../../../src/filter/dialect/net/tree.js';
-import { readJson } from '../../../../src/core/exact-json.js';
+import { readJson } from '../../../../src/core/json/exact-json.js';
 import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
-import { netOptions } from '../../../support/net-options.js';
-import { randomNetFilter } from '../../../support/random-net.js';
+import { netOptions } from '../../../support/filter/net-options.js';
+import { randomNetFilter } from '../../../support/random/random-net.js';
 import { problemFrom } from '../../../support/refused.js';
-import { Seeded } from '../../../support/seeded.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 function textOf(filter: NetFilter): string {
   const text = netText(filter);

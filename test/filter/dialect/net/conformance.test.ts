@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
 import { corpus } from '../../../support/jsonl.js';
-import { netOptions } from '../../../support/net-options.js';
+import { netOptions } from '../../../support/filter/net-options.js';
 import { problemFrom } from '../../../support/refused.js';
 
 interface NetCase {

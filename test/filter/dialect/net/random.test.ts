@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
-import { netOptions } from '../../../support/net-options.js';
-import { breakJson } from '../../../support/random-json.js';
-import { randomNetFilter, untidiedNet } from '../../../support/random-net.js';
+import { netOptions } from '../../../support/filter/net-options.js';
+import { breakJson } from '../../../support/random/random-json.js';
+import { randomNetFilter, untidiedNet } from '../../../support/random/random-net.js';
 import { problemFrom } from '../../../support/refused.js';
-import { Seeded } from '../../../support/seeded.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const strict = netOptions();
 const compat = netOptions({ netCompat: true });

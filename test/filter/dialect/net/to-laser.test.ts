@@ -1,17 +1,17 @@
 /** Filters of the bus language as `laser` documents: the same verdict on every record, or a refusal that says why not. */
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../../../src/codec/json/decode.js';
-import { FAULT, reasonOf, SELECTED, verdictOf } from '../../../../src/core/verdict.js';
+import { FAULT, reasonOf, SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { netToLaser } from '../../../../src/filter/dialect/net/to-laser.js';
 import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
-import { netOptions } from '../../../support/net-options.js';
-import { givenRecord } from '../../../support/oracle.js';
-import { randomNetFilter } from '../../../support/random-net.js';
-import { RANDOM_RECORD_LIMITS, randomRecord } from '../../../support/random-record.js';
+import { netOptions } from '../../../support/filter/net-options.js';
+import { givenRecord } from '../../../support/filter/oracle.js';
+import { randomNetFilter } from '../../../support/random/random-net.js';
+import { RANDOM_RECORD_LIMITS, randomRecord } from '../../../support/random/random-record.js';
 import { problemFrom } from '../../../support/refused.js';
-import { Seeded } from '../../../support/seeded.js';
+import { Seeded } from '../../../support/random/seeded.js';
 
 const strict = { netCompat: false };
 

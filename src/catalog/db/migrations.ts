@@ -1,0 +1,130 @@
+/**
+ * The catalog's schema migrations, which only go forward (docs/contract/catalog.md §6).
+ *
+ * Invariants:
+ * - The version and the tables change in one transaction, so a crash leaves a consistent schema.
+ * - A released migration is never edited.
+ * - An older release never touches a catalog with a newer schema.
+ * - A new column is nullable or has a default, so that older backups can still be restored.
+ */
+import { Refusal, refuse } from '../../core/error-codes.js';
+import type { Database, Sql } from './database.js';
+import { FIRST_TABLES } from './tables.js';
+
+/** Adds the identity of the log that an offset belongs to. It is NULL until a read finds it (`catalog/groups/acknowledge.ts`). */
+const LOG_IDENTITIES: readonly string[] = ['ALTER TABLE stored_offsets ADD COLUMN log_identity TEXT'];
+
+const SCHEMA_3: readonly string[] = [
+  // The live members of groups (`catalog/groups/members.ts`). "held" is a JSON list of partitions. Backups leave this out.
+  `CREATE TABLE group_members (
+    identity BIGINT NOT NULL,
+    member TEXT NOT NULL,
+    sequence BIGINT NOT NULL,
+    stamp TEXT NOT NULL,
+    lease_ms BIGINT NOT NULL,
+    held TEXT NOT NULL,
+    PRIMARY KEY (identity, member)
+  )`,
+  // Epochs (`catalog/epochs.ts`), and the numbers that they skip (`catalog/change.ts`). Backups leave "catalog_home" out.
+  'CREATE TABLE catalog_epochs (epoch BIGINT PRIMARY KEY, kept_position BIGINT NOT NULL)',
+  'CREATE TABLE catalog_home (one SMALLINT PRIMARY KEY, home TEXT)',
+  'INSERT INTO catalog_home VALUES (1, NULL)',
+  'ALTER TABLE catalog_state ADD COLUMN epoch BIGINT NOT NULL DEFAULT 0',
+  'ALTER TABLE catalog_state ADD COLUMN id_floor BIGINT NOT NULL DEFAULT 0',
+  'ALTER TABLE filters ADD COLUMN revisions_skipped BIGINT NOT NULL DEFAULT 0',
+  // Where groups read, and what last stopped them (`catalog/groups/group-progress.ts`). Backups leave both out.
+  'CREATE TABLE group_places (identity BIGINT PRIMARY KEY, place TEXT NOT NULL)',
+  `CREATE TABLE group_faults (
+    identity BIGINT NOT NULL,
+    partition_id BIGINT NOT NULL,
+    fault_offset BIGINT NOT NULL,
+    reason TEXT NOT NULL,
+    at_micros BIGINT NOT NULL,
+    filter_id BIGINT NOT NULL,
+    revision BIGINT NOT NULL,
+    is_open SMALLINT NOT NULL,
+    is_reset SMALLINT NOT NULL,
+    PRIMARY KEY (identity, partition_id)
+  )`,
+  'CREATE INDEX open_group_faults ON group_faults (is_open)',
+  // Finds the oldest groups of a filter without sorting them all (`catalog/filter-use.ts`).
+  'DROP INDEX group_identities_by_filter',
+  'CREATE INDEX group_identities_by_filter ON group_identities (filter_id, identity)',
+];
+
+/** For groups that read through the Kafka listener (`catalog/groups/listener-skips.ts`). Backups leave this out. */
+const LISTENER_SKIPS: readonly string[] = [
+  'ALTER TABLE group_faults ADD COLUMN by_listener SMALLINT NOT NULL DEFAULT 0',
+  `CREATE TABLE group_skips (
+    identity BIGINT NOT NULL,
+    partition_id BIGINT NOT NULL,
+    skipped_offset BIGINT NOT NULL,
+    sequence BIGINT NOT NULL,
+    PRIMARY KEY (identity, partition_id, skipped_offset)
+  )`,
+];
+
+/** Entry N migrates schema N to N + 1. The SQL must work in both databases. */
+export const MIGRATIONS: readonly (readonly string[])[] = [FIRST_TABLES, LOG_IDENTITIES, SCHEMA_3, LISTENER_SKIPS];
+
+/** The first schema that has epochs. */
+export const EPOCHS_SCHEMA = 3;
+
+/**
+ * Migrates a database to the current schema. Several processes can do this at once. Throws a non-retryable
+ * `catalog_unavailable` if the schema is newer than ours.
+ */
+export async function migrate(database: Database, migrations = MIGRATIONS): Promise<void> {
+  let version: number;
+  do {
+    version = await database.write(async (sql) => {
+      await sql.run('CREATE TABLE IF NOT EXISTS catalog_schema (one SMALLINT PRIMARY KEY, version BIGINT NOT NULL)');
+      await sql.run('INSERT INTO catalog_schema VALUES (1, 0) ON CONFLICT (one) DO NOTHING');
+      const [row] = await sql.rows('SELECT version FROM catalog_schema');
+      const found = Number(row!['version']);
+      if (found > migrations.length) refuseLater(found, migrations.length);
+      if (found === migrations.length) return found;
+      for (const statement of migrations[found]!) await sql.run(statement);
+      await sql.run('UPDATE catalog_schema SET version = ?', found + 1);
+      return found + 1;
+    });
+  } while (version < migrations.length);
+}
+
+/** Returns the database's schema version, or 0 if it contains no catalog. */
+export async function schemaVersion(database: Database): Promise<number> {
+  try {
+    const [row] = await database.read((sql) => sql.rows('SELECT version FROM catalog_schema'));
+    return Number(row?.['version'] ?? 0);
+  } catch (thrown) {
+    // Any other error means that the table is missing, which each database reports differently.
+    if (thrown instanceof Refusal) throw thrown;
+    return 0;
+  }
+}
+
+/**
+ * Runs `work` and checks the schema version in the same transaction, because a newer replica may have migrated the
+ * catalog since we opened it. In that case it throws, which discards the results and rolls back the writes.
+ */
+export async function inKnownSchema<T>(sql: Sql, work: (sql: Sql) => Promise<T>): Promise<T> {
+  // Send both at once to save a round trip.
+  const [schema, worked] = await Promise.allSettled([
+    sql.rows('SELECT version FROM catalog_schema WHERE one = 1'),
+    work(sql),
+  ]);
+  if (schema.status === 'rejected') throw schema.reason;
+  const found = Number(schema.value[0]?.['version'] ?? 0);
+  if (found > MIGRATIONS.length) refuseLater(found, MIGRATIONS.length);
+  if (worked.status === 'rejected') throw worked.reason;
+  return worked.value;
+}
+
+function refuseLater(found: number, known: number): never {
+  refuse(
+    'catalog_unavailable',
+    `The catalog was written by a later version of Winnow (schema ${found}; this version supports up to ` +
+      `${known}). Run that version, or restore an older backup into an empty catalog.`,
+    { retryable: false, limit: known, given: found },
+  );
+}

@@ -1,0 +1,228 @@
+/**
+ * The mutations that decide a group's filter: bind, unbind, configure, release and delete
+ * (docs/contract/catalog.md §2).
+ *
+ * Invariants:
+ * - A group identity uses only one selection in its lifetime, so a stored offset never covers two different filters.
+ * - Every change of the binding increases the policy generation.
+ * - A filter that a group owns is never bound to another group.
+ */
+import { refuse } from '../../core/error-codes.js';
+import type { FilterObject, GroupKey, GroupObject, Mutation } from '../catalog.js';
+import type { Change } from '../change.js';
+import type { Sql } from '../db/database.js';
+import { addRevision, createFilter, dropFilter, isNameTaken, readFilter, refuseArchived } from '../filter-mutations.js';
+import { checkIdentity, endIdentity, groupRow } from './groups.js';
+import { type Encoded, encodeDefinition, revisionRow } from '../revisions.js';
+import { filterOf, type GroupRow, integerOf, textOf } from '../rows.js';
+
+type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
+
+/** The parts of a saved revision that a binding needs. */
+interface Bindable {
+  readonly filterId: number;
+  readonly revision: number;
+  readonly digest: string;
+  readonly selection: string;
+}
+
+export async function bind(change: Change, asked: Asked<'bind'>): Promise<GroupObject> {
+  const row = await groupRow(change.sql, asked.group);
+  const saved = await readBindable(change.sql, asked.filter_id, asked.revision);
+  const { binding } = row.group;
+  if (binding?.filter_id === saved.filterId && binding.revision === saved.revision) return row.group;
+  refuseOtherSelection(row, saved);
+  refuseHidden(await readFilter(change.sql, saved.filterId), row.group);
+  return setBinding(change, row, saved);
+}
+
+/**
+ * Binds a group to a definition or a saved revision. If the group already uses the same selection, it keeps its
+ * binding, even to a different revision. Otherwise a new definition is saved in the group's own filter.
+ */
+export async function configureGroup(change: Change, asked: Asked<'configure_group'>): Promise<GroupObject> {
+  const { sql } = change;
+  const encoded = 'definition' in asked.use ? encodeDefinition(asked.use.definition) : undefined;
+  const row = await groupRow(sql, asked.group);
+  checkIdentity(row.group, asked.expected_identity);
+  const saved =
+    'definition' in asked.use ? undefined : await readBindable(sql, asked.use.filter_id, asked.use.revision);
+  const wanted = saved ?? { selection: encoded!.selection, digest: encoded!.definition.digest };
+  refuseOtherSelection(row, wanted);
+  if (row.group.binding !== undefined) return row.group;
+  if (saved === undefined) return setBinding(change, row, await saveOwn(change, row.group, encoded!));
+  refuseHidden(await readFilter(sql, saved.filterId), row.group);
+  return setBinding(change, row, saved);
+}
+
+export async function unbind(change: Change, asked: Asked<'unbind'>): Promise<GroupObject> {
+  const row = await groupRow(change.sql, asked.group);
+  checkIdentity(row.group, asked.expected_identity);
+  const { binding } = row.group;
+  if (binding === undefined) refuseUnbound();
+  if (binding.digest !== asked.expected_digest) {
+    refuse(
+      'conflict',
+      `The group's filter has the digest ${binding.digest}, not the expected one. Check its filter and try again.`,
+      { field: '/expected_digest' },
+    );
+  }
+  return clearBinding(change, row);
+}
+
+export async function release(change: Change, asked: { readonly group: GroupKey }): Promise<GroupObject> {
+  const row = await groupRow(change.sql, asked.group);
+  if (row.group.binding === undefined) refuseUnbound();
+  return clearBinding(change, row);
+}
+
+/** Drops the group's own filter with its revisions, and removes the group's binding. */
+export async function deleteGroupFilter(change: Change, asked: { readonly group: GroupKey }): Promise<GroupObject> {
+  const row = await groupRow(change.sql, asked.group);
+  const own = await ownFilter(change.sql, asked.group);
+  if (own === undefined && row.group.binding === undefined) refuseUnbound();
+  return dropOwn(change, row, own);
+}
+
+/**
+ * Deletes a group with its offsets and its own filter, and returns its last state. The name can be used for a new
+ * group.
+ */
+export async function deleteGroup(change: Change, asked: Asked<'delete_group'>): Promise<GroupObject> {
+  const row = await groupRow(change.sql, asked.group);
+  checkIdentity(row.group, asked.expected_identity);
+  const last = await dropOwn(change, row, await ownFilter(change.sql, asked.group));
+  await endIdentity(change, row);
+  change.counters.group_identities -= 1;
+  return last;
+}
+
+/** Drops the group's own filter and releases the group, which raises its generation once, if it was bound. */
+async function dropOwn(change: Change, row: GroupRow, own: FilterObject | undefined): Promise<GroupObject> {
+  const { binding } = row.group;
+  const last = binding === undefined ? row.group : await clearBinding(change, row);
+  if (own !== undefined) await dropFilter(change, own);
+  return last;
+}
+
+/** The filter that a group owns, if it has one that was not dropped. */
+async function ownFilter(sql: Sql, { stream, topic, group }: GroupKey): Promise<FilterObject | undefined> {
+  const [row] = await sql.rows(
+    `SELECT * FROM filters WHERE owner_stream = ? AND owner_topic = ? AND owner_group = ? AND state <> 'dropped'`,
+    stream,
+    topic,
+    group,
+  );
+  return row === undefined ? undefined : filterOf(row);
+}
+
+async function readBindable(sql: Sql, filterId: number, revision: number): Promise<Bindable> {
+  const row = await revisionRow(sql, filterId, revision);
+  return { filterId, revision, digest: textOf(row, 'digest'), selection: textOf(row, 'selection') };
+}
+
+/** Finds the definition in the group's own filter, or saves it there. */
+async function saveOwn(change: Change, group: GroupObject, encoded: Encoded): Promise<Bindable> {
+  const { sql } = change;
+  const own = await ownFilter(sql, group);
+  const { digest } = encoded.definition;
+  const { selection } = encoded;
+  if (own === undefined) {
+    const { stream, topic, group: name } = group;
+    const about = { name: await freeName(change), description: '', owner: { stream, topic, group: name } };
+    const { id } = await createFilter(change, about, encoded);
+    return { filterId: id, revision: 1, digest, selection };
+  }
+  refuseArchived(own);
+  const [saved] = await sql.rows(
+    'SELECT revision FROM filter_revisions WHERE filter_id = ? AND selection = ? ORDER BY revision DESC LIMIT 1',
+    own.id,
+    selection,
+  );
+  const revision =
+    saved === undefined ? (await addRevision(change, own, encoded)).revision : integerOf(saved, 'revision');
+  return { filterId: own.id, revision, digest, selection };
+}
+
+/** Generates a name for a group's own filter. The group's name may contain characters that filter names don't allow. */
+async function freeName(change: Change): Promise<string> {
+  const name = `group-filter-${change.nextFilterId()}`;
+  let free = name;
+  for (let more = 2; await isNameTaken(change.sql, free); more++) free = `${name}-${more}`;
+  return free;
+}
+
+/**
+ * Throws if the group has ever used a different selection, even one since released
+ * (docs/contract/catalog.md §2).
+ */
+function refuseOtherSelection({ ran }: GroupRow, { selection, digest }: Pick<Bindable, 'selection' | 'digest'>): void {
+  if (ran === undefined || ran.selection === selection) return;
+  const difference =
+    ran.digest === digest ? 'the same filter with other options' : `the filter with the digest ${ran.digest}`;
+  refuse(
+    'conflict',
+    `This group has already used ${difference}, and its offsets are only valid for that selection. Create ` +
+      'another group for the new filter.',
+  );
+}
+
+function refuseHidden(filter: FilterObject, { stream, topic, group }: GroupKey): void {
+  refuseArchived(filter);
+  const { owner } = filter;
+  if (owner === undefined) return;
+  if (owner.stream !== stream || owner.topic !== topic || owner.group !== group) {
+    refuse(
+      'conflict',
+      `Filter ${filter.id} belongs to another group. Use a shared filter, or give this group its own copy.`,
+      { field: '/filter_id' },
+    );
+  }
+}
+
+function refuseUnbound(): never {
+  refuse('not_found', 'The group has no filter.');
+}
+
+async function setBinding(change: Change, { group, identity }: GroupRow, to: Bindable): Promise<GroupObject> {
+  const generation = change.nextGeneration(group.policy_generation);
+  const changedAt = change.make();
+  await change.sql.run(
+    'UPDATE group_identities SET filter_id = ?, revision = ?, digest = ?, bound_at_micros = ?, ran_selection = ?, ' +
+      'ran_digest = ?, policy_generation = ?, changed_at = ? WHERE identity = ?',
+    to.filterId,
+    to.revision,
+    to.digest,
+    change.nowMicros,
+    to.selection,
+    to.digest,
+    generation,
+    changedAt,
+    identity,
+  );
+  return {
+    ...group,
+    policy_generation: generation,
+    binding: {
+      filter_id: to.filterId,
+      revision: to.revision,
+      digest: to.digest,
+      bound_at_micros: change.nowMicros,
+    },
+    changed_at: changedAt,
+  };
+}
+
+async function clearBinding(change: Change, { group, identity }: GroupRow): Promise<GroupObject> {
+  const generation = change.nextGeneration(group.policy_generation);
+  const changedAt = change.make();
+  await change.sql.run(
+    'UPDATE group_identities SET filter_id = NULL, revision = NULL, digest = NULL, bound_at_micros = NULL, ' +
+      'policy_generation = ?, changed_at = ? WHERE identity = ?',
+    generation,
+    changedAt,
+    identity,
+  );
+  const { binding: _released, ...unbound } = group;
+  return { ...unbound, policy_generation: generation, changed_at: changedAt };
+}

@@ -1,0 +1,186 @@
+/**
+ * Keeps where each group reads and what last stopped it, so that every replica knows (docs/contract/catalog.md §8).
+ *
+ * Invariants:
+ * - Whether a fault is passed follows from the stored offset and the binding, so acknowledgments do no extra work.
+ *   The Kafka listener stores no offsets, so it says when one of its faults is passed.
+ * - A fault is opened once and closed once. Only the replica whose transaction did it gets the event.
+ */
+import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
+import { FAULTS_PER_GROUP_MAX, NOTES_PER_WRITE } from '../../core/limits/status-limits.js';
+import { readOffset, storedOf } from './acknowledge.js';
+import type {
+  FaultEvent,
+  GroupKey,
+  GroupObject,
+  GroupProgress,
+  ListenerStops,
+  MetFault,
+  Progress,
+  ReadNote,
+  RecordPlace,
+} from '../catalog.js';
+import type { Database, Sql, SqlRow } from '../db/database.js';
+import { findGroupRow, groupRow } from './groups.js';
+import { isSkipped, passFault, readSkips, saveSkip } from './listener-skips.js';
+import { readRevision } from '../revisions.js';
+import { type GroupRow, groupRowOf, integerOf, textOf } from '../rows.js';
+
+const IS_PASSED = `(f.is_reset = 1 OR (f.by_listener = 0 AND COALESCE(o.stored_offset, -1) >= f.fault_offset)
+  OR COALESCE(g.filter_id, 0) <> f.filter_id OR COALESCE(g.revision, 0) <> f.revision)`;
+const SELECT_FAULTS = `SELECT f.*, g.stream, g.topic, g.group_name,
+  CASE WHEN f.is_open = 1 AND NOT ${IS_PASSED} THEN 1 ELSE 0 END AS is_stuck
+  FROM group_faults f JOIN group_identities g ON g.identity = f.identity
+  LEFT JOIN stored_offsets o ON o.identity = f.identity AND o.partition_id = f.partition_id`;
+const SELECT_FAULT = `${SELECT_FAULTS} WHERE f.identity = ? AND f.partition_id = ?`;
+const SELECT_PASSED = `${SELECT_FAULTS} WHERE f.is_open = 1 AND ${IS_PASSED} LIMIT ${NOTES_PER_WRITE}`;
+const SAVE_PLACE = `INSERT INTO group_places (identity, place) VALUES (?, ?)
+  ON CONFLICT (identity) DO UPDATE SET place = excluded.place WHERE group_places.place <> excluded.place`;
+
+export class SqlGroupProgress implements GroupProgress {
+  readonly #database: Pick<Database, 'read' | 'write'>;
+  readonly #nowMicros: () => number;
+
+  constructor(database: Pick<Database, 'read' | 'write'>, nowMicros: () => number) {
+    this.#database = database;
+    this.#nowMicros = nowMicros;
+  }
+
+  async *groups(before = Number.MAX_SAFE_INTEGER): AsyncGenerator<GroupRow> {
+    const select =
+      'SELECT * FROM group_identities WHERE identity < ? AND is_current = 1 ORDER BY identity DESC LIMIT ?';
+    for (let below = before; ;) {
+      const rows = (await this.#database.read((sql) => sql.rows(select, below, LIST_PAGE_MAX))).map(groupRowOf);
+      yield* rows;
+      if (rows.length < LIST_PAGE_MAX) return;
+      below = rows.at(-1)!.identity;
+    }
+  }
+
+  of(key: GroupKey): Promise<Progress | undefined> {
+    return this.#database.read(async (sql) => {
+      const row = await findGroupRow(sql, key);
+      return row === undefined ? undefined : readProgress(sql, row);
+    });
+  }
+
+  note(notes: readonly ReadNote[]): Promise<FaultEvent[]> {
+    return this.#database.write(async (sql) => {
+      const events: FaultEvent[] = [];
+      for (const note of notes) {
+        const row = await findGroupRow(sql, note.group);
+        if (row === undefined || !isCurrent(note, row.group)) continue;
+        if ('place' in note) await sql.run(SAVE_PLACE, row.identity, JSON.stringify(note.place));
+        else if ('passed' in note) await passFault(sql, row.identity, note.passed);
+        else events.push(...(await openFault(sql, row, note.fault, this.#nowMicros())));
+      }
+      return events;
+    });
+  }
+
+  listenerStops(key: GroupKey): Promise<ListenerStops> {
+    return this.#database.read(async (sql) => {
+      const { identity } = await groupRow(sql, key);
+      const faults = await sql.rows(`${SELECT_FAULTS} WHERE f.identity = ? AND f.by_listener = 1`, identity);
+      const stuck = faults.map(eventOf).flatMap(({ fault, isStuck }) => (isStuck ? [fault] : []));
+      return { stuck, skips: await readSkips(sql, identity) };
+    });
+  }
+
+  skipInListener(key: GroupKey, record: RecordPlace, authorize: () => void): Promise<boolean | undefined> {
+    return this.#database.write(async (sql) => {
+      authorize();
+      const { identity } = await groupRow(sql, key);
+      const [row] = await sql.rows(SELECT_FAULT, identity, record.partition_id);
+      const stuck = row?.['is_stuck'] === 1 ? row : undefined;
+      const isListened =
+        stuck === undefined ? (await readPlace(sql, identity)) === 'listener' : stuck['by_listener'] === 1;
+      if (!isListened) return undefined;
+      if (await isSkipped(sql, identity, record)) return false;
+      await saveSkip(sql, identity, record, stuck && eventOf(stuck).fault);
+      return true;
+    });
+  }
+
+  async closePassed(): Promise<FaultEvent[]> {
+    if ((await this.#database.read((sql) => sql.rows(SELECT_PASSED))).length === 0) return [];
+    return this.#database.write(async (sql) => {
+      const rows = await sql.rows(SELECT_PASSED);
+      const close = 'UPDATE group_faults SET is_open = 0 WHERE identity = ? AND partition_id = ?';
+      for (const row of rows) await sql.run(close, integerOf(row, 'identity'), integerOf(row, 'partition_id'));
+      return rows.map(eventOf);
+    });
+  }
+}
+
+async function readProgress(sql: Sql, { group, identity }: GroupRow): Promise<Progress> {
+  const { binding } = group;
+  const offsets = await sql.rows('SELECT * FROM stored_offsets WHERE identity = ?', identity);
+  const faults = await sql.rows(`${SELECT_FAULTS} WHERE f.identity = ?`, identity);
+  return {
+    group,
+    revision: binding === undefined ? null : await readRevision(sql, binding.filter_id, binding.revision),
+    place: await readPlace(sql, identity),
+    offsets: new Map(offsets.map((row) => [integerOf(row, 'partition_id'), storedOf(row)!])),
+    faults: new Map(faults.map((row) => [integerOf(row, 'partition_id'), eventOf(row)])),
+  };
+}
+
+async function readPlace(sql: Sql, identity: number): Promise<Progress['place']> {
+  const [row] = await sql.rows('SELECT place FROM group_places WHERE identity = ?', identity);
+  return row && (JSON.parse(textOf(row, 'place')) as Progress['place']);
+}
+
+function isCurrent({ generation, policy }: ReadNote, { identity, policy_generation }: GroupObject): boolean {
+  if (generation !== identity.source_generation) return false;
+  return (
+    policy === undefined || (policy.group_id === identity.group_id && policy.policy_generation === policy_generation)
+  );
+}
+
+async function openFault(
+  sql: Sql,
+  { identity, group }: GroupRow,
+  met: MetFault,
+  at_micros: number,
+): Promise<FaultEvent[]> {
+  const next = ((await readOffset(sql, group, met.partition_id))?.offset ?? -1) + 1;
+  const { partition_id, offset = next, reason, byListener = false } = met;
+  // Someone reads again what the group is done with.
+  if (byListener ? await isSkipped(sql, identity, { partition_id, offset }) : offset < next) return [];
+  const [row] = await sql.rows(SELECT_FAULT, identity, partition_id);
+  if (row === undefined) {
+    const [count] = await sql.rows('SELECT COUNT(*) AS faults FROM group_faults WHERE identity = ?', identity);
+    if (integerOf(count!, 'faults') >= FAULTS_PER_GROUP_MAX) return [];
+  }
+  const open = row?.['is_open'] === 1 ? eventOf(row) : undefined;
+  if (open?.isStuck === true && open.fault.offset <= offset) return [];
+  await sql.run('DELETE FROM group_faults WHERE identity = ? AND partition_id = ?', identity, partition_id);
+  await sql.run(
+    'INSERT INTO group_faults (identity, partition_id, fault_offset, reason, at_micros, filter_id, revision, ' +
+      'by_listener, is_open, is_reset) VALUES (?, ?, ?, ?, ?, ?, ?, ?, 1, 0)',
+    identity,
+    partition_id,
+    offset,
+    reason,
+    at_micros,
+    group.binding?.filter_id ?? 0,
+    group.binding?.revision ?? 0,
+    Number(byListener),
+  );
+  const opened = { group, fault: { partition_id, offset, reason, at_micros }, isStuck: true };
+  return open?.isStuck === false ? [open, opened] : [opened];
+}
+
+function eventOf(row: SqlRow): FaultEvent {
+  return {
+    group: { stream: textOf(row, 'stream'), topic: textOf(row, 'topic'), group: textOf(row, 'group_name') },
+    fault: {
+      partition_id: integerOf(row, 'partition_id'),
+      offset: integerOf(row, 'fault_offset'),
+      reason: textOf(row, 'reason'),
+      at_micros: integerOf(row, 'at_micros'),
+    },
+    isStuck: integerOf(row, 'is_stuck') === 1,
+  };
+}

@@ -1,0 +1,69 @@
+/**
+ * Keeps the skips of groups that read through the Kafka listener (docs/contract/kafka-listener.md). Kafka has their
+ * offsets, so a skip can't move one. It is a permission instead: to drop that record if it stops the filter.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { SKIPS_PER_GROUP_MAX } from '../../core/limits/fetch-limits.js';
+import type { GroupFault } from '../../wire/group-status.js';
+import type { RecordPlace } from '../catalog.js';
+import type { Sql } from '../db/database.js';
+import { integerOf } from '../rows.js';
+
+/** Returns the skipped offsets by partition. */
+export async function readSkips(sql: Sql, identity: number): Promise<Map<number, number[]>> {
+  const skips = new Map<number, number[]>();
+  for (const row of await sql.rows('SELECT * FROM group_skips WHERE identity = ?', identity)) {
+    const partition = integerOf(row, 'partition_id');
+    if (!skips.has(partition)) skips.set(partition, []);
+    skips.get(partition)!.push(integerOf(row, 'skipped_offset'));
+  }
+  return skips;
+}
+
+export async function isSkipped(sql: Sql, identity: number, { partition_id, offset }: RecordPlace): Promise<boolean> {
+  const select = 'SELECT sequence FROM group_skips WHERE identity = ? AND partition_id = ? AND skipped_offset = ?';
+  return (await sql.rows(select, identity, partition_id, offset)).length > 0;
+}
+
+/** Throws unless the record is `stuck`, the fault that now stops the group in that partition. */
+export async function saveSkip(
+  sql: Sql,
+  identity: number,
+  record: RecordPlace,
+  stuck: GroupFault | undefined,
+): Promise<void> {
+  const { partition_id, offset } = record;
+  const refused = `Record ${offset} of partition ${partition_id} was not skipped`;
+  const advice = 'Kafka has the offsets of this group, so move them with its tools.';
+  if (stuck?.offset !== offset) {
+    const state =
+      stuck === undefined
+        ? `is not stuck there. ${advice}`
+        : `is stuck at ${stuck.offset}. Only that record can be skipped.`;
+    refuse('conflict', `${refused}, because the group ${state}`, { field: '/offset' });
+  }
+  if (stuck.reason === 'source_corrupt')
+    refuse('source_corrupt', `${refused}, because its batch can't be read. ${advice}`);
+  const [last] = await sql.rows(
+    'SELECT COALESCE(MAX(sequence), 0) AS sequence FROM group_skips WHERE identity = ?',
+    identity,
+  );
+  const sequence = integerOf(last!, 'sequence') + 1;
+  await sql.run('INSERT INTO group_skips VALUES (?, ?, ?, ?)', identity, partition_id, offset, sequence);
+  await sql.run(
+    'DELETE FROM group_skips WHERE identity = ? AND sequence <= ?',
+    identity,
+    sequence - SKIPS_PER_GROUP_MAX,
+  );
+  await passFault(sql, identity, record);
+}
+
+/** Marks the listener's fault at this record as passed. */
+export async function passFault(sql: Sql, identity: number, { partition_id, offset }: RecordPlace): Promise<void> {
+  await sql.run(
+    'UPDATE group_faults SET is_reset = 1 WHERE identity = ? AND partition_id = ? AND fault_offset = ? AND by_listener = 1',
+    identity,
+    partition_id,
+    offset,
+  );
+}

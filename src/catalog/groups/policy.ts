@@ -1,0 +1,37 @@
+/**
+ * Looks up the filter that applies to a group's reads (docs/contract/catalog.md §3).
+ *
+ * Invariant: the result is "unfiltered" only if the group exists and has no binding. Any other missing data is an
+ * error.
+ */
+import { refuse } from '../../core/error-codes.js';
+import type { GroupKey, Policy } from '../catalog.js';
+import type { Sql } from '../db/database.js';
+import { checkIdentity, refuseMissing } from './groups.js';
+import { groupRowOf, integerOf, revisionOf } from '../rows.js';
+
+/** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
+const SELECT_POLICY = `SELECT g.*, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
+    catalog_position
+  FROM catalog_state, group_identities g
+  LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.digest = g.digest
+  WHERE g.stream = ? AND g.topic = ? AND g.group_name = ? AND g.is_current = 1`;
+
+export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: string): Promise<Policy> {
+  const [row] = await sql.rows(SELECT_POLICY, key.stream, key.topic, key.group);
+  if (row === undefined) refuseMissing(key);
+  const { group } = groupRowOf(row);
+  const { identity, policy_generation, binding } = group;
+  checkIdentity(group, { source_generation: sourceGeneration, group_id: identity.group_id });
+  const about = { identity, policy_generation, catalog_position: integerOf(row, 'catalog_position') };
+  if (binding === undefined) return { ...about, mode: 'unfiltered' };
+  // This throws if the revision is missing, because its columns are then NULL.
+  const revision = revisionOf(row);
+  if (!revision.enabled) {
+    refuse(
+      'revision_disabled',
+      `Revision ${revision.revision} of filter ${revision.filter_id} is paused. Resume it to read again.`,
+    );
+  }
+  return { ...about, mode: 'filtered', revision };
+}

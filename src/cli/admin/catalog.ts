@@ -1,0 +1,78 @@
+/**
+ * `winnow catalog backup | restore | check | new-epoch` maintains the configured catalog, even while services use it
+ * (docs/contract/catalog.md §6).
+ *
+ * Exit codes: 0 success, 1 `check` found damage, 2 the command was refused or the catalog is unreachable.
+ */
+import type { Command } from 'commander';
+import type { CatalogPlace } from '../../catalog/open-catalog.js';
+import { guarded, readText, STANDARD_OUTPUT } from '../command-output.js';
+import { figure } from '../terminal-text.js';
+
+const EXIT_DONE = 0;
+const EXIT_DAMAGED = 1;
+
+interface ConfigArguments {
+  readonly config?: string;
+}
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  const catalog = program.command('catalog').description('back up, restore or check the catalog of filters and groups');
+  const configured = (name: string, description: string): Command =>
+    catalog
+      .command(name)
+      .description(description)
+      .option('--config <file>', "the service's TOML file; WINNOW_CATALOG_… variables also apply");
+  configured('backup', 'write a consistent snapshot of the catalog to a new file')
+    .argument('<file>', 'file to write')
+    .action(async (file: string, options: ConfigArguments) => run('backup', options, (place) => backup(place, file)));
+  configured('restore', 'restore a backup (of SQLite or PostgreSQL) into a new, unused catalog')
+    .argument('<file>', 'backup to read')
+    .action(async (file: string, options: ConfigArguments) => run('restore', options, (place) => restore(place, file)));
+  configured('check', 'check the catalog for damage').action(async (options: ConfigArguments) =>
+    run('check', options, check),
+  );
+  configured('new-epoch', 'tell the catalog that it went back, for example with a disk snapshot').action(
+    async (options: ConfigArguments) => run('new-epoch', options, newEpoch),
+  );
+}
+
+async function run(
+  name: string,
+  { config }: ConfigArguments,
+  work: (place: CatalogPlace) => Promise<number>,
+): Promise<void> {
+  process.exitCode = await guarded(`catalog ${name}`, STANDARD_OUTPUT, async () => {
+    const { loadConfig } = await import('../../config/load.js');
+    const { catalog } = loadConfig(config === undefined ? '' : readText(config), process.env);
+    return work({ ...catalog, warn: (message) => STANDARD_OUTPUT.error(`warning: ${message}`) });
+  });
+}
+
+async function backup(place: CatalogPlace, file: string): Promise<number> {
+  const { backupCatalog } = await import('../../catalog/backup.js');
+  STANDARD_OUTPUT.out(`${figure(await backupCatalog(place, file))} rows written to ${file}`);
+  return EXIT_DONE;
+}
+
+async function restore(place: CatalogPlace, file: string): Promise<number> {
+  const { restoreCatalog } = await import('../../catalog/backup.js');
+  STANDARD_OUTPUT.out(`${figure(await restoreCatalog(place, file))} rows restored from ${file}`);
+  return EXIT_DONE;
+}
+
+async function check(place: CatalogPlace): Promise<number> {
+  const { checkCatalog } = await import('../../catalog/backup.js');
+  const damage = await checkCatalog(place);
+  for (const line of damage) STANDARD_OUTPUT.out(line);
+  if (damage.length === 0) STANDARD_OUTPUT.out('the catalog is sound');
+  return damage.length === 0 ? EXIT_DONE : EXIT_DAMAGED;
+}
+
+async function newEpoch(place: CatalogPlace): Promise<number> {
+  const { beginCatalogEpoch } = await import('../../catalog/backup.js');
+  const { epoch, kept_position } = await beginCatalogEpoch(place);
+  STANDARD_OUTPUT.out(`epoch ${epoch} begins after position ${kept_position}`);
+  return EXIT_DONE;
+}

@@ -1,0 +1,218 @@
+/**
+ * `winnow filter …` manages the saved filters of a running service (docs/contract/catalog.md §2).
+ *
+ * Exit codes: 0 success, 2 the service refused or was unreachable, or a drop was not confirmed.
+ */
+import { type Command, Option } from 'commander';
+import type { FilterObject, Revision } from '../../client/change.js';
+import type { SavedFilters } from '../../client/filters.js';
+import { refuse } from '../../core/error-codes.js';
+import { countOf } from '../command-output.js';
+import { type DropArguments, dropFilter, groupMembers } from './filter-drop.js';
+import { type FilterArguments, filterOptions } from '../filter-options.js';
+import { definitionOf, everyFilter, everyRevision, filterIdOf } from './saved-filter.js';
+import {
+  EXIT_DONE,
+  memberLines,
+  type ServiceAccess,
+  type ServiceArguments,
+  serviceCommand,
+  timeText,
+  withService,
+} from './service-command.js';
+import { aligned, cut, shown } from '../terminal-text.js';
+
+const DESCRIPTION_WIDTH = 48;
+/** Digits of a digest that a table shows; `--json` has all. */
+const DIGEST_SHOWN = 12;
+
+interface ListArguments extends ServiceArguments {
+  readonly name?: string;
+  readonly state?: FilterObject['state'];
+}
+
+interface RegisterArguments extends ServiceArguments, FilterArguments {
+  readonly description?: string;
+}
+
+interface ReviseArguments extends ServiceArguments, FilterArguments {
+  readonly after?: string;
+}
+
+interface ShowArguments extends ServiceArguments {
+  readonly revision?: string;
+}
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  const filter = program.command('filter').description('manage the saved filters of a running service');
+  const command = (name: string, description: string): Command => serviceCommand(filter, name, description);
+  const named = (name: string, description: string): Command =>
+    command(name, description).argument('<filter>', 'name or id of a saved filter');
+
+  command('list', 'list filters, newest first')
+    .option('--name <part>', 'only those whose name contains this')
+    .addOption(new Option('--state <state>', 'only those in this state').choices(['active', 'archived', 'dropped']))
+    .action((options: ListArguments) => withService('filter list', options, (access) => list(access, options)));
+  named('show', 'show a filter with its groups and revisions, or one revision with its text')
+    .option('--revision <number>', 'show only this revision, with its text')
+    .action((name: string, options: ShowArguments) =>
+      withService('filter show', options, (access) => show(access, name, options)),
+    );
+  filterOptions(command('register', 'save a filter under a name'))
+    .argument('<name>', 'name of the filter; it can never be used for another one')
+    .argument('[file]', 'filter file, - for standard input')
+    .option('--description <text>', 'what the filter is for')
+    .action((name: string, file: string | undefined, options: RegisterArguments) =>
+      withService('filter register', options, async (access) => {
+        const about = options.description === undefined ? { name } : { name, description: options.description };
+        return printFilter(
+          access,
+          options,
+          await access.winnow.filters.register({ ...about, ...definitionOf(file, options) }),
+        );
+      }),
+    );
+  filterOptions(named('revise', 'add a revision; groups keep the revision that they use'))
+    .argument('[file]', 'filter file, - for standard input')
+    .option('--after <revision>', 'fail unless this is still the latest revision')
+    .action((name: string, file: string | undefined, options: ReviseArguments) =>
+      withService('filter revise', options, async (access) => {
+        const { filters } = access.winnow;
+        const definition = definitionOf(file, options);
+        const id = await filterIdOf(filters, name);
+        const after =
+          options.after === undefined ? (await filters.one(id)).revision : countOf(options.after, '--after');
+        return printRevision(access, options, await filters.revise(id, after, definition));
+      }),
+    );
+  named('describe', "change a filter's description")
+    .argument('<text>', 'the new description')
+    .action((name: string, text: string, options: ServiceArguments) =>
+      changeFilter('describe', name, options, (filters, id) => filters.describe(id, text)),
+    );
+  for (const [word, description] of [
+    ['enable', 'let a disabled revision run again'],
+    ['disable', 'pause a revision: groups that run it are refused, never read unfiltered'],
+  ] as const) {
+    named(word, description)
+      .argument('<revision>', 'revision number')
+      .action((name: string, revision: string, options: ServiceArguments) =>
+        withService(`filter ${word}`, options, async (access) => {
+          const { filters } = access.winnow;
+          const number = countOf(revision, 'A revision');
+          const id = await filterIdOf(filters, name);
+          return printRevision(access, options, await filters.setRevisionEnabled(id, number, word === 'enable'));
+        }),
+      );
+  }
+  named('archive', 'hide a filter from new bindings; groups that use it keep it').action(
+    (name: string, options: ServiceArguments) =>
+      changeFilter('archive', name, options, (filters, id) => filters.archive(id)),
+  );
+  named('drop', 'drop a filter: every group that runs it reads unfiltered from then on')
+    .option('--unused', 'fail if any group runs the filter')
+    .option('-y, --yes', "don't ask before releasing groups; only a terminal is ever asked")
+    .action((name: string, options: DropArguments) =>
+      withService('filter drop', options, async (access) => {
+        const id = await filterIdOf(access.winnow.filters, name);
+        return printFilter(access, options, await dropFilter(access, id, options));
+      }),
+    );
+}
+
+function changeFilter(
+  command: string,
+  name: string,
+  options: ServiceArguments,
+  change: (filters: SavedFilters, id: number) => Promise<FilterObject>,
+): Promise<void> {
+  return withService(`filter ${command}`, options, async (access) => {
+    const { filters } = access.winnow;
+    return printFilter(access, options, await change(filters, await filterIdOf(filters, name)));
+  });
+}
+
+async function list({ winnow, output }: ServiceAccess, { name, state, json }: ListArguments): Promise<number> {
+  const wanted = { ...(name === undefined ? {} : { name_contains: name }), ...(state === undefined ? {} : { state }) };
+  const rows = [['id', 'name', 'state', 'revision', 'group', 'description']];
+  for await (const filter of everyFilter(winnow.filters, wanted)) {
+    if (json === true) output.out(JSON.stringify(filter));
+    const description = cut(shown(filter.description), DESCRIPTION_WIDTH);
+    rows.push([String(filter.id), filter.name, filter.state, String(filter.revision), ownerText(filter), description]);
+  }
+  if (json !== true) for (const line of aligned(rows, [1, 2, 4, 5])) output.out(line);
+  return EXIT_DONE;
+}
+
+async function show(access: ServiceAccess, name: string, options: ShowArguments): Promise<number> {
+  const { filters } = access.winnow;
+  const { output } = access;
+  const id = await filterIdOf(filters, name);
+  if (options.revision !== undefined) {
+    const number = countOf(options.revision, '--revision');
+    const [found] = await filters.revisions(id, { page_size: 1, before_id: number + 1 });
+    if (found?.revision !== number)
+      refuse('not_found', `Filter ${id} has no revision ${number}. List its revisions with: winnow filter show ${id}`);
+    return printRevision(access, options, found);
+  }
+  const filter = await filters.one(id);
+  const revisions: Revision[] = [];
+  for await (const revision of everyRevision(filters, id)) revisions.push(revision);
+  if (options.json === true) {
+    output.out(JSON.stringify({ ...filter, revisions }));
+    return EXIT_DONE;
+  }
+  printFilter(access, options, filter);
+  const rows = revisions.map((one) => [
+    String(one.revision),
+    timeText(one.created_at_micros),
+    stateOf(one),
+    one.dialect,
+    one.digest.slice(0, DIGEST_SHOWN),
+  ]);
+  output.out('');
+  for (const line of aligned([['revision', 'created', 'state', 'language', 'digest'], ...rows], [1, 2, 3, 4])) {
+    output.out(line);
+  }
+  return EXIT_DONE;
+}
+
+function printFilter({ output }: ServiceAccess, { json }: ServiceArguments, filter: FilterObject): number {
+  const lines = memberLines([
+    ['id', filter.id],
+    ['name', filter.name],
+    ['state', filter.state],
+    ['description', filter.description],
+    ['group', ownerText(filter)],
+    ['created', timeText(filter.created_at_micros)],
+    ['revision', filter.revision],
+    ...groupMembers(filter),
+  ]);
+  for (const line of json === true ? [JSON.stringify(filter)] : lines) output.out(line);
+  return EXIT_DONE;
+}
+
+function printRevision({ output }: ServiceAccess, { json }: ServiceArguments, revision: Revision): number {
+  const lines = memberLines([
+    ['filter', revision.filter_id],
+    ['revision', revision.revision],
+    ['state', stateOf(revision)],
+    ['created', timeText(revision.created_at_micros)],
+    ['language', revision.dialect],
+    ['digest', revision.digest],
+    ['beside', JSON.stringify(revision.beside)],
+    ['text', revision.filter_text],
+  ]);
+  for (const line of json === true ? [JSON.stringify(revision)] : lines) output.out(line);
+  return EXIT_DONE;
+}
+
+function stateOf({ enabled }: Revision): string {
+  return enabled ? 'enabled' : 'disabled';
+}
+
+/** Returns the group that owns the filter, or an empty string. */
+function ownerText({ owner }: FilterObject): string {
+  return owner === undefined ? '' : shown(`${owner.stream}/${owner.topic}/${owner.group}`);
+}

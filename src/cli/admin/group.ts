@@ -1,0 +1,339 @@
+/**
+ * `winnow group …` manages the consumer groups of a running service, with their filters and offsets
+ * (docs/contract/catalog.md §2, §4).
+ *
+ * Exit codes: 0 success, 2 the service refused or was unreachable. `test` and `preview` have the exit codes of `winnow
+ * test` and `winnow preview`.
+ */
+import { statSync } from 'node:fs';
+import type { Command } from 'commander';
+import type { GroupObject } from '../../client/change.js';
+import { pathNamed } from '../../client/group-address.js';
+import type { GroupPreview } from '../../client/group-filter.js';
+import type { ConsumerGroup, ResetTo } from '../../client/group.js';
+import { refuse } from '../../core/error-codes.js';
+import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
+import { checkSegmentFormat } from '../../segment/formats.js';
+import { countOf, readWhole } from '../command-output.js';
+import { type FilterArguments, filterOptions, hasFilter, refuseWithoutFilter } from '../filter-options.js';
+import { listCommand } from './group-list.js';
+import { listenerMembers } from './group-listener.js';
+import { skipCommand } from './group-skip.js';
+import { printPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
+import { type BoundsArguments, boundsOf, boundsOptions } from '../explain/range.js';
+import { type RecordArguments, recordOf, recordOptions } from '../explain/record-options.js';
+import { definitionOf, filterIdOf } from './saved-filter.js';
+import { type SegmentArguments, segmentOf, segmentOptions } from '../input/segment-argument.js';
+import {
+  EXIT_DONE,
+  memberLines,
+  type ServiceAccess,
+  type ServiceArguments,
+  serviceCommand,
+  timeText,
+  withService,
+} from './service-command.js';
+import { aligned } from '../terminal-text.js';
+import { printTest } from '../explain/test.js';
+
+/** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
+const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
+
+interface GenerationArguments extends ServiceArguments {
+  readonly generation?: string;
+}
+
+interface ConfigureArguments extends ServiceArguments, FilterArguments {
+  readonly saved?: string;
+  readonly revision?: string;
+}
+
+interface PreviewArguments extends ServiceArguments, SegmentArguments, BoundsArguments, ShownArguments {
+  readonly store?: string;
+}
+
+interface AckArguments extends GenerationArguments {
+  readonly partition: string;
+  readonly offset: string;
+  readonly groupId?: string;
+  readonly policyGeneration?: string;
+}
+
+interface ResetArguments extends ServiceArguments {
+  readonly partition: string;
+  readonly to: string;
+  readonly store?: string;
+}
+
+/** A time must include its zone, so that it means the same on every machine. */
+const TIME_PATTERN = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,3})?)?(Z|[+-]\d{2}:\d{2})$/i;
+
+const OFFSETS_HELP =
+  '\nA group that reads through the Kafka listener has its offsets in Kafka.\nUse kafka-consumer-groups to see or move those.';
+
+/** The first three arguments of every group command. */
+type Names = readonly [stream: string, topic: string, group: string];
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  const group = program
+    .command('group')
+    .description('manage the consumer groups of a running service, their filters and offsets');
+  const command = (name: string, description: string): Command =>
+    serviceCommand(group, name, description)
+      .argument('<stream>', 'the stream; for the Kafka listener "kafka", unless kafka.stream is set')
+      .argument('<topic>', 'the topic')
+      .argument('<group>', "the group; for the Kafka listener, the consumer's group.id");
+
+  listCommand(group);
+  command('show', 'show a group and its filter').action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
+    changeGroup(
+      'show',
+      [s, t, g],
+      options,
+      (one) => one.info(),
+      async (one, access) => groupLines(one, await listenerMembers(access, one)),
+    ),
+  );
+  filterOptions(command('create', 'create a group unless it exists, optionally with its own filter'))
+    .argument('[file]', 'filter file, - for standard input')
+    .option('--generation <text>', 'generation of the source, the same as in scan requests')
+    .action((...[s, t, g, file, options]: [...Names, string | undefined, GenerationArguments & FilterArguments]) =>
+      changeGroup('create', [s, t, g], options, async (one) => {
+        if (hasFilter(file, options)) return one.create({ filter: definitionOf(file, options) });
+        refuseWithoutFilter(options);
+        return one.create({});
+      }),
+    );
+  filterOptions(
+    command(
+      'configure',
+      'give a group a filter of its own, or a saved one; a different filter later needs a new group',
+    ),
+  )
+    .argument('[file]', 'filter file, - for standard input')
+    .option('--saved <filter>', 'name or id of a saved filter, instead of a file')
+    .option('--revision <number>', 'revision of the saved filter; default: the latest')
+    .action((...[s, t, g, file, options]: [...Names, string | undefined, ConfigureArguments]) =>
+      changeGroup('configure', [s, t, g], options, (one, access) => configure(one, access, file, options)),
+    );
+  command('release', 'let a group read unfiltered; its filter stays saved').action(
+    (...[s, t, g, options]: [...Names, ServiceArguments]) =>
+      changeGroup('release', [s, t, g], options, (one) => one.filter().release()),
+  );
+  command('delete', 'delete a group with its offsets and its own filter')
+    .option('--only-filter', 'delete its own filter only: the group reads unfiltered')
+    .action((...[s, t, g, options]: [...Names, ServiceArguments & { readonly onlyFilter?: boolean }]) =>
+      changeGroup(
+        'delete',
+        [s, t, g],
+        options,
+        (one) => (options.onlyFilter === true ? one.filter().delete() : one.delete()),
+        options.onlyFilter === true ? undefined : deletedLines,
+      ),
+    );
+  recordOptions(command('test', "run a group's filter on one record and explain every node")).action(
+    (...[s, t, g, options]: [...Names, ServiceArguments & RecordArguments]) =>
+      withService('group test', options, async ({ winnow, output }) =>
+        printTest(await groupOf(winnow, [s, t, g]).filter().test(recordOf(options)), options, output),
+      ),
+  );
+  shownOptions(
+    boundsOptions(segmentOptions(command('preview', "show what a group's filter does with a range of records"))),
+  )
+    .argument('<file>', 'segment file; it is sent to the service')
+    .option('--store <name>', 'read the file from this store of the service instead of sending it')
+    .action((...[s, t, g, file, options]: [...Names, string, PreviewArguments]) =>
+      withService('group preview', options, async ({ winnow, output }) => {
+        const range = { ...segmentSent(file, options), ...boundsOf(options), ...shownOf(options) };
+        return printPreview(await groupOf(winnow, [s, t, g]).filter().preview(range), options, output);
+      }),
+    );
+  command('offsets', 'show the last acknowledged offset of each partition')
+    .addHelpText('after', OFFSETS_HELP)
+    .action((...[s, t, g, options]: [...Names, ServiceArguments]) =>
+      withService('group offsets', options, (access) => offsets(access, [s, t, g], options)),
+    );
+  command('reset', "move a group's offset in a partition, forwards or backwards")
+    .addHelpText('after', OFFSETS_HELP)
+    .requiredOption('--partition <id>', 'the partition')
+    .requiredOption(
+      '--to <place>',
+      'earliest, latest, the offset to read next, or a time such as 2026-01-31T08:00:00Z to read from',
+    )
+    .option(
+      '--store <name>',
+      "store in which to find `latest` or a time; default: the stream's broker, or the only store",
+    )
+    .action((...[s, t, g, options]: [...Names, ResetArguments]) =>
+      withService('group reset', options, (access) => reset(access, [s, t, g], options)),
+    );
+  skipCommand(command('skip', 'move a group past the one record that stops it'));
+  command('ack', 'acknowledge a partition up to an offset; the stored offset never goes back')
+    .addHelpText('after', OFFSETS_HELP)
+    .requiredOption('--partition <id>', 'the partition')
+    .requiredOption('--offset <offset>', 'the last offset that is done')
+    .option('--generation <text>', "source generation of the page; default: the group's current one")
+    .option('--group-id <id>', "group id in the page's policy; default: the current one")
+    .option('--policy-generation <number>', "policy generation of the page; default: the group's current one")
+    .action((...[s, t, g, options]: [...Names, AckArguments]) =>
+      withService('group ack', options, (access) => acknowledge(access, [s, t, g], options)),
+    );
+}
+
+function groupOf(winnow: ServiceAccess['winnow'], [stream, topic, group]: Names, generation = ''): ConsumerGroup {
+  return winnow.stream(stream).topic(topic, { generation }).consumerGroup(group);
+}
+
+/** Runs `change`, which may also just read the group, and prints the group that it returns. */
+function changeGroup(
+  command: string,
+  names: Names,
+  options: GenerationArguments,
+  change: (group: ConsumerGroup, access: ServiceAccess) => Promise<GroupObject>,
+  linesOf: (group: GroupObject, access: ServiceAccess) => string[] | Promise<string[]> = (group) => groupLines(group),
+): Promise<void> {
+  return withService(`group ${command}`, options, async (access) => {
+    const group = await change(groupOf(access.winnow, names, options.generation), access);
+    const lines = options.json === true ? [JSON.stringify(group)] : await linesOf(group, access);
+    for (const line of lines) access.output.out(line);
+    return EXIT_DONE;
+  });
+}
+
+function deletedLines({ stream, topic, group }: GroupObject): string[] {
+  return memberLines([['deleted', `${stream}/${topic}/${group}`]]);
+}
+
+function groupLines(
+  { stream, topic, group, identity, policy_generation, binding }: GroupObject,
+  more: readonly [string, string][] = [],
+): string[] {
+  const runs = binding === undefined ? 'nothing: it reads unfiltered' : `filter ${binding.filter_id}`;
+  return memberLines([
+    ['group', `${stream}/${topic}/${group}`],
+    ['id', identity.group_id],
+    ['generation', identity.source_generation],
+    ['runs', binding === undefined ? runs : `${runs}, revision ${binding.revision}`],
+    ['digest', binding?.digest],
+    ['since', binding && timeText(binding.bound_at_micros)],
+    ['policy', `generation ${policy_generation}`],
+    ...more,
+  ]);
+}
+
+async function configure(
+  group: ConsumerGroup,
+  { winnow: { filters } }: ServiceAccess,
+  file: string | undefined,
+  options: ConfigureArguments,
+): Promise<GroupObject> {
+  const { saved, revision } = options;
+  if (hasFilter(file, options) === (saved !== undefined))
+    refuse('invalid_request', 'Give either a file or --saved or --where, but only one of them.');
+  if (saved === undefined) {
+    if (revision !== undefined)
+      refuse('invalid_request', '--revision goes with --saved. Leave it out when you give --where or a file.');
+    return group.filter().configure(definitionOf(file, options));
+  }
+  refuseWithoutFilter(options);
+  const number = revision === undefined ? undefined : countOf(revision, '--revision');
+  const id = await filterIdOf(filters, saved);
+  return group.filter().configureWith(id, number ?? (await filters.one(id)).revision);
+}
+
+/** Returns the segment to preview: a path in one of the service's stores, or the bytes of a local file. */
+function segmentSent(file: string, options: PreviewArguments): Pick<GroupPreview, 'segments' | 'partition_id'> {
+  if (options.store !== undefined) {
+    const format = checkSegmentFormat(options.format ?? 'iggy', '--format');
+    const base = format === 'ndjson' ? { base_offset: countOf(options.baseOffset ?? '0', '--base-offset') } : {};
+    const read = { sealed: options.unsealed !== true, verify_checksums: options.verify === true };
+    return { segments: [{ format, store: options.store, path: file, ...read, ...base }] };
+  }
+  const { partitionId, segment } = segmentOf(file, options);
+  const { store: _store, path: _path, ...read } = segment;
+  const { size } = statSync(file);
+  if (size > SENT_BYTES_MAX) {
+    refuse(
+      'too_large',
+      `${file} is too large to be sent. Put it in a store of the service and name that with --store.`,
+      {
+        limit: SENT_BYTES_MAX,
+        given: size,
+      },
+    );
+  }
+  return { partition_id: partitionId, segments: [{ ...read, bytes: readWhole(file) }] };
+}
+
+async function offsets({ winnow, output }: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {
+  const stored = [...(await groupOf(winnow, names).offsets())];
+  if (json === true) {
+    for (const [partition_id, offset] of stored) output.out(JSON.stringify({ partition_id, offset }));
+    return EXIT_DONE;
+  }
+  const rows = stored.map(([partition, offset]) => [String(partition), String(offset)]);
+  for (const line of aligned([['partition', 'done up to'], ...rows], [])) output.out(line);
+  return EXIT_DONE;
+}
+
+async function reset({ winnow, output }: ServiceAccess, [s, t, g]: Names, options: ResetArguments): Promise<number> {
+  const partition = countOf(options.partition, '--partition');
+  const topic = winnow.stream(s).topic(t, options.store === undefined ? {} : { store: options.store });
+  const done = await topic.consumerGroup(g).reset(partition, placeOf(options.to));
+  if (options.json === true) {
+    output.out(JSON.stringify(done));
+    return EXIT_DONE;
+  }
+  const { stored_before: before, stored_offset: now } = done.reset;
+  const nextRecord = now === undefined ? 'the first record that is retained' : `offset ${now + 1}`;
+  const earlier = before === undefined ? 'nothing was stored' : `it was done up to ${before}`;
+  output.out(`partition ${partition} goes on at ${nextRecord}; ${earlier}`);
+  return EXIT_DONE;
+}
+
+function placeOf(text: string): ResetTo {
+  if (text === 'earliest' || text === 'latest') return text;
+  if (/^\d+$/.test(text)) return countOf(text, '--to');
+  const time = new Date(TIME_PATTERN.test(text) ? text : NaN);
+  if (!Number.isNaN(time.getTime())) return time;
+  return refuse(
+    'invalid_request',
+    `--to takes earliest, latest, an offset or a time such as 2026-01-31T08:00:00Z, not ${JSON.stringify(text)}.`,
+  );
+}
+
+/** Acknowledges an offset. Options that are left out default to the group's current identity and policy. */
+async function acknowledge(
+  { winnow, connection, output }: ServiceAccess,
+  names: Names,
+  options: AckArguments,
+): Promise<number> {
+  const [stream, topic, group] = names;
+  const numbers = {
+    partition_id: countOf(options.partition, '--partition'),
+    offset: countOf(options.offset, '--offset'),
+    ...(options.groupId === undefined ? {} : { group_id: countOf(options.groupId, '--group-id') }),
+    ...(options.policyGeneration === undefined
+      ? {}
+      : { policy_generation: countOf(options.policyGeneration, '--policy-generation') }),
+  };
+  const { identity, policy_generation, binding } = await groupOf(winnow, names).info();
+  const generation = options.generation ?? identity.source_generation;
+  const body = {
+    generation,
+    group_id: identity.group_id,
+    policy_generation,
+    ...(binding === undefined ? { mode: 'unfiltered' } : { mode: 'filtered', digest: binding.digest }),
+    ...numbers,
+  };
+  const path = `${pathNamed({ stream, topic }, group)}/acks`;
+  const { offset } = await connection.askAgain<{ readonly offset: number }>({ method: 'POST', path, body });
+  const { partition_id } = numbers;
+  output.out(
+    options.json === true
+      ? JSON.stringify({ partition_id, offset })
+      : `partition ${partition_id} is done up to ${offset}`,
+  );
+  return EXIT_DONE;
+}

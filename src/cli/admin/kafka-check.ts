@@ -1,0 +1,180 @@
+/**
+ * Follows a client's way for `winnow kafka check`: to the listener, and on to each address that it advertises. The
+ * broker is asked directly too, to tell which of the two is at fault. A step that fails is a finding, and the rest go on.
+ */
+import { askGroups, askOutline, type ClusterOutline, type KafkaGroup } from '../../kafka/protocol/admin-requests.js';
+import { BrokerFault } from '../../kafka/client/broker-fault.js';
+import { Cluster } from '../../kafka/client/cluster.js';
+import { MessageWriter } from '../../kafka/protocol/message-writer.js';
+import {
+  API_VERSIONS,
+  type Ask,
+  KAFKA_ERRORS,
+  METADATA,
+  readApiVersions,
+  readMetadata,
+  writeMetadata,
+} from '../../kafka/protocol/requests.js';
+import type { Winnow } from '../../client/winnow.js';
+import { type BrokerAddress, type BrokerSettings, readBrokerUrl } from '../../config/broker-url.js';
+import type { ListenerSettings } from '../../config/listener-settings.js';
+import { refuse } from '../../core/error-codes.js';
+import { isLoopback } from '../../core/loopback.js';
+import { PASSED_APIS } from '../../listener/apis.js';
+import { checkReaders } from './kafka-readers.js';
+import type { CheckReport, Findings } from './kafka-report.js';
+
+/** `url` is the listener's address from the command line, if any. */
+export async function checkListener(
+  settings: ListenerSettings,
+  url: string | undefined,
+  winnow: Winnow,
+): Promise<CheckReport> {
+  const entrance = entranceOf(settings, url);
+  const findings: Findings = { problems: [], warnings: [] };
+  const listener = new Cluster('listener', entrance);
+  const broker = new Cluster('kafka.broker', settings.broker);
+  try {
+    const direct = await outlineOfBroker(broker, settings.broker.addresses);
+    const seen = await outlineOfListener(listener, entrance.addresses[0]!, findings);
+    if (direct instanceof BrokerFault) {
+      // A broker may be closed to this machine, or want a login that only clients have.
+      if (seen === undefined) findings.problems.push(`The broker ${direct.message}. Check kafka.broker.`);
+    } else if (seen !== undefined && seen.id !== direct.id) {
+      findings.problems.push(
+        `The listener leads to the cluster ${seen.id}, but kafka.broker is ${direct.id}. The service runs with another configuration.`,
+      );
+    }
+    if (isLoopback(settings.advertisedHost) && !isLoopback(settings.listen.host)) {
+      findings.warnings.push(
+        `Clients on other machines can't reach ${settings.advertisedHost}. Set kafka.advertised_host to this machine's name.`,
+      );
+    }
+    const nodes = [...(seen?.nodes ?? [])].sort(([a], [b]) => a - b);
+    const groups: KafkaGroup[] = [];
+    for (const [nodeId, address] of nodes) groups.push(...(await visitNode(listener, nodeId, address, findings)));
+    const readers = await checkReaders(settings, groups, winnow, findings);
+    if (seen !== undefined) {
+      for (const topic of new Set(readers.flatMap((reader) => reader.topic ?? [])))
+        await checkTopic(listener, topic, findings);
+    }
+    const brokers = nodes.map(([nodeId, advertised]) => {
+      const own = direct instanceof BrokerFault ? undefined : direct.nodes.get(nodeId);
+      return { node_id: nodeId, address: own && addressText(own), advertised: addressText(advertised) };
+    });
+    return { bootstrap_servers: addressText(entrance.addresses[0]!), brokers, readers, ...findings };
+  } finally {
+    await Promise.all([listener.close(), broker.close()]);
+  }
+}
+
+/** The login of `kafka.broker` goes only to the configured listener, never to an address from the command line. */
+function entranceOf(
+  { listen, advertisedHost, tls, broker }: ListenerSettings,
+  url: string | undefined,
+): BrokerSettings {
+  if (url !== undefined) {
+    const given = readBrokerUrl(url.includes('://') ? url : `${tls === undefined ? 'kafka' : 'kafkas'}://${url}`);
+    if ('fault' in given) return refuse('invalid_request', `Invalid address of the listener: ${given.fault}.`);
+    return given.addresses.length === 1 ? given : refuse('invalid_request', 'Check one listener at a time.');
+  }
+  if (listen.port === 0) refuse('invalid_request', "kafka.listen has no fixed port. Give the listener's HOST:PORT.");
+  // A password that is configured to travel over TLS must not cross a network without it.
+  const isExposed = broker.tls !== undefined && tls === undefined && !isLoopback(advertisedHost);
+  return {
+    addresses: [{ host: advertisedHost, port: listen.port }],
+    ...(tls === undefined ? {} : { tls: {} }),
+    ...(broker.login === undefined || isExposed ? {} : { login: broker.login }),
+  };
+}
+
+/** One address that answers is enough. */
+async function outlineOfBroker(
+  broker: Cluster,
+  [first, ...others]: readonly BrokerAddress[],
+): Promise<ClusterOutline | BrokerFault> {
+  const outline = await orFault(askOutline(askAt(broker, first)));
+  return outline instanceof BrokerFault && others.length > 0 ? outlineOfBroker(broker, others) : outline;
+}
+
+async function outlineOfListener(
+  listener: Cluster,
+  address: BrokerAddress,
+  { problems }: Findings,
+): Promise<ClusterOutline | undefined> {
+  const ask = askAt(listener, address);
+  const outline = await orFault(isListener(ask).then((isOurs) => (isOurs ? askOutline(ask) : undefined)));
+  if (outline instanceof BrokerFault) {
+    const advice = outline.message.includes('ECONNREFUSED')
+      ? 'Start "winnow serve" with this configuration.'
+      : "See the service's log. For TLS or a login, give this command a URL: kafkas://USER:PASSWORD@HOST:PORT?sasl=plain&ca=FILE";
+    problems.push(`The listener ${outline.message}. ${advice}`);
+    return undefined;
+  }
+  if (outline === undefined) problems.push(bypassAt(address));
+  return outline;
+}
+
+/** Connects where clients are sent for one broker, and returns the groups that it coordinates. */
+async function visitNode(
+  listener: Cluster,
+  nodeId: number,
+  address: BrokerAddress,
+  { problems, warnings }: Findings,
+): Promise<KafkaGroup[]> {
+  const ask = askAt(listener, address);
+  const isOurs = await orFault(isListener(ask));
+  if (isOurs instanceof BrokerFault) {
+    problems.push(
+      `The port for broker ${nodeId} ${isOurs.message}. Clients must reach it (kafka.advertised_host, kafka.ports), and the service must reach the address that the broker advertises.`,
+    );
+    return [];
+  }
+  if (!isOurs) problems.push(bypassAt(address));
+  const groups = await orFault(askGroups(ask));
+  if (!(groups instanceof BrokerFault)) return groups;
+  warnings.push(`Groups without a filter may be missing here: broker ${nodeId} ${groups.message}.`);
+  return [];
+}
+
+async function checkTopic(listener: Cluster, topic: string, { warnings }: Findings): Promise<void> {
+  const place = await orFault(
+    listener.ask(
+      undefined,
+      METADATA,
+      (version) => writeMetadata(topic, version),
+      (reply) => readMetadata(reply, 0),
+    ),
+  );
+  if (place instanceof BrokerFault) warnings.push(`The topic ${topic} wasn't checked: the listener ${place.message}.`);
+  else if (place.error === KAFKA_ERRORS.unknownTopic || place.error === KAFKA_ERRORS.invalidTopic) {
+    warnings.push(`Kafka has no topic ${topic}. If that name is misspelt, its groups read the real topic unfiltered.`);
+  }
+}
+
+/** A broker offers requests that the listener never passes on, such as those between brokers. */
+async function isListener(ask: Ask): Promise<boolean> {
+  const offered = await ask(API_VERSIONS, () => new MessageWriter(), readApiVersions);
+  return [...offered.keys()].every((key) => PASSED_APIS.has(key));
+}
+
+function bypassAt(address: BrokerAddress): string {
+  return `${addressText(address)} is a broker, not Winnow's listener. Consumers that connect there receive every record.`;
+}
+
+function askAt(cluster: Cluster, address: BrokerAddress | undefined): Ask {
+  return (...request) => cluster.ask(address, ...request);
+}
+
+async function orFault<Result>(work: Promise<Result>): Promise<Result | BrokerFault> {
+  try {
+    return await work;
+  } catch (thrown) {
+    if (thrown instanceof BrokerFault) return thrown;
+    throw thrown;
+  }
+}
+
+function addressText({ host, port }: BrokerAddress): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}

@@ -1,0 +1,64 @@
+/** What `winnow kafka check` found, as `--json` prints it and as text. */
+import { aligned, cut, shown } from '../terminal-text.js';
+
+/** With the names before it, a filter of this length fits a wide terminal. */
+const FILTER_CHARACTERS_SHOWN = 80;
+
+export interface Findings {
+  /** Consumers fail, wait or go round the filter. */
+  readonly problems: string[];
+  /** It works, but perhaps not as intended. */
+  readonly warnings: string[];
+}
+
+export interface BrokerRoute {
+  readonly node_id: number;
+  /** What the broker advertises itself, if it could be asked. */
+  readonly address: string | undefined;
+  /** What the listener tells clients instead. */
+  readonly advertised: string;
+}
+
+export interface Delivery {
+  readonly receives: 'matches' | 'everything' | 'nothing';
+  readonly filter_text?: string;
+}
+
+export interface ReaderDelivery extends Delivery {
+  readonly kind: 'group' | 'client';
+  readonly name: string;
+  /** Absent if it holds for every topic. */
+  readonly topic?: string;
+}
+
+export interface CheckReport extends Findings {
+  readonly bootstrap_servers: string;
+  readonly brokers: readonly BrokerRoute[];
+  readonly readers: readonly ReaderDelivery[];
+}
+
+export function reportLines({ bootstrap_servers, brokers, readers, problems, warnings }: CheckReport): string[] {
+  const routes = brokers.map(({ node_id, address, advertised }) =>
+    shown(`Broker ${node_id}${address === undefined ? '' : ` (${address})`} is advertised as ${advertised}.`),
+  );
+  const deliveries = readers.map(({ kind, name, topic = '*', receives, filter_text = '' }) => [
+    `${kind} ${name}`,
+    topic,
+    receives === 'matches' ? cut(filter_text, FILTER_CHARACTERS_SHOWN) : receives,
+  ]);
+  return [
+    `bootstrap.servers=${bootstrap_servers}`,
+    '',
+    ...(routes.length === 0 ? [] : [...routes, '']),
+    ...table(['reader', 'topic', 'receives'], deliveries),
+    ...warnings.map((text) => `warning: ${shown(text)}`),
+    ...problems.map((text) => `problem: ${shown(text)}`),
+    ...(problems.length === 0
+      ? [warnings.length === 0 ? 'No problem found.' : 'The listener answers, but see the warnings above.']
+      : []),
+  ];
+}
+
+function table(headings: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  return rows.length === 0 ? [] : [...aligned([headings, ...rows.map((row) => row.map(shown))], [0, 1, 2]), ''];
+}

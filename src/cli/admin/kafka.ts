@@ -1,0 +1,45 @@
+/**
+ * `winnow kafka check` tries the Kafka listener as a client would, and says what each group receives (docs/kafka.md).
+ * It changes nothing and fetches no record.
+ *
+ * Exit codes: 0 no problem, 1 it found one, 2 the configuration or the command line is wrong.
+ */
+import type { Command } from 'commander';
+import { refuse } from '../../core/error-codes.js';
+import { readText } from '../command-output.js';
+import { reportLines } from './kafka-report.js';
+import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';
+
+const EXIT_PROBLEM = 1;
+
+interface CheckArguments extends ServiceArguments {
+  readonly config?: string;
+}
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  const kafka = program.command('kafka').description('check the listener that filters for ordinary Kafka consumers');
+  serviceCommand(kafka, 'check', 'connect through the listener, and say what each group receives and what is wrong')
+    .argument('[listener]', 'HOST:PORT or kafka:// URL, as clients reach it; default: from the configuration')
+    .option('--config <file>', "the service's TOML file; WINNOW_KAFKA_… variables also apply")
+    .action(check);
+}
+
+function check(listener: string | undefined, options: CheckArguments): Promise<void> {
+  return withService('kafka check', options, async ({ winnow, output }) => {
+    const { loadConfig } = await import('../../config/load.js');
+    const { checkListener } = await import('./kafka-check.js');
+    const { kafka } = loadConfig(options.config === undefined ? '' : readText(options.config), process.env);
+    if (kafka === undefined) {
+      return refuse(
+        'invalid_request',
+        options.config === undefined
+          ? "Give the service's configuration: --config FILE, or WINNOW_KAFKA_LISTEN and WINNOW_KAFKA_BROKER."
+          : `${options.config} doesn't turn the listener on. Set listen and broker under [kafka].`,
+      );
+    }
+    const report = await checkListener(kafka, listener, winnow);
+    for (const line of options.json === true ? [JSON.stringify(report)] : reportLines(report)) output.out(line);
+    return report.problems.length === 0 ? EXIT_DONE : EXIT_PROBLEM;
+  });
+}

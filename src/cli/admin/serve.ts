@@ -1,0 +1,115 @@
+/**
+ * `winnow serve` runs the service until it gets a signal (docs/contract/scan-protocol.md §5).
+ *
+ * It prints one JSON line with its address when it is ready. SIGTERM and SIGINT end running scans with a valid page and
+ * exit with 0 within the grace period. SIGUSR2 reloads the API keys. An invalid configuration or an address in use
+ * exits with 2.
+ */
+import { readFile } from 'node:fs/promises';
+import type { Command } from 'commander';
+import type { Config } from '../../config/config.js';
+import { problemOf } from '../../core/error-codes.js';
+import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
+import type { Log } from '../../http/log.js';
+
+/** Exit code when the service could not start. */
+const EXIT_NOT_STARTED = 2;
+
+/** The signal that reloads the keys. It isn't SIGHUP, which ends the service like any program in a terminal. */
+const RENEW_SIGNAL = 'SIGUSR2';
+
+const EXAMPLE = `
+Example, with a folder of logs as the store "data" and a catalog for groups:
+  WINNOW_STORES_DATA=$PWD/logs WINNOW_CATALOG_FILE=$PWD/catalog.db WINNOW_HTTP_PORT=7373 winnow serve`;
+
+export function register(program: Command): void {
+  program
+    .command('serve')
+    .description('run the scan service')
+    .option('--config <file>', 'TOML configuration file; WINNOW_* variables override it')
+    .addHelpText('after', EXAMPLE)
+    .action(async (options: { config?: string }) => serve(options.config));
+}
+
+async function serve(file: string | undefined): Promise<void> {
+  // This comes first, because the signal ends a process that doesn't listen for it.
+  const startRenewing = queueRenewals();
+  // Loaded here, so that the other commands do not pay for the network and the router.
+  const [{ loadConfig }, { faultPlace, openLog }, { startService }, { default: closeWithGrace }] = await Promise.all([
+    import('../../config/load.js'),
+    import('../../http/log.js'),
+    import('../../service.js'),
+    import('close-with-grace'),
+  ]);
+  const load = async (): Promise<Config> =>
+    loadConfig(file === undefined ? '' : await readFile(file, 'utf8'), process.env);
+  let config: Config;
+  try {
+    config = await load();
+  } catch (thrown) {
+    const { code, detail } = problemOf(thrown);
+    const reason = code === 'backend' ? `cannot read ${file}: ${messageOf(thrown)}` : detail;
+    process.stderr.write(`winnow: ${reason}\n`);
+    process.exitCode = EXIT_NOT_STARTED;
+    return;
+  }
+  const log = openLog(config.log.level);
+  // A broken output stream must not end the service. Workers report faults on standard error, and the address goes to
+  // standard output, where an error ends every other `winnow` command.
+  process.stderr.on('error', () => undefined);
+  process.stdout
+    .removeAllListeners('error')
+    .on('error', (fault) => log.error({ fault: faultPlace(fault) }, 'standard output is lost'));
+  try {
+    const service = await startService(config, { log });
+    startRenewing(async () => {
+      try {
+        service.renewKeys((await load()).auth.keys);
+      } catch (thrown) {
+        log.error({ fault: messageOf(thrown) }, 'the keys of callers stay as they were');
+      }
+    });
+    closeWithGrace({ delay: SHUTDOWN_GRACE_MS, logger: false, skip: [RENEW_SIGNAL] }, async ({ err, signal }) => {
+      if (err !== undefined) log.error({ fault: faultPlace(err) }, 'fatal fault');
+      else log.info({ signal }, 'shutting down');
+      await service.close();
+      await log.flush();
+    });
+    const line = { msg: 'listening', address: service.address, kafka: service.kafkaAddress };
+    process.stdout.write(`${JSON.stringify(line)}\n`);
+  } catch (thrown) {
+    await notStarted(log, thrown);
+  }
+}
+
+/** Reloads the keys. It must not reject. */
+type Renew = () => Promise<void>;
+
+/**
+ * Listens for the reload signal. Signals wait until the returned function is told how to reload. Reloads run one at a
+ * time, so that a slow read of an old file can't bring back a key that a newer file removed.
+ */
+function queueRenewals(): (renew: Renew) => void {
+  let start!: (renew: Renew) => void;
+  let queue = new Promise<Renew>((resolve) => {
+    start = resolve;
+  });
+  process.on(RENEW_SIGNAL, () => {
+    queue = queue.then(async (renew) => {
+      await renew();
+      return renew;
+    });
+  });
+  return start;
+}
+
+async function notStarted(log: Log & { flush(): Promise<void> }, thrown: unknown): Promise<void> {
+  const cause = thrown instanceof Error && thrown.cause !== undefined ? `: ${messageOf(thrown.cause)}` : '';
+  log.error({ fault: `${messageOf(thrown)}${cause}` }, 'the service could not start');
+  await log.flush();
+  process.exitCode = EXIT_NOT_STARTED;
+}
+
+function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}

@@ -1,0 +1,89 @@
+/**
+ * The shared part of commands that call a running service over HTTP: address, token, and printing of refusals.
+ *
+ * Exit codes: 0 success, 2 the service refused or was unreachable, or the command line is wrong. Commands that give a
+ * verdict document their own.
+ */
+import { type Command, Option } from 'commander';
+import type { Connection } from '../../client/connection.js';
+import type { Winnow } from '../../client/winnow.js';
+import { type CommandOutput, EXIT_TROUBLE, guarded, problemLines, STANDARD_OUTPUT } from '../command-output.js';
+import { aligned, shown } from '../terminal-text.js';
+
+/** Exit code of a command that has no verdict to give. */
+export const EXIT_DONE = 0;
+
+/** The options as the command line and the environment give them. */
+export interface ServiceArguments {
+  readonly address: string;
+  readonly token?: string;
+  readonly json?: boolean;
+}
+
+/** What a command gets to work with. */
+export interface ServiceAccess {
+  readonly winnow: Winnow;
+  /** For the few routes that the client has no public method for. */
+  readonly connection: Connection;
+  readonly output: CommandOutput;
+}
+
+/** Creates a subcommand of `parent` that calls a service. */
+export function serviceCommand(parent: Command, name: string, description: string): Command {
+  return parent
+    .command(name)
+    .description(description)
+    .addOption(
+      new Option('--address <url>', 'where the service listens').env('WINNOW_ADDRESS').default('http://127.0.0.1:7373'),
+    )
+    .addOption(
+      new Option('--token <token>', 'API key or JWT; prefer the variable, since other users can see command lines').env(
+        'WINNOW_TOKEN',
+      ),
+    )
+    .option('--json', "print the service's reply, one JSON object per line");
+}
+
+/** Runs the work of a command and sets the exit code that it returns. */
+export async function withService(
+  command: string,
+  { address, token }: ServiceArguments,
+  work: (access: ServiceAccess) => Promise<number>,
+): Promise<void> {
+  const output = STANDARD_OUTPUT;
+  process.exitCode = await guarded(command, output, async () => {
+    const { Connection } = await import('../../client/connection.js');
+    const { Winnow } = await import('../../client/winnow.js');
+    const { ServiceError, WinnowError } = await import('../../client/errors.js');
+    try {
+      const onRetry = ({ message }: Error): void => output.error(`winnow ${command}: ${message} Trying again.`);
+      // An empty variable is how shells unset one for a single command.
+      const options = { address, onRetry, ...(token === undefined || token === '' ? {} : { token }) };
+      return await work({ winnow: new Winnow(options), connection: new Connection(options), output });
+    } catch (error) {
+      if (!(error instanceof WinnowError)) throw error;
+      const refusal = error instanceof ServiceError ? error : error.cause;
+      const lines =
+        refusal instanceof ServiceError ? problemLines({ ...refusal.problem, detail: error.message }) : [error.message];
+      for (const line of lines) output.error(`winnow ${command}: ${shown(line)}`);
+      return EXIT_TROUBLE;
+    }
+  });
+}
+
+/** A name and its value. A member without a value isn't printed. */
+export type Member = readonly [name: string, value: string | number | undefined];
+
+/** Formats members as aligned lines. */
+export function memberLines(members: readonly Member[]): string[] {
+  const given = members.filter(([, value]) => value !== undefined && value !== '');
+  return aligned(
+    given.map(([name, value]) => [name, shown(String(value))]),
+    [0, 1],
+  );
+}
+
+/** Formats microseconds since 1970 as UTC, to the second. */
+export function timeText(micros: number): string {
+  return `${new Date(micros / 1000).toISOString().slice(0, 19)}Z`;
+}

@@ -1,0 +1,66 @@
+/**
+ * The options that describe one record to test a filter on, such as `--payload` and `--header`.
+ */
+import type { Command } from 'commander';
+import type { TestRecord } from '../../client/filters.js';
+import { refuse } from '../../core/error-codes.js';
+import { readWhole } from '../command-output.js';
+
+const HEADER_KINDS = ['string', 'int', 'uint', 'float', 'bool'] as const;
+
+/** The parsed options. */
+export interface RecordArguments {
+  readonly payload?: string;
+  readonly header: readonly string[];
+  readonly key?: string;
+  readonly offset?: string;
+  readonly timestamp?: string;
+}
+
+/** Adds the options to a command. */
+export function recordOptions(command: Command): Command {
+  return command
+    .option('--payload <file>', "file with the record's payload, - for standard input; default: empty")
+    .option('--header <key[:kind]=value>', `a header; kinds ${HEADER_KINDS.join(', ')}, default string`, collect, [])
+    .option('--key <text>', "the record's key")
+    .option('--offset <n>', "the record's offset")
+    .option('--timestamp <microseconds>', "the record's time, in microseconds since 1970");
+}
+
+/** Builds the record from the options. Refuses a malformed `--header`. */
+export function recordOf({ payload, header, key, offset, timestamp }: RecordArguments): TestRecord {
+  return {
+    payload: payload === undefined ? new Uint8Array() : readWhole(payload),
+    headers: header.map(headerOf),
+    ...(key !== undefined && { key_text: key }),
+    ...(offset !== undefined && { offset }),
+    ...(timestamp !== undefined && { timestamp }),
+  };
+}
+
+function collect(value: string, before: readonly string[]): string[] {
+  return [...before, value];
+}
+
+/** `key=value` or `key:kind=value`. Numbers stay text, so that 64-bit values arrive exactly. */
+function headerOf(text: string): { key: string; value: { kind: string; value: string | boolean | number } } {
+  const equals = text.indexOf('=');
+  if (equals < 1) refuse('invalid_request', `--header takes key=value or key:kind=value, not ${JSON.stringify(text)}.`);
+  const name = text.slice(0, equals);
+  const value = text.slice(equals + 1);
+  const kind = HEADER_KINDS.find((known) => name.endsWith(`:${known}`));
+  const key = kind === undefined ? name : name.slice(0, -kind.length - 1);
+  switch (kind) {
+    case 'bool':
+      if (value !== 'true' && value !== 'false')
+        refuse('invalid_request', `--header ${name} takes true or false, not ${JSON.stringify(value.slice(0, 64))}.`);
+      return { key, value: { kind, value: value === 'true' } };
+    case 'float': {
+      const number = Number(value);
+      if (value.trim() === '' || !Number.isFinite(number)) return { key, value: { kind, value } };
+      return { key, value: { kind, value: Object.is(number, -0) ? '-0.0' : number } };
+    }
+    default:
+      return { key, value: { kind: kind ?? 'string', value } };
+  }
+}

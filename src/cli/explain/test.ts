@@ -1,0 +1,58 @@
+/**
+ * `winnow test FILTER --payload FILE` runs a filter on one record and explains every node.
+ *
+ * Exit codes: 0 selected, 1 rejected, 2 the filter couldn't evaluate the record or the command failed.
+ */
+import type { Command } from 'commander';
+import { wireText } from '../../client/wire-text.js';
+import type { TestReply } from '../../wire/filter-request.js';
+import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { explanationLines } from './explanation-text.js';
+import { type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
+import { type RecordArguments, recordOf, recordOptions } from './record-options.js';
+import { schemaMeansOf } from '../schemas-option.js';
+import { withDetail } from '../terminal-text.js';
+
+const EXIT_SELECTED = 0;
+const EXIT_REJECTED = 1;
+
+interface TestArguments extends FilterArguments, RecordArguments {
+  readonly json?: boolean;
+}
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  recordOptions(filterOptions(program.command('test')))
+    .description('run a filter on one record and explain every node')
+    .argument('[filter]', 'filter file')
+    .option('--json', 'print the reply as one JSON object')
+    .action(async (file: string | undefined, options: TestArguments) => {
+      process.exitCode = await guarded('test', STANDARD_OUTPUT, () => runTest(file, options, STANDARD_OUTPUT));
+    });
+}
+
+/** Runs the command and returns its exit code. */
+export async function runTest(
+  file: string | undefined,
+  options: TestArguments,
+  output: CommandOutput,
+): Promise<number> {
+  const request = { ...filterOf(file, options), record: wireText(recordOf(options)) };
+  const { withLocalEngine } = await import('../local-engine.js');
+  const reply = await withLocalEngine(schemaMeansOf(options), ({ runner, clock }) =>
+    runner.test(request, 'cli', clock.nowMs(), new AbortController().signal),
+  );
+  return printTest(reply, options, output);
+}
+
+/** Prints the verdict and its explanation, and returns the exit code. */
+export function printTest(reply: TestReply, { json }: { readonly json?: boolean }, output: CommandOutput): number {
+  for (const line of json === true ? [JSON.stringify(reply)] : replyLines(reply)) output.out(line);
+  return { selected: EXIT_SELECTED, rejected: EXIT_REJECTED, fault: EXIT_TROUBLE }[reply.explanation.verdict];
+}
+
+function replyLines({ policy, explanation }: TestReply): string[] {
+  const reason = explanation.fault === undefined ? '' : ` (${explanation.fault})`;
+  const lines = [withDetail(`${explanation.verdict}${reason}  digest ${policy.digest}`, explanation.fault_detail)];
+  return [...lines, ...explanationLines(explanation.root)];
+}

@@ -1,0 +1,82 @@
+/**
+ * `winnow validate FILTER` checks a filter and prints its digest, the fields that it reads, and its cost.
+ *
+ * Exit codes: 0 accepted, 1 refused, 2 unreadable file or wrong command line.
+ */
+import type { Command } from 'commander';
+import { problemOf } from '../../core/error-codes.js';
+import { caretLines } from '../../core/text-place.js';
+import type { ValidateReply } from '../../wire/filter-request.js';
+import { type CommandOutput, guarded, problemLines, readText, STANDARD_OUTPUT } from '../command-output.js';
+import { type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
+import { schemaMeansOf } from '../schemas-option.js';
+
+const EXIT_ACCEPTED = 0;
+const EXIT_REFUSED = 1;
+
+interface ValidateArguments extends FilterArguments {
+  readonly inputSchema?: string;
+  readonly outputSchema?: string;
+  readonly strict?: boolean;
+  readonly json?: boolean;
+}
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  filterOptions(program.command('validate'))
+    .description('check a filter: digest, what it reads, cost, warnings')
+    .argument('[filter]', 'filter file, - for standard input')
+    .option('--strict', 'refuse unknown members instead of warning')
+    .option('--input-schema <file>', 'iii: JSON Schema to check the paths of `input` against')
+    .option('--output-schema <file>', 'iii: JSON Schema to check the paths of `output` against')
+    .option('--json', 'print the reply, or the problem, as one JSON object')
+    .action(async (file: string | undefined, options: ValidateArguments) => {
+      process.exitCode = await guarded('validate', STANDARD_OUTPUT, () => runValidate(file, options, STANDARD_OUTPUT));
+    });
+}
+
+/** Runs the command and returns its exit code. */
+export async function runValidate(
+  file: string | undefined,
+  options: ValidateArguments,
+  output: CommandOutput,
+): Promise<number> {
+  const { inputSchema, outputSchema } = options;
+  const request = {
+    ...filterOf(file, options),
+    strict: options.strict === true,
+    ...(inputSchema === undefined ? {} : { input_schema: readText(inputSchema) }),
+    ...(outputSchema === undefined ? {} : { output_schema: readText(outputSchema) }),
+  };
+  const { withLocalEngine } = await import('../local-engine.js');
+  return withLocalEngine(schemaMeansOf(options), async ({ runner, clock }) => {
+    try {
+      const reply = await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
+      for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply, request.filter_text))
+        output.out(line);
+      return EXIT_ACCEPTED;
+    } catch (thrown) {
+      const problem = problemOf(thrown);
+      if (problem.code === 'backend') throw thrown;
+      if (options.json === true) output.out(JSON.stringify(problem));
+      else for (const line of problemLines(problem)) output.error(line);
+      return EXIT_REFUSED;
+    }
+  });
+}
+
+function replyLines(reply: ValidateReply, text: string): string[] {
+  const { cost } = reply;
+  return [
+    `digest    ${reply.digest}`,
+    `reads     ${[...reply.paths, ...reply.header_keys.map((key) => `header ${key}`)].join(', ') || 'nothing'}`,
+    `cost      ${cost.class}, score ${cost.score}${cost.indexable ? ', indexable' : ''}`,
+    ...reply.warnings.flatMap((warning) => warningLines(warning, text)),
+  ];
+}
+
+function warningLines({ pointer, position, reason, hint }: ValidateReply['warnings'][number], text: string): string[] {
+  if (position === undefined) return [`warning   ${pointer}: ${reason}. ${hint}`];
+  const place = caretLines(text, Buffer.from(text).toString('utf8', 0, position).length).split('\n');
+  return [`warning   ${reason}. ${hint}`, ...place.map((line) => `          ${line}`)];
+}

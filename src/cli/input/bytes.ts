@@ -1,0 +1,55 @@
+/** Reads files and pipes as streams of bytes. Whatever arrived before an error is handed on before it is thrown. */
+import { createReadStream, open, statSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { addAbortSignal, Readable } from 'node:stream';
+import { promisify } from 'node:util';
+import { CHUNK_BYTES, STEP_BYTES } from './limits.js';
+
+export type Bytes = AsyncGenerator<Buffer, void, void>;
+
+/** Reads to the end; `-` is standard input. `signal` ends a read that waits. */
+export async function* bytesOf(path: string, signal: AbortSignal): Bytes {
+  if (path !== '-') yield* addAbortSignal(signal, await streamOf(path));
+  else if (!process.stdin.destroyed) yield* addAbortSignal(signal, process.stdin);
+}
+
+async function streamOf(path: string): Promise<Readable> {
+  const stats = statSync(path);
+  if (!stats.isFIFO())
+    return createReadStream(path, { highWaterMark: stats.size > STEP_BYTES ? CHUNK_BYTES : STEP_BYTES });
+  // A file read that waits on a pipe can't be cancelled, and would keep the process from ending.
+  return new Socket({ fd: await promisify(open)(path, 'r'), writable: false });
+}
+
+/** Reads until the first bytes are enough or the stream ends. Returns them, and the stream from its start. */
+export async function peek(source: Bytes, isEnough: (head: Buffer) => boolean): Promise<[head: Buffer, all: Bytes]> {
+  let head = Buffer.alloc(0);
+  while (!isEnough(head)) {
+    const { done, value } = await source.next();
+    if (done === true) break;
+    head = Buffer.concat([head, value]);
+  }
+  async function* all(): Bytes {
+    try {
+      yield head;
+      yield* source;
+    } finally {
+      await source.return();
+    }
+  }
+  return [head, all()];
+}
+
+/** Reads ahead while the consumer is busy, and yields all that has arrived at once. It never waits for more. */
+export async function* gathered(source: Bytes): Bytes {
+  const failures: unknown[] = [];
+  async function* untilFailure(): Bytes {
+    try {
+      for await (const bytes of source) if (bytes.length > 0) yield bytes;
+    } catch (thrown) {
+      failures.push(thrown);
+    }
+  }
+  yield* Readable.from(untilFailure(), { objectMode: false, highWaterMark: CHUNK_BYTES });
+  if (failures.length > 0) throw failures[0];
+}

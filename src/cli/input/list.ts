@@ -1,0 +1,141 @@
+/** Turns the file arguments of `grep` and `scan` into inputs: files, standard input, and partitions of logs. */
+import { fstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join, sep } from 'node:path';
+import type { BrokerSettings } from '../../config/broker-url.js';
+import { refuse } from '../../core/error-codes.js';
+import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
+import { recognisedLayout } from '../../source/files/store-layout.js';
+import type { ScanRequest } from '../../wire/scan-request.js';
+import { brokerOf } from './broker-argument.js';
+import { troubleText } from './trouble.js';
+
+/** The request members that name the source. */
+export type Place = Pick<ScanRequest, 'source' | 'partition_id' | 'segments' | 'store' | 'broker'>;
+
+export type Input = { readonly name: string } & (
+  | { readonly kind: 'file'; readonly path: string; readonly store: string; readonly bytes: number }
+  /** Can be read only once. The path `-` is standard input. */
+  | { readonly kind: 'pipe'; readonly path: string }
+  | { readonly kind: 'partition'; readonly place: Place }
+  | { readonly kind: 'unreadable'; readonly why: string }
+);
+
+/** The store of the temporary folder. */
+export const SPOOL_STORE = 'spool';
+
+const SEGMENT = /^\d{20}\.log$/;
+const BESIDE_SEGMENT = /^\d{20}\.(index|timeindex|txnindex|snapshot)$|^(leader-epoch-checkpoint|partition\.metadata)$/;
+/** Files with records that no broker writes, such as an old segment that someone has compressed. */
+const USERS_OWN = /^[^.].*\.(ndjson|jsonl|gz|zst)$/;
+/** Kafka's own topics, and partitions that it is deleting or moving. */
+const KAFKA_INTERNAL = /^__|\.[0-9a-f]{32}-(delete|future|stray)$/;
+const PARTITION_PATHS: readonly (readonly [StoreLayout, RegExp])[] = [
+  ['iggy', /^(?<root>.*\/)streams\/(?<stream>\d+)\/topics\/(?<topic>\d+)\/partitions\/(?<id>0|[1-9]\d{0,8})$/],
+  ['kafka', /^(?<root>.*\/)(?<topic>[^/]+)-(?<id>0|[1-9]\d{0,8})$/],
+  ['winnow', /^(?<root>.*\/)(?<stream>[^/]+)\/(?<topic>[^/]+)\/(?<id>0|[1-9]\d{0,8})$/],
+];
+
+export class InputList {
+  readonly inputs: Input[] = [];
+  /** What a local engine needs to read the inputs. */
+  readonly stores: Record<string, StoreRoot> = {};
+  readonly brokers: Record<string, BrokerSettings> = {};
+  /** True if the output should say which input a record is from. */
+  namesInputs: boolean;
+  private readonly output = fstatSync(1);
+  private readonly storeNames = new Map<string, string>();
+
+  /** Without arguments, the input is standard input. */
+  constructor(names: readonly string[]) {
+    this.namesInputs = names.length > 1;
+    if (statSync(tmpdir(), { throwIfNoEntry: false })) this.stores[SPOOL_STORE] = { folder: tmpdir() };
+    for (const name of names.length === 0 ? ['-'] : names) {
+      const broker = brokerOf(name, `kafka${this.inputs.length || ''}`);
+      if (broker !== undefined) {
+        Object.assign(this.brokers, broker.brokers);
+        // The address may contain a password.
+        this.inputs.push({ kind: 'partition', name: name.replaceAll(/[^/]*@|\?.*/g, ''), place: broker.request });
+      } else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
+      else this.attempt(name, () => this.addNamed(name));
+    }
+  }
+
+  private attempt(name: string, add: () => void): void {
+    try {
+      add();
+    } catch (thrown) {
+      this.inputs.push({ kind: 'unreadable', name, why: troubleText(thrown) });
+    }
+  }
+
+  private addNamed(name: string): void {
+    if (/^https?:\/\//.test(name)) refuse('invalid_request', 'This is a web address. Pipe it in with curl -sN.');
+    const stats = statSync(name);
+    if (stats.isDirectory()) this.addFolder(name, 'winnow');
+    else if (stats.isFile()) this.addFile(name, stats);
+    else this.inputs.push({ kind: 'pipe', name, path: name });
+  }
+
+  private addFile(name: string, { dev, ino, size }: Stats): void {
+    if (this.output.isFile() && dev === this.output.dev && ino === this.output.ino) {
+      this.inputs.push({ kind: 'unreadable', name, why: 'This file is also the output.' });
+      return;
+    }
+    const path = realpathSync(name);
+    this.inputs.push({ kind: 'file', name, path, store: this.store({ folder: dirname(path) }), bytes: size });
+  }
+
+  /** Leaves out hidden entries, links to folders, and what brokers keep besides records. */
+  private addFolder(folder: string, around: StoreLayout): void {
+    const entries = readdirSync(folder, { withFileTypes: true }).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    if (entries.some(({ name }) => SEGMENT.test(name)) && this.addPartition(folder)) {
+      for (const { name } of entries.filter((entry) => USERS_OWN.test(entry.name) && !entry.isDirectory())) {
+        const path = join(folder, name);
+        this.namesInputs = true;
+        this.attempt(path, () => this.addFile(path, statSync(path)));
+      }
+      return;
+    }
+    this.namesInputs = true;
+    const layout = around === 'winnow' ? recognisedLayout(folder) : around;
+    for (const entry of entries) {
+      const name = join(folder, entry.name);
+      if (entry.name.startsWith('.') || (layout === 'kafka' && KAFKA_INTERNAL.test(entry.name))) continue;
+      this.attempt(name, () => {
+        if (entry.isDirectory()) return this.addFolder(name, layout);
+        const stats = statSync(name);
+        if (stats.isFile() && !isBrokersOwn(name, layout)) this.addFile(name, stats);
+      });
+    }
+  }
+
+  /** Returns false if the path doesn't tell which partition the folder is. */
+  private addPartition(name: string): boolean {
+    const path = realpathSync(name).replaceAll(sep, '/');
+    for (const [layout, pattern] of PARTITION_PATHS) {
+      const { root, stream, topic, id } = pattern.exec(path)?.groups ?? {};
+      if (root === undefined) continue;
+      const store = this.store({ folder: realpathSync(root), layout });
+      const place = { store, source: { stream: stream ?? store, topic: topic! }, partition_id: Number(id) };
+      this.inputs.push({ kind: 'partition', name, place });
+      return true;
+    }
+    return false;
+  }
+
+  private store(root: StoreRoot): string {
+    const key = JSON.stringify(root);
+    const name = this.storeNames.get(key) ?? `folder${this.storeNames.size}`;
+    this.storeNames.set(key, name);
+    this.stores[name] = root;
+    return name;
+  }
+}
+
+/** Other files beside a copied Kafka partition are read, because they may be the user's own. */
+function isBrokersOwn(path: string, layout: StoreLayout): boolean {
+  const name = basename(path);
+  if (layout === 'iggy') return !SEGMENT.test(name) && !USERS_OWN.test(name);
+  return BESIDE_SEGMENT.test(name) || (layout === 'kafka' && /^meta\.properties$|[-.]checkpoint$/.test(name));
+}

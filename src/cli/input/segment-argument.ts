@@ -1,0 +1,69 @@
+/**
+ * The segment file argument and the options for reading it, shared by all commands that take one.
+ */
+import { basename, dirname, resolve } from 'node:path';
+import type { Command } from 'commander';
+import type { StoreRoot } from '../../core/store-root.js';
+import { SEGMENT_FORMAT_NAMES, SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
+import { openFile } from '../../source/files/stored-file.js';
+import type { SegmentInput } from '../../wire/scan-request.js';
+import { countOf } from '../command-output.js';
+import { formatOf, partitionOf } from './segment-format.js';
+
+/** The parsed options. */
+export interface SegmentArguments {
+  readonly format?: string;
+  readonly baseOffset?: string;
+  readonly verify?: boolean;
+  readonly unsealed?: boolean;
+}
+
+/** Creates a command that takes a segment file. */
+export function segmentCommand(program: Command, name: string): Command {
+  return segmentOptions(program.command(name).argument('<file>', 'segment file'));
+}
+
+/** Adds the options for reading a segment to a command. */
+export function segmentOptions(command: Command): Command {
+  const counted = SEGMENT_FORMAT_NAMES.filter((name) => SEGMENT_FORMATS[name].countsOffsets === true);
+  return command
+    .option('--format <name>', `${SEGMENT_FORMAT_NAMES.toSorted().join(', ')}; default: detected from the first bytes`)
+    .option('--base-offset <offset>', `${counted.join(', ')}: offset of the first record`, '0')
+    .option('--verify', 'verify checksums, if the file has them')
+    .option('--unsealed', "a broker is still writing to the file, so an unfinished end isn't damage");
+}
+
+/** The store under which a local engine finds the file. */
+export function storeOf(file: string): Readonly<Record<string, StoreRoot>> {
+  return { file: { folder: dirname(resolve(file)) } };
+}
+
+/** Returns the file as a request's segment, with its partition. Refuses a file that isn't a segment. */
+export function segmentOf(
+  file: string,
+  options: SegmentArguments,
+): { readonly segment: SegmentInput; readonly partitionId: number } {
+  const { format, partitionId } = readAs(file, options.format);
+  const { isAlwaysSealed, countsOffsets = false } = SEGMENT_FORMATS[format];
+  return {
+    partitionId,
+    segment: {
+      format,
+      store: 'file',
+      path: basename(file),
+      sealed: options.unsealed !== true || isAlwaysSealed,
+      verify_checksums: options.verify === true,
+      ...(countsOffsets ? { base_offset: countOf(options.baseOffset ?? '0', '--base-offset') } : {}),
+    },
+  };
+}
+
+function readAs(file: string, named: string | undefined): { format: SegmentFormatName; partitionId: number } {
+  const source = openFile(file);
+  try {
+    const format = formatOf(file, source, named);
+    return { format, partitionId: partitionOf(source, format) };
+  } finally {
+    source.close();
+  }
+}

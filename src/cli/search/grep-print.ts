@@ -1,0 +1,147 @@
+/**
+ * Prints what `winnow grep` found. A pipe or file gets each record byte for byte. A terminal gets control characters as
+ * escapes, in records and in file names.
+ */
+import { isUtf8 } from 'node:buffer';
+import type { Value } from '../../codec/value.js';
+import { COLOURED_CHARACTERS_MAX } from '../input/limits.js';
+import { forEachLeaf, sourcesOf } from '../../filter/ir.js';
+import type { GrepArguments } from './grep-arguments.js';
+import type { Payloads } from './grep-payloads.js';
+import type { Found } from './grep-search.js';
+import { bytesAs } from './scan-print.js';
+import { shown } from '../terminal-text.js';
+
+/** The colours of grep. */
+const NAME = '35';
+const NUMBER = '32';
+const FIELD = '1;31';
+
+const TEXT = String.raw`"(?:[^"\\]|\\.)*"?`;
+/** A string and, if it is a key, the scalar after it. */
+const MEMBER = new RegExp(String.raw`(${TEXT})( *: *(?:${TEXT}|[\w.+-]*))?`, 'g');
+const NEWLINE = Buffer.from('\n');
+
+export class GrepPrinter {
+  private readonly options: GrepArguments;
+  private readonly payloads: Payloads;
+  private readonly namesInputs: boolean;
+  private readonly isTerminal = process.stdout.isTTY === true;
+  private readonly isColoured: boolean;
+  /** The keys that the expression reads, in quotes. */
+  private readonly keys = new Set<string>();
+  private readonly pending: Buffer[] = [];
+  private written = Promise.resolve();
+
+  constructor(options: GrepArguments, payloads: Payloads, namesInputs: boolean) {
+    const { NO_COLOR, TERM } = process.env;
+    this.options = options;
+    this.payloads = payloads;
+    this.namesInputs = namesInputs || options.withFilename === true;
+    this.isColoured =
+      options.color === 'auto' ? this.isTerminal && !NO_COLOR && TERM !== 'dumb' : options.color === 'always';
+    forEachLeaf(payloads.filter.root, (leaf) => {
+      for (const source of sourcesOf(leaf)) {
+        if ('path' in source)
+          this.keys.add(JSON.stringify(source.path.findLast((step) => typeof step === 'string') ?? ''));
+      }
+    });
+  }
+
+  record(name: string, found: Found): void {
+    const { json, withFilename, lineNumber } = this.options;
+    if (json === true) return this.line(this.styled(this.objectText(name, found)));
+    // Names would break `| jq`, so a pipe gets them only on request.
+    if (withFilename === true || (this.namesInputs && this.isTerminal))
+      this.pending.push(Buffer.from(`${this.nameText(name)}:`));
+    if (lineNumber === true) {
+      this.pending.push(
+        Buffer.from(`${this.coloured(NUMBER, String('line' in found ? found.line : found.record.offset))}:`),
+      );
+    }
+    const payload = found.payload ?? Buffer.from('null');
+    if (this.isTerminal || this.isColoured) this.line(this.styled(payload.toString().replace(/\r$/, '')));
+    else this.pending.push(payload, NEWLINE);
+  }
+
+  count(name: string, count: number): void {
+    this.line(this.namesInputs ? `${this.nameText(name)}:${count}` : String(count));
+  }
+
+  name(name: string): void {
+    this.line(this.nameText(name));
+  }
+
+  /** Writes to standard error, after the records so far. */
+  async message(text: string): Promise<void> {
+    await this.flush();
+    await new Promise((resolve) => process.stderr.write(`winnow grep: ${shown(text)}\n`, resolve));
+  }
+
+  /** Resolves when the reader has taken all output, so a slow reader slows the search. */
+  flush(): Promise<void> {
+    if (this.pending.length === 0) return this.written;
+    const bytes = Buffer.concat(this.pending.splice(0));
+    return (this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve())));
+  }
+
+  private line(text: string): void {
+    this.pending.push(Buffer.from(text), NEWLINE);
+  }
+
+  private nameText(name: string): string {
+    return this.coloured(NAME, this.isTerminal || this.isColoured ? shown(name) : name);
+  }
+
+  private coloured(colour: string, text: string): string {
+    return this.isColoured ? `\u001b[${colour}m${text}\u001b[m` : text;
+  }
+
+  private styled(text: string): string {
+    if (!this.isTerminal && !this.isColoured) return text;
+    if (text.length > COLOURED_CHARACTERS_MAX) return shown(text);
+    return shown(text).replaceAll(MEMBER, (member, key: string, value?: string) =>
+      value !== undefined && this.keys.has(key) ? this.coloured(FIELD, member) : member,
+    );
+  }
+
+  private objectText(file: string, found: Found): string {
+    const { key, ...place } = 'line' in found ? { line: found.line, key: undefined } : found.record;
+    const members = JSON.stringify({
+      file,
+      ...place,
+      ...(key === undefined ? {} : bytesAs('key', key as string | null)),
+    });
+    const value = this.valueText(found);
+    const payload =
+      value === undefined ? `"payload_base64":"${found.payload!.toString('base64')}"` : `"payload":${value}`;
+    return `${members.slice(0, -1)},${payload}}`;
+  }
+
+  /** JSON keeps its own text, and so every digit. Returns undefined for a bad payload that the expression didn't read. */
+  private valueText(found: Found): string | undefined {
+    if (found.payload === null) return 'null';
+    if ((this.options.codec ?? 'json') === 'json') {
+      const text = found.payload.toString();
+      return isUtf8(found.payload) && isJson(text) ? text.replaceAll(/[\t\r\n]/g, '') : undefined;
+    }
+    const decoded = this.payloads.decode(found);
+    return decoded?.ok === true ? jsonOf(decoded.value) : undefined;
+  }
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError) return false;
+    throw thrown;
+  }
+}
+
+function jsonOf(value: Value): string {
+  if (Array.isArray(value)) return `[${value.map(jsonOf).join(',')}]`;
+  if (value instanceof Map) return `{${Array.from(value, ([key, one]) => `${jsonOf(key)}:${jsonOf(one)}`).join(',')}}`;
+  return typeof value === 'bigint' ? String(value) : JSON.stringify(value);
+}

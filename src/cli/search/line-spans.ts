@@ -1,0 +1,48 @@
+/**
+ * Cuts a file of lines into spans that can be scanned apart.
+ *
+ * Invariant: every span but the first begins with a whole, short line whose text starts with an ASCII character. A scan
+ * that starts there meets no byte order mark and no damage before its first record, so it reads what a scan of the
+ * whole file would.
+ */
+import { CUT_SEARCH_BYTES, CUT_STRIDE_BYTES, SPAN_STRIDES } from './span-limits.js';
+import type { SegmentSource } from '../../source/segment-source.js';
+
+export interface LineSpan {
+  readonly start: number;
+  readonly end: number;
+  /** No line of the span is longer. */
+  readonly lineBytesMax: number;
+  /** The identity of the file when it was cut. */
+  readonly identity: string;
+}
+
+const BEFORE_PLAIN_LINE = /\n[ \t]*[!-~][^\n]*\n/;
+
+/** Yields spans that cover the file, in order. There is at least one. The file is read only as they are asked for. */
+export function* lineSpans(source: SegmentSource, strideBytes: number = CUT_STRIDE_BYTES): Generator<LineSpan, void> {
+  const { length, identity } = source;
+  let end = 0;
+  do {
+    const start = end;
+    let lineBytesMax = 0;
+    while (end < length && end - start < strideBytes * SPAN_STRIDES) {
+      const cut = nextCut(source, end, strideBytes);
+      lineBytesMax = Math.max(lineBytesMax, cut - end);
+      end = cut;
+    }
+    yield { start, end, lineBytesMax, identity };
+  } while (end < length);
+}
+
+/** Returns a place to cut at least one stride after `from`, or the end of the file. */
+function nextCut(source: SegmentSource, from: number, strideBytes: number): number {
+  for (let at = from + strideBytes; at < source.length; at += strideBytes) {
+    for (const searchBytes of CUT_SEARCH_BYTES) {
+      const bytes = Buffer.allocUnsafe(Math.min(searchBytes, source.length - at));
+      const found = bytes.toString('latin1', 0, source.read(at, bytes, 0, bytes.length)).search(BEFORE_PLAIN_LINE);
+      if (found >= 0) return at + found + 1;
+    }
+  }
+  return source.length;
+}

@@ -1,0 +1,95 @@
+/** Runs `winnow scan` over the inputs of `winnow grep`: several files, folders, pipes and compressed files. */
+import type { ScanRequest } from '../../wire/scan-request.js';
+import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
+import { hintsFor } from '../input/file-hints.js';
+import { type Input, InputList, type Place } from '../input/list.js';
+import { type InputReader, readInput } from '../input/open.js';
+import { troubleText } from '../input/trouble.js';
+import { type LocalEngine, withLocalEngine } from '../local-engine.js';
+import { PageSink } from './scan-pages.js';
+import { NdjsonPrinter, TablePrinter } from './scan-print.js';
+import { ProgressLine } from './scan-progress.js';
+import { IGNORES_FRAMES, readToTheEnd, sendRequest } from './scan-requests.js';
+import { type SchemasArgument, schemaMeansOf } from '../schemas-option.js';
+import type { SegmentArguments } from '../input/segment-argument.js';
+import { shown } from '../terminal-text.js';
+import { otherTextKind } from './text-kind.js';
+
+export interface InputsScan {
+  readonly options: SegmentArguments & SchemasArgument & { readonly json?: boolean; readonly count?: boolean };
+  /** The most records of all inputs together. */
+  readonly limit: number;
+  readonly requestAt: (place: Place) => ScanRequest;
+}
+
+/** Each input has its own offsets and summary. Returns the exit code. */
+export async function scanInputs(files: readonly string[], scan: InputsScan, output: CommandOutput): Promise<number> {
+  const { options, limit } = scan;
+  const { inputs, stores, brokers, namesInputs } = new InputList(files);
+  return withLocalEngine({ stores, brokers, ...schemaMeansOf(options) }, async (engine) => {
+    // A scan of nothing refuses a bad filter at once, even if no input has a record.
+    const nothing = scan.requestAt({ source: { stream: 'file', topic: 'file' }, partition_id: 0, segments: [] });
+    await sendRequest(
+      engine,
+      { request: nothing, wantsWholePages: true },
+      { ...IGNORES_FRAMES, page: () => undefined },
+      new AbortController().signal,
+    );
+    let left = limit;
+    let hasTrouble = false;
+    for (const input of inputs) {
+      if (left === 0) break;
+      const name = namesInputs ? input.name : undefined;
+      const printer = options.json === true ? new NdjsonPrinter(output, name) : new TablePrinter(output, name);
+      const progress = new ProgressLine(process.stderr);
+      const sink = new PageSink(left, options.count === true ? undefined : printer, progress);
+      const hints = await scanInput(engine, input, scan, sink);
+      progress.clear();
+      for (const line of [...sink.report.summaryLines(), ...hints])
+        output.error(name === undefined ? line : `${shown(name)}: ${line}`);
+      left = sink.left;
+      hasTrouble ||= sink.report.trouble !== undefined;
+    }
+    if (options.count === true) output.out(String(limit - left));
+    if (hasTrouble) return EXIT_TROUBLE;
+    return left < limit ? 0 : 1;
+  });
+}
+
+/** Returns the hints to print after the summary. */
+async function scanInput(
+  engine: LocalEngine,
+  input: Input,
+  { options, requestAt }: InputsScan,
+  sink: PageSink,
+): Promise<string[]> {
+  const hints: string[] = [];
+  const reader: InputReader = {
+    async lines(chunks) {
+      for await (const chunk of chunks) {
+        await readToTheEnd(engine, { request: requestAt(chunk.place) }, sink);
+        const offset = sink.last?.fault?.offset;
+        if (offset !== undefined) {
+          const line = chunk.lines[offset - chunk.firstOffset];
+          hints.push((line === 1 ? otherTextKind(chunk.bytes) : undefined) ?? `  in line ${line}`);
+        }
+        if (sink.left === 0 || sink.report.trouble !== undefined) return;
+        await sink.drained();
+      }
+    },
+    async log(place, { file }) {
+      const request = requestAt(place);
+      await readToTheEnd(engine, { request }, sink);
+      if (file !== undefined) hints.push(...(await hintsFor(file, options, request, sink.report)));
+    },
+  };
+  const stop = new AbortController();
+  try {
+    await readInput(input, options, reader, stop.signal);
+  } catch (thrown) {
+    sink.fail({ detail: troubleText(thrown) });
+  } finally {
+    stop.abort();
+  }
+  return hints;
+}

@@ -1,0 +1,156 @@
+/**
+ * `winnow scan FILE --filter F.json` scans a segment file, or a partition on a Kafka broker, and prints the matching
+ * records and exact counts. It uses the same runner as the service and follows continuations to the end.
+ *
+ * Exit codes, as in grep: 0 some record matched, 1 none did, 2 the scan couldn't finish (a fault under the policy
+ * `stop`, damage, an invalid filter).
+ */
+import { existsSync, statSync } from 'node:fs';
+import type { Command } from 'commander';
+import { refuse } from '../../core/error-codes.js';
+import { OFFSET_MAX } from '../../core/limits/limits.js';
+import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from './span-limits.js';
+import { usableProcessors } from '../../pool/processors.js';
+import { openFile } from '../../source/files/stored-file.js';
+import type { ScanRequest } from '../../wire/scan-request.js';
+import { brokerOf } from '../input/broker-argument.js';
+import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { hintsFor, rethrowWithHints } from '../input/file-hints.js';
+import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
+import type { Place } from '../input/list.js';
+import { lineSpans } from './line-spans.js';
+import type { LocalMeans } from '../local-engine.js';
+import { PageSink } from './scan-pages.js';
+import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './scan-print.js';
+import { ProgressLine } from './scan-progress.js';
+import { BUDGETS, EVERYTHING, readToTheEnd } from './scan-requests.js';
+import { readSpans } from './scan-spans.js';
+import { schemaMeansOf } from '../schemas-option.js';
+import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../input/segment-argument.js';
+import { compressionOf, headOfFile } from '../input/segment-format.js';
+import { type UntilArgument, untilOf, untilOption } from './until-option.js';
+
+const EXIT_MATCHED = 0;
+const EXIT_NONE = 1;
+
+/** The command's options as the command line gives them. */
+export interface ScanArguments extends SegmentArguments, FilterArguments, UntilArgument {
+  readonly filter?: string;
+  readonly json?: boolean;
+  readonly count?: boolean;
+  readonly from?: string;
+  readonly limit?: string;
+  readonly threads?: string;
+}
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  untilOption(filterOptions(segmentOptions(program.command('scan'))))
+    .argument('[files...]', 'segment files (also gzip, zstd), folders or kafka:// addresses; default: standard input')
+    .description('print the matching records of a segment file or of kafka://HOST:PORT/TOPIC/PARTITION')
+    .option('--filter <file>', 'filter document (JSON), - for standard input')
+    .option('--json', 'one JSON object per record instead of a table')
+    .option('--count', 'print only the number of records')
+    .option('--from <offset>', 'start at this offset')
+    .option('--limit <count>', 'stop after this many records')
+    .option('--threads <count>', `ndjson: most threads; default: one per processor, up to ${SCAN_THREADS_MAX}`)
+    .action(async (files: string[], options: ScanArguments) => {
+      process.exitCode = await guarded('scan', STANDARD_OUTPUT, () => runScanCommand(files, options, STANDARD_OUTPUT));
+    });
+}
+
+/** Runs the command and returns its exit code. */
+export async function runScanCommand(
+  files: readonly string[],
+  options: ScanArguments,
+  output: CommandOutput,
+): Promise<number> {
+  const [file = '-'] = files;
+  if (options.filter === '-' && (file === '-' || files.includes('-'))) {
+    refuse(
+      'invalid_request',
+      "Standard input can't hold both the filter and the records. Name a file for one of them.",
+    );
+  }
+  const filter = filterOf(options.filter, options);
+  const limit = options.limit === undefined ? EVERYTHING : countOf(options.limit, '--limit');
+  const threads = threadsOf(options.threads);
+  if (files.length > 1 || !isOneLog(file)) {
+    const { scanInputs } = await import('./scan-inputs.js');
+    return scanInputs(files, { options, limit, requestAt: (place) => requestFor(place, options, filter) }, output);
+  }
+  const broker = brokerOf(file);
+  const request = requestFor(broker?.request ?? fileRequest(file, options), options, filter);
+  const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
+  const progress = new ProgressLine(process.stderr);
+  const sink = new PageSink(limit, options.count === true ? undefined : printer, progress);
+  const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
+  const means = { ...sources, ...schemaMeansOf(options) };
+  await read(file, request, means, threads, sink).catch((thrown: unknown) =>
+    broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
+  );
+  progress.clear();
+  const { report } = sink;
+  if (options.count === true) output.out(String(report.matched + report.unevaluated));
+  for (const line of report.summaryLines()) output.error(line);
+  for (const line of await hintsFor(file, options, request, report)) output.error(line);
+  if (report.trouble !== undefined) return EXIT_TROUBLE;
+  return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
+}
+
+/** True for a plain file and for a broker's address, which the workers read themselves. */
+function isOneLog(file: string): boolean {
+  if (file === '-') return false;
+  return !existsSync(file) || (statSync(file).isFile() && compressionOf(headOfFile(file)) === undefined);
+}
+
+function fileRequest(file: string, options: ScanArguments): Place {
+  const { segment, partitionId } = segmentOf(file, options);
+  return { source: { stream: 'file', topic: 'file' }, partition_id: partitionId, segments: [segment] };
+}
+
+function requestFor(place: Place, options: ScanArguments, filter: GivenFilter): ScanRequest {
+  return {
+    v: 1,
+    ...place,
+    filters: [{ id: 'filter', ...filter }],
+    start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
+    ...untilOf(options),
+    ...BUDGETS,
+  };
+}
+
+function threadsOf(option: string | undefined): number {
+  if (option === undefined) return Math.min(usableProcessors(), SCAN_THREADS_MAX);
+  const threads = Number(option);
+  if (/^\d+$/.test(option) && threads >= 1 && threads <= SCAN_THREADS_MAX) return threads;
+  return refuse(
+    'invalid_request',
+    `--threads takes an integer from 1 to ${SCAN_THREADS_MAX}, not ${JSON.stringify(option)}.`,
+  );
+}
+
+/** Runs the scan on a local engine. A file of lines is read in spans, on up to `threadsMax` threads. */
+async function read(
+  file: string,
+  request: ScanRequest,
+  means: LocalMeans,
+  threadsMax: number,
+  sink: PageSink,
+): Promise<void> {
+  const { withLocalEngine } = await import('../local-engine.js');
+  const readWhole = (): Promise<void> => withLocalEngine(means, (engine) => readToTheEnd(engine, { request }, sink));
+  const [segment] = request.segments ?? [];
+  if (segment?.format !== 'ndjson') return readWhole();
+  const source = openFile(file);
+  try {
+    // A span that counts from 0 wouldn't notice that the offsets run out.
+    if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
+    const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
+    return await withLocalEngine({ ...means, workers: threads }, (engine) =>
+      readSpans(engine, { request, spans: lineSpans(source), threads }, sink),
+    );
+  } finally {
+    source.close();
+  }
+}

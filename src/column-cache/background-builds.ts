@@ -1,0 +1,109 @@
+/**
+ * Builds the blocks that scans have missed, with workers that have nothing else to do.
+ *
+ * Invariants:
+ * - One block is built at a time, and a build never waits for a turn. So a scan waits for one block at most.
+ * - The gap between two slices or pages of a scan doesn't count as idle.
+ * - Shutdown doesn't wait for a build.
+ */
+import type { WantedBlock } from '../scan/columns/exchange.js';
+import { BUILD_IDLE_MS } from './limits.js';
+import type { Metrics } from '../metrics/metrics.js';
+import { compileMsOf } from '../run/compile-time.js';
+import { enterGate } from '../run/acquire.js';
+import type { ScanMeans } from '../run/slice-driver.js';
+import type { ScanSpec } from '../scan/plan/spec.js';
+import type { BlockReply, BlockTask } from '../scan/task.js';
+import { BuildQueue, type QueuedBuild } from './build-queue.js';
+import type { Keeper } from './column-cache.js';
+import { namedFileOf } from './origin.js';
+
+export interface BuildMeans extends Pick<ScanMeans, 'pool' | 'turns' | 'clock'> {
+  readonly keeper: Keeper;
+  readonly metrics: Metrics;
+  readonly workers: number;
+  /** Aborts when the service begins to shut down. */
+  readonly stopped: AbortSignal;
+}
+
+/** No request can name this shard. With a deadline in the past, the gate grants a turn at once or not at all. */
+const SPARE_TURN = { shard: '(columns)', units: 1, deadlineAtMs: -Infinity } as const;
+
+export class BackgroundBuilds {
+  private readonly means: BuildMeans;
+  private queue = new BuildQueue();
+  /** When scans last needed every worker. */
+  private crowdedAtMs = -Infinity;
+  /** Set from the moment that work is planned until it pauses. */
+  private timer: NodeJS.Timeout | undefined;
+  private running = 0;
+
+  constructor(means: BuildMeans) {
+    this.means = means;
+  }
+
+  /** The builds that are queued or running. */
+  get waiting(): number {
+    return this.queue.size + this.running;
+  }
+
+  /** Call it after every slice of a scan, once its turn is given back. */
+  noteSlice(
+    scan: ScanSpec,
+    { scanKey, spec }: Pick<BlockTask, 'scanKey' | 'spec'>,
+    wanted: readonly WantedBlock[],
+  ): void {
+    const { turns, workers, clock, keeper } = this.means;
+    if (turns.used - turns.holdersOf(SPARE_TURN.shard) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
+    for (const { segment, columnsKey, ...block } of wanted) {
+      const task = { kind: 'block', scanKey, spec, segment, block } as const;
+      const order = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
+      this.queue.noteColdRead(order, columnsKey, keeper.ledger.now());
+    }
+    this.plan();
+  }
+
+  /** Forgets all reads so far. A block that is being built won't be kept. */
+  forget(): void {
+    this.queue = new BuildQueue();
+  }
+
+  private plan(): void {
+    if (this.queue.size === 0 || this.means.stopped.aborted) return;
+    this.timer ??= setTimeout(() => void this.work(), BUILD_IDLE_MS).unref();
+  }
+
+  private async work(): Promise<void> {
+    const { turns, clock, stopped } = this.means;
+    while (this.queue.size > 0 && clock.nowMs() - this.crowdedAtMs >= BUILD_IDLE_MS) {
+      const turn = await enterGate(turns, SPARE_TURN, clock, stopped);
+      if (turn === null || 'refusal' in turn) break;
+      const release = (): void => void turn.hold.release(clock.nowMs());
+      const build = this.queue.take((queued) => this.isUseful(queued));
+      if (build === undefined) release();
+      else await this.build(build, release);
+    }
+    this.timer = undefined;
+    this.plan();
+  }
+
+  /** False if there is no room, or a scan has made the block since. */
+  private isUseful({ task: { block }, readAt, readBeforeAt }: QueuedBuild): boolean {
+    const { keeper } = this.means;
+    return (keeper.ledger.find(block)?.scannedAt ?? 0) < readAt && keeper.hasRoomFor(block, readBeforeAt);
+  }
+
+  private async build(build: QueuedBuild, releaseTurn: () => void): Promise<void> {
+    const { pool, keeper, metrics, clock } = this.means;
+    const { queue } = this;
+    const startMs = clock.nowMs();
+    this.running = 1;
+    const reply = await pool.run<BlockReply>(build.task, build.compileMs);
+    releaseTurn();
+    metrics.recordBackgroundBuild(clock.nowMs() - startMs);
+    // A problem, such as a file that is gone, is for the next scan to report.
+    const made = 'ok' in reply && queue === this.queue ? reply.ok.made : undefined;
+    if (made !== undefined) await keeper.keep(made, build.file, 'background', build.readBeforeAt);
+    this.running = 0;
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * The value of a term in the fast engine. Every term has its own operand and fills it again for each record.
+ *
+ * Numbers, times and durations are pairs of `number` and `rest`, which order exactly without a `bigint`:
+ *
+ * | kind | `number` | `rest` |
+ * |---|---|---|
+ * | integer | the nearest double | what the rounding lost: 1 for 2^53 + 1 |
+ * | double | the value | 0 |
+ * | time, duration | seconds, rounded down | nanoseconds, 0 … 999,999,999 |
+ *
+ * PERF: functions take operands and not numbers, because V8 may box a double that is passed or returned.
+ */
+import { ABOVE, BELOW, EQUAL, type Order, UNORDERED } from '../../compare.js';
+import type { Constant } from '../../term.js';
+
+export const NULL = 0;
+export const BOOLEAN = 1;
+export const INTEGER = 2;
+export const DOUBLE = 3;
+export const TIME = 4;
+export const DURATION = 5;
+export const TEXT = 6;
+export const BYTES = 7;
+export const LIST = 8;
+export const OBJECT = 9;
+/** The kinds from here on are no values. Of two, the higher one wins. */
+export const ABSENT = 10;
+export const MISMATCH = 11;
+export const FAULT_TOO_LARGE = 12;
+export const FAULT_TOO_DEEP = 13;
+
+export const NANOS_PER_SECOND = 1_000_000_000;
+
+const NO_BYTES = new Uint8Array(0);
+const encoder = new TextEncoder();
+
+export class Operand {
+  kind: number;
+  /** 0 or 1 for a boolean. */
+  number = 0;
+  rest = 0;
+  /** The bytes of a text, at `start`…`end`. */
+  bytes: Uint8Array = NO_BYTES;
+  start = 0;
+  end = 0;
+  /** A list or object: its cell, whether that is from `json(text)`, and how many entries it has. */
+  cell = 0;
+  isEmbedded = false;
+  entries = 0;
+
+  constructor(kind: number = NULL) {
+    this.kind = kind;
+  }
+
+  get isNumber(): boolean {
+    return this.kind === INTEGER || this.kind === DOUBLE;
+  }
+
+  setBytes(kind: number, bytes: Uint8Array, start: number, end: number): this {
+    this.kind = kind;
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+    return this;
+  }
+
+  /** Makes it the integer `number + rest`, for any two whole doubles of which `number` is the larger or both are small. */
+  settleInteger(): this {
+    const { number, rest } = this;
+    this.kind = INTEGER;
+    this.number = number + rest + 0;
+    this.rest = rest - (this.number - number);
+    return this;
+  }
+
+  /** Makes it a time or duration, and moves the whole seconds of `rest` to `number`. */
+  settleNanos(kind: number): this {
+    const seconds = Math.floor(this.rest / NANOS_PER_SECOND);
+    this.kind = kind;
+    this.number += seconds;
+    this.rest -= seconds * NANOS_PER_SECOND;
+    return this;
+  }
+
+  /** Allocates. */
+  setConstant(value: Constant): this {
+    if (typeof value === 'string') {
+      const bytes = encoder.encode(value);
+      return this.setBytes(TEXT, bytes, 0, bytes.length);
+    }
+    if (typeof value === 'object' && value !== null) {
+      this.number = Number(value.nanos / BigInt(NANOS_PER_SECOND));
+      this.rest = Number(value.nanos % BigInt(NANOS_PER_SECOND));
+      return this.settleNanos(value.kind === 'time' ? TIME : DURATION);
+    }
+    this.number = Number(value);
+    this.rest = typeof value === 'bigint' ? Number(value - BigInt(this.number)) : 0;
+    if (value === null) this.kind = NULL;
+    else this.kind = typeof value === 'boolean' ? BOOLEAN : typeof value === 'bigint' ? INTEGER : DOUBLE;
+    return this;
+  }
+
+  /** The opposite of `setConstant`, for a value that is no container. Allocates. */
+  toConstant(): Constant | Uint8Array {
+    const { kind, number, rest, bytes, start, end } = this;
+    switch (kind) {
+      case BOOLEAN:
+        return number === 1;
+      case INTEGER:
+        return BigInt(number) + BigInt(rest);
+      case DOUBLE:
+        return number;
+      case TIME:
+      case DURATION: {
+        const nanos = BigInt(number) * BigInt(NANOS_PER_SECOND) + BigInt(rest);
+        return { kind: kind === TIME ? 'time' : 'duration', nanos };
+      }
+      case TEXT:
+        return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString();
+      case BYTES:
+        return bytes.subarray(start, end);
+      default:
+        return null;
+    }
+  }
+}
+
+// Results that all terms share. Nobody writes to them, and every boolean is one of the first two.
+export const YES = new Operand().setConstant(true);
+export const NO = new Operand().setConstant(false);
+export const NULL_VALUE = new Operand(NULL);
+export const IS_ABSENT = new Operand(ABSENT);
+export const IS_MISMATCH = new Operand(MISMATCH);
+export const IS_TOO_LARGE = new Operand(FAULT_TOO_LARGE);
+export const IS_TOO_DEEP = new Operand(FAULT_TOO_DEEP);
+
+/** The result of an operation that doesn't take these operands. If the first is an error, it is passed on. */
+export function refused(first: Operand, second: Operand = first): Operand {
+  if (first.kind >= ABSENT) return first;
+  return first.kind === NULL || second.kind === NULL ? IS_ABSENT : IS_MISMATCH;
+}
+
+/** True for two numbers, or two values of the same kind. */
+export function areAlike(left: Operand, right: Operand): boolean {
+  return left.kind === right.kind || (left.isNumber && right.isNumber);
+}
+
+/** Orders two values that are alike and no containers. */
+export function orderOf(left: Operand, right: Operand): Order {
+  if (left.kind >= TEXT) return orderOfBytes(left, right);
+  if (left.number === right.number) return left.rest === right.rest ? EQUAL : left.rest < right.rest ? BELOW : ABOVE;
+  return left.number < right.number ? BELOW : left.number > right.number ? ABOVE : UNORDERED;
+}
+
+function orderOfBytes({ bytes, start, end }: Operand, right: Operand): Order {
+  const longerBy = end - start - (right.end - right.start);
+  const shared = end - start - Math.max(longerBy, 0);
+  for (let at = 0; at < shared; at++) {
+    const difference = bytes[start + at]! - right.bytes[right.start + at]!;
+    if (difference !== 0) return difference < 0 ? BELOW : ABOVE;
+  }
+  return longerBy === 0 ? EQUAL : longerBy < 0 ? BELOW : ABOVE;
+}
+
+/** True if `bytes[from, to)` are the bytes of the text. */
+export function isText({ bytes: own, start, end }: Operand, bytes: Uint8Array, from: number, to: number): boolean {
+  if (to - from !== end - start) return false;
+  for (let at = 0; at < end - start; at++) if (own[start + at] !== bytes[from + at]) return false;
+  return true;
+}

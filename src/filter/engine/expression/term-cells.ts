@@ -1,0 +1,257 @@
+/**
+ * Shows the cells of a tape to terms. A term may ask for a container's size or for any of its entries inside a loop, so
+ * each container gets an index on its first use in an evaluation. After that, these take constant time.
+ *
+ * An index is a run of words in one pool: a head, the cells of the entries, and for an object a hash table of its keys.
+ * A bucket has two words, the entry and its key's hash, so a search never decodes a long key that it doesn't want.
+ * A repeated key has one entry, at the place of the first member and with the value of the last.
+ */
+import { TERM_MEMORY_BYTES_KEPT } from '../../../core/limits/expression-limits.js';
+import {
+  SLOT_ARRAY,
+  SLOT_DOUBLE,
+  SLOT_FALSE,
+  SLOT_INTEGER,
+  SLOT_INTEGER_WIDE,
+  SLOT_MISSING,
+  SLOT_NEGATIVE_WIDE,
+  SLOT_NULL,
+  SLOT_STRING,
+  SLOT_TRUE,
+  type Slots,
+} from '../../../core/record/slots.js';
+import type { ValueTape } from '../../../core/record/value-tape.js';
+import { UNREAD_NUMBER } from './embedded-json.js';
+import { hashOf } from '../literal-table.js';
+import { readNumber } from './number-text.js';
+import { DOUBLE, INTEGER, IS_ABSENT, isText, LIST, NO, NULL_VALUE, OBJECT, Operand, TEXT, YES } from './operand.js';
+import type { Texts } from '../record.js';
+import type { TextRoom } from './term-texts.js';
+import { NOWHERE } from '../values.js';
+
+// The head of an index. ENTRIES includes the shared members, and OWN doesn't. PAST is where the next index begins.
+const CELL = 0;
+const ENTRIES = 1;
+const OWN = 2;
+const TABLE = 3;
+const PAST = 4;
+const HEAD_WORDS = 5;
+
+/** Word 0 is unused, so that 0 can mean "none". */
+const FIRST_INDEX = 1;
+
+export class TermCells {
+  readonly tape: ValueTape;
+  /** Those of the payload. Null for the cells of `json(text)`, whose texts are in the room. */
+  texts: Texts | null = null;
+  private readonly room: TextRoom;
+  private pool: Int32Array = new Int32Array(0);
+  private used = FIRST_INDEX;
+  /** For each cell: where its index is in the pool, or 0. */
+  private indexes: Int32Array = new Int32Array(0);
+  private readonly key = new Operand();
+
+  constructor(tape: ValueTape, room: TextRoom) {
+    this.tape = tape;
+    this.room = room;
+  }
+
+  /** Forgets every index. */
+  clear(): void {
+    const { pool, indexes } = this;
+    if (this.used === FIRST_INDEX) return;
+    for (let index = FIRST_INDEX; index < this.used; index = pool[index + PAST]!) indexes[pool[index + CELL]!] = 0;
+    this.used = FIRST_INDEX;
+    if (4 * pool.length > TERM_MEMORY_BYTES_KEPT) this.pool = new Int32Array(0);
+    if (4 * indexes.length > TERM_MEMORY_BYTES_KEPT) this.indexes = new Int32Array(0);
+  }
+
+  /** Removes the cells from `count` on. */
+  truncate(count: number): void {
+    if (this.tape.count === count) return;
+    this.indexes.fill(0, count, this.tape.count);
+    this.tape.count = count;
+  }
+
+  /** Returns the value in a slot that holds no container. It is `out` or a shared operand. */
+  scalar(slots: Slots, index: number, out: Operand): Operand {
+    const kind = slots.kinds[index]!;
+    switch (kind) {
+      case SLOT_MISSING:
+        return IS_ABSENT;
+      case SLOT_NULL:
+        return NULL_VALUE;
+      case SLOT_FALSE:
+        return NO;
+      case SLOT_TRUE:
+        return YES;
+      case SLOT_INTEGER:
+      case SLOT_DOUBLE:
+        out.kind = kind === SLOT_INTEGER ? INTEGER : DOUBLE;
+        out.number = slots.numbers[index]!;
+        out.rest = 0;
+        return out;
+      case SLOT_INTEGER_WIDE:
+      case SLOT_NEGATIVE_WIDE:
+        out.number = (slots.high[index]! - (kind === SLOT_NEGATIVE_WIDE ? 2 ** 32 : 0)) * 2 ** 32;
+        out.rest = slots.low[index]!;
+        return out.settleInteger();
+      default:
+        return this.text(kind, slots.starts[index]!, slots.ends[index]!, out);
+    }
+  }
+
+  /** Like `scalar`, for any cell or NOWHERE. */
+  value(cell: number, out: Operand): Operand {
+    if (cell === NOWHERE) return IS_ABSENT;
+    const { slots } = this.tape;
+    const kind = slots.kinds[cell]!;
+    if (kind < SLOT_ARRAY) return this.scalar(slots, cell, out);
+    if (kind === UNREAD_NUMBER) return this.number(cell, out);
+    const index = this.indexOf(cell);
+    out.kind = kind === SLOT_ARRAY ? LIST : OBJECT;
+    out.cell = cell;
+    out.isEmbedded = this.texts === null;
+    out.entries = this.pool[index + ENTRIES]!;
+    return out;
+  }
+
+  /** Returns the key of an object's member. */
+  keyOf(member: number, out: Operand): Operand {
+    const { keyKinds, keyStarts, keyEnds } = this.tape;
+    return this.text(keyKinds[member]!, keyStarts[member]!, keyEnds[member]!, out);
+  }
+
+  /** Returns the cell of the member with this key, or NOWHERE. */
+  member(object: number, key: Operand): number {
+    const index = this.indexOf(object);
+    const entry = this.pool[this.bucketOf(index, key)]!;
+    if (entry !== 0) return this.pool[entry]!;
+    const shared = this.tape.sharedOf(object);
+    return shared < 0 ? NOWHERE : this.member(shared, key);
+  }
+
+  /** Returns the cell of an entry. `place` must be below `container.entries`. Shared keys come first. */
+  entry({ cell, entries }: Operand, place: number): number {
+    const { pool, indexes, room } = this;
+    const index = indexes[cell]!;
+    const sharedCount = entries - pool[index + OWN]!;
+    if (place >= sharedCount) return pool[index + HEAD_WORDS + place - sharedCount]!;
+    const { used } = room;
+    const fallback = pool[indexes[this.tape.sharedOf(cell)]! + HEAD_WORDS + place]!;
+    const member = this.member(cell, this.keyOf(fallback, this.key));
+    room.used = used;
+    return member;
+  }
+
+  /** A double is kept in its cell, because it may have any number of digits. */
+  private number(cell: number, out: Operand): Operand {
+    const { kinds, numbers, starts, ends } = this.tape.slots;
+    if (readNumber(this.room.bytes, starts[cell]!, ends[cell]!, out).kind === DOUBLE) {
+      kinds[cell] = SLOT_DOUBLE;
+      numbers[cell] = out.number;
+    }
+    return out;
+  }
+
+  private text(kind: number, start: number, end: number, out: Operand): Operand {
+    const { texts, room } = this;
+    if (texts === null) return out.setBytes(TEXT, room.bytes, start, end);
+    if (kind === SLOT_STRING) return out.setBytes(TEXT, texts.record.bytes, start, end);
+    // The walker has only one buffer for decoded text.
+    const length = texts.walker.unescape(texts.record.bytes, start, end);
+    return room.copy(texts.walker.unescaped, 0, length, out);
+  }
+
+  private indexOf(cell: number): number {
+    this.indexes = grown(this.indexes, this.tape.count);
+    if (this.indexes[cell] === 0) {
+      // The cell that holds shared members has no kind.
+      this.indexes[cell] = this.tape.slots.kinds[cell] === SLOT_ARRAY ? this.indexList(cell) : this.indexObject(cell);
+    }
+    return this.indexes[cell]!;
+  }
+
+  private indexList(cell: number): number {
+    const { past } = this.tape;
+    const count = this.countFrom(cell + 1, cell);
+    const index = this.addIndex(cell, count, 0);
+    const { pool } = this;
+    pool[index + ENTRIES] = pool[index + OWN] = count;
+    for (let at = 0, element = cell + 1; at < count; at++, element = past[element]!) {
+      pool[index + HEAD_WORDS + at] = element;
+    }
+    return index;
+  }
+
+  /** Members that replace a shared one are put at the end of the entries, where only the table finds them. */
+  private indexObject(cell: number): number {
+    const { tape, room, key } = this;
+    const shared = tape.sharedOf(cell);
+    const sharedIndex = shared < 0 ? 0 : this.indexOf(shared);
+    const first = tape.firstMember(cell);
+    const count = this.countFrom(first, cell);
+    const index = this.addIndex(cell, count, 2 << (32 - Math.clz32(count + (count >> 1))));
+    const { pool } = this;
+    const { used } = room;
+    let own = 0;
+    let last = count;
+    for (let member = first; member < tape.past[cell]!; member = tape.past[member]!) {
+      const bucket = this.bucketOf(index, this.keyOf(member, key));
+      if (pool[bucket] === 0) {
+        const isOwn = shared < 0 || pool[this.bucketOf(sharedIndex, key)] === 0;
+        pool[bucket] = index + HEAD_WORDS + (isOwn ? own++ : --last);
+      }
+      pool[pool[bucket]!] = member;
+      room.used = used;
+    }
+    pool[index + OWN] = own;
+    pool[index + ENTRIES] = own + (shared < 0 ? 0 : pool[sharedIndex + OWN]!);
+    return index;
+  }
+
+  private countFrom(first: number, container: number): number {
+    const { past } = this.tape;
+    let count = 0;
+    for (let cell = first; cell < past[container]!; cell = past[cell]!) count += 1;
+    return count;
+  }
+
+  private addIndex(cell: number, entries: number, tableWords: number): number {
+    const index = this.used;
+    const table = index + HEAD_WORDS + entries;
+    this.used = table + tableWords;
+    const pool = (this.pool = grown(this.pool, this.used));
+    pool[index + CELL] = cell;
+    pool[index + TABLE] = table;
+    pool[index + PAST] = this.used;
+    for (let bucket = table; bucket < this.used; bucket += 2) pool[bucket] = 0;
+    return index;
+  }
+
+  /** Returns the key's bucket in an object's table, or the empty one where it would go, with the hash filled in. */
+  private bucketOf(index: number, key: Operand): number {
+    const { pool } = this;
+    const table = pool[index + TABLE]!;
+    const mask = pool[index + PAST]! - table - 2;
+    const hash = hashOf(key.bytes, key.start, key.end) | 0;
+    for (let at = hash & mask; ; at = (at + 2) & mask) {
+      const entry = pool[table + at]!;
+      if (entry === 0) pool[table + at + 1] = hash;
+      if (entry === 0 || (pool[table + at + 1] === hash && this.hasKey(pool[entry]!, key))) return table + at;
+    }
+  }
+
+  private hasKey(member: number, key: Operand): boolean {
+    const { tape, texts } = this;
+    if (texts === null) return isText(key, this.room.bytes, tape.keyStarts[member]!, tape.keyEnds[member]!);
+    return isText(key, texts.ofKey(tape, member), texts.start, texts.end);
+  }
+}
+
+function grown(words: Int32Array, length: number): Int32Array {
+  if (length <= words.length) return words;
+  const larger = new Int32Array(Math.max(length, 2 * words.length));
+  larger.set(words);
+  return larger;
+}

@@ -1,0 +1,59 @@
+/** Says when an `expression` leaf can't fault, so that a shortcut may leave it out. In doubt, it can. */
+import { ENTRY_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
+import { callWork } from '../../term-values.js';
+import { type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../../term.js';
+
+/** `string()` makes no longer text of a number or a time. */
+const PRINTED_BYTES_MAX = 32;
+
+/**
+ * Returns false if the leaf has no fault on any valid JSON payload of up to `payloadBytes`. With the default, that
+ * holds for every payload, as for `record.offset > 5`.
+ *
+ * If the work is linear, each term runs at most once for every two bytes of the payload, and sees each part of it once.
+ * A part costs at most three times its size: once as a result, and twice in an equality. Each `+` may add a copy.
+ */
+export function expressionMayFault(
+  { term, inputs, workMax }: ExpressionLeaf,
+  payloadBytes: number = Infinity,
+): boolean {
+  let terms = 0;
+  let calls = 0;
+  let copies = 1;
+  let textBytes = 0;
+  let inputBytes = 1;
+  forEachTerm(term, (one) => {
+    terms += 1;
+    calls += callWork(one);
+    if (one.term === 'arithmetic' && one.op === 'add') copies += 1;
+    if (one.term === 'constant' && typeof one.value === 'string')
+      textBytes = Math.max(textBytes, Buffer.byteLength(one.value));
+    if (one.term === 'convert' && one.to === 'string') textBytes = Math.max(textBytes, PRINTED_BYTES_MAX);
+    if (one.term === 'has') textBytes = Math.max(textBytes, Buffer.byteLength(one.key));
+    if (one.term !== 'input') return;
+    const input = inputs[one.index]!;
+    if (input.from === 'payload') inputBytes = Math.max(inputBytes, payloadBytes);
+    else if (input.from === 'header' || input.field === 'key') inputBytes = Infinity;
+  });
+  const workPerRun = TERM_WORK + copies * (textBytes + 3 * ENTRY_WORK);
+  return !isLinear(term) || Math.ceil(inputBytes / 2) * (terms * workPerRun + calls) > workMax;
+}
+
+/** True if loops read only their own element, and no term has faults of its own. `level` is the innermost loop. */
+export function isLinear(term: Term, level: number = -1): boolean {
+  switch (term.term) {
+    case 'json':
+    case 'matches':
+      return false;
+    case 'input':
+      return level < 0;
+    case 'variable':
+      return term.level === level;
+    case 'quantify':
+      return isLinear(term.of, level) && isLinear(term.where, term.level);
+    case 'in':
+      return term.item.term === 'constant' && isLinear(term.of, level);
+    default:
+      return operandsOf(term).every((operand) => isLinear(operand, level));
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Arithmetic and conversions on operands. Each function returns `out`, one of its operands, or an error.
+ *
+ * Usual values are handled in place. The rare ones go to the rules in `term-values.ts`, which allocate: products and
+ * quotients of integers beyond 2^53, numbers in odd spellings such as `.5`, and `string()` of a fraction or a time.
+ */
+import { type Atom, calculate, convert } from '../../term-values.js';
+import type { Arithmetic, Conversion } from '../../term.js';
+import { digitsEnd, isInRange, numberEnd, readDouble, readInteger } from './number-text.js';
+import { BOOLEAN, DOUBLE, DURATION, INTEGER, IS_MISMATCH, Operand, refused, TEXT, TIME } from './operand.js';
+import type { TextRoom } from './term-texts.js';
+import { checkedNanos, readDuration, readTime } from './time-text.js';
+
+const PLUS = 0x2b;
+const MINUS = 0x2d;
+const ZERO = 0x30;
+
+const INTEGER_ZERO = new Operand(INTEGER);
+const BOOLEAN_TEXTS = ['false', 'true'].map((text) => new Operand().setConstant(text));
+
+export function arithmetic(op: Arithmetic, left: Operand, right: Operand, out: Operand, room: TextRoom): Operand {
+  const sign = op === 'add' ? 1 : op === 'subtract' ? -1 : 0;
+  if (left.kind === INTEGER && right.kind === INTEGER) {
+    return sign === 0 ? scaleInteger(op, left, right, out) : addIntegers(left, sign, right, out);
+  }
+  if (left.isNumber && right.isNumber && op !== 'remainder') {
+    if (sign === 0) out.number = op === 'multiply' ? left.number * right.number : left.number / right.number;
+    else out.number = left.number + sign * right.number;
+    return asDouble(out);
+  }
+  if (sign !== 0 && isNanos(left) && isNanos(right)) {
+    // Two times have no sum, and a time can't be taken from a duration.
+    if (right.kind === TIME && left.kind === (sign > 0 ? TIME : DURATION)) return IS_MISMATCH;
+    out.number = left.number + sign * right.number;
+    out.rest = left.rest + sign * right.rest;
+    return checkedNanos(left.kind === right.kind ? DURATION : TIME, out);
+  }
+  return sign > 0 && left.kind === TEXT && right.kind === TEXT ? room.join(left, right, out) : refused(left, right);
+}
+
+/** Exact for all 64 bits, because what the sum of the two doubles loses is found again (Knuth's two-sum). */
+function addIntegers(left: Operand, sign: number, right: Operand, out: Operand): Operand {
+  const added = sign * right.number;
+  const sum = left.number + added;
+  const kept = sum - left.number;
+  out.number = sum;
+  out.rest = left.number - (sum - kept) + (added - kept) + left.rest + sign * right.rest;
+  return isInRange(out.settleInteger()) ? out : IS_MISMATCH;
+}
+
+/** Multiplies, divides or takes the remainder. */
+function scaleInteger(op: Arithmetic, left: Operand, right: Operand, out: Operand): Operand {
+  const a = left.number;
+  const b = right.number;
+  if (op !== 'multiply' && b === 0) return IS_MISMATCH;
+  out.number = op === 'multiply' ? a * b : op === 'divide' ? a / b : a % b;
+  out.rest = 0;
+  if (!isSafe(left) || !isSafe(right) || !isSafe(out)) return fromAtom(calculate(op, atomOf(left), atomOf(right)), out);
+  return op === 'divide' && a % b !== 0 ? asDouble(out) : out.settleInteger();
+}
+
+export const CONVERSIONS: Readonly<Record<Conversion, (value: Operand, out: Operand, room: TextRoom) => Operand>> = {
+  negate(value, out) {
+    if (value.kind === INTEGER) return addIntegers(INTEGER_ZERO, -1, value, out);
+    out.number = -value.number;
+    return value.kind === DOUBLE ? asDouble(out) : refused(value);
+  },
+  int(value, out) {
+    if (value.kind === DOUBLE && value.number === -(2 ** 63)) return IS_MISMATCH;
+    const integer = value.kind === TIME ? wholePart(value, out) : toInteger('int', value, out);
+    return integer.number > 2 ** 63 || (integer.number === 2 ** 63 && integer.rest >= 0) ? IS_MISMATCH : integer;
+  },
+  uint(value, out) {
+    const integer = toInteger('uint', value, out);
+    return integer.number < 0 || (value.kind === DOUBLE && value.number < 0) ? IS_MISMATCH : integer;
+  },
+  double(value, out) {
+    if (value.kind === TEXT) return textToDouble(value, out);
+    out.number = value.number;
+    return value.isNumber ? asDouble(out) : refused(value);
+  },
+  string(value, out, room) {
+    if (value.kind === TEXT) return value;
+    if (value.kind === BOOLEAN) return BOOLEAN_TEXTS[value.number]!;
+    if (value.isNumber && isSafe(value) && value.number % 1 === 0) return printInteger(value, out, room);
+    return value.isNumber || isNanos(value) ? byRule('string', value, out) : refused(value);
+  },
+  timestamp(value, out) {
+    if (value.kind === TEXT) return readTime(value, out);
+    if (value.kind === INTEGER) return wholePart(value, out) === out ? checkedNanos(TIME, out) : IS_MISMATCH;
+    return value.kind === TIME ? value : refused(value);
+  },
+  duration(value, out) {
+    if (value.kind === TEXT) return readDuration(value, out) ?? byRule('duration', value, out);
+    return value.kind === DURATION ? value : refused(value);
+  },
+  lowerAscii: (value, out, room) => (value.kind === TEXT ? room.lowerAscii(value, out) : refused(value)),
+};
+
+function toInteger(to: Conversion, value: Operand, out: Operand): Operand {
+  const { kind, bytes, start, end } = value;
+  if (kind === INTEGER) return value;
+  if (kind === DOUBLE) return wholePart(value, out);
+  if (kind !== TEXT) return refused(value);
+  if (readInteger(bytes, start, end, out)) return out;
+  const first = bytes[start] === PLUS || bytes[start] === MINUS ? start + 1 : start;
+  return first < end && digitsEnd(bytes, first, end) === end ? byRule(to, value, out) : IS_MISMATCH;
+}
+
+function wholePart({ number }: Operand, out: Operand): Operand {
+  out.number = Math.trunc(number);
+  out.rest = 0;
+  return isInRange(out) ? out.settleInteger() : IS_MISMATCH;
+}
+
+/** The bytes that some spelling of a double has. */
+const IS_IN_DOUBLES = Array.from({ length: 256 }, (_, byte) => /[\d+\-.aefinty]/i.test(String.fromCharCode(byte)));
+
+function textToDouble(text: Operand, out: Operand): Operand {
+  const { bytes, start, end } = text;
+  if (numberEnd(bytes, start, end) === end) {
+    return Math.abs(readDouble(bytes, start, end, out).number) < Infinity ? out : IS_MISMATCH;
+  }
+  for (let at = start; at < end; at++) if (!IS_IN_DOUBLES[bytes[at]!]) return IS_MISMATCH;
+  return start === end ? IS_MISMATCH : byRule('double', text, out);
+}
+
+const DIGITS = new Uint8Array(String(Number.MIN_SAFE_INTEGER).length);
+
+function printInteger({ number }: Operand, out: Operand, room: TextRoom): Operand {
+  let at = DIGITS.length;
+  let left = Math.abs(number);
+  do {
+    const digit = left % 10;
+    DIGITS[--at] = ZERO + digit;
+    left = (left - digit) / 10;
+  } while (left > 0);
+  if (number < 0) DIGITS[--at] = MINUS;
+  return room.copy(DIGITS, at, DIGITS.length, out);
+}
+
+function asDouble(out: Operand): Operand {
+  out.kind = DOUBLE;
+  out.rest = 0;
+  return out;
+}
+
+function isSafe({ number }: Operand): boolean {
+  return Math.abs(number) <= Number.MAX_SAFE_INTEGER;
+}
+
+function isNanos({ kind }: Operand): boolean {
+  return kind === TIME || kind === DURATION;
+}
+
+function byRule(to: Conversion, value: Operand, out: Operand): Operand {
+  return fromAtom(convert(to, atomOf(value)), out);
+}
+
+function atomOf(value: Operand): Atom {
+  return value.toConstant()!;
+}
+
+/** No operation gives bytes. */
+function fromAtom(atom: Atom | undefined, out: Operand): Operand {
+  return atom === undefined || atom instanceof Uint8Array ? IS_MISMATCH : out.setConstant(atom);
+}

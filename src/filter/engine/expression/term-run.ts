@@ -1,0 +1,160 @@
+/**
+ * The state of one evaluation of an `expression` leaf: its texts, its containers and the work that is left
+ * (`core/limits/expression-limits.ts`). Leaves never run inside each other, so all programs on one tape share one.
+ */
+import { ENTRY_WORK, JSON_BYTE_WORK, MEMBER_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
+import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../../core/record/slots.js';
+import { ValueTape } from '../../../core/record/value-tape.js';
+import { EQUAL } from '../../compare.js';
+import { EmbeddedJson } from './embedded-json.js';
+import {
+  ABSENT,
+  areAlike,
+  FAULT_TOO_LARGE,
+  IS_TOO_LARGE,
+  isText,
+  LIST,
+  OBJECT,
+  Operand,
+  orderOf,
+  TEXT,
+} from './operand.js';
+import type { Texts } from '../record.js';
+import { TermCells } from './term-cells.js';
+import { TextRoom } from './term-texts.js';
+import { NOWHERE } from '../values.js';
+
+/** Evaluates one term. The result is valid until the term is evaluated again. */
+export type CompiledTerm = () => Operand;
+
+const runs = new WeakMap<ValueTape, TermRun>();
+
+export function runOn(tape: ValueTape): TermRun {
+  if (!runs.has(tape)) runs.set(tape, new TermRun(tape));
+  return runs.get(tape)!;
+}
+
+export class TermRun {
+  readonly room = new TextRoom();
+  readonly laid: TermCells;
+  readonly embedded = new TermCells(new ValueTape(), this.room);
+  /** True once an operand may refer to the tape, which must then not be cleared. */
+  holdsCells = false;
+  workLeft = 0;
+  private readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
+  /** Two operands for each level of the containers that are being compared. */
+  private readonly spares: Operand[] = [];
+  private readonly element = new Operand();
+
+  constructor(tape: ValueTape) {
+    this.laid = new TermCells(tape, this.room);
+  }
+
+  /** Evaluates a whole leaf. Only the kind of the result, and whether it is YES, may be used. */
+  evaluate(term: CompiledTerm, texts: Texts, workMax: number): Operand {
+    const { laid, embedded } = this;
+    this.workLeft = workMax;
+    this.holdsCells = false;
+    laid.texts = texts;
+    try {
+      return this.counted(term());
+    } finally {
+      this.room.clear();
+      laid.clear();
+      embedded.clear();
+      if (embedded.tape.count > 0 || embedded.tape.hasGrown) embedded.tape.shrink();
+    }
+  }
+
+  /** Counts the work of a term that gave this result. Returns the result, or the fault if the work is used up. */
+  counted(result: Operand): Operand {
+    return this.spend(TERM_WORK + sizeWork(result)) || result.kind >= FAULT_TOO_LARGE ? result : IS_TOO_LARGE;
+  }
+
+  /** Returns false if the work is used up. The caller may then return any value, because `counted` drops it. */
+  spend(work: number): boolean {
+    return (this.workLeft -= work) >= 0;
+  }
+
+  cellsOf(container: Operand): TermCells {
+    return container.isEmbedded ? this.embedded : this.laid;
+  }
+
+  json(text: Operand, out: Operand): Operand {
+    if (!this.spend(JSON_BYTE_WORK * (text.end - text.start))) return IS_TOO_LARGE;
+    const cell = this.embedded.tape.count;
+    return this.parser.lay(text) ?? this.embedded.value(cell, out);
+  }
+
+  equals(left: Operand, right: Operand): boolean {
+    const isDeep = left.kind >= LIST && left.kind === right.kind;
+    return (!isDeep || (this.spendOn(left, 0) && this.spendOn(right, 0))) && this.isEqual(left, right, 0);
+  }
+
+  /** True if the item is an element of the list or a key of the object. */
+  contains(container: Operand, item: Operand): boolean {
+    const cells = this.cellsOf(container);
+    if (container.kind === OBJECT) return item.kind === TEXT && cells.member(container.cell, item) !== NOWHERE;
+    const { used } = this.room;
+    for (let place = 0; place < container.entries && this.workLeft >= 0; place++) {
+      const cell = cells.entry(container, place);
+      const kind = cells.tape.slots.kinds[cell];
+      // Decoding a text is only paid for if the item is a text too.
+      if ((kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED) !== (item.kind === TEXT)) continue;
+      const element = cells.value(cell, this.element);
+      if (element.kind === TEXT) this.spend(sizeWork(element));
+      if (this.equals(item, element)) return true;
+      this.room.used = used;
+    }
+    return false;
+  }
+
+  /** Spends the size of a value and of all keys and values in it. */
+  private spendOn(value: Operand, depth: number): boolean {
+    if (!this.spend(sizeWork(value))) return false;
+    if (value.kind < LIST) return true;
+    const cells = this.cellsOf(value);
+    const { used } = this.room;
+    for (let place = 0; place < value.entries; place++) {
+      const cell = cells.entry(value, place);
+      if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.spare(depth))));
+      if (!this.spendOn(cells.value(cell, this.spare(depth)), depth + 1)) return false;
+      this.room.used = used;
+    }
+    return true;
+  }
+
+  private isEqual(left: Operand, right: Operand, depth: number): boolean {
+    if (!areAlike(left, right)) return false;
+    if (left.kind < TEXT) return orderOf(left, right) === EQUAL;
+    if (left.kind < LIST) return isText(left, right.bytes, right.start, right.end);
+    return left.entries === right.entries && this.areEntriesEqual(left, right, depth);
+  }
+
+  private areEntriesEqual(left: Operand, right: Operand, depth: number): boolean {
+    const lefts = this.cellsOf(left);
+    const rights = this.cellsOf(right);
+    const first = this.spare(2 * depth);
+    const second = this.spare(2 * depth + 1);
+    const { used } = this.room;
+    let isEqual = true;
+    for (let place = 0; place < left.entries && isEqual; place++) {
+      const cell = lefts.entry(left, place);
+      const other =
+        left.kind === LIST ? rights.entry(right, place) : rights.member(right.cell, lefts.keyOf(cell, first));
+      isEqual = this.isEqual(lefts.value(cell, first), rights.value(other, second), depth + 1);
+      this.room.used = used;
+    }
+    return isEqual;
+  }
+
+  private spare(index: number): Operand {
+    return (this.spares[index] ??= new Operand());
+  }
+}
+
+function sizeWork(value: Operand): number {
+  if (value.kind < TEXT || value.kind >= ABSENT) return 0;
+  if (value.kind < LIST) return value.end - value.start;
+  return (value.kind === LIST ? ENTRY_WORK : MEMBER_WORK) * value.entries;
+}

@@ -1,0 +1,268 @@
+/**
+ * Compiles the terms of an expression into closures over operands. `term.ts` says what each term means.
+ *
+ * Invariant: whoever calls a term passes the result through `run.counted`, so work is counted as in the oracle.
+ */
+import { MATCH } from '../../../core/record/truth.js';
+import { opCode, truthOfOrder } from '../../compare.js';
+import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
+import type { RegexEngine } from '../../text/regex.js';
+import { callWork, patternWork } from '../../term-values.js';
+import type { Relation, Term } from '../../term.js';
+import {
+  ABSENT,
+  areAlike,
+  BOOLEAN,
+  BYTES,
+  FAULT_TOO_LARGE,
+  INTEGER,
+  IS_ABSENT,
+  IS_TOO_LARGE,
+  LIST,
+  MISMATCH,
+  NO,
+  NULL,
+  OBJECT,
+  Operand,
+  orderOf,
+  refused,
+  TEXT,
+  YES,
+} from './operand.js';
+import { arithmetic, CONVERSIONS } from './term-operations.js';
+import type { CompiledTerm, TermRun } from './term-run.js';
+import { countCodePoints, hasPart, hasPrefix, hasSuffix } from './term-texts.js';
+
+export interface CompiledInput {
+  readonly value: CompiledTerm;
+  readonly isPresent: () => boolean;
+}
+
+type TermOf<Name extends Term['term']> = Term & { readonly term: Name };
+type Binary = (left: Operand, right: Operand) => Operand;
+
+const TEXT_TESTS = { prefix: hasPrefix, suffix: hasSuffix, contains: hasPart } as const;
+
+export class TermCompiler {
+  private readonly run: TermRun;
+  private readonly inputs: readonly CompiledInput[];
+  private readonly regex: RegexEngine;
+  /** For each level of `quantify` around the term that is being compiled: what gives its current element. */
+  private readonly variables: CompiledTerm[] = [];
+
+  constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine) {
+    this.run = run;
+    this.inputs = inputs;
+    this.regex = regex;
+  }
+
+  compile(term: Term): CompiledTerm {
+    const { run } = this;
+    const work = callWork(term);
+    const operation = this.operation(term);
+    return work === 0 ? operation : () => (run.spend(work) ? operation() : IS_TOO_LARGE);
+  }
+
+  private operation(term: Term): CompiledTerm {
+    const { run } = this;
+    const out = new Operand();
+    switch (term.term) {
+      case 'constant': {
+        const value = typeof term.value === 'boolean' ? booleanOf(term.value) : out.setConstant(term.value);
+        return () => value;
+      }
+      case 'input':
+        return this.inputs[term.index]!.value;
+      case 'present': {
+        const { isPresent } = this.inputs[term.index]!;
+        return () => booleanOf(isPresent());
+      }
+      case 'variable':
+        return this.variables[term.level]!;
+      case 'member':
+        return this.binary(term.of, term.key, (of, key) => memberOf(run, of, key, out));
+      case 'has':
+        out.setConstant(term.key);
+        return this.unary(term.of, (of) =>
+          booleanOf(run.spend(out.end - out.start) && of.kind === OBJECT && run.contains(of, out)),
+        );
+      case 'size':
+        return this.unary(term.of, (of) => sizeOf(of, out));
+      case 'json':
+        return this.unary(term.of, (of) => (of.kind === TEXT ? run.json(of, out) : refused(of)));
+      case 'convert': {
+        const convert = CONVERSIONS[term.to];
+        return this.unary(term.of, (of) => convert(of, out, run.room));
+      }
+      case 'arithmetic':
+        return this.binary(term.left, term.right, (left, right) => arithmetic(term.op, left, right, out, run.room));
+      case 'relation':
+        return this.binary(term.left, term.right, relationOf(run, term.op));
+      case 'in':
+        return this.binary(term.item, term.of, (item, of) => {
+          if (of.kind === OBJECT && (item.kind === NULL || item.kind >= LIST)) return refused(item);
+          return of.kind >= LIST ? booleanOf(run.contains(of, item)) : refused(of);
+        });
+      case 'among':
+        return this.among(term);
+      case 'text':
+        return this.text(term);
+      case 'matches':
+        return this.matches(term);
+      case 'not':
+        return this.unary(term.of, (of) => (of.kind === BOOLEAN ? booleanOf(of === NO) : refused(of)));
+      case 'and':
+      case 'or':
+        return this.junction(term.operands, booleanOf(term.term === 'or'));
+      case 'choose':
+        return this.choose(term);
+      case 'quantify':
+        return this.quantify(term);
+    }
+  }
+
+  private unary(of: Term, apply: (value: Operand) => Operand): CompiledTerm {
+    const { run } = this;
+    const term = this.compile(of);
+    return () => {
+      const value = run.counted(term());
+      return value.kind >= ABSENT ? value : apply(value);
+    };
+  }
+
+  private binary(first: Term, second: Term, apply: Binary): CompiledTerm {
+    const { run } = this;
+    const leftTerm = this.compile(first);
+    const rightTerm = this.compile(second);
+    return () => {
+      const left = run.counted(leftTerm());
+      if (left.kind >= ABSENT) return left;
+      const right = run.counted(rightTerm());
+      return right.kind >= ABSENT ? right : apply(left, right);
+    };
+  }
+
+  private among({ item, among }: TermOf<'among'>): CompiledTerm {
+    const { run } = this;
+    const terms = among.map((one) => this.compile(one));
+    const values = terms.map(() => IS_ABSENT);
+    return this.unary(item, (value) => {
+      for (let at = 0; at < terms.length; at++) {
+        const other = run.counted(terms[at]!());
+        if (other.kind >= ABSENT) return other;
+        values[at] = other;
+      }
+      for (let at = 0; at < values.length; at++) if (run.equals(value, values[at]!)) return YES;
+      return NO;
+    });
+  }
+
+  private text({ kind, of, part }: TermOf<'text'>): CompiledTerm {
+    const test = TEXT_TESTS[kind];
+    return this.binary(of, part, (left, right) =>
+      left.kind === TEXT && right.kind === TEXT ? booleanOf(test(left, right)) : refused(left, right),
+    );
+  }
+
+  private matches({ of, pattern }: TermOf<'matches'>): CompiledTerm {
+    const { run } = this;
+    const regex = this.regex.compile(pattern, false);
+    const bytesMax = this.regex.subjectBytesMax ?? subjectBytesMaxOf(pattern);
+    return this.unary(of, (text) => {
+      const { kind, bytes, start, end } = text;
+      if (kind !== TEXT) return refused(text);
+      if (end - start > bytesMax || !run.spend(patternWork(end - start, bytesMax) | 0)) return IS_TOO_LARGE;
+      return booleanOf(regex.search(bytes, start, end));
+    });
+  }
+
+  private junction(operands: readonly Term[], decisive: Operand): CompiledTerm {
+    const { run } = this;
+    const terms = operands.map((one) => this.compile(one));
+    return () => {
+      let result = booleanOf(decisive === NO);
+      for (let at = 0; at < terms.length; at++) {
+        const holds = conditionOf(run, terms[at]!);
+        if (holds === decisive || holds.kind >= FAULT_TOO_LARGE) return holds;
+        if (holds.kind > result.kind) result = holds;
+      }
+      return result;
+    };
+  }
+
+  private choose({ condition, ifTrue, ifFalse }: TermOf<'choose'>): CompiledTerm {
+    const { run } = this;
+    const yes = this.compile(ifTrue);
+    const no = this.compile(ifFalse);
+    return this.unary(condition, (holds) =>
+      holds.kind === BOOLEAN ? run.counted(holds === YES ? yes() : no()) : refused(holds),
+    );
+  }
+
+  private quantify({ quantifier, level, of, where }: TermOf<'quantify'>): CompiledTerm {
+    const { run } = this;
+    const out = new Operand();
+    let range = out;
+    let place = 0;
+    // The element is read on use, because only a use counts as work.
+    this.variables[level] = () => {
+      const cells = run.cellsOf(range);
+      const cell = cells.entry(range, place);
+      return range.kind === LIST ? cells.value(cell, out) : cells.keyOf(cell, out);
+    };
+    const test = this.compile(where);
+    const isCounting = quantifier === 'exists_one';
+    const decisive = isCounting ? null : booleanOf(quantifier === 'exists');
+    const stopsAt = isCounting ? MISMATCH : FAULT_TOO_LARGE;
+    return this.unary(of, (container) => {
+      if (container.kind < LIST) return refused(container);
+      range = container;
+      let result = booleanOf(decisive === NO);
+      let count = 0;
+      for (place = 0; place < container.entries; place++) {
+        const holds = conditionOf(run, test);
+        if (holds === decisive || holds.kind >= stopsAt) return holds;
+        if (holds.kind > result.kind) result = holds;
+        if (holds === YES) count += 1;
+      }
+      return isCounting && result.kind === BOOLEAN ? booleanOf(count === 1) : result;
+    });
+  }
+}
+
+function booleanOf(holds: boolean): Operand {
+  return holds ? YES : NO;
+}
+
+/** Returns YES, NO or an error. The JSON that the term has read is dropped, because a boolean can't refer to it. */
+function conditionOf(run: TermRun, term: CompiledTerm): Operand {
+  const { count } = run.embedded.tape;
+  const result = run.counted(term());
+  run.embedded.truncate(count);
+  return result.kind === BOOLEAN ? result : refused(result);
+}
+
+function relationOf(run: TermRun, relation: Relation): Binary {
+  if (relation === 'eq') return (left, right) => booleanOf(run.equals(left, right));
+  if (relation === 'ne') return (left, right) => booleanOf(!run.equals(left, right));
+  const op = opCode(relation);
+  return (left, right) => {
+    if (!areAlike(left, right) || left.kind === NULL || left.kind >= LIST) return refused(left, right);
+    return booleanOf(truthOfOrder(op, orderOf(left, right)) === MATCH);
+  };
+}
+
+function memberOf(run: TermRun, of: Operand, key: Operand, out: Operand): Operand {
+  const cells = run.cellsOf(of);
+  if (of.kind === OBJECT && key.kind === TEXT) return cells.value(cells.member(of.cell, key), out);
+  const place = key.number | 0;
+  const isElement = of.kind === LIST && key.isNumber && place === key.number && place >= 0 && place < of.entries;
+  return isElement ? cells.value(cells.entry(of, place), out) : IS_ABSENT;
+}
+
+function sizeOf(of: Operand, out: Operand): Operand {
+  if (of.kind < TEXT) return refused(of);
+  out.kind = INTEGER;
+  out.number = of.kind === TEXT ? countCodePoints(of) : of.kind === BYTES ? of.end - of.start : of.entries;
+  return out;
+}

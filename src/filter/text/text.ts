@@ -1,0 +1,138 @@
+/**
+ * Compiles the text matches of a filter (docs/contract/laser-filter.md §3 "Text matches").
+ *
+ * Literal matches and globs compare UTF-8 bytes in place, and `regex` goes to the regex engine. If case is ignored,
+ * ASCII text is still compared in place. Other text is decoded, lowercased as a whole and encoded again, because
+ * Unicode lowercasing depends on context and can change the length.
+ *
+ * The subject must be valid UTF-8. For a given pattern, every kind takes time linear in the subject; `text-search.ts`
+ * and `text-glob.ts` give the exact bounds. Matching allocates nothing except that lowercased copy.
+ */
+import type { TextKind } from '../ir.js';
+import type { CompiledRegex, RegexEngine } from './regex.js';
+import { subjectBytesMaxOf } from './pattern-bound.js';
+import { Glob } from './text-glob.js';
+import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
+
+export const TEXT_NO = 0;
+export const TEXT_YES = 1;
+/** The subject of a `regex` is longer than its pattern allows. The record becomes a `too_large` fault. */
+export const TEXT_TOO_LARGE = 2;
+
+export type TextAnswer = 0 | 1 | 2;
+
+export interface TextMatcher {
+  /** Matches the valid UTF-8 in `bytes[start, end)`. Only `regex` can return TEXT_TOO_LARGE. */
+  match(bytes: Uint8Array, start: number, end: number): TextAnswer;
+}
+
+/**
+ * Compiles a text match. Throws an `invalid_request` refusal if a regex doesn't compile or a glob ends in a lone
+ * backslash.
+ */
+export function compileText(
+  kind: TextKind,
+  pattern: string,
+  caseInsensitive: boolean,
+  regex: RegexEngine,
+): TextMatcher {
+  if (kind === 'regex') {
+    return new BoundedRegex(
+      regex.compile(pattern, caseInsensitive),
+      regex.subjectBytesMax ?? subjectBytesMaxOf(pattern),
+    );
+  }
+  if (kind === 'glob') {
+    const glob = new Glob(pattern, caseInsensitive);
+    return caseInsensitive ? new Lowered(glob) : new Plain(glob);
+  }
+  if (!caseInsensitive) return literalMatcher(kind, pattern);
+  return new Lowered(literalTest(kind, pattern.toLowerCase(), LOWER_ASCII));
+}
+
+/** Compiles a case-sensitive literal match. The comparison operators `contains` and `prefix` use it too. */
+export function literalMatcher(kind: Exclude<TextKind, 'glob' | 'regex'>, literal: string): TextMatcher {
+  return new Plain(literalTest(kind, literal, SAME_BYTES));
+}
+
+/** Tests bytes in place, mapping each through a fold table. */
+interface ByteTest {
+  test(bytes: Uint8Array, start: number, end: number): boolean;
+}
+
+function literalTest(kind: Exclude<TextKind, 'glob' | 'regex'>, literal: string, fold: Uint8Array): ByteTest {
+  const utf8 = new TextEncoder().encode(literal);
+  return kind === 'contains' ? new LiteralSearch(utf8, fold) : new Anchored(kind, utf8, fold);
+}
+
+class Plain implements TextMatcher {
+  readonly #test: ByteTest;
+
+  constructor(test: ByteTest) {
+    this.#test = test;
+  }
+
+  match(bytes: Uint8Array, start: number, end: number): TextAnswer {
+    return this.#test.test(bytes, start, end) ? TEXT_YES : TEXT_NO;
+  }
+}
+
+/** Ignores case. The wrapped test must fold ASCII itself and have a lowercased pattern. */
+class Lowered implements TextMatcher {
+  readonly #test: ByteTest;
+  readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+  readonly #encoder = new TextEncoder();
+
+  constructor(test: ByteTest) {
+    this.#test = test;
+  }
+
+  match(bytes: Uint8Array, start: number, end: number): TextAnswer {
+    if (isAscii(bytes, start, end)) return this.#test.test(bytes, start, end) ? TEXT_YES : TEXT_NO;
+    const lowered = this.#encoder.encode(this.#decoder.decode(bytes.subarray(start, end)).toLowerCase());
+    return this.#test.test(lowered, 0, lowered.length) ? TEXT_YES : TEXT_NO;
+  }
+}
+
+class BoundedRegex implements TextMatcher {
+  readonly #regex: CompiledRegex;
+  readonly #bytesMax: number;
+
+  constructor(regex: CompiledRegex, bytesMax: number) {
+    this.#regex = regex;
+    this.#bytesMax = bytesMax;
+  }
+
+  match(bytes: Uint8Array, start: number, end: number): TextAnswer {
+    if (end - start > this.#bytesMax) return TEXT_TOO_LARGE;
+    return this.#regex.search(bytes, start, end) ? TEXT_YES : TEXT_NO;
+  }
+}
+
+/** `equals`, `prefix` and `suffix`: one comparison at a known place. */
+class Anchored implements ByteTest {
+  readonly #kind: 'equals' | 'prefix' | 'suffix';
+  readonly #literal: Uint8Array;
+  readonly #fold: Uint8Array;
+
+  constructor(kind: 'equals' | 'prefix' | 'suffix', literal: Uint8Array, fold: Uint8Array) {
+    this.#kind = kind;
+    this.#literal = literal;
+    this.#fold = fold;
+  }
+
+  test(bytes: Uint8Array, start: number, end: number): boolean {
+    const literal = this.#literal;
+    const fold = this.#fold;
+    const spare = end - start - literal.length;
+    if (spare < 0 || (spare > 0 && this.#kind === 'equals')) return false;
+    const from = this.#kind === 'suffix' ? start + spare : start;
+    for (let i = 0; i < literal.length; i++) if (fold[bytes[from + i]!] !== literal[i]) return false;
+    return true;
+  }
+}
+
+function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let i = start; i < end; i++) if (bytes[i]! > 0x7f) return false;
+  return true;
+}

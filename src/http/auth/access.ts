@@ -1,0 +1,139 @@
+/**
+ * Authenticates callers and checks their scopes (docs/contract/scan-protocol.md §3).
+ *
+ * Callers send an API key or a token as `Authorization: Bearer …`. If neither keys nor tokens are configured,
+ * everything is allowed. That is the default on loopback; on other addresses it must be configured explicitly.
+ *
+ * Invariants:
+ * - A route that doesn't declare its access requires `admin`.
+ * - A request is refused based on its headers, before it takes a slot and before its body is read.
+ * - Credentials are never logged or echoed.
+ */
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { Config } from '../../config/config.js';
+import { isGranted, SCOPES, type Caller, type Scope } from '../../config/grant.js';
+import type { Action } from '../../config/permission.js';
+import type { WallClock } from '../../core/clock.js';
+import { refuse } from '../../core/error-codes.js';
+import type { KeyRing } from './key-ring.js';
+import { mayDoSomewhere } from './permissions.js';
+import { TokenReader } from './tokens.js';
+
+/**
+ * What a route requires: nothing (`open`), any valid credentials (`known`), a scope, or one of a list of scopes and
+ * actions. The route itself checks whether an action is allowed on the specific group (`permissions.ts`).
+ */
+export type Access = 'open' | 'known' | Scope | readonly (Scope | Action)[];
+
+/** The parts of a request that the access checks need. */
+export interface Wanted {
+  readonly source?: { readonly stream: string; readonly topic: string };
+  readonly segments: readonly { readonly store?: string; readonly path?: string }[];
+}
+
+const REALM = 'Bearer realm="winnow"';
+
+/** The case-insensitive scheme, one or more spaces, and a token as defined in RFC 6750. */
+const BEARER_PATTERN = /^bearer +([A-Za-z0-9._~+/-]+=*)$/i;
+
+/** The shape of a JWT: three base64url parts. The third is empty in an unsigned token. */
+const TOKEN_PATTERN = /^[\w-]+\.[\w-]+\.[\w-]*$/;
+
+/** True if callers must authenticate. */
+export function isGuarded(auth: Config['auth']): boolean {
+  return auth.keys.length > 0 || auth.jwt !== undefined;
+}
+
+/** The access check that runs before every route. */
+export class Guard {
+  private readonly isAsking: boolean;
+  private readonly keys: KeyRing;
+  private readonly tokens: TokenReader | undefined;
+
+  private constructor(isAsking: boolean, keys: KeyRing, tokens: TokenReader | undefined) {
+    this.isAsking = isAsking;
+    this.keys = keys;
+    this.tokens = tokens;
+  }
+
+  /** Loads the keys that verify tokens. Throws `invalid_request` if they are invalid. */
+  static async open(auth: Config['auth'], keys: KeyRing, clock: WallClock): Promise<Guard> {
+    const tokens = auth.jwt === undefined ? undefined : await TokenReader.open(auth.jwt, clock);
+    return new Guard(isGuarded(auth), keys, tokens);
+  }
+
+  /** Records the caller in the trace. Refuses unknown callers (401) and callers without the route's scope (403). */
+  async admit(request: FastifyRequest, reply: FastifyReply): Promise<void> {
+    const access = request.routeOptions.config.access ?? 'admin';
+    if (access === 'open' || !this.isAsking) return;
+    const shown = request.headers.authorization;
+    if (shown === undefined) {
+      reply.header('www-authenticate', REALM);
+      refuse(
+        'unauthenticated',
+        'Authentication is required. Send an API key or token in the header "Authorization: Bearer KEY".',
+      );
+    }
+    // Set in advance because the next line may throw. It is removed again on success.
+    reply.header('www-authenticate', `${REALM}, error="invalid_token"`);
+    const caller = await this.callerOf(BEARER_PATTERN.exec(shown)?.[1] ?? '');
+    request.trace.isCalledBy(caller, () => this.keys.current(caller));
+    const asked = askedBy(access);
+    if (access === 'known' || asked.some((one) => has(caller, one))) {
+      reply.removeHeader('www-authenticate');
+      return;
+    }
+    reply.header('www-authenticate', `${REALM}, error="insufficient_scope", scope="${asked.join(' ')}"`);
+    refuse('forbidden', `This route requires the scope ${asked.join(' or ')}. Use an API key or token that has it.`);
+  }
+
+  private async callerOf(shown: string): Promise<Caller> {
+    const holder = this.keys.holderOf(shown);
+    if (holder !== undefined) return holder;
+    if (this.tokens !== undefined && TOKEN_PATTERN.test(shown)) return this.tokens.callerOf(shown);
+    return refuse('unauthenticated', 'Unknown API key or token.');
+  }
+}
+
+/** Returns the scopes and actions that a route accepts. Any one of them is enough. */
+export function askedBy(access: Access): readonly (Scope | Action)[] {
+  if (access === 'open' || access === 'known') return [];
+  return typeof access === 'string' ? [access] : access;
+}
+
+function has(caller: Caller, asked: Scope | Action): boolean {
+  const scope = SCOPES.find((one) => one === asked);
+  return scope === undefined ? mayDoSomewhere(caller, asked as Action) : caller.grant.scopes.includes(scope);
+}
+
+/** Returns `wanted` if the caller's grants cover its source and its stored segments. Otherwise throws `forbidden`. */
+export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W): W {
+  if (caller === undefined) return wanted;
+  if (wanted.source !== undefined) checkSource(caller, wanted.source);
+  checkSegments(caller, wanted.segments);
+  return wanted;
+}
+
+/** Refuses (403) a source outside the caller's streams. */
+export function checkSource({ grant }: Caller, { stream, topic }: NonNullable<Wanted['source']>): void {
+  if (isGranted(grant.streams, stream, topic)) return;
+  refuse(
+    'forbidden',
+    `Your API key or token does not allow reading ${stream}/${topic}. It needs a stream grant for this topic.`,
+    { field: '/source' },
+  );
+}
+
+/** Refuses (403) a stored segment outside the caller's stores. */
+export function checkSegments({ grant: { stores } }: Caller, segments: Wanted['segments']): void {
+  for (const [place, { store, path }] of segments.entries()) {
+    // The planner refuses a segment that has only one of `store` and `path`, with a better message.
+    if (store === undefined || path === undefined || isGranted(stores, store, path)) continue;
+    refuse(
+      'forbidden',
+      `Your API key or token does not allow reading segment ${place}. It needs a store grant for that store ` +
+        'and path.',
+      { field: `/segments/${place}/path` },
+    );
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * The current API keys (docs/contract/catalog.md §5). They can be replaced while the service runs. A removed key stops
+ * working at once, even for requests in progress.
+ *
+ * Invariants:
+ * - Keys are compared as hashes, in constant time.
+ * - Whether authentication is required is decided at startup. Replacing the keys with an empty list locks every key
+ *   out; it doesn't open the service.
+ */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { ApiKey, Caller } from '../../config/grant.js';
+
+export class KeyRing {
+  private keys: readonly ApiKey[];
+
+  constructor(keys: readonly ApiKey[]) {
+    this.keys = keys;
+  }
+
+  /** Replaces all keys at once. */
+  replace(keys: readonly ApiKey[]): void {
+    this.keys = keys;
+  }
+
+  /** Returns the entry for a key, or `undefined` if the key is unknown. */
+  holderOf(shown: string): ApiKey | undefined {
+    const sha256 = createHash('sha256').update(shown).digest();
+    let holder: ApiKey | undefined;
+    // Don't stop at a match, so that the timing doesn't reveal which entry it was.
+    for (const key of this.keys) if (timingSafeEqual(sha256, key.sha256)) holder = key;
+    return holder;
+  }
+
+  /** Returns the caller with its current grants, or `undefined` if its key was removed. Tokens are unaffected. */
+  current(caller: Caller): Caller | undefined {
+    if (!('sha256' in caller)) return caller;
+    const { identity, sha256 } = caller as ApiKey;
+    return this.keys.find((key) => key.identity === identity && Buffer.compare(key.sha256, sha256) === 0);
+  }
+}

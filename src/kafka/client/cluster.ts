@@ -1,0 +1,124 @@
+/**
+ * Keeps one connection to each broker of a configured Kafka cluster, and retries temporary failures.
+ *
+ * Scans can share a connection, because brokers answer in order and we never ask them to wait for new records. A moved
+ * leader, a restarting broker or a lost connection is retried for BROKER_RETRY_MS_MAX, with growing pauses. Other
+ * failures are refused at once, with the cluster's name and the broker's address.
+ */
+import { readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN, BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
+import { refuse } from '../../core/error-codes.js';
+import { BrokerFault } from './broker-fault.js';
+import { BrokerConnection, type ConnectionOptions } from './connection.js';
+import type { Api, ReadBody, WriteBody } from '../protocol/requests.js';
+
+export class Cluster {
+  readonly name: string;
+  private readonly addresses: readonly BrokerAddress[];
+  private readonly options: ConnectionOptions;
+  /** By `HOST:PORT`; one that can't be used any more is replaced when it is needed. */
+  private readonly connections = new Map<string, Promise<BrokerConnection>>();
+  /** The address for requests that any broker can answer. It moves to the next one after each failure. */
+  private preferred = 0;
+
+  /** Doesn't connect yet. Refuses if a TLS file can't be read. */
+  constructor(name: string, { addresses, tls, login }: BrokerSettings) {
+    this.name = name;
+    this.addresses = addresses;
+    const files = Object.entries(tls ?? {}).map(([option, file]) => [option, this.contentOf(file)]);
+    this.options = { login, tls: tls === undefined ? undefined : Object.fromEntries(files) };
+  }
+
+  /** Sends a request to `address`, or to a configured broker if it is undefined. Throws a {@link BrokerFault}. */
+  async ask<Reply>(
+    address: BrokerAddress | undefined,
+    api: Api,
+    write: WriteBody,
+    read: ReadBody<Reply>,
+  ): Promise<Reply> {
+    const { host, port } = address ?? this.addresses[this.preferred % this.addresses.length]!;
+    try {
+      const connection = await this.connection({ host, port });
+      return await connection.ask(api, write, read);
+    } catch (thrown) {
+      if (!(thrown instanceof BrokerFault)) throw thrown;
+      if (address === undefined) this.preferred += 1;
+      throw new BrokerFault(`(${host}:${port}) ${thrown.message}`, thrown.isFinal);
+    }
+  }
+
+  /**
+   * Runs `attempt` and retries temporary failures. Refuses with `unavailable` if they persist. Throws the signal's
+   * reason as soon as it aborts.
+   */
+  async settled<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+    const startedAtMs = PROCESS_CLOCK.nowMs();
+    for (let pauseMs = BROKER_PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 2, BROKER_PAUSE_MS_MAX)) {
+      signal.throwIfAborted();
+      try {
+        return await unlessAborted(signal, attempt());
+      } catch (thrown) {
+        if (!(thrown instanceof BrokerFault)) throw thrown;
+        const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > BROKER_RETRY_MS_MAX;
+        if (thrown.isFinal) refuse('unavailable', `Broker ${this.name} ${thrown.message}.`, { retryable: false });
+        if (isOver) refuse('unavailable', `Broker ${this.name} ${thrown.message}.`, { retry_after_s: 1 });
+      }
+      await pause(pauseMs, undefined, { signal });
+    }
+  }
+
+  /** Ends all connections. */
+  async close(): Promise<void> {
+    const connections = await Promise.allSettled(this.connections.values());
+    for (const one of connections) if (one.status === 'fulfilled') one.value.close();
+  }
+
+  private async connection(address: BrokerAddress): Promise<BrokerConnection> {
+    const key = `${address.host}:${address.port}`;
+    const existing = this.connections.get(key);
+    if (existing !== undefined) {
+      const connection = await existing;
+      if (connection.isUsable) return connection;
+      // Another caller has already replaced the connection.
+      if (this.connections.get(key) !== existing) return this.connection(address);
+      connection.closeWhenIdle();
+    }
+    const opened = BrokerConnection.open(address, this.options);
+    this.connections.set(key, opened);
+    try {
+      return await opened;
+    } catch (thrown) {
+      if (this.connections.get(key) === opened) this.connections.delete(key);
+      throw thrown;
+    }
+  }
+
+  private contentOf(file: string): Buffer {
+    try {
+      return readFileSync(file);
+    } catch (thrown) {
+      const { code } = thrown as NodeJS.ErrnoException;
+      return refuse(
+        'invalid_request',
+        `Broker ${this.name}: the file ${file} can't be read (${code}). Check its path in the broker's URL.`,
+      );
+    }
+  }
+}
+
+/** Creates the configured clusters, by name. Refuses if a TLS file can't be read. */
+export function clustersOf(brokers: Readonly<Record<string, BrokerSettings>>): ReadonlyMap<string, Cluster> {
+  return new Map(Object.entries(brokers).map(([name, settings]) => [name, new Cluster(name, settings)]));
+}
+
+/** The result of `work`, or the signal's reason if that comes first; then nobody waits for `work` any more. */
+function unlessAborted<Result>(signal: AbortSignal, work: Promise<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason as Error);
+    signal.addEventListener('abort', onAbort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
+}

@@ -1,0 +1,230 @@
+/**
+ * One connection to a Kafka broker. Replies arrive in the order of the requests.
+ *
+ * Replies are received into shared memory, so that a worker gets fetched batches without another copy. This runs on the
+ * main thread, where a reply of 4 MiB costs about a millisecond in some sixty steps. No record is parsed here.
+ *
+ * Invariants: a reply with an invalid length ends the connection. The first failure closes it and fails every request.
+ * A `BrokerFault` without `isFinal` is worth retrying.
+ */
+import { connect as connectTcp, isIP, type Socket } from 'node:net';
+import { connect as connectTls, type SecureContextOptions } from 'node:tls';
+import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX, BROKER_REPLY_BYTES_MAX } from '../../core/limits/broker-limits.js';
+import { copyBytes } from '../../core/copy-bytes.js';
+import { BrokerFault } from './broker-fault.js';
+import { login } from './login.js';
+import { BrokenReply, MessageReader } from '../protocol/message-reader.js';
+import { MessageWriter } from '../protocol/message-writer.js';
+import {
+  type Api,
+  API_VERSIONS,
+  APIS_NEEDED,
+  type ReadBody,
+  readApiVersions,
+  sharedVersion,
+  type WriteBody,
+} from '../protocol/requests.js';
+
+/** The TLS and login settings, with the TLS files already read. */
+export interface ConnectionOptions {
+  readonly tls: SecureContextOptions | undefined;
+  readonly login: BrokerSettings['login'];
+  /** The default is `winnow`. */
+  readonly clientId?: string;
+}
+
+const CLIENT_ID = 'winnow';
+const LENGTH_BYTES = 4;
+/** Correlation id: the shortest reply. */
+const REPLY_BYTES_MIN = 4;
+/** The first bytes of a TLS alert, which a TLS port sends in answer to plain text. */
+const TLS_ALERT = 0x1503;
+
+interface Waiting {
+  readonly id: number;
+  readonly timer: NodeJS.Timeout;
+  resolve(reply: Buffer): void;
+  reject(fault: BrokerFault): void;
+}
+
+export class BrokerConnection {
+  /** When to replace the connection because its login expires, on the process clock. */
+  private endsAtMs = Infinity;
+  private readonly socket: Socket;
+  private readonly clientId: string;
+  private readonly waiting: Waiting[] = [];
+  private versions: ReadonlyMap<number, readonly [number, number]> = new Map();
+  private lastId = 0;
+  private isReplaced = false;
+  private fault: BrokerFault | undefined;
+  private readonly lengthField = Buffer.alloc(LENGTH_BYTES);
+  /** Bytes of the length field, or of the reply after it, that have arrived. */
+  private arrived = 0;
+  private reply: Buffer | undefined;
+
+  private constructor(socket: Socket, clientId: string) {
+    this.clientId = clientId;
+    this.socket = socket;
+    socket.setNoDelay(true);
+    socket.on('data', (chunk: Buffer) => this.receive(chunk));
+    socket.on('error', (error: NodeJS.ErrnoException) => this.end(faultOf(error)));
+    socket.on('close', () => this.end(new BrokerFault('closed the connection')));
+  }
+
+  /** Connects, agrees on versions and logs in. Throws a {@link BrokerFault}. */
+  static async open({ host, port }: BrokerAddress, options: ConnectionOptions): Promise<BrokerConnection> {
+    const { tls } = options;
+    // TLS server names must be host names, not IP addresses.
+    const servername = isIP(host) === 0 ? { servername: host } : {};
+    const socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ ...tls, host, port, ...servername });
+    const connection = new BrokerConnection(socket, options.clientId ?? CLIENT_ID);
+    const late = new BrokerFault(`doesn't answer within ${BROKER_CONNECT_MS_MAX} ms`);
+    const timer = setTimeout(() => connection.end(late), BROKER_CONNECT_MS_MAX);
+    try {
+      connection.versions = await connection.ask(API_VERSIONS, () => new MessageWriter(), readApiVersions);
+      for (const api of APIS_NEEDED) connection.versionOf(api);
+      if (options.login !== undefined) {
+        const lifeMs = await login((...request) => connection.ask(...request), options.login);
+        // Asking for a new connection early enough is simpler than logging in again on this one.
+        if (lifeMs > 0) connection.endsAtMs = PROCESS_CLOCK.nowMs() + lifeMs * 0.8;
+      }
+      return connection;
+    } catch (thrown) {
+      connection.close();
+      throw thrown;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** False once it has failed, or the broker would soon want another login. */
+  get isUsable(): boolean {
+    return this.fault === undefined && PROCESS_CLOCK.nowMs() < this.endsAtMs;
+  }
+
+  /** Sends a request in the newest version that both sides speak, and reads its reply. Throws a {@link BrokerFault}. */
+  async ask<Reply>(api: Api, write: WriteBody, read: ReadBody<Reply>): Promise<Reply> {
+    const version = this.versionOf(api);
+    const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);
+    const header = new MessageWriter().int16(api.key).int16(version).int32(id).text(this.clientId);
+    if (api.isFlexible) header.noTags();
+    const request = header.raw(write(version).finish()).finish();
+    const reply = new MessageReader(await this.exchange(id, request));
+    try {
+      reply.int32();
+      if (api.isFlexible) reply.skipTags();
+      return read(reply, version);
+    } catch (thrown) {
+      if (!(thrown instanceof BrokenReply)) throw thrown;
+      throw this.end(new BrokerFault(`sent an invalid reply to ${api.name}: ${thrown.message}`));
+    }
+  }
+
+  /** Ends it; requests that wait for their reply fail. */
+  close(): void {
+    this.end(new BrokerFault('was disconnected by Winnow'));
+  }
+
+  /** Ends it as soon as no request waits for its reply. */
+  closeWhenIdle(): void {
+    this.isReplaced = true;
+    if (this.waiting.length === 0) this.close();
+  }
+
+  private versionOf(api: Api): number {
+    if (api === API_VERSIONS) return api.newest;
+    const version = sharedVersion(api, this.versions);
+    if (version !== undefined) return version;
+    const [lowest, highest] = this.versions.get(api.key) ?? [0, -1];
+    const theirs = highest < 0 ? "doesn't know" : `speaks versions ${lowest} to ${highest} of`;
+    const ours = `${api.oldest} to ${api.newest}`;
+    throw new BrokerFault(`${theirs} ${api.name}, but Winnow speaks ${ours} and needs Kafka 3.0 or later`, true);
+  }
+
+  private exchange(id: number, request: Uint8Array): Promise<Buffer> {
+    if (this.fault !== undefined) return Promise.reject(this.fault);
+    return new Promise((resolve, reject) => {
+      const late = new BrokerFault(`doesn't answer within ${BROKER_ANSWER_MS_MAX} ms`);
+      const timer = setTimeout(() => this.end(late), BROKER_ANSWER_MS_MAX);
+      this.waiting.push({ id, timer, resolve, reject });
+      const length = Buffer.alloc(LENGTH_BYTES);
+      length.writeInt32BE(request.length);
+      this.socket.cork();
+      this.socket.write(length);
+      this.socket.write(request);
+      this.socket.uncork();
+    });
+  }
+
+  private receive(chunk: Buffer): void {
+    for (let at = 0; at < chunk.length && this.fault === undefined;) {
+      const target = this.reply ?? this.lengthField;
+      const part = chunk.subarray(at, at + target.length - this.arrived);
+      copyBytes(part, target, this.arrived);
+      at += part.length;
+      this.arrived += part.length;
+      if (this.arrived < target.length) return;
+      this.arrived = 0;
+      if (this.reply === undefined) this.begin();
+      else this.answer(this.reply);
+    }
+  }
+
+  /** Checks a reply's length and allocates its buffer. */
+  private begin(): void {
+    const length = this.lengthField.readInt32BE();
+    if (length >= REPLY_BYTES_MIN && length <= BROKER_REPLY_BYTES_MAX && this.waiting.length > 0) {
+      // Untouched pages cost no memory, so a large length alone uses none.
+      this.reply = Buffer.from(new SharedArrayBuffer(length));
+      return;
+    }
+    const isTls = this.lengthField.readUInt16BE() === TLS_ALERT;
+    this.end(
+      isTls
+        ? new BrokerFault('speaks TLS: write kafkas:// instead of kafka://', true)
+        : new BrokerFault(`sent an unexpected reply of ${length} bytes. Check that this is the port of a Kafka broker`),
+    );
+  }
+
+  private answer(reply: Buffer): void {
+    this.reply = undefined;
+    const asked = this.waiting.shift()!;
+    clearTimeout(asked.timer);
+    if (reply.readInt32BE() === asked.id) {
+      asked.resolve(reply);
+      if (this.isReplaced) this.closeWhenIdle();
+      return;
+    }
+    const fault = new BrokerFault('sent a reply that belongs to another request');
+    asked.reject(fault);
+    this.end(fault);
+  }
+
+  /** Only the first fault counts: what follows is its consequence. */
+  private end(fault: BrokerFault): BrokerFault {
+    if (this.fault !== undefined) return this.fault;
+    this.fault = fault;
+    this.socket.destroy();
+    for (const { timer, reject } of this.waiting.splice(0)) {
+      clearTimeout(timer);
+      reject(fault);
+    }
+    return fault;
+  }
+}
+
+/** Converts a socket error. Certificate errors are final, because a retry can't fix them. */
+function faultOf({ code = '', message }: NodeJS.ErrnoException): BrokerFault {
+  if (/CERT|SIGNATURE|ERR_TLS/.test(code)) {
+    return new BrokerFault(
+      `has a certificate that isn't trusted (${code}). Add ca=FILE with its issuer's certificate to the URL`,
+      true,
+    );
+  }
+  if (/ERR_SSL|EPROTO/.test(code) || message.includes('before secure TLS connection')) {
+    return new BrokerFault("can't be reached over TLS. If it doesn't use TLS, write kafka:// instead of kafkas://");
+  }
+  return new BrokerFault(`can't be reached: ${code === '' ? message : code}`);
+}

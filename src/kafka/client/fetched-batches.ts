@@ -1,0 +1,115 @@
+/** The batches that a broker sent for one partition. Only their headers are read here; a worker unpacks the records. */
+import { copyBytes } from '../../core/copy-bytes.js';
+import type { AbortedTransaction } from '../../segment/frame.js';
+import {
+  BATCH_ATTRIBUTES_AT,
+  CONTROL_BIT,
+  HEAD_BYTES,
+  LAST_OFFSET_DELTA_AT,
+  LENGTH_AT,
+  LENGTH_COUNTS_FROM,
+  MAGIC_AT,
+  PRODUCER_ID_AT,
+  readLong,
+  RECORD_COUNT_AT,
+  RECORDS_AT,
+  TRANSACTIONAL_BIT,
+} from '../../segment/kafka/layout.js';
+import { AbortedBatches } from '../../segment/kafka/transactions.js';
+import { progressBatch } from '../../segment/kafka/filtered-batches.js';
+
+export { PROGRESS_BATCH_BYTES } from '../../segment/kafka/filtered-batches.js';
+
+/** A Fetch reply says where an aborted transaction begins, but not where it ends. */
+export type AbortedFrom = Omit<AbortedTransaction, 'lastOffset'>;
+
+/** A batch is named by its position. A message of magic 0 or 1 counts as one record, whatever it contains. */
+export class FetchedBatches {
+  /** The whole batches. A broker may cut the last one, which is left out. */
+  readonly bytes: Uint8Array;
+  /** True if a batch with an invalid length follows them. */
+  readonly isBroken: boolean = false;
+  /** The highest offset, or −1 without a batch. */
+  readonly lastOffset: number = -1;
+  readonly aborted: AbortedTransaction[] = [];
+  private readonly view: DataView;
+  private hidden: AbortedBatches | undefined;
+
+  constructor(records: Uint8Array, aborted: readonly AbortedFrom[]) {
+    this.view = new DataView(records.buffer, records.byteOffset, records.length);
+    const open = aborted.toSorted((one, other) => one.firstOffset - other.firstOffset);
+    let at = 0;
+    while (at + HEAD_BYTES <= records.length) {
+      const end = this.endOf(at);
+      this.isBroken = end < at + (this.isMessage(at) ? HEAD_BYTES : RECORDS_AT);
+      if (this.isBroken || end > records.length) break;
+      if (open.length > 0 && this.has(at, CONTROL_BIT)) this.endTransaction(open, at);
+      this.lastOffset = Math.max(this.lastOffset, this.lastOffsetOf(at));
+      at = end;
+    }
+    const { lastOffset } = this;
+    for (const one of open) if (one.firstOffset <= lastOffset) this.aborted.push({ ...one, lastOffset });
+    this.bytes = new Uint8Array(records.buffer, records.byteOffset, at);
+  }
+
+  endOf(at: number): number {
+    return at + LENGTH_COUNTS_FROM + this.view.getInt32(at + LENGTH_AT);
+  }
+
+  firstOffsetOf(at: number): number {
+    return readLong(this.view, at);
+  }
+
+  lastOffsetOf(at: number): number {
+    return this.firstOffsetOf(at) + (this.isMessage(at) ? 0 : this.view.getInt32(at + LAST_OFFSET_DELTA_AT));
+  }
+
+  /** False for a control batch, an empty one and an aborted one. */
+  hasRecords(at: number): boolean {
+    if (this.isMessage(at)) return true;
+    if (this.view.getInt32(at + RECORD_COUNT_AT) === 0 || this.has(at, CONTROL_BIT)) return false;
+    if (this.aborted.length === 0 || !this.has(at, TRANSACTIONAL_BIT)) return true;
+    this.hidden ??= new AbortedBatches(this.aborted);
+    return !this.hidden.has(this.view.getBigInt64(at + PRODUCER_ID_AT), this.firstOffsetOf(at));
+  }
+
+  /** True if both batches have the same bytes, and both readers may see their records or neither may. */
+  isSame(at: number, other: FetchedBatches, otherAt: number): boolean {
+    const theirs = other.bytes.subarray(otherAt, other.endOf(otherAt));
+    const isEqual = Buffer.compare(this.bytes.subarray(at, this.endOf(at)), theirs) === 0;
+    return isEqual && this.hasRecords(at) === other.hasRecords(otherAt);
+  }
+
+  /** Returns the control batch that moves a consumer past `offset`, with the leader epoch of the batch at `at`. */
+  progressBatch(offset: number, at: number): Uint8Array {
+    return progressBatch(offset, this.view, at);
+  }
+
+  /** Copies the batches from `start` to `end`, so that they outlive the reply. */
+  copy(start: number, end: number): FetchedBatches {
+    const bytes = Buffer.allocUnsafeSlow(end - start);
+    copyBytes(this.bytes.subarray(start, end), bytes, 0);
+    const copy = new FetchedBatches(bytes, []);
+    const first = this.firstOffsetOf(start);
+    for (const one of this.aborted) {
+      if (one.lastOffset >= first && one.firstOffset <= copy.lastOffset) copy.aborted.push(one);
+    }
+    return copy;
+  }
+
+  /** A producer has one transaction at a time, so its next marker is the end of the one that is open. */
+  private endTransaction(open: AbortedFrom[], markerAt: number): void {
+    const producerId = this.view.getBigInt64(markerAt + PRODUCER_ID_AT);
+    const offset = this.firstOffsetOf(markerAt);
+    const ended = open.findIndex((one) => one.producerId === producerId && one.firstOffset < offset);
+    if (ended >= 0) this.aborted.push({ ...open.splice(ended, 1)[0]!, lastOffset: this.lastOffsetOf(markerAt) });
+  }
+
+  private has(at: number, attribute: number): boolean {
+    return !this.isMessage(at) && (this.view.getInt16(at + BATCH_ATTRIBUTES_AT) & attribute) !== 0;
+  }
+
+  private isMessage(at: number): boolean {
+    return this.view.getUint8(at + MAGIC_AT) < 2;
+  }
+}

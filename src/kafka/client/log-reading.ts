@@ -1,0 +1,69 @@
+/**
+ * Reads a broker's partition for one scan. It finds the start and then fetches pieces on demand.
+ *
+ * Invariants: the first reply fixes the end of the log, so a busy producer can't keep a scan going forever. Pieces
+ * start at BROKER_FIRST_PIECE_BYTES and grow, but exceed what the scan can use by at most one batch.
+ */
+import { BROKER_FIRST_PIECE_BYTES, BROKER_PIECE_BYTES, BROKER_PIECE_GROWTH } from '../../core/limits/broker-limits.js';
+import type { LogPiece, PieceWanted } from '../../source/log-chunk.js';
+import { hasRecordsBelow } from './log-chunk.js';
+import type { PartitionLog } from './partition-log.js';
+
+/** Each step of the search for the last record goes back this many times as far. */
+const LOOK_BACK_GROWTH = 16;
+
+/** What a scan needs of a partition. */
+type Log = Pick<PartitionLog, 'start' | 'end' | 'offsetAt' | 'read'>;
+
+export class LogReading {
+  private readonly log: Log;
+  private bytesMax = BROKER_FIRST_PIECE_BYTES;
+  private end = Infinity;
+
+  constructor(log: Log) {
+    this.log = log;
+  }
+
+  /** Fetches the next piece, which is empty past the end of the log. Refuses like `PartitionLog.read`. */
+  async next(wanted: PieceWanted, signal: AbortSignal): Promise<LogPiece> {
+    const from = await this.place(wanted, signal);
+    if (from >= this.end) return nothing(from, this.end);
+    const bytesMax = Math.min(this.bytesMax, Math.max(BROKER_FIRST_PIECE_BYTES, Math.ceil(wanted.bytesMax)));
+    const piece = await this.log.read(from, bytesMax, signal);
+    this.bytesMax = Math.min(this.bytesMax * BROKER_PIECE_GROWTH, BROKER_PIECE_BYTES);
+    // A new leader may report a lower end for a while. Records that were already read stay valid.
+    if (this.end === Infinity || piece.bytes.length === 0) this.end = Math.min(this.end, piece.end);
+    return { ...piece, end: this.end };
+  }
+
+  private async place({ offset, timestamp, isLast }: PieceWanted, signal: AbortSignal): Promise<number> {
+    if (isLast === true) return this.placeOfLast(signal);
+    if (timestamp === undefined) return offset;
+    // The end is asked for first, so that a record which arrives between the two answers isn't skipped.
+    const end = await this.log.end(signal);
+    const found = await this.log.offsetAt(timestamp, signal);
+    // If all records are older, start at the end.
+    return Math.min(offset, found < 0 ? end : found);
+  }
+
+  /** Returns an offset at or before the last visible record, or the log's start if there is none. */
+  private async placeOfLast(signal: AbortSignal): Promise<number> {
+    const [start, end] = [await this.log.start(signal), await this.log.end(signal)];
+    let below = end;
+    for (let distance = 1; below > start; distance *= LOOK_BACK_GROWTH) {
+      const from = Math.max(end - distance, start);
+      for (let at = from; at < below;) {
+        const piece = await this.log.read(at, BROKER_FIRST_PIECE_BYTES, signal);
+        if (hasRecordsBelow(piece, below)) return from;
+        if (piece.nextOffset <= at) break;
+        at = piece.nextOffset;
+      }
+      below = from;
+    }
+    return start;
+  }
+}
+
+function nothing(from: number, end: number): LogPiece {
+  return { bytes: new Uint8Array(new SharedArrayBuffer(0)), nextOffset: from, logStart: 0, end, aborted: [] };
+}

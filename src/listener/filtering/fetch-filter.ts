@@ -1,0 +1,170 @@
+/**
+ * Drives the trimming of fetches for the Kafka listener (docs/contract/kafka-listener.md).
+ *
+ * Invariants:
+ * - A fetch uses one worker at a time, and waits for a turn like a slice. All fetches are one shard, so scans keep
+ *   their share however many consumers there are.
+ * - The partitions of a fetch travel in one task, and take turns to come first in it.
+ * - An order gets a worker's problem only after it has failed in a task of its own.
+ */
+import { FairGate, type Hold } from '../../admission/fair-semaphore.js';
+import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
+import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
+import { TRIM_JOBS_MAX, TRIM_MS_MAX, TRIM_TASK_BYTES, TRIM_TURNS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import { CONTROL_CELLS, type WorkerReply } from '../../scan/task.js';
+import type { TrimReply } from '../../scan/fetch/fetch-task.js';
+import { enterGate, refuseAtGate, refuseClientGone } from '../../run/acquire.js';
+import type { RunnerOptions } from '../../run/runner.js';
+import { TrimFilters } from './planned-filters.js';
+import { TrimLosses } from './worker-losses.js';
+import type { Trimmed, TrimOrder, Trims } from './filter-request.js';
+import { TrimRun } from './filter-run.js';
+import { type LedPass, TrimSharing } from './shared-passes.js';
+
+export type TrimmerOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds' | 'caps' | 'fetched'>;
+
+const SHARD = 'kafka listener';
+const ANY = Number.MAX_SAFE_INTEGER / 2;
+
+export class Trimmer implements Trims {
+  private readonly options: TrimmerOptions;
+  private readonly filters: TrimFilters;
+  private readonly sharing: TrimSharing;
+  private readonly losses = new TrimLosses();
+  /** Fetches wait here rather than fill the queues that scans need. The listener bounds how many there are. */
+  private readonly line = new FairGate({ units: TRIM_TURNS_MAX, queue: ANY, holdersPerShard: ANY, queuePerShard: 0 });
+  /** Control cells that no task is using. */
+  private readonly controls: SharedArrayBuffer[] = [];
+
+  constructor(options: TrimmerOptions) {
+    this.options = options;
+    this.filters = new TrimFilters(options.caps, options.fetched);
+    this.sharing = new TrimSharing(this.filters, options.clock);
+  }
+
+  /** The memory of the passes that wait for more readers. */
+  get keptBytes(): number {
+    return this.sharing.bytes;
+  }
+
+  async trim(orders: readonly TrimOrder[], gone: AbortSignal): Promise<Trimmed[]> {
+    const endsAtMs = this.options.clock.nowMs() + TRIM_MS_MAX;
+    const begun: (TrimRun | Trimmed)[] = [];
+    for (const order of orders) {
+      try {
+        const filter = this.filters.find(order.entry) ?? (await this.filters.plan(order.entry, endsAtMs, gone));
+        begun.push(new TrimRun(order, filter));
+      } catch (thrown) {
+        begun.push({ problem: problemOf(thrown) });
+      }
+    }
+    const open = new Set(begun.filter((run) => run instanceof TrimRun));
+    for (const run of open) this.losses.apply(run, this.options.clock.nowMs());
+    try {
+      await this.drive(open, endsAtMs, gone);
+    } catch (thrown) {
+      for (const run of open) run.fail(problemOf(thrown));
+    }
+    return begun.map((run) => (run instanceof TrimRun ? run.result() : run));
+  }
+
+  /** Goes on until `open` is empty. Throws a `Refusal` if it gets no turn. */
+  private async drive(open: Set<TrimRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
+    const { admission, clock } = this.options;
+    while (open.size > 0) {
+      const { leaders, awaited } = this.sort(open, endsAtMs);
+      if (leaders.length === 0) {
+        await awaited?.ended;
+        continue;
+      }
+      const holds: Hold[] = [];
+      try {
+        for (const gate of [this.line, admission.tasks, admission.turns]) holds.push(await this.enter(gate, gone));
+        // Other fetches may have done the work during the wait.
+        await this.runTurn(this.sort(open, endsAtMs).leaders, open);
+      } finally {
+        for (const hold of holds) hold.release(clock.nowMs());
+      }
+    }
+  }
+
+  /** Removes the runs that are done. Returns those that need a pass, and a pass that some other run waits for. */
+  private sort(open: Set<TrimRun>, endsAtMs: number): { leaders: TrimRun[]; awaited: LedPass | undefined } {
+    const isLate = this.options.clock.nowMs() >= endsAtMs;
+    const leaders: TrimRun[] = [];
+    let awaited: LedPass | undefined;
+    for (const run of open) {
+      const coming = this.sharing.follow(run);
+      // Even a late run gets one pass, or a slow partition could stall the others for good.
+      if (run.end !== null || (isLate && run.hasMoved)) open.delete(run);
+      else if (coming === undefined || isLate) leaders.push(run);
+      else awaited = coming;
+    }
+    return { leaders, awaited };
+  }
+
+  private async runTurn(leaders: readonly TrimRun[], open: Set<TrimRun>): Promise<void> {
+    if (leaders.length === 0) return;
+    let announce!: () => void;
+    const ended = new Promise<void>((resolve) => (announce = resolve));
+    const passes = forOneTask(leaders).map((leader) => this.sharing.lead(leader, ended));
+    const reply = await this.runTask(passes);
+    // Those who wait go on only after this function has returned.
+    announce();
+    for (const [index, pass] of passes.entries()) {
+      const { leader, filters } = pass;
+      const answer = 'ok' in reply ? reply.ok.passes[index] : reply;
+      this.sharing.finish(pass, answer);
+      if (answer === undefined) continue;
+      if (!('problem' in answer)) {
+        leader.take(answer.results[0]!, answer.end);
+      } else if (filters.length > 1 || ('problem' in reply && passes.length > 1)) {
+        leader.isAlone = true;
+      } else {
+        if ('ok' in reply) leader.filter.hasFailed = true;
+        else this.losses.note(leader, answer.problem, this.options.clock.nowMs());
+        leader.fail(answer.problem);
+      }
+      open.delete(leader);
+      open.add(leader);
+    }
+  }
+
+  private async runTask(passes: readonly LedPass[]): Promise<WorkerReply<TrimReply>> {
+    const { pool, bounds } = this.options;
+    const control = this.controls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
+    // A long compilation ends the turn, so there is only one.
+    const compileMs = Math.max(...passes.map(({ program }) => program.compileMs));
+    const reply = await pool.run<TrimReply>(
+      { kind: 'trim', jobs: passes.map(({ job }) => job), control, bounds },
+      compileMs,
+    );
+    // A lost worker may still write to its cells.
+    if ('ok' in reply) this.controls.push(control);
+    return reply;
+  }
+
+  private async enter(gate: FairGate, gone: AbortSignal): Promise<Hold> {
+    const { clock } = this.options;
+    const ask = { shard: SHARD, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
+    const entry = (await enterGate(gate, ask, clock, gone)) ?? refuseClientGone();
+    return 'hold' in entry ? entry.hold : refuseAtGate(entry.refusal);
+  }
+}
+
+/** Returns the first run, and as many of the next as may join it. */
+function forOneTask(runs: readonly TrimRun[]): readonly TrimRun[] {
+  if (runs[0]!.isAlone) return runs.slice(0, 1);
+  const taken: TrimRun[] = [];
+  let bytes = 0;
+  for (const run of runs) {
+    if (run.isAlone || taken.length === TRIM_JOBS_MAX || bytes >= TRIM_TASK_BYTES) break;
+    taken.push(run);
+    bytes += run.bytesLeft;
+  }
+  return taken;
+}
+
+function problemOf(thrown: unknown): Problem {
+  return thrown instanceof Refusal ? thrown.problem : INTERNAL_FAULT;
+}

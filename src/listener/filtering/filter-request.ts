@@ -1,0 +1,56 @@
+/** What the Kafka listener asks of the trimmer, and what it gets back (docs/contract/kafka-listener.md). */
+import type { AbortedFrom } from '../../kafka/client/fetched-batches.js';
+import type { Problem } from '../../core/error-codes.js';
+import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import type { OffsetRange, TrimEnd } from '../../scan/fetch/fetch-task.js';
+
+/** The fetched records of one partition, to be trimmed for one reader. */
+export interface TrimOrder {
+  readonly stream: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly entry: ResolvedEntry;
+  /** As the broker sent them, so the last batch may be cut. They must not change until `trim` settles. */
+  readonly records: Uint8Array;
+  /** The first offset to judge. */
+  readonly from: number;
+  /** For ShareFetch: only these offsets are judged, and no control batch is added. The ranges ascend. */
+  readonly acquired?: readonly OffsetRange[] | undefined;
+  /** For `read_committed`: the broker's list of aborted transactions. Their records are left out. */
+  readonly aborted?: readonly AbortedFrom[] | undefined;
+  /** A record at one of these offsets is dropped if it would stop the filter. */
+  readonly skips?: readonly number[] | undefined;
+  /** The result is no larger, unless its first batch is: that holds only one record then, or is the control batch. */
+  readonly bytesMax: number;
+  /** If false, the batches of the result aren't compressed. */
+  readonly keepsCodec: boolean;
+}
+
+export interface TrimCounts {
+  readonly examined: number;
+  /** Delivered records, with those that the policy `pass` let through. */
+  readonly matched: number;
+  /** Faults that were delivered. */
+  readonly unevaluated: number;
+  /** Faults that were dropped or skipped. */
+  readonly dropped: number;
+  /** The size of the fetched batches that were read. */
+  readonly bytesExamined: number;
+}
+
+export interface TrimmedRecords extends TrimEnd {
+  /** Whole batches. The caller owns them. */
+  readonly records: Uint8Array;
+  /** Every wanted offset up to this one was judged or has no record. It is `from − 1` if there was no progress. */
+  readonly lastOffset: number;
+  readonly counts: TrimCounts;
+}
+
+/** A problem means that nothing was judged: the filter can't run, no worker had time, or the client is gone. */
+export type Trimmed = TrimmedRecords | { readonly problem: Problem };
+
+/** The runtime has one, as `runtime.trimmer`. */
+export interface Trims {
+  /** Returns one result for each order. It never rejects, and no worker reads the orders' bytes after it resolves. */
+  trim(orders: readonly TrimOrder[], gone: AbortSignal): Promise<Trimmed[]>;
+}

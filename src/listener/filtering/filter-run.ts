@@ -1,0 +1,154 @@
+/** One order on its way: it collects steps, from its own passes or from those of other fetches, and ends the reply. */
+import { FetchedBatches, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
+import type { Problem } from '../../core/error-codes.js';
+import {
+  STEP_BYTES_END,
+  STEP_CELLS,
+  STEP_DROPPED,
+  STEP_EXAMINED,
+  STEP_FETCHED_AT,
+  STEP_LAST_KEPT,
+  STEP_LAST_OFFSET,
+  STEP_MATCHED,
+  STEP_UNEVALUATED,
+  type TrimEnd,
+  type TrimJob,
+  type TrimResult,
+} from '../../scan/fetch/fetch-task.js';
+import { sharedCopyOf } from '../../run/slice-driver.js';
+import type { TrimFilter, TrimProgram } from './planned-filters.js';
+import type { Trimmed, TrimOrder } from './filter-request.js';
+
+export class TrimRun {
+  readonly order: TrimOrder;
+  readonly filter: TrimFilter;
+  readonly batches: FetchedBatches;
+  /** The next offset to judge, and the position of the first batch that doesn't end before it. */
+  next: number;
+  at = 0;
+  /** Null while there is more to do. */
+  end: TrimEnd | null = null;
+  /** Set after a failure that may have been another's. It then gets tasks of its own. */
+  isAlone = false;
+  private problem: Problem | undefined;
+  private room: number;
+  private lastKept = -1;
+  /** The position of the batch that the last step read. */
+  private lastAt = -1;
+  private readonly parts: Uint8Array[] = [];
+  private readonly counts = { examined: 0, matched: 0, unevaluated: 0, dropped: 0, bytesExamined: 0 };
+
+  constructor(order: TrimOrder, filter: TrimFilter) {
+    const { records, aborted = [] } = order;
+    const shared = records.buffer instanceof SharedArrayBuffer ? records : new Uint8Array(sharedCopyOf(records));
+    this.order = order;
+    this.filter = filter;
+    this.batches = new FetchedBatches(shared, aborted);
+    this.next = order.from;
+    this.room = order.bytesMax - (order.acquired === undefined ? PROGRESS_BATCH_BYTES : 0);
+    this.findBatch();
+  }
+
+  get hasMoved(): boolean {
+    return this.next > this.order.from;
+  }
+
+  get bytesLeft(): number {
+    return this.batches.bytes.length - this.at;
+  }
+
+  /** The offsets to skip in the batches that are left. */
+  get skips(): number[] {
+    return this.order.skips?.filter((offset) => offset >= this.next && offset <= this.batches.lastOffset) ?? [];
+  }
+
+  /** Returns the job for the batches that are left. */
+  job({ scanKey, spec }: TrimProgram, filters: readonly number[]): TrimJob {
+    const { acquired, keepsCodec } = this.order;
+    const { bytes, aborted } = this.batches;
+    const { next: from, skips, room } = this;
+    const records = bytes.subarray(this.at);
+    const isFirst = this.parts.length === 0;
+    return { scanKey, spec, filters, records, from, acquired, aborted, skips, room, isFirst, keepsCodec };
+  }
+
+  /** Takes the result of its own job. */
+  take(result: TrimResult, end: TrimEnd | null): void {
+    const { steps } = result;
+    for (let step = 0; step < steps.length; step += STEP_CELLS) {
+      this.count(steps, step, this.at + steps[step + STEP_FETCHED_AT]!);
+    }
+    this.append(result.bytes);
+    this.end = end;
+    this.findBatch();
+  }
+
+  /**
+   * Takes steps of a pass over `judged` that began at `from`. Each must start at the next offset, fit, and come from a
+   * batch that the broker sent to this reader too, byte for byte.
+   */
+  takeShared({ steps, bytes }: TrimResult, from: number, judged: FetchedBatches): void {
+    let step = 0;
+    let start = 0;
+    let offset = from;
+    for (; offset < this.next && step < steps.length; step += STEP_CELLS) {
+      offset = steps[step + STEP_LAST_OFFSET]! + 1;
+      start = steps[step + STEP_BYTES_END]!;
+    }
+    if (offset !== this.next) return;
+    let end = start;
+    for (; step < steps.length && this.end === null; step += STEP_CELLS) {
+      if (steps[step + STEP_BYTES_END]! - start > this.room) break;
+      if (!this.batches.isSame(this.at, judged, steps[step + STEP_FETCHED_AT]!)) break;
+      end = steps[step + STEP_BYTES_END]!;
+      this.count(steps, step, this.at);
+      this.findBatch();
+    }
+    this.append(bytes.subarray(start, end));
+  }
+
+  /** Ends the run. What was judged before is still returned, and the next fetch meets the problem again. */
+  fail(problem: Problem): void {
+    this.end = {};
+    if (!this.hasMoved) this.problem = problem;
+  }
+
+  result(): Trimmed {
+    const { problem, parts, counts } = this;
+    if (problem !== undefined) return { problem };
+    const lastOffset = this.next - 1;
+    const endsRejected = this.hasMoved && this.lastKept < lastOffset && this.order.acquired === undefined;
+    const closing = endsRejected ? [this.batches.progressBatch(lastOffset, this.lastAt)] : [];
+    return { records: Buffer.concat([...parts, ...closing]), lastOffset, counts, ...this.end };
+  }
+
+  private count(steps: Float64Array, step: number, batchAt: number): void {
+    const { counts } = this;
+    counts.examined += steps[step + STEP_EXAMINED]!;
+    counts.matched += steps[step + STEP_MATCHED]!;
+    counts.unevaluated += steps[step + STEP_UNEVALUATED]!;
+    counts.dropped += steps[step + STEP_DROPPED]!;
+    if (batchAt !== this.lastAt) counts.bytesExamined += this.batches.endOf(batchAt) - batchAt;
+    this.lastAt = batchAt;
+    this.lastKept = Math.max(this.lastKept, steps[step + STEP_LAST_KEPT]!);
+    this.next = steps[step + STEP_LAST_OFFSET]! + 1;
+  }
+
+  private append(bytes: Uint8Array): void {
+    if (bytes.length > 0) this.parts.push(bytes);
+    this.room -= bytes.length;
+  }
+
+  /** Moves past the batches that are done. It checks their order too, because a job sees no earlier batch. */
+  private findBatch(): void {
+    const { batches } = this;
+    if (this.hasMoved) {
+      this.at = batches.lastOffsetOf(this.lastAt) < this.next ? batches.endOf(this.lastAt) : this.lastAt;
+      const goesBack = this.at > this.lastAt && this.bytesLeft > 0 && batches.firstOffsetOf(this.at) < this.next;
+      if (goesBack) this.end ??= { damage: 'order' };
+    } else {
+      while (this.bytesLeft > 0 && batches.lastOffsetOf(this.at) < this.next) this.at = batches.endOf(this.at);
+    }
+    if (this.bytesLeft === 0) this.end = batches.isBroken ? { damage: 'length' } : (this.end ?? {});
+  }
+}

@@ -1,0 +1,94 @@
+/** Plans the filters of fetches as a scan would, but only once, because a consumer fetches many times a second. */
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { TRIM_FILTERS_BYTES_MAX, TRIM_FILTERS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import { planResolvedFilter, type ResolvedEntry, type SavedDefinition } from '../../scan/plan/plan-resolved.js';
+import type { Budgets, FilterEntrySpec, ScanSpec, SchemaSpec } from '../../scan/plan/spec.js';
+import { packed } from '../../wire/msgpack.js';
+import { compileMsOf } from '../../run/compile-time.js';
+import type { FetchedSchemas } from '../../run/fetched-schemas.js';
+import { sharedCopyOf } from '../../run/slice-driver.js';
+
+/** Filters in the form that workers compile and cache. */
+export interface TrimProgram {
+  readonly scanKey: string;
+  readonly spec: SharedArrayBuffer;
+  readonly compileMs: number;
+}
+
+/** Groups with the same definition have the same object. */
+export interface TrimFilter {
+  readonly entry: FilterEntrySpec;
+  readonly schemas: readonly SchemaSpec[];
+  readonly alone: TrimProgram;
+  /** Set if it failed alone. It is then planned anew, because a schema that was missing may be there now. */
+  hasFailed: boolean;
+}
+
+/** The compiler takes a scan's spec. These are the parts that mean nothing to a fetch. */
+const NO_SCAN = {
+  requestId: '',
+  stream: '',
+  topic: '',
+  generation: '',
+  partitionId: 0,
+  segments: [],
+  reply: 'records',
+  encoding: 'msgpack',
+  framed: false,
+  flushes: false,
+  diagnostic: false,
+} as const;
+
+let programs = 0;
+
+export class TrimFilters {
+  private readonly known = new RecentlyUsed<TrimFilter>(TRIM_FILTERS_MAX, TRIM_FILTERS_BYTES_MAX);
+  private readonly keys = new WeakMap<SavedDefinition, string>();
+  private readonly budgets: Budgets;
+  private readonly fetched: Pick<FetchedSchemas, 'complete'> | undefined;
+
+  constructor(budgets: Budgets, fetched: Pick<FetchedSchemas, 'complete'> | undefined) {
+    this.budgets = budgets;
+    this.fetched = fetched;
+  }
+
+  /** Returns the filter if it is planned already. */
+  find(resolved: ResolvedEntry): TrimFilter | undefined {
+    const filter = this.known.get(this.keyOf(resolved));
+    return filter?.hasFailed === false ? filter : undefined;
+  }
+
+  /** Throws a `Refusal` if this version can't run the filter, or if the registry doesn't give its schemas in time. */
+  async plan(resolved: ResolvedEntry, deadlineAtMs: number, gone: AbortSignal): Promise<TrimFilter> {
+    const planned = planResolvedFilter({ id: '', group: '' }, resolved, '');
+    const entry: FilterEntrySpec = { ...planned, id: '', start: { at: 'first', pointer: '' } };
+    const schemas = (await this.fetched?.complete([], [entry], { deadlineAtMs, signals: [gone] })) ?? [];
+    const filter = this.find(resolved) ?? {
+      entry,
+      schemas,
+      alone: this.program([{ entry, schemas }]),
+      hasFailed: false,
+    };
+    this.known.set(this.keyOf(resolved), filter, filter.alone.spec.byteLength);
+    return filter;
+  }
+
+  program(members: readonly Pick<TrimFilter, 'entry' | 'schemas'>[]): TrimProgram {
+    const byId = new Map(members.flatMap(({ schemas }) => schemas.map((schema) => [schema.id, schema] as const)));
+    const filters = members.map(({ entry }) => entry);
+    const spec: ScanSpec = { ...NO_SCAN, budgets: this.budgets, filters, schemas: [...byId.values()] };
+    programs += 1;
+    return { scanKey: `trim ${programs}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
+  }
+
+  private keyOf({ definition, policy }: ResolvedEntry): string {
+    if (definition === null) return policy.revision === undefined ? 'unfiltered' : 'missing';
+    let key = this.keys.get(definition);
+    if (key === undefined) {
+      const { dialect, digest, options, beside, filter_text: text } = definition;
+      key = JSON.stringify([dialect, digest, options, beside, text]);
+      this.keys.set(definition, key);
+    }
+    return key;
+  }
+}

@@ -1,0 +1,220 @@
+/**
+ * Lets groups that read the same batches share one pass (docs/contract/kafka-listener.md).
+ *
+ * No fetch is held back for others to arrive. The first one leads a pass, and the filters of the readers just behind it
+ * ride along. Their results wait here with a copy of the fetched batches.
+ *
+ * Invariant: names and offsets only suggest where to look. A reader takes a result only for a batch that the broker
+ * sent to it too (`TrimRun.takeShared`). So a wrong guess costs time, but never changes what is delivered.
+ */
+import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import type { Clock } from '../../core/clock.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import {
+  SHARED_BYTES_MAX,
+  SHARED_LAG_BYTES_MAX,
+  SHARED_LAG_MS_MAX,
+  SHARED_PARTITIONS_MAX,
+  SHARED_PASSES_MAX,
+  SHARED_READERS_MAX,
+  SHARED_RESULT_BYTES,
+  SHARED_TOPICS_MAX,
+} from '../../core/limits/fetch-filter-limits.js';
+import {
+  STEP_CELLS,
+  STEP_FETCHED_AT,
+  STEP_LAST_OFFSET,
+  type TrimJob,
+  type TrimPassReply,
+  type TrimResult,
+} from '../../scan/fetch/fetch-task.js';
+import { TrimCompany } from './shared-program.js';
+import type { TrimFilter, TrimFilters, TrimProgram } from './planned-filters.js';
+import type { TrimRun } from './filter-run.js';
+
+/** A group's id. Clients without a group are told apart only by their filter. */
+type ReaderId = number | TrimFilter;
+
+interface Reader {
+  readonly filter: TrimFilter;
+  readonly next: number;
+  readonly seenAtMs: number;
+}
+
+interface Partition {
+  /** The one seen last comes last. */
+  readonly readers: Map<ReaderId, Reader>;
+  readonly running: Set<LedPass>;
+  readonly kept: Set<KeptPass>;
+}
+
+/** A pass that a worker is running. */
+export interface LedPass {
+  readonly leader: TrimRun;
+  readonly job: TrimJob;
+  readonly program: TrimProgram;
+  /** The leader's comes first. */
+  readonly filters: readonly TrimFilter[];
+  readonly riders: Set<ReaderId>;
+  readonly partition: Partition;
+  readonly ended: Promise<void>;
+}
+
+/** A finished pass. `riders` are those that haven't got past it yet. */
+interface KeptPass extends Pick<LedPass, 'filters' | 'riders' | 'partition'> {
+  readonly from: number;
+  readonly results: readonly TrimResult[];
+  readonly judged: FetchedBatches;
+  readonly bytes: number;
+}
+
+export class TrimSharing {
+  /** The size of the kept passes. */
+  bytes = 0;
+  private readonly filters: TrimFilters;
+  private readonly clock: Clock;
+  private readonly companies = new RecentlyUsed<TrimCompany>(SHARED_TOPICS_MAX, Infinity);
+  private readonly partitions = new RecentlyUsed<Partition>(SHARED_PARTITIONS_MAX, Infinity);
+  /** Oldest first. */
+  private readonly kept = new Set<KeptPass>();
+
+  constructor(filters: TrimFilters, clock: Clock) {
+    this.filters = filters;
+    this.clock = clock;
+  }
+
+  /** Gives the run what is kept for it, and notes where it is. Returns a running pass that will bring more. */
+  follow(run: TrimRun): LedPass | undefined {
+    if (run.order.acquired !== undefined) return undefined;
+    const partition = this.partitionOf(run);
+    const id = readerOf(run);
+    for (const pass of partition.kept) {
+      const result = run.end === null ? resultAt(pass, run.filter, run.next) : undefined;
+      if (result !== undefined) run.takeShared(result, pass.from, pass.judged);
+      if (run.next > pass.judged.lastOffset && pass.riders.delete(id) && pass.riders.size === 0) this.drop(pass);
+    }
+    const { readers, running } = partition;
+    readers.delete(id);
+    if (run.end?.fault === undefined)
+      readers.set(id, { filter: run.filter, next: run.next, seenAtMs: this.clock.nowMs() });
+    if (readers.size > SHARED_READERS_MAX) readers.delete(readers.keys().next().value!);
+    if (run.end !== null || run.isAlone) return undefined;
+    for (const pass of running) if (pass.riders.has(id) && brings(pass, run.filter, run.next)) return pass;
+    return undefined;
+  }
+
+  /** Plans the run's next pass. The caller must call `finish` before `ended` resolves. */
+  lead(leader: TrimRun, ended: Promise<void>): LedPass {
+    const partition = this.partitionOf(leader);
+    const nowMs = this.clock.nowMs();
+    const filters = [leader.filter];
+    const riders = new Set<ReaderId>();
+    for (const [id, { filter }] of expectedAfter(leader, partition, nowMs)) {
+      const company = this.companyOf(leader);
+      if (!filters.includes(filter)) {
+        if (!company.admit(leader.filter, nowMs) || !company.admit(filter, nowMs)) continue;
+        filters.push(filter);
+      }
+      riders.add(id);
+    }
+    const { program, numbers } =
+      filters.length === 1
+        ? { program: leader.filter.alone, numbers: [0] }
+        : this.companyOf(leader).programFor(filters);
+    const pass = { leader, job: leader.job(program, numbers), program, filters, riders, partition, ended };
+    partition.running.add(pass);
+    return pass;
+  }
+
+  /** Ends a pass, before its leader takes the result. `reply` is undefined if the turn didn't get to it. */
+  finish(pass: LedPass, reply: TrimPassReply | { readonly problem: unknown } | undefined): void {
+    const { leader, filters, partition } = pass;
+    partition.running.delete(pass);
+    if (reply === undefined) return;
+    const company = this.companyOf(leader);
+    if ('problem' in reply) {
+      if (filters.length > 1) company.pause(this.clock.nowMs());
+      else company.distrust(leader.filter);
+      return;
+    }
+    company.notePass(filters, reply.isSlow);
+    if (pass.riders.size > 0) this.keep(pass, reply.results);
+  }
+
+  private keep({ leader, job, filters, riders, partition }: LedPass, results: readonly TrimResult[]): void {
+    const lastAt = Math.max(...results.map((result) => ofLastStep(result, STEP_FETCHED_AT)));
+    if (lastAt < 0) return;
+    const judged = leader.batches.copy(leader.at, leader.batches.endOf(leader.at + lastAt));
+    const bytes = results.reduce(
+      (sum, result) => sum + result.bytes.length + result.steps.byteLength + SHARED_RESULT_BYTES,
+      judged.bytes.length,
+    );
+    const pass = { from: job.from, filters, riders, partition, results, judged, bytes };
+    partition.kept.add(pass);
+    this.kept.add(pass);
+    this.bytes += bytes;
+    if (partition.kept.size > SHARED_PASSES_MAX) this.drop(partition.kept.values().next().value!);
+    while (this.bytes > SHARED_BYTES_MAX) this.drop(this.kept.values().next().value!);
+  }
+
+  private drop(pass: KeptPass): void {
+    pass.partition.kept.delete(pass);
+    this.kept.delete(pass);
+    this.bytes -= pass.bytes;
+  }
+
+  private companyOf({ order }: TrimRun): TrimCompany {
+    return found(this.companies, `${order.stream} ${order.topic}`, () => new TrimCompany(this.filters));
+  }
+
+  private partitionOf({ order }: TrimRun): Partition {
+    const key = `${order.keepsCodec} ${order.partition} ${order.stream} ${order.topic}`;
+    return found(this.partitions, key, () => ({ readers: new Map(), running: new Set(), kept: new Set() }));
+  }
+}
+
+/** Returns the readers that will probably ask for the leader's batches, and that no other pass serves. */
+function expectedAfter(leader: TrimRun, partition: Partition, nowMs: number): [ReaderId, Reader][] {
+  const { order, batches, at, next: from } = leader;
+  // With skips or acquired ranges, even the same filter would keep other records.
+  if (partition.readers.size < 2 || leader.isAlone || order.acquired !== undefined || leader.skips.length > 0)
+    return [];
+  // Every turn would copy a huge batch again.
+  if (batches.endOf(at) - at > SHARED_LAG_BYTES_MAX) return [];
+  const lagMax = (SHARED_LAG_BYTES_MAX / leader.bytesLeft) * (batches.lastOffset + 1 - from);
+  return [...partition.readers].filter(([id, { filter, next, seenAtMs }]) => {
+    const isNear = next === from || (next < from && from - next <= lagMax && nowMs - seenAtMs <= SHARED_LAG_MS_MAX);
+    return isNear && id !== readerOf(leader) && !isServed(partition, filter, from);
+  });
+}
+
+function isServed({ kept, running }: Partition, filter: TrimFilter, offset: number): boolean {
+  for (const pass of running) if (brings(pass, filter, offset)) return true;
+  for (const pass of kept) if (resultAt(pass, filter, offset) !== undefined) return true;
+  return false;
+}
+
+function brings({ job, leader, filters }: LedPass, filter: TrimFilter, offset: number): boolean {
+  return job.from <= offset && offset <= leader.batches.lastOffset && filters.includes(filter);
+}
+
+/** Returns the filter's result, if it covers the offset. */
+function resultAt(pass: KeptPass, filter: TrimFilter, offset: number): TrimResult | undefined {
+  if (offset < pass.from || offset > pass.judged.lastOffset) return undefined;
+  const result = pass.results[pass.filters.indexOf(filter)];
+  return result !== undefined && offset <= ofLastStep(result, STEP_LAST_OFFSET) ? result : undefined;
+}
+
+function ofLastStep({ steps }: TrimResult, cell: number): number {
+  return steps.at(cell - STEP_CELLS) ?? -1;
+}
+
+function readerOf({ order, filter }: TrimRun): ReaderId {
+  return order.entry.policy.group?.group_id ?? filter;
+}
+
+function found<T>(cache: RecentlyUsed<T>, key: string, make: () => T): T {
+  let value = cache.get(key);
+  if (value === undefined) cache.set(key, (value = make()), 0);
+  return value;
+}

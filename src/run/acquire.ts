@@ -1,0 +1,81 @@
+/**
+ * Lets callers await a gate (docs/contract/scan-protocol.md §4). The gates themselves are plain counters; this file
+ * adds the timers and promises.
+ */
+import type { FairGate, GateRefusal, Hold } from '../admission/fair-semaphore.js';
+import type { Clock } from '../core/clock.js';
+import { refuse } from '../core/error-codes.js';
+
+/** The longest delay that `setTimeout` accepts, in ms. A longer one fires immediately. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** What a request asks of a gate. */
+export interface GateAsk {
+  readonly shard: string;
+  readonly units: number;
+  /** When to give up waiting. Infinite for a scan that is already running. */
+  readonly deadlineAtMs: number;
+}
+
+/**
+ * Resolves with the hold once the gate grants it, or with the refusal. When `signal` aborts while waiting, the place in
+ * the queue is given up and the promise resolves with `null`.
+ */
+export function enterGate(
+  gate: FairGate,
+  ask: GateAsk,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<{ readonly hold: Hold } | { readonly refusal: GateRefusal } | null> {
+  if (signal.aborted) return Promise.resolve(null);
+  let settle: (outcome: { readonly hold: Hold } | { readonly refusal: GateRefusal } | null) => void;
+  const { shard, units, deadlineAtMs } = ask;
+  const decision = gate.take({ shard, units, deadlineAtMs, nowMs: clock.nowMs() }, (refusal) =>
+    settle(refusal === null && decision.state !== 'refused' ? { hold: decision.hold } : { refusal: refusal! }),
+  );
+  // Most slices get a turn at once, and need no timer or listener.
+  if (decision.state === 'refused') return Promise.resolve({ refusal: decision.refusal });
+  if (decision.state === 'held') return Promise.resolve({ hold: decision.hold });
+  return new Promise((resolve) => {
+    let timer: NodeJS.Timeout | undefined;
+    let isSettled = false;
+    settle = (outcome) => {
+      isSettled = true;
+      clearTimeout(timer);
+      signal.removeEventListener('abort', onAbort);
+      resolve(outcome);
+    };
+    const onAbort = (): void => {
+      decision.hold.release(clock.nowMs());
+      settle(null);
+    };
+    // A timer can fire slightly early, so set it again until the gate has answered.
+    const awaitDeadline = (): void => {
+      const leftMs = Math.min(Math.max(ask.deadlineAtMs - clock.nowMs(), 1), TIMER_MS_MAX);
+      timer = setTimeout(() => {
+        gate.expire(clock.nowMs());
+        if (!isSettled) awaitDeadline();
+      }, leftMs);
+    };
+    signal.addEventListener('abort', onAbort, { once: true });
+    if (Number.isFinite(ask.deadlineAtMs)) awaitDeadline();
+  });
+}
+
+/** Turns a gate's refusal into the contract's problem: `capacity_exhausted`, or `unavailable` while draining. */
+export function refuseAtGate(refusal: GateRefusal): never {
+  const details = {
+    shard_full: 'This shard has reached its limit of concurrent scans. Try again later, or run fewer at once.',
+    queue_full: 'The service is busy and its queue is full. Try again later.',
+    queue_deadline: 'The deadline passed while the request was waiting in the queue. Try again later.',
+    draining: 'The service is shutting down. Try again later, or on another instance.',
+    event_loop: 'The service is overloaded. Try again later.',
+  } as const;
+  const code = refusal.reason === 'draining' ? 'unavailable' : 'capacity_exhausted';
+  refuse(code, details[refusal.reason], { retry_after_s: refusal.retryAfterS });
+}
+
+/** Ends a request whose client has disconnected. Nobody will read this refusal. */
+export function refuseClientGone(): never {
+  refuse('unavailable', 'The client disconnected before the request was answered.');
+}

@@ -1,0 +1,135 @@
+/**
+ * Tells the catalog what the reads of groups run into, and reports when a group gets stuck or goes on
+ * (docs/contract/catalog.md §8).
+ *
+ * Invariant: no scan waits for this or fails by it. A page without news costs one lookup in a map.
+ */
+import type { FaultEvent, GroupProgress, LogPlace, NotedReader, ReadNote } from '../../catalog/catalog.js';
+import type { Clock } from '../../core/clock.js';
+import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
+import type { PageOut } from '../../scan/task.js';
+import type { ScanRequest } from '../../wire/scan-request.js';
+import type { PreparedScan } from '../run-request.js';
+
+export interface GroupWatchOptions {
+  readonly progress: GroupProgress;
+  readonly clock: Clock;
+  onEvent(event: FaultEvent): void;
+  /** Called with any exception other than a `Refusal`. */
+  onFault(fault: unknown): void;
+}
+
+export class GroupWatch {
+  readonly #options: GroupWatchOptions;
+  /** When each note is news again. */
+  readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
+  readonly #queue: ReadNote[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #saving: Promise<void> | undefined;
+
+  constructor(options: GroupWatchOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#wake(), FAULT_CHECK_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Resolves when the catalog has the notes taken so far, or has failed. */
+  async saved(): Promise<void> {
+    await this.#saving;
+  }
+
+  /** Returns the scan with a listener for the pages of its groups. The listener doesn't keep the request alive. */
+  watched(request: ScanRequest, prepared: PreparedScan): PreparedScan {
+    const { stream, topic, generation, partitionId, filters, diagnostic } = prepared.planned.spec;
+    if (diagnostic || request.filters.every(({ group }) => group === undefined)) return prepared;
+    const names = request.filters.map(({ group }) => group);
+    const place = placeOf(request);
+    const source = JSON.stringify([stream, topic, generation, place]);
+    const onPage = ({ filter, fault }: Pick<PageOut, 'filter' | 'fault'>): void => {
+      const policy = filters[filter]!.resolved?.group;
+      if (policy === undefined) return;
+      const group = names[filter]!;
+      const key = `${source}${policy.group_id} ${policy.policy_generation} ${group}`;
+      const reader = { group: { stream, topic, group }, generation, policy };
+      if (place !== undefined) this.#take(key, PLACE_REPEAT_MS, { ...reader, place });
+      if (fault === undefined) return;
+      const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
+      this.takeFault({ ...reader, fault: { partition_id: partitionId, offset, reason: fault.reason } });
+    };
+    // A group that has read everything before the damage gets a refusal instead of a page.
+    const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
+      if (segment === undefined) return;
+      const fault = { reason, ...(offset_before === undefined ? {} : { offset_before }) };
+      for (const filter of names.keys()) onPage({ filter, fault });
+    };
+    return { ...prepared, onRefusal, planned: { ...prepared.planned, onPage } };
+  }
+
+  /** Takes note if a scan was refused because a group's offset doesn't fit its log. */
+  refused({ source: { stream, topic, generation = '' }, partition_id, filters }: ScanRequest, thrown: unknown): void {
+    const { code, field } = problemOf(thrown);
+    if (code !== 'source_changed') return;
+    const group = filters.find((_, index) => field === `/filters/${index}/group`)?.group;
+    if (group === undefined) return;
+    const fault = { partition_id, offset: undefined, reason: code };
+    this.takeFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
+  }
+
+  /** Takes note that a group reads through the Kafka listener. */
+  takeListenerRead(reader: NotedReader): void {
+    this.#take(JSON.stringify(reader), PLACE_REPEAT_MS, { ...reader, place: 'listener' });
+  }
+
+  /** Takes note that a group has met a fault, or has passed one. */
+  takeFault(note: ReadNote): void {
+    this.#take(JSON.stringify(note), FAULT_CHECK_MS, note);
+  }
+
+  #take(key: string, repeatMs: number, note: ReadNote): void {
+    const nowMs = this.#options.clock.nowMs();
+    if (nowMs < (this.#dueAtMs.get(key) ?? -Infinity) || this.#queue.length >= NOTES_KEPT) return;
+    this.#dueAtMs.set(key, nowMs + repeatMs, 0);
+    this.#queue.push(note);
+    this.#wake();
+  }
+
+  #wake(): void {
+    this.#saving ??= this.#save();
+  }
+
+  /** If the catalog fails, the notes stay queued for the next time. */
+  async #save(): Promise<void> {
+    const { progress, onEvent, onFault } = this.#options;
+    try {
+      let events: FaultEvent[];
+      do {
+        // An embedded catalog works on this thread, so let pages go out first.
+        await new Promise((resolve) => setImmediate(resolve));
+        if (this.#timer === undefined) return;
+        const notes = this.#queue.slice(0, NOTES_PER_WRITE);
+        events = await (notes.length > 0 ? progress.note(notes) : progress.closePassed());
+        this.#queue.splice(0, notes.length);
+        for (const event of events) onEvent(event);
+      } while (this.#queue.length > 0 || events.length > 0);
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) onFault(thrown);
+    } finally {
+      this.#saving = undefined;
+    }
+  }
+}
+
+function placeOf({ store, broker, isolation }: ScanRequest): LogPlace | undefined {
+  const more = isolation === 'uncommitted' ? { isolation } : {};
+  if (broker !== undefined) return { broker, ...more };
+  return store === undefined ? undefined : { store, ...more };
+}

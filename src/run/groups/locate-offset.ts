@@ -1,0 +1,62 @@
+/**
+ * Finds the offset to store when a group is reset to the end of its log or to a time (docs/contract/logs.md §3). It
+ * runs an unfiltered scan of at most one record. For a reset to a given offset, that scan only finds the log's
+ * identity.
+ */
+import type { GroupKey, ResetTarget, StoredOffset } from '../../catalog/catalog.js';
+import { refuse } from '../../core/error-codes.js';
+import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
+import type { Page } from '../../wire/page.js';
+import type { ScanRequest } from '../../wire/scan-request.js';
+import type { Asker } from '../run-request.js';
+import type { Runner } from '../runner.js';
+import { scanPage } from '../scan-page.js';
+
+export interface WantedPlace {
+  readonly group: GroupKey;
+  readonly partitionId: number;
+  readonly log: { readonly store: string } | { readonly broker: string };
+  readonly to: Exclude<ResetTarget, 'earliest'>;
+}
+
+/** Replaces the catalog lookup, so the scan ignores the group's filter. */
+const UNFILTERED = new Map([[0, { policy: { group: { group_id: 0, policy_generation: 0 } }, definition: null }]]);
+
+/**
+ * Returns the last offset that counts as done, or null if none does. A time after the last record means the end of the
+ * log. Throws what a scan throws, and `unavailable` if the time isn't found before the deadline.
+ */
+export async function locateOffset(
+  runner: Pick<Runner, 'admit' | 'prepare' | 'scan'>,
+  { group: { stream, topic, group }, partitionId, log, to }: WantedPlace,
+  asker: Asker,
+  gone: AbortSignal,
+): Promise<StoredOffset | null> {
+  const request: ScanRequest = {
+    v: 1,
+    source: { stream, topic },
+    partition_id: partitionId,
+    ...log,
+    filters: [{ id: 'reset', group }],
+    start: to === 'latest' ? 'last' : 'offset' in to ? { offset: Math.max(to.offset - 1, 0) } : to,
+    reply: 'count',
+    max_examined: 1,
+    // Records before the time are skipped without being counted, so only the deadline limits the search.
+    deadline_ms: DEADLINE_MS_MAX,
+  };
+  return storedBefore(to, await scanPage(runner, { request, resolved: UNFILTERED }, asker, gone));
+}
+
+function storedBefore(to: WantedPlace['to'], page: Page): StoredOffset | null {
+  const { stop, examined, next_scan_offset: next, frontier = -1 } = page;
+  if (stop === 'deadline' || stop === 'cancelled') {
+    refuse(
+      'unavailable',
+      'The search for this position in the log did not finish in time. Reset to an offset instead.',
+      { field: '/to' },
+    );
+  }
+  if (to !== 'latest' && 'offset' in to) return { offset: to.offset - 1, log_identity: page.log_identity ?? null };
+  const last = next === undefined ? frontier : to === 'latest' ? next - 1 : next - examined - 1;
+  return last < 0 ? null : { offset: last, log_identity: page.log_identity ?? null };
+}

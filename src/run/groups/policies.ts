@@ -1,0 +1,302 @@
+/**
+ * Looks up the filters of entries that name a group or a revision (docs/contract/catalog.md §3). This happens once,
+ * when the request starts; the filters are then planned as if they had been sent.
+ *
+ * Answers are cached, because groups are read far more often than they change. A cached answer is used only after
+ * confirming that the catalog's position hasn't moved. One confirmation serves a whole request.
+ *
+ * Invariants:
+ * - A group runs unfiltered only if the catalog said so at its current position.
+ * - If a lookup fails, times out or isn't understood, the request is refused.
+ */
+import type { Catalog, GroupKey, ListenerStops, Policy, Revision, StoredOffset } from '../../catalog/catalog.js';
+import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
+import type { Clock } from '../../core/clock.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
+import type { Metrics } from '../../metrics/metrics.js';
+import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
+import { refuseWithoutCatalog } from '../../scan/plan/plan.js';
+import { checkStoredOffset, identityAt, type LogState } from '../../core/same-log.js';
+import type { ResolvedRevision } from '../../wire/policy.js';
+import type { FilterEntryInput, ScanRequest } from '../../wire/scan-request.js';
+import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
+import { PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
+
+export interface PoliciesOptions extends CatalogReadsOptions {
+  readonly metrics: Pick<Metrics, 'recordCatalogRead' | 'recordPolicy'>;
+  readonly clock: Clock;
+  readonly cache: PolicyCacheBounds;
+}
+
+/**
+ * How long a request does lookups before it yields to the event loop, in ms. An embedded catalog answers on this
+ * thread, and a request may name thousands of groups.
+ */
+const TURN_MS_MAX = 5;
+
+/** By index of the filter in the request. */
+export type ResolvedEntries = ReadonlyMap<number, ResolvedEntry>;
+
+/** Throws if the caller may not run a saved filter with this owner. The owner is a group, or undefined. */
+export type CheckOwner = (owner: ResolvedEntry['owner']) => void;
+
+/** An answer and the catalog position at which it was true, or null if that is unknown. */
+interface Answer {
+  readonly entry: ResolvedEntry;
+  readonly position: number | null;
+}
+
+/** Stands in for `Policies.resolve` in a service without a catalog. Throws `unsupported` if the request needs one. */
+export function resolveWithoutCatalog(request: ScanRequest): ResolvedEntries {
+  if (request.min_catalog_position !== undefined) refuseWithoutCatalog('/min_catalog_position');
+  // Entries that name a group or a revision are refused by the planner, which finds no answer for them.
+  return new Map();
+}
+
+export class Policies {
+  private readonly clock: Clock;
+  private readonly metrics: PoliciesOptions['metrics'];
+  private readonly reads: CatalogReads;
+  private readonly cache: PolicyCache;
+
+  constructor(options: PoliciesOptions) {
+    this.clock = options.clock;
+    this.metrics = options.metrics;
+    this.reads = new CatalogReads(options);
+    this.cache = new PolicyCache(options.cache, options.clock);
+  }
+
+  /**
+   * Resolves the groups and revisions of a request. A refusal points at the member that caused it: `not_found`,
+   * `source_changed`, `revision_disabled`, `conflict` for an archived filter, or `catalog_unavailable` if the catalog
+   * times out or is behind `min_catalog_position`.
+   */
+  async resolve(request: ScanRequest, checkOwner: CheckOwner = () => undefined): Promise<ResolvedEntries> {
+    const resolved = new Map<number, ResolvedEntry>();
+    const confirmed = once(() => this.reads.confirm());
+    const { min_catalog_position: least } = request;
+    if (least !== undefined) checkPosition(await confirmed(), Number(least));
+    // Thousands of entries may name the same group. Look it up once.
+    const known = new Map<string, ResolvedEntry>();
+    let unfiltered: string | undefined;
+    let turnEndsAtMs = this.clock.nowMs() + TURN_MS_MAX;
+    for (const [index, entry] of request.filters.entries()) {
+      const name = catalogNameOf(entry, `/filters/${index}`);
+      if (name === undefined) continue;
+      const needsOffset = needsStoredOffset(request, entry);
+      const asked = JSON.stringify([name, needsOffset]);
+      let answer = known.get(asked);
+      if (answer === undefined) {
+        if (this.clock.nowMs() >= turnEndsAtMs) {
+          await new Promise((resolve) => setImmediate(resolve));
+          turnEndsAtMs = this.clock.nowMs() + TURN_MS_MAX;
+        }
+        answer =
+          'revision' in name
+            ? await this.ofRevision(name.revision, `/filters/${index}/revision`, confirmed, checkOwner)
+            : await this.ofGroup(name.group, needsOffset, request, `/filters/${index}/group`, confirmed);
+        if ('revision' in name) checkOwner(answer.owner);
+        known.set(asked, answer);
+      }
+      resolved.set(index, answer);
+      // A continuation is valid only under the policy that it was issued for, so it can't widen.
+      if (answer.definition === null && !isContinued(request, entry)) unfiltered ??= entry.group;
+    }
+    if (unfiltered !== undefined) await this.reads.checkKept(Number(least ?? 0), unfiltered);
+    return resolved;
+  }
+
+  /**
+   * Refuses `source_changed` if the stored offset of a group doesn't fit the log. An offset that fits takes on the
+   * log's identity, for example one that an older release stored.
+   */
+  async checkLog(
+    { source, partition_id, filters }: ScanRequest,
+    resolved: ResolvedEntries,
+    log: LogState,
+  ): Promise<void> {
+    const checked = new Set<string>();
+    for (const [index, { stored = null }] of resolved) {
+      const { group } = filters[index]!;
+      if (stored === null || group === undefined || checked.has(group)) continue;
+      checked.add(group);
+      const field = `/filters/${index}/group`;
+      checkStoredOffset(log, stored, group, field);
+      const log_identity = identityAt(log, stored.offset);
+      if (log_identity === undefined || log_identity === stored.log_identity) continue;
+      const finding = {
+        group: { stream: source.stream, topic: source.topic, group },
+        partition_id,
+        stored,
+        log_identity,
+      };
+      await this.reads.lookUp(field, (catalog) => catalog.adoptIdentity(finding));
+    }
+  }
+
+  /**
+   * Resolves a group that reads through the Kafka listener, or returns undefined if the catalog has no such group. A
+   * Kafka client names no source generation, so the group's own counts.
+   */
+  async ofKafkaGroup(key: GroupKey): Promise<{ entry: ResolvedEntry; generation: string } | undefined> {
+    const under = async (generation: string) => ({
+      entry: await this.answer(
+        JSON.stringify([key, generation]),
+        () => this.reads.confirm(),
+        () => this.group(key, generation, '', 0),
+      ),
+      generation,
+    });
+    try {
+      return await under('');
+    } catch (thrown) {
+      const code = thrown instanceof Refusal ? thrown.code : undefined;
+      if (code === 'not_found') return undefined;
+      if (code !== 'source_changed') throw thrown;
+      return under((await this.reads.lookUp('', (catalog) => catalog.group(key))).identity.source_generation);
+    }
+  }
+
+  /** Resolves the latest revision of a saved filter. */
+  ofFilterNamed(name: string): Promise<ResolvedEntry> {
+    const confirmed = once(() => this.reads.confirm());
+    return this.answer(JSON.stringify(name), confirmed, async () => {
+      // Take the position first, as `revision` does.
+      await confirmed();
+      const latest = await this.reads.lookUp('', (catalog) => latestRevision(catalog, name));
+      return this.revision(latest, '', confirmed, () => undefined);
+    });
+  }
+
+  listenerStops(key: GroupKey): Promise<ListenerStops> {
+    return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
+  }
+
+  private ofRevision(
+    revision: ResolvedRevision,
+    field: string,
+    confirmed: () => Promise<number | null>,
+    checkOwner: CheckOwner,
+  ): Promise<ResolvedEntry> {
+    return this.answer(JSON.stringify(revision), confirmed, () =>
+      this.revision(revision, field, confirmed, checkOwner),
+    );
+  }
+
+  /** The policy of a group, with its stored offset if that is needed. */
+  private async ofGroup(
+    group: string,
+    needsOffset: boolean,
+    request: ScanRequest,
+    field: string,
+    confirmed: () => Promise<number | null>,
+  ): Promise<ResolvedEntry> {
+    const { stream, topic, generation = '' } = request.source;
+    const key = { stream, topic, group };
+    const least = Number(request.min_catalog_position ?? 0);
+    const answer = await this.answer(JSON.stringify([key, generation]), confirmed, () =>
+      this.group(key, generation, field, least),
+    );
+    if (!needsOffset) return answer;
+    // The offset is never cached, because every acknowledgment moves it.
+    const stored = await this.reads.lookUp(field, (catalog) => catalog.offset(key, request.partition_id));
+    return { ...answer, stored };
+  }
+
+  /** Returns the cached answer if it is still valid, and otherwise looks it up. */
+  private async answer(
+    name: string,
+    confirmed: () => Promise<number | null>,
+    lookUp: () => Promise<Answer>,
+  ): Promise<ResolvedEntry> {
+    const at = this.cache.has(name) ? await confirmed() : null;
+    const kept = at === null ? undefined : this.cache.take(name, at);
+    const askedAtMs = this.clock.nowMs();
+    const { entry, position } = kept === undefined ? await lookUp() : { entry: kept, position: null };
+    if (position !== null) this.cache.keep(name, entry, position, askedAtMs);
+    this.metrics.recordPolicy(
+      entry.definition === null ? 'unfiltered' : 'filtered',
+      kept === undefined ? 'catalog' : 'cache',
+    );
+    return entry;
+  }
+
+  private async group(key: GroupKey, generation: string, field: string, least: number): Promise<Answer> {
+    const policy = await this.reads.lookUp(field, (catalog) => catalog.policy(key, generation));
+    checkPosition(policy.catalog_position, least);
+    return { entry: entryOfPolicy(policy, field), position: policy.catalog_position };
+  }
+
+  private async revision(
+    { filter_id: id, revision: number }: ResolvedRevision,
+    field: string,
+    confirmed: () => Promise<number | null>,
+    checkOwner: CheckOwner,
+  ): Promise<Answer> {
+    // Take the position first. If the catalog changes during the lookup, the cached answer then fails confirmation.
+    const position = this.cache.isOn ? await confirmed() : null;
+    const { state, owner } = await this.reads.lookUp(field, (catalog) => catalog.filter(id));
+    // The refusals below tell the filter's state, which only its owner's readers may know.
+    checkOwner(owner);
+    if (state === 'dropped') refuse('not_found', `Filter ${id} was dropped. Use another filter.`, { field });
+    if (state === 'archived') {
+      refuse(
+        'conflict',
+        `Filter ${id} is archived, so only groups that are already bound to it can run it. Read through such a group, or use another filter.`,
+        { field },
+      );
+    }
+    const revision = await this.reads.lookUp(field, (catalog) => catalog.revision(id, number));
+    const policy = { revision: resolvedRevision(revision, field) };
+    return { entry: { policy, definition: revision, ...(owner === undefined ? {} : { owner }) }, position };
+  }
+}
+
+/**
+ * A read needs its group's offset to start after it, or to check it against the log. A continuation has its own check.
+ */
+function needsStoredOffset(request: ScanRequest, entry: FilterEntryInput): boolean {
+  return startInputOf(request, entry) === 'next' || (request.segments === undefined && !isContinued(request, entry));
+}
+
+function isContinued(request: ScanRequest, entry: FilterEntryInput): boolean {
+  const start = startInputOf(request, entry);
+  return typeof start === 'object' && 'continue' in start;
+}
+
+/** The offsets that the groups of a request have stored. */
+export function storedOffsets(resolved: ResolvedEntries): StoredOffset[] {
+  return [...resolved.values()].flatMap(({ stored }) => stored ?? []);
+}
+
+async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedRevision> {
+  for (let before_id = Number.MAX_SAFE_INTEGER; ;) {
+    const page = await catalog.listFilters({ page_size: LIST_PAGE_MAX, name_contains: name, before_id });
+    const filter = page.find((one) => one.name === name);
+    if (filter !== undefined) return { filter_id: filter.id, revision: filter.revision };
+    if (page.length < LIST_PAGE_MAX) refuse('not_found', `No saved filter is called ${JSON.stringify(name)}.`);
+    before_id = page.at(-1)!.id;
+  }
+}
+
+function entryOfPolicy(policy: Policy, field: string): ResolvedEntry {
+  const group = { group_id: policy.identity.group_id, policy_generation: policy.policy_generation };
+  if (policy.mode === 'unfiltered') return { policy: { group }, definition: null };
+  const { revision } = policy;
+  return { policy: { revision: resolvedRevision(revision, field), group }, definition: revision };
+}
+
+/** Returns the id and number of a revision. Refuses a paused one. */
+function resolvedRevision({ filter_id, revision, enabled }: Revision, field: string): ResolvedRevision {
+  if (!enabled)
+    refuse('revision_disabled', 'This revision of the filter is paused. Try again once it has been enabled.', {
+      field,
+    });
+  return { filter_id, revision };
+}
+
+/** Returns a function that calls `ask` on first use and then reuses the result. */
+function once<T>(ask: () => Promise<T>): () => Promise<T> {
+  let answer: Promise<T> | undefined;
+  return () => (answer ??= ask());
+}

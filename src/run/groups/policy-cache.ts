@@ -1,0 +1,76 @@
+/**
+ * Caches the catalog's answers about groups and revisions (docs/contract/catalog.md §3), each with the catalog position
+ * at which it was true and the time it was asked for.
+ *
+ * The cache never contacts the catalog. To get an answer, the caller must pass the position that it has just confirmed.
+ */
+import type { Clock } from '../../core/clock.js';
+import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+
+/** How long answers are kept. */
+export interface PolicyCacheBounds {
+  /** The most answers to keep. The least recently used one is evicted first. */
+  readonly entriesMax: number;
+  /** Longest life of an answer, in ms; 0 keeps none. */
+  readonly ageMaxMs: number;
+  /** Longest life of the answer that a group has no filter, in ms; 0 keeps none. */
+  readonly unboundAgeMaxMs: number;
+}
+
+interface Kept {
+  readonly entry: ResolvedEntry;
+  readonly position: number;
+  readonly askedAtMs: number;
+}
+
+export class PolicyCache {
+  private readonly bounds: PolicyCacheBounds;
+  private readonly clock: Clock;
+  /** In order of use. */
+  private readonly kept = new Map<string, Kept>();
+
+  constructor(bounds: PolicyCacheBounds, clock: Clock) {
+    this.bounds = bounds;
+    this.clock = clock;
+  }
+
+  /** False if caching is switched off. */
+  get isOn(): boolean {
+    return this.bounds.ageMaxMs > 0 && this.bounds.entriesMax > 0;
+  }
+
+  /** True if there is a cached answer that hasn't expired, so a confirmation is worthwhile. */
+  has(name: string): boolean {
+    const kept = this.kept.get(name);
+    return kept !== undefined && this.isYoung(kept);
+  }
+
+  /** Returns the cached answer if it was given at `position`, the catalog's current position. */
+  take(name: string, position: number): ResolvedEntry | undefined {
+    const kept = this.kept.get(name);
+    if (kept === undefined) return undefined;
+    this.kept.delete(name);
+    // The answer may have expired while the position was being confirmed.
+    if (kept.position !== position || !this.isYoung(kept)) return undefined;
+    this.kept.set(name, kept);
+    return kept.entry;
+  }
+
+  /** Keeps an answer that was asked for at `askedAtMs` and is true at `position`. */
+  keep(name: string, entry: ResolvedEntry, position: number, askedAtMs: number): void {
+    const kept = { entry, position, askedAtMs };
+    this.kept.delete(name);
+    if (!this.isOn || this.ageMaxMs(entry) === 0) return;
+    this.kept.set(name, kept);
+    if (this.kept.size > this.bounds.entriesMax) this.kept.delete(this.kept.keys().next().value!);
+  }
+
+  private ageMaxMs({ definition }: ResolvedEntry): number {
+    const { ageMaxMs, unboundAgeMaxMs } = this.bounds;
+    return definition === null ? Math.min(unboundAgeMaxMs, ageMaxMs) : ageMaxMs;
+  }
+
+  private isYoung({ entry, askedAtMs }: Kept): boolean {
+    return this.clock.nowMs() - askedAtMs <= this.ageMaxMs(entry);
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Moves a group past one record (docs/contract/catalog.md §4).
+ *
+ * Invariant: a skip loses only the record that it names. A scan first shows that the group has nothing to receive before
+ * it. The skip is then an acknowledgment, not a reset, so the readers of other partitions aren't disturbed.
+ */
+import type { Catalog } from '../../catalog/catalog.js';
+import { refuse } from '../../core/error-codes.js';
+import type { Page } from '../../wire/page.js';
+import type { ScanRequest } from '../../wire/scan-request.js';
+import type { WantedPlace } from './locate-offset.js';
+
+export interface Skip extends Omit<WantedPlace, 'to'> {
+  readonly offset: number;
+  /** That of the group's consumers. It decides whether an aborted record can be the next one. */
+  readonly isolation: NonNullable<ScanRequest['isolation']>;
+}
+
+/** Returns the stored offset, and whether this call moved it. Throws `conflict` if the record isn't the next one. */
+export async function skipRecord(
+  catalog: Catalog,
+  { group, partitionId: partition_id, log, offset, isolation }: Skip,
+  scan: (request: ScanRequest) => Promise<Page>,
+  authorize: () => void,
+): Promise<{ readonly offset: number; readonly isMoved: boolean }> {
+  const { identity, policy_generation, binding } = await catalog.group(group);
+  const stored = await catalog.offset(group, partition_id);
+  if (stored !== null && stored.offset >= offset) return { offset: stored.offset, isMoved: false };
+  const { source_generation: generation, group_id } = identity;
+  const request: ScanRequest = {
+    v: 1,
+    source: { stream: group.stream, topic: group.topic, generation },
+    partition_id,
+    ...log,
+    isolation,
+    filters: [{ id: 'skip', group: group.group }],
+    reply: 'offsets',
+    count: 1,
+  };
+  let page = await scan({ ...request, start: 'next' });
+  // All these scans share the request's deadline.
+  while (page.stop === 'budget' && nextOn(page) === undefined && (page.next_scan_offset ?? 0) <= offset) {
+    page = await scan({ ...request, start: { continue: page.continuation } });
+  }
+  if (nextOn(page) !== offset) refuseSkip(page, offset);
+  const { log_identity } = page;
+  const mode = binding === undefined ? 'unfiltered' : 'filtered';
+  const acknowledgment = {
+    group,
+    partition_id,
+    offset,
+    generation,
+    group_id,
+    policy_generation,
+    mode,
+    ...(log_identity === undefined ? {} : { log_identity }),
+  } as const;
+  return { ...(await catalog.acknowledge(acknowledgment, authorize)), isMoved: true };
+}
+
+/** Returns the first record that the group would receive or stop at. */
+function nextOn({ offsets, fault, stop }: Page): number | undefined {
+  return offsets?.[0] ?? (stop === 'corrupt' ? undefined : fault?.offset);
+}
+
+function refuseSkip(page: Page, offset: number): never {
+  const { stop, partition_id } = page;
+  const next = nextOn(page);
+  const refused = `Record ${offset} of partition ${partition_id} was not skipped`;
+  if (next !== undefined) {
+    refuse(
+      'conflict',
+      `${refused}, because the group's next record is ${next}. To pass several records, reset the group.`,
+      { field: '/offset' },
+    );
+  }
+  if (stop === 'corrupt')
+    refuse('source_corrupt', `${refused}, because the log is damaged. Check it with winnow inspect --verify.`);
+  if (stop === 'deadline' || stop === 'cancelled') {
+    refuse('unavailable', `${refused}, because the search for it did not finish. Let the group read up to it first.`);
+  }
+  refuse('conflict', `${refused}, because the group has no such record to read.`, { field: '/offset' });
+}

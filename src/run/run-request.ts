@@ -1,0 +1,53 @@
+/** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
+import type { Hold } from '../admission/fair-semaphore.js';
+import type { Problem } from '../core/error-codes.js';
+import type { ReplyEncoding } from '../scan/plan/spec.js';
+import type { ScanRequest } from '../wire/scan-request.js';
+import type { CheckOwner, ResolvedEntries } from './groups/policies.js';
+import type { PlannedScan } from './slice-driver.js';
+
+/** A scan's admission slot. It is held from the request's headers to the last frame. */
+export interface ScanSlot {
+  readonly shard: string;
+  readonly arrivedAtMs: number;
+  /** Gives the slot back; from the second call on it does nothing. */
+  release(): void;
+}
+
+export interface ScanOrder {
+  readonly slot: ScanSlot;
+  /** Checked against its schema. */
+  readonly request: ScanRequest;
+  readonly requestId: string;
+  readonly encoding: ReplyEncoding;
+  /** Frames instead of a single page. */
+  readonly framed: boolean;
+  /** If true, a stream never flushes a page before it is full. */
+  readonly wantsWholePages?: boolean;
+  /**
+   * Checked before every slice. Once it returns false, the scan ends with `forbidden` (docs/contract/catalog.md §5).
+   */
+  readonly mayRead?: () => boolean;
+  /** Called with the owner of each revision that the request names. Throws to refuse. */
+  readonly checkOwner?: CheckOwner;
+  /** Policies to use instead of looking up groups and revisions in the catalog. */
+  readonly resolved?: ResolvedEntries;
+}
+
+/** The shard, arrival time and id of a request. */
+export interface Asker {
+  readonly shard: string;
+  readonly arrivedAtMs: number;
+  readonly requestId: string;
+}
+
+/**
+ * A planned scan with its inline bytes in shared memory. It doesn't keep the request body alive, unless the body is
+ * itself in shared memory and consists mostly of those bytes.
+ */
+export interface PreparedScan {
+  readonly planned: PlannedScan;
+  /** Called if the scan is refused before its first page. */
+  readonly onRefusal?: (problem: Problem) => void;
+  readonly inlineHold: Hold | undefined;
+}

@@ -1,0 +1,40 @@
+/**
+ * A tiny scan that each worker runs before the service reports ready (docs/contract/scan-protocol.md §5). It covers the
+ * whole path, from compiling a filter to encoding a page.
+ */
+import type { Clock } from '../core/clock.js';
+import { DEADLINE_MS_MAX, PROGRESS_MS_CAP } from '../core/limits/limits.js';
+import { planScan } from '../scan/plan/plan.js';
+import type { SliceTask } from '../scan/task.js';
+import { firstSliceTask, sharedCopyOf } from './slice-driver.js';
+
+const FILTER = '{"v":1,"evaluator_version":1,"expr":{"present":"a"},"codec":"json"}';
+const SEGMENT = '{"a":1}\n{"b":1}\n';
+
+/** Builds the probe's task. It succeeds only if the worker can produce a page. */
+export function probeTask(clock: Clock): SliceTask {
+  const { spec, inline, deadlineAtMs } = planScan({
+    request: {
+      v: 1,
+      source: { stream: 'probe', topic: 'probe' },
+      partition_id: 0,
+      segments: [{ format: 'ndjson', bytes: new TextEncoder().encode(SEGMENT) }],
+      filters: [{ id: 'probe', filter_text: FILTER }],
+    },
+    requestId: 'probe',
+    arrivedAtMs: clock.nowMs(),
+    caps: {
+      count: 1,
+      max_reply_bytes: 1024,
+      max_examined: 2,
+      max_examined_bytes: 1024,
+      deadline_ms: DEADLINE_MS_MAX,
+      pages: 1,
+      progress_ms: PROGRESS_MS_CAP,
+    },
+    encoding: 'json',
+    framed: false,
+  });
+  const bounds = { recordsMax: 2, bytesMax: 1024, timeMaxMs: 1_000 };
+  return firstSliceTask({ spec, scanKey: 'probe', inline: inline.map(sharedCopyOf), bounds, deadlineAtMs });
+}

@@ -1,0 +1,200 @@
+/**
+ * Finds a block's *candidates*: the rows that some filter may select, or may be unable to judge.
+ *
+ * Each condition is asked once per distinct value, by the engine's own test. That puts the value in one of four classes:
+ * match, no match, unknown, or "ask the record". The classes of 32 rows at a time are then combined by bit operations.
+ *
+ * Invariant: every filter rejects a row that isn't a candidate. Candidates are evaluated on the record itself, so a
+ * column never selects anything.
+ */
+import type { Clock } from '../../core/clock.js';
+import { BLOCK_WORK_MS_MAX } from './limits.js';
+import { QUICK_WORK_MAX } from '../../core/limits/expression-limits.js';
+import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits/limits.js';
+import { MATCH, NO_MATCH } from '../../core/record/truth.js';
+import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
+import { compileProgram, type OpenProgram } from '../../filter/engine/program.js';
+import { FAULTED } from '../../filter/engine/record.js';
+import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, startsOf } from './block.js';
+import { unpackIntegers } from './packed-integers.js';
+import type { ColumnPlan, ConditionTree } from './plan.js';
+import { KeptValues } from './value-bytes.js';
+
+/** A set of rows. Row `r` is bit `r & 31` of word `r >> 5`. */
+export type RowSet = Int32Array;
+
+/** Returns the first row of the set from `row` on, or `count` if there is none. */
+export function nextRow(rows: RowSet, row: number, count: number): number {
+  for (let word = row >> 5, mask = -1 << (row & 31); word < rows.length; word++, mask = -1) {
+    const bits = rows[word]! & mask;
+    if (bits !== 0) return word * 32 + 31 - Math.clz32(bits & -bits);
+  }
+  return count;
+}
+
+/** Returns how many adjacent rows from `row` on are in the set. It doesn't look beyond the row's word. */
+export function rowsInARow(rows: RowSet, row: number): number {
+  const others = row >> 5 < rows.length ? ~(rows[row >> 5]! >>> (row & 31)) : 1;
+  return others === 0 ? 32 : 31 - Math.clz32(others & -others);
+}
+
+/** Compiles the plan's conditions into a program whose records are kept values. */
+export function compileConditions<Schema extends FamilySchema>(
+  { conditions }: ColumnPlan,
+  deps: ProgramDeps<Schema>,
+): OpenProgram {
+  const overValues = { ...deps, limits: { maxPayloadBytes: Infinity }, makeWalker: () => new KeptValues() };
+  return compileProgram(
+    conditions.map(({ filter }) => filter),
+    overValues,
+    { isIndexed: false, isGated: false },
+  );
+}
+
+/** Returns the candidates, or undefined if the block lacks a column. `program` is from `compileConditions`. */
+export function sift(block: Block, plan: ColumnPlan, program: OpenProgram, clock: Clock): RowSet | undefined {
+  const kept = plan.columns.map(({ name }) => block.columns.find((column) => column.name === name));
+  if (!kept.every((column) => column !== undefined)) return undefined;
+  const columns = kept.map(({ codes, values, valueLengths }) => ({
+    codes: unpackIntegers(codes),
+    // The engine is optimised for one class of arrays, and this may be a `Buffer`.
+    values: new Uint8Array(values.buffer, values.byteOffset, values.length),
+    starts: startsOf(valueLengths),
+  }));
+  return new Sieve(block.frameLengths.count, columns, plan, program, clock).run();
+}
+
+interface OpenColumn {
+  readonly codes: Int32Array;
+  readonly values: Uint8Array;
+  readonly starts: Int32Array;
+}
+
+/** The rows on which a node is true, and those on which it is false. */
+interface Truths {
+  readonly yes: RowSet;
+  readonly no: RowSet;
+}
+
+/** What is known of one condition so far. */
+interface Answers extends Truths {
+  readonly tested: RowSet;
+  /** The class of each code, or UNASKED. */
+  readonly classes: Uint8Array;
+}
+
+const UNASKED = 255;
+
+class Sieve {
+  private readonly everyRow: RowSet;
+  private readonly candidates: RowSet;
+  private readonly answers: (Answers | undefined)[] = [];
+  private readonly columns: readonly OpenColumn[];
+  private readonly plan: ColumnPlan;
+  private readonly program: OpenProgram;
+  private readonly clock: Clock;
+  private readonly endsAtMs: number;
+  private asked = 0;
+  private isLate = false;
+
+  constructor(count: number, columns: readonly OpenColumn[], plan: ColumnPlan, program: OpenProgram, clock: Clock) {
+    this.everyRow = new Int32Array(Math.ceil(count / 32)).fill(-1);
+    if (count % 32 !== 0) this.everyRow[count >> 5] = ~(-1 << (count % 32));
+    this.candidates = this.noRows();
+    this.columns = columns;
+    this.plan = plan;
+    this.program = program;
+    this.clock = clock;
+    this.endsAtMs = clock.nowMs() + BLOCK_WORK_MS_MAX;
+  }
+
+  run(): RowSet {
+    const { candidates } = this;
+    // A malformed header block is a fault before any condition is reached.
+    for (const { codes } of this.columns) {
+      let row = -1;
+      while ((row = codes.indexOf(CODE_BROKEN_HEADERS, row + 1)) >= 0) candidates[row >> 5]! |= 1 << (row & 31);
+    }
+    for (const tree of this.plan.trees) this.addCandidates(this.truthsOf(tree, this.everyRow).yes);
+    return candidates;
+  }
+
+  /** The result holds for the rows in `reached` that aren't candidates. */
+  private truthsOf(tree: ConditionTree, reached: RowSet): Truths {
+    switch (tree.node) {
+      case 'condition':
+        return this.test(tree.index, reached);
+      case 'opaque':
+        this.addCandidates(reached);
+        return { yes: this.noRows(), no: this.noRows() };
+      case 'not':
+        return negated(this.truthsOf(tree.child, reached));
+      case 'all':
+        return this.allOf(tree.children, reached, (truths) => truths);
+      case 'any':
+        return negated(this.allOf(tree.children, reached, negated));
+    }
+  }
+
+  /** As in the engine, a row doesn't reach the children after its first false one. */
+  private allOf(children: readonly ConditionTree[], reached: RowSet, turn: (truths: Truths) => Truths): Truths {
+    const open = reached.slice();
+    const yes = reached.slice();
+    for (const child of children) {
+      const truths = turn(this.truthsOf(child, open));
+      for (let word = 0; word < open.length; word++) {
+        yes[word]! &= truths.yes[word]!;
+        open[word]! &= ~truths.no[word]!;
+      }
+    }
+    return { yes, no: reached.map((bits, word) => bits & ~open[word]!) };
+  }
+
+  private test(condition: number, reached: RowSet): Truths {
+    const { candidates } = this;
+    const column = this.columns[this.plan.conditions[condition]!.column]!;
+    const { codes } = column;
+    const { yes, no, tested, classes } = (this.answers[condition] ??= {
+      yes: this.noRows(),
+      no: this.noRows(),
+      tested: this.noRows(),
+      classes: new Uint8Array(column.starts.length - 1).fill(UNASKED).fill(FAULTED, 0, CODE_NOT_KEPT + 1),
+    });
+    for (let word = 0; word < reached.length; word++) {
+      let bits = reached[word]! & ~tested[word]! & ~candidates[word]!;
+      tested[word]! |= bits;
+      while (bits !== 0) {
+        const place = 31 - Math.clz32(bits);
+        const bit = 1 << place;
+        const code = codes[word * 32 + place]!;
+        if (classes[code] === UNASKED) classes[code] = this.classOf(condition, column, code);
+        const found = classes[code] ?? FAULTED;
+        if (found === NO_MATCH) no[word]! |= bit;
+        else if (found === MATCH) yes[word]! |= bit;
+        else if (found === FAULTED) candidates[word]! |= bit;
+        bits ^= bit;
+      }
+    }
+    return { yes, no };
+  }
+
+  private classOf(condition: number, { values, starts }: OpenColumn, code: number): number {
+    const isDue = ++this.asked % EVALUATIONS_BETWEEN_CHECKS === 0 || this.program.work > QUICK_WORK_MAX;
+    if (isDue) this.isLate ||= this.clock.nowMs() > this.endsAtMs;
+    if (this.isLate) return FAULTED;
+    this.program.begin(values, starts[code]!, starts[code + 1]!, 0, 0);
+    return this.program.truthOf(condition);
+  }
+
+  private addCandidates(rows: RowSet): void {
+    for (let word = 0; word < rows.length; word++) this.candidates[word]! |= rows[word]!;
+  }
+
+  private noRows(): RowSet {
+    return new Int32Array(this.everyRow.length);
+  }
+}
+
+function negated({ yes, no }: Truths): Truths {
+  return { yes: no, no: yes };
+}

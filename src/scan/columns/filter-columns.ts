@@ -1,0 +1,43 @@
+/** What a set of filters needs to use and make columns. Each part is compiled when it is first needed. */
+import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
+import type { ProgramPlaces } from '../../filter/engine/probe.js';
+import { compileProgram, type OpenProgram } from '../../filter/engine/program.js';
+import type { LoweredFilter } from '../../filter/ir.js';
+import { type ColumnPlan, planColumns } from './plan.js';
+import { compileConditions } from './block-pruner.js';
+
+export interface FilterColumns {
+  /** Identifies the filters. */
+  readonly key: string;
+  /** Where the scan's own program has its values. */
+  readonly places: ProgramPlaces;
+  /** Null if columns can't help these filters. */
+  plan(): ColumnPlan | null;
+  conditions(): OpenProgram;
+  /** A program of the filters without the needle gate, which would hide values. */
+  builder(): OpenProgram;
+}
+
+export interface CompiledParts<Schema extends FamilySchema> extends Pick<FilterColumns, 'key' | 'places'> {
+  readonly filters: readonly LoweredFilter[];
+  readonly deps: ProgramDeps<Schema>;
+  readonly schemas: ReadonlyMap<number, Schema>;
+  readonly schemaHash: (id: number) => string;
+}
+
+export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<Schema>): FilterColumns {
+  const { key, places, filters, deps, schemas, schemaHash } = parts;
+  const plan = once(() => planColumns(filters, deps.limits, schemaHash));
+  return {
+    key,
+    places,
+    plan,
+    conditions: once(() => compileConditions(plan()!, deps)),
+    builder: once(() => compileProgram(filters, deps, { schemas, isIndexed: false, isGated: false })),
+  };
+}
+
+function once<Value>(make: () => Value): () => Value {
+  let made: { readonly value: Value } | undefined;
+  return () => (made ??= { value: make() }).value;
+}

@@ -1,0 +1,160 @@
+/**
+ * Says which columns the filters of a scan need, and rewrites each filter as a tree of conditions on columns.
+ *
+ * A column's name has everything that its values depend on, and nothing else. So `mode == "safe"` and `mode != "idle"`
+ * share a column, but filters with different size limits or schemas don't.
+ */
+import { BLOCK_COLUMNS_MAX, BY_PRODUCT_COLUMNS_MAX, COLUMN_CONDITIONS_MAX } from './limits.js';
+import { domainDigest } from '../../core/digest.js';
+import { CONTENT_TYPE_KEY } from '../../core/record/header-value.js';
+import type { ProbedSource } from '../../filter/engine/probe.js';
+import { needsTape } from '../../filter/engine/tape-tests.js';
+import {
+  type EvaluationLimits,
+  headerFirst,
+  type Leaf,
+  limitsFor,
+  type LoweredFilter,
+  type Predicate,
+  readsHeaders,
+  sourcesOf,
+} from '../../filter/ir.js';
+import type { Detail } from './value-bytes.js';
+
+export interface PlannedColumn {
+  readonly name: string;
+  readonly filter: LoweredFilter;
+  readonly source: ProbedSource;
+  readonly detail: Detail;
+}
+
+/** One distinct leaf, as a filter whose whole payload is a value of `column`. */
+export interface Condition {
+  readonly column: number;
+  readonly filter: LoweredFilter;
+}
+
+/** Children are in the order of evaluation. `opaque` is a leaf that no single column can answer. */
+export type ConditionTree =
+  | { readonly node: 'all' | 'any'; readonly children: readonly ConditionTree[] }
+  | { readonly node: 'not'; readonly child: ConditionTree }
+  | { readonly node: 'condition'; readonly index: number }
+  | { readonly node: 'opaque' };
+
+export interface ColumnPlan {
+  readonly columns: readonly PlannedColumn[];
+  readonly columnsKey: string;
+  readonly conditions: readonly Condition[];
+  readonly trees: readonly ConditionTree[];
+  /** True if a scan has these values at hand anyway: there are few, and no header can spare it the payload. */
+  readonly isByProduct: boolean;
+}
+
+/** Returns null if columns can't help: the filters are too many, or one of them has to see every record. */
+export function planColumns(
+  filters: readonly LoweredFilter[],
+  limits: EvaluationLimits,
+  schemaHash: (id: number) => string,
+): ColumnPlan | null {
+  if (filters.length > COLUMN_CONDITIONS_MAX) return null;
+  const columns = new Distinct<PlannedColumn>();
+  const conditions = new Distinct<Condition>();
+
+  function columnOf(filter: LoweredFilter, source: ProbedSource, detail: Detail): number {
+    const schemas = filter.schemaRefs.map((id) => [id, schemaHash(id)]);
+    if (filter.readerSchema !== undefined) schemas.push(['reader', schemaHash(filter.readerSchema)]);
+    const what =
+      source?.from === 'header'
+        ? source.key
+        : [source?.path, filter.codec, limitsFor(filter, limits), filter.heedsHeaders, schemas];
+    const name = domainDigest('winnow.column', JSON.stringify([what, detail])).slice(0, 32);
+    return columns.indexOf(name, { name, filter, source, detail });
+  }
+
+  function treeOf(filter: LoweredFilter, node: Predicate): ConditionTree {
+    if (node.node === 'not') return { node: 'not', child: treeOf(filter, node.child) };
+    if (node.node === 'all' || node.node === 'any') {
+      return { node: node.node, children: headerFirst(node.children).map((child) => treeOf(filter, child)) };
+    }
+    const source = probedSource(node);
+    if (source === undefined) {
+      // Such a leaf makes a malformed header block a fault even where it isn't reached. Any header's column shows that.
+      if (readsHeaders(node)) columnOf(filter, { from: 'header', key: CONTENT_TYPE_KEY }, 'presence');
+      return { node: 'opaque' };
+    }
+    const column = columnOf(filter, source, detailOf(node));
+    const root = onWholePayload(node);
+    const key = JSON.stringify([column, filter.foreignPolicy, filter.mismatchPolicy, root], asJson);
+    return {
+      node: 'condition',
+      index: conditions.indexOf(key, { column, filter: { ...filter, ...OVER_KEPT_VALUES, root } }),
+    };
+  }
+
+  const trees = filters.map((filter) => treeOf(filter, filter.root));
+  const isSmall = columns.items.length <= BLOCK_COLUMNS_MAX && conditions.items.length <= COLUMN_CONDITIONS_MAX;
+  if (!isSmall || !trees.every(startsWithCondition)) return null;
+  const isAtHand = ({ source, detail }: PlannedColumn): boolean => source?.from !== 'header' && detail !== 'whole';
+  return {
+    columns: columns.items,
+    columnsKey: columns.items
+      .map(({ name }) => name)
+      .toSorted()
+      .join(''),
+    conditions: conditions.items,
+    trees,
+    isByProduct: columns.items.length <= BY_PRODUCT_COLUMNS_MAX && columns.items.every(isAtHand),
+  };
+}
+
+/** Headers, schemas and limits were applied when the value was kept. The codec only has to be one without schemas. */
+const OVER_KEPT_VALUES = {
+  codec: 'json',
+  schemaRefs: [],
+  heedsHeaders: false,
+  payloadBytesMax: Infinity,
+  depthMax: 1,
+} as const;
+
+/** Returns the one value that decides the leaf, or undefined if there is no such value. */
+function probedSource(leaf: Leaf): ProbedSource | undefined {
+  const [source, second] = sourcesOf(leaf);
+  if (source === undefined || second !== undefined) return undefined;
+  if (source.from === 'header') return source;
+  if (source.from !== 'payload' && source.from !== 'within') return undefined;
+  return leaf.node === 'constant' ? null : { from: 'payload', path: source.path };
+}
+
+function detailOf(leaf: Leaf): Detail {
+  if (leaf.node === 'constant') return 'presence';
+  if (needsTape(leaf)) return 'whole';
+  return leaf.node === 'presence' ? 'presence' : 'scalar';
+}
+
+function onWholePayload(leaf: Leaf): Leaf {
+  if (leaf.node === 'expression') return { ...leaf, inputs: [{ from: 'payload', path: [] }] };
+  return {
+    ...leaf,
+    source: leaf.source.from === 'within' ? { ...leaf.source, path: [] } : { from: 'payload', path: [] },
+  };
+}
+
+function startsWithCondition(tree: ConditionTree): boolean {
+  if ('children' in tree) return tree.children.length > 0 && startsWithCondition(tree.children[0]!);
+  return tree.node === 'not' ? startsWithCondition(tree.child) : tree.node === 'condition';
+}
+
+function asJson(_key: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? String(value) : value instanceof Map ? [...value] : value;
+}
+
+/** A list that keeps the first item of each key. */
+class Distinct<Item> {
+  readonly items: Item[] = [];
+  private readonly indexes = new Map<string, number>();
+
+  indexOf(key: string, item: Item): number {
+    if (!this.indexes.has(key)) this.indexes.set(key, this.items.push(item) - 1);
+    return this.indexes.get(key)!;
+  }
+}

@@ -1,0 +1,103 @@
+/** Collects the rows of one block from a program, record by record. */
+import { BLOCK_COLUMNS_MAX, BLOCK_FRAME_BYTES_MAX, BLOCK_ROWS_MAX } from './limits.js';
+import { BROKEN_HEADERS, type ProgramPlaces, ValueProbe } from '../../filter/engine/probe.js';
+import { NO_NEEDLES } from '../../filter/engine/record.js';
+import type { Frame } from '../../segment/frame.js';
+import { type Block, CODE_BROKEN_HEADERS, encodeBlock } from './block.js';
+import { Dictionary } from './dictionary.js';
+import { IntegerList } from './packed-integers.js';
+import type { ColumnPlan } from './plan.js';
+import { type Detail, ValueWriter } from './value-bytes.js';
+
+interface RecordedColumn {
+  readonly name: string;
+  readonly detail: Detail;
+  readonly probe: ValueProbe;
+  readonly dictionary: Dictionary;
+  readonly codes: IntegerList;
+}
+
+/** The largest step between offsets that can be packed. */
+const OFFSET_STEP_MAX = 2 ** 31 - 1;
+
+export class BlockRecorder {
+  lastOffset = -1;
+  private lastPosition = 0;
+  private firstOffset = 0;
+  private firstPosition = 0;
+  private frameBytes = 0;
+  private readonly offsetSteps = new IntegerList();
+  private readonly positionSteps = new IntegerList();
+  private readonly frameLengths = new IntegerList();
+  private readonly columns: readonly RecordedColumn[];
+  private readonly writer = new ValueWriter();
+  private readonly valuesMax: number;
+
+  /** `places` are those of a program of the plan's filters. A column may have up to `valuesMax` codes. */
+  constructor(plan: ColumnPlan, places: ProgramPlaces, valuesMax: number = BLOCK_ROWS_MAX) {
+    this.valuesMax = valuesMax;
+    this.columns = plan.columns.map(({ name, detail, filter, source }) => {
+      const probe = new ValueProbe(places, filter, source);
+      return { name, detail, probe, dictionary: new Dictionary(), codes: new IntegerList() };
+    });
+  }
+
+  get count(): number {
+    return this.frameLengths.count;
+  }
+
+  /** Adds the program's current record. Returns false if the block has to end before it. */
+  add(frame: Frame, position: number): boolean {
+    const { count } = this;
+    const length = frame.frameEnd - frame.frameStart;
+    if (count === BLOCK_ROWS_MAX || this.frameBytes > BLOCK_FRAME_BYTES_MAX) return false;
+    if ((count > 0 && frame.offset - this.lastOffset > OFFSET_STEP_MAX) || !this.addCodes()) return false;
+    if (count === 0) {
+      this.firstOffset = frame.offset;
+      this.firstPosition = position;
+    } else {
+      this.offsetSteps.push(frame.offset - this.lastOffset);
+      this.positionSteps.push(position - this.lastPosition);
+    }
+    this.frameLengths.push(length);
+    this.frameBytes += length;
+    this.lastOffset = frame.offset;
+    this.lastPosition = position;
+    return true;
+  }
+
+  /** Encodes the block. It takes over the other columns of the `earlier` one, if that has the same rows. */
+  finish(earlier: Block | undefined): Uint8Array {
+    const made = this.columns.map(({ name, codes, dictionary }) => {
+      // A refused record may have left a code in the first columns.
+      codes.count = this.count;
+      return { name, codes: codes.pack(), ...dictionary.pack() };
+    });
+    const others = earlier?.frameLengths.count === this.count ? earlier.columns : [];
+    const kept = others.filter(({ name }) => made.every((column) => column.name !== name));
+    return encodeBlock({
+      firstOffset: this.firstOffset,
+      firstPosition: this.firstPosition,
+      offsetSteps: this.offsetSteps.pack(),
+      positionSteps: this.positionSteps.pack(),
+      frameLengths: this.frameLengths.pack(),
+      columns: [...made, ...kept].slice(0, BLOCK_COLUMNS_MAX),
+    });
+  }
+
+  private addCodes(): boolean {
+    const { columns, writer } = this;
+    for (let at = 0; at < columns.length; at++) {
+      const { probe, detail, dictionary, codes } = columns[at]!;
+      const result = probe.read();
+      if (result === NO_NEEDLES || dictionary.size >= this.valuesMax) return false;
+      if (result === BROKEN_HEADERS) {
+        codes.push(CODE_BROKEN_HEADERS);
+      } else {
+        writer.write(probe, result, detail);
+        codes.push(dictionary.codeOf(writer.bytes, writer.length));
+      }
+    }
+    return true;
+  }
+}

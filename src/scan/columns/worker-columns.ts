@@ -1,0 +1,131 @@
+/**
+ * One worker's access to columns: it decides which segments may have them, and keeps the blocks that it has sifted.
+ *
+ * Invariant: a segment's key covers the file's version and everything that decides which records a reader finds in it.
+ * A changed file has a new key, so its old blocks are never looked up again.
+ */
+import { type Block, BLOCK_FORMAT, type BlockRows, decodeBlock, rowsOf } from './block.js';
+import type { BlockName, BlockReader, MadeBlock } from './exchange.js';
+import type { FilterColumns } from './filter-columns.js';
+import type { BlockRecorder } from './recorder.js';
+import { type RowSet, sift } from './block-pruner.js';
+import type { Clock, WallClock } from '../../core/clock.js';
+import { BLOCK_SPAN_BYTES, FILE_SETTLED_MS, SIFTED_BLOCKS_MAX, SIFTED_BYTES_MAX } from './limits.js';
+import { domainDigest } from '../../core/digest.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { VERSION } from '../../core/version.js';
+import { SEGMENT_FORMATS } from '../../segment/formats.js';
+import type { SegmentSource } from '../../source/segment-source.js';
+import type { ScanSpec } from '../plan/spec.js';
+import type { OpenedSegment } from '../task.js';
+
+export interface ColumnDeps {
+  readonly blocks: BlockReader;
+  /** The time of day, to compare with the change times of files. */
+  readonly wallClock: WallClock;
+  /** False if the operator has forbidden columns for this segment. */
+  isAllowed(spec: ScanSpec, segment: number): boolean;
+  /** BLOCK_SPAN_BYTES by default. Tests make it small. */
+  readonly spanBytes?: number;
+}
+
+/** A segment that may have columns. */
+export type KeyedSegment = Pick<MadeBlock, 'segment' | 'segmentKey' | 'fileVersion'>;
+
+export interface SiftedBlock {
+  readonly rows: BlockRows;
+  readonly candidates: RowSet;
+}
+
+/** A block that a scan is making on its way. */
+export interface ByProduct extends BlockName {
+  readonly filters: FilterColumns;
+  readonly recorder: BlockRecorder;
+  /** The recorder has all records of the block up to this offset. */
+  reachedOffset: number;
+}
+
+export class WorkerColumns {
+  readonly spanBytes: number;
+  /** It outlives a slice, in case the next one comes to this worker too. */
+  byProduct: ByProduct | null = null;
+  /** Pairs of a segment and filters whose by-product was given up. The segment's other blocks would fare no better. */
+  readonly costly = new RecentlyUsed<true>(SIFTED_BLOCKS_MAX, SIFTED_BLOCKS_MAX);
+  private readonly deps: ColumnDeps;
+  private readonly clock: Clock;
+  private readonly batchBytesMax: number;
+  private readonly sifted = new RecentlyUsed<SiftedBlock>(SIFTED_BLOCKS_MAX, SIFTED_BYTES_MAX);
+  private readonly distrusted = new RecentlyUsed<true>(SIFTED_BLOCKS_MAX, SIFTED_BLOCKS_MAX);
+
+  constructor(deps: ColumnDeps, clock: Clock, batchBytesMax: number) {
+    this.deps = deps;
+    this.clock = clock;
+    this.batchBytesMax = batchBytesMax;
+    this.spanBytes = deps.spanBytes ?? BLOCK_SPAN_BYTES;
+  }
+
+  /** Returns undefined unless the segment is a sealed file that has settled, and columns are allowed for it. */
+  keyed(
+    spec: ScanSpec,
+    segment: number,
+    { file, length }: SegmentSource,
+    { format }: OpenedSegment,
+  ): KeyedSegment | undefined {
+    const {
+      sealed,
+      baseOffset,
+      verifyChecksums,
+      firstOffset,
+      endsBefore,
+      isGapless,
+      logStart = 0,
+      aborted = [],
+    } = spec.segments[segment]!;
+    const isBrokersNewest = firstOffset !== undefined && endsBefore === undefined;
+    if (file === undefined || isBrokersNewest || !(sealed || SEGMENT_FORMATS[format].isAlwaysSealed)) return undefined;
+    if (this.deps.wallClock.unixMs() - file.changedAtMs < FILE_SETTLED_MS || !this.deps.isAllowed(spec, segment))
+      return undefined;
+    const facts = [
+      [VERSION, BLOCK_FORMAT, this.spanBytes, this.batchBytesMax],
+      [file.version, length, format, spec.partitionId, baseOffset, verifyChecksums, firstOffset, endsBefore, isGapless],
+      // Retention moves the log's start all the time, but that matters only to the file that contains it.
+      Math.max(logStart, firstOffset ?? 0),
+      aborted.map((one) => `${one.producerId} ${one.firstOffset} ${one.lastOffset}`),
+    ];
+    const segmentKey = domainDigest('winnow.segment-columns', JSON.stringify(facts)).slice(0, 32);
+    return this.distrusted.get(segmentKey) ? undefined : { segment, segmentKey, fileVersion: file.version };
+  }
+
+  /** Returns the block with its candidates, or undefined if it or one of its columns doesn't exist. */
+  sift(name: BlockName, filters: FilterColumns): SiftedBlock | undefined {
+    const key = `${name.segmentKey} ${name.index} ${filters.key} ${this.deps.blocks.epoch}`;
+    const known = this.sifted.get(key);
+    if (known !== undefined) return known;
+    const block = this.stored(name);
+    const candidates = block && sift(block, filters.plan()!, filters.conditions(), this.clock);
+    if (block === undefined || candidates === undefined) return undefined;
+    const rows = rowsOf(block);
+    const parts = [rows.offsets, rows.positions, rows.frameStarts, candidates];
+    this.sifted.set(
+      key,
+      { rows, candidates },
+      parts.reduce((sum, { byteLength }) => sum + byteLength, 0),
+    );
+    return { rows, candidates };
+  }
+
+  finish(segment: KeyedSegment, index: number, recorder: BlockRecorder): MadeBlock {
+    const name = { ...segment, index };
+    return { ...name, records: recorder.count, bytes: recorder.finish(this.stored(name)) };
+  }
+
+  /** Stops using columns for a file that has changed without getting a new version. */
+  distrust(segmentKey: string): void {
+    this.distrusted.set(segmentKey, true, 1);
+  }
+
+  private stored(name: BlockName): Block | undefined {
+    const bytes = this.deps.blocks.read(name);
+    return bytes && decodeBlock(bytes);
+  }
+}

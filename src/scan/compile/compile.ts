@@ -1,0 +1,364 @@
+/**
+ * Turns the encoded spec of a scan into a program that a slice can run. Each worker has its own compiler.
+ *
+ * User input is compiled only here, in a worker. A slice may land on any worker, which either finds the compiled scan
+ * under its key or compiles it from the same bytes. Programs are also cached by filter text, because a group sends the
+ * same filters with every request.
+ *
+ * Invariants: the `field` of a refusal points into the request, not just into the filter. All caches are bounded.
+ */
+import type { IdentifiedSchema } from '../../codec/schema-source.js';
+import type { WriterSchema } from '../../codec/codecs.js';
+import { type FilterColumns, filterColumns } from '../columns/filter-columns.js';
+import type { Clock } from '../../core/clock.js';
+import { domainDigest } from '../../core/digest.js';
+import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
+import type { Kernel } from '../../core/kernel.js';
+import { FILTER_TEXTS_CACHED_MAX, PATTERNS_PER_SCAN_MAX, PAYLOAD_BYTES_MAX, SCANS_CACHED_MAX } from '../../core/limits/limits.js';
+import { PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX } from '../../core/limits/page-limits.js';
+import { ValueTape } from '../../core/record/value-tape.js';
+import { BESIDE_FIELD, type CompiledFilter, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
+import { compileFilter, dialectNamed } from '../../filter/dialect/dialects.js';
+import { type EvaluationLimits, EVERYTHING, type LoweredFilter, schemaIdsOf } from '../../filter/ir.js';
+import { compileProgram, type Program } from '../../filter/engine/program.js';
+import { regexesOf } from '../../filter/text/pattern-bound.js';
+import type { RegexEngine } from '../../filter/text/regex.js';
+import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
+import { decodeMsgpack } from '../../wire/msgpack.js';
+import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
+import { checkBesideSchemas } from './option-schemas.js';
+import { PatternCache, patternKey } from './pattern-cache.js';
+import { programInputs } from './program-inputs.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { SchemaShelf, type SeenSchemas } from './schema-cache.js';
+import type { FilterEntrySpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
+import { StageClock } from '../stage-clock.js';
+import type { FilterPolicy, SliceCounters } from '../task.js';
+
+/** One filter of a compiled scan. */
+export interface CompiledFilterEntry {
+  readonly lowered: LoweredFilter;
+  readonly policy: FilterPolicy;
+  readonly binding: ContinuationBinding;
+}
+
+export interface CompiledScan {
+  readonly spec: ScanSpec;
+  readonly entries: readonly CompiledFilterEntry[];
+  /** The writer schemas that its filters may refer to. */
+  readonly schemas: SeenSchemas;
+  readonly program: Program;
+  /** Times the decoding inside `program`. */
+  readonly stages: StageClock;
+  readonly columns: FilterColumns;
+}
+
+/** The parts of a compiled filter that are needed to run it. */
+type RunnableFilter = Pick<CompiledFilter, 'lowered' | 'digest'>;
+
+/** A group without a filter. */
+const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST };
+
+interface CompiledFilters extends Pick<CompiledScan, 'program' | 'stages' | 'columns'> {
+  readonly filters: readonly RunnableFilter[];
+}
+
+/** What the request for a scan's next page can use again. `key` is that of its `CompiledFilters`. */
+interface PreparedEntries extends Pick<CompiledScan, 'entries'> {
+  readonly key: string;
+}
+
+export class ScanCompiler {
+  private readonly clock: Clock;
+  private readonly patterns: PatternCache;
+  private readonly scans = new RecentlyUsed<CompiledScan>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
+  private readonly filterSets = new RecentlyUsed<CompiledFilters>(SCANS_CACHED_MAX, FILTER_TEXTS_CACHED_MAX);
+  private readonly prepared = new RecentlyUsed<PreparedEntries>(PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX);
+  /** Shared by all programs of the worker. Only one of them runs at a time. */
+  readonly tape: ValueTape;
+  private readonly isIndexed: boolean;
+  private readonly kernel: Kernel | undefined;
+  /** The writer schemas of this worker. */
+  readonly shelf: SchemaShelf;
+  /** The limits of every scan (docs/contract/laser-filter.md §4). The depth limit is the filter's own. */
+  readonly limits: EvaluationLimits;
+
+  /**
+   * Programs use `kernel` if it is given, otherwise the adapter. `registered` are the writer schemas that
+   * every request can use.
+   */
+  constructor(
+    regex: RegexEngine,
+    clock: Clock,
+    isIndexed = true,
+    kernel?: Kernel,
+    registered: readonly IdentifiedSchema[] = [],
+    maxPayloadBytes: number = PAYLOAD_BYTES_MAX,
+  ) {
+    this.limits = { maxPayloadBytes };
+    this.shelf = new SchemaShelf(registered);
+    this.patterns = new PatternCache(regex);
+    this.clock = clock;
+    this.isIndexed = isIndexed;
+    this.kernel = kernel;
+    this.tape = kernel?.tape ?? new ValueTape();
+  }
+
+  /**
+   * Returns the compiled scan for `scanKey`, and counts compile time and cache hits. Throws a `Refusal` if a schema or
+   * filter doesn't compile, and `conflict` if a digest isn't the expected one or a schema differs from the registered
+   * one.
+   */
+  compiled(scanKey: string, specBytes: SharedArrayBuffer, counters: SliceCounters): CompiledScan {
+    const known = this.scans.get(scanKey);
+    if (known !== undefined) return known;
+    // Copy first: text can't be decoded from shared memory.
+    const spec = decodeMsgpack(new Uint8Array(specBytes).slice()) as ScanSpec;
+    const startedAtMs = this.clock.nowMs();
+    try {
+      const scan = this.compileScan(spec, counters);
+      this.scans.set(scanKey, scan, weightOf(scan.spec));
+      return scan;
+    } finally {
+      counters.compileMs += this.clock.nowMs() - startedAtMs;
+    }
+  }
+
+  /**
+   * Compiles one filter against `schemas`. `validate` sets `seeksMistakes` to get warnings about likely mistakes; an
+   * unknown schema id is then a warning too, not a refusal. Throws like `compiled`.
+   */
+  compileText(filter: FilterTextSpec, schemas: SeenSchemas, seeksMistakes = false): CompiledFilter {
+    const known = { find: (id: number) => schemas.find(id), mayLack: seeksMistakes };
+    const { beside } = filter;
+    let ofSchemas: readonly FilterWarning[] = [];
+    let compiled: CompiledFilter;
+    try {
+      if (beside !== undefined) ofSchemas = checkBesideSchemas(beside, known);
+      compiled = compileFilter(filter.dialect, filter.text, {
+        strict: filter.strict,
+        regex: this.patterns,
+        seeksMistakes,
+        schemas: known,
+        ...(beside === undefined ? {} : { beside }),
+      });
+    } catch (thrown) {
+      if (thrown instanceof Refusal) throw new Refusal(inRequest(thrown.problem, filter));
+      throw thrown;
+    }
+    checkDigest(filter, compiled);
+    if (compiled.lowered.schemaRefs.some((id) => schemas.fetched.has(id))) {
+      compiled = { ...compiled, lowered: { ...compiled.lowered, usesRegistry: true } };
+    }
+    return ofSchemas.length === 0 ? compiled : { ...compiled, warnings: [...compiled.warnings, ...ofSchemas] };
+  }
+
+  /** The caching regex engine, for evaluators that compile their own patterns. */
+  get regex(): RegexEngine {
+    return this.patterns;
+  }
+
+  private compileScan(spec: ScanSpec, counters: SliceCounters): CompiledScan {
+    const schemas = this.shelf.seenBy(spec.schemas);
+    const description = descriptionOf(spec, schemas);
+    const prepared = this.prepared.get(description);
+    const key = prepared?.key ?? filterSetKey(spec, schemas);
+    const known = this.filterSets.get(key);
+    if (known === undefined) counters.filterCacheMisses += spec.filters.length;
+    else counters.filterCacheHits += spec.filters.length;
+    const { filters, ...shared } = known ?? this.compileFilters(key, spec.filters, schemas);
+    // Check on a cache hit too: this request may expect a different digest for the same text.
+    if (known !== undefined) spec.filters.forEach((entry, i) => checkDigest(entry, known.filters[i]!));
+    this.filterSets.set(key, { filters, ...shared }, weightOf(spec));
+    const entries =
+      prepared?.entries ?? filters.map((filter, i) => compiledEntry(spec, spec.filters[i]!, filter, schemas));
+    if (prepared === undefined && description.length <= PREPARED_TEXTS_MAX) {
+      this.prepared.set(description, { key, entries }, description.length);
+    }
+    return { spec, entries, schemas, ...shared };
+  }
+
+  private compileFilters(key: string, entries: readonly FilterEntrySpec[], schemas: SeenSchemas): CompiledFilters {
+    const filters = entries.map((entry) =>
+      isUnfiltered(entry.resolved) ? UNFILTERED : this.compileText(entry, schemas),
+    );
+    checkPatterns(filters);
+    const stages = new StageClock(this.clock);
+    const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
+    const lowered = filters.map((filter) => filter.lowered);
+    const referred = referredSchemas(filters, schemas);
+    const program = compileProgram(
+      lowered,
+      {
+        ...inputs,
+        makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
+        makeSchemaWalker: (...wanted) => stages.timedBySchema(inputs.makeSchemaWalker(...wanted)),
+      },
+      { isIndexed: this.isIndexed, schemas: referred },
+    );
+    const columns = filterColumns({
+      key,
+      places: program.places,
+      filters: lowered,
+      deps: inputs,
+      schemas: referred,
+      schemaHash: (id) => schemas.find(id)!.hash,
+    });
+    return { filters, program, stages, columns };
+  }
+}
+
+/**
+ * Returns the source and all about the filters but their starts. It includes the catalog's answer to this very request,
+ * so a scan never goes on under an earlier policy.
+ */
+function descriptionOf({ stream, topic, generation, partitionId, filters }: ScanSpec, schemas: SeenSchemas): string {
+  const entries = filters.map((entry) => ({ ...entry, start: undefined }));
+  return JSON.stringify([stream, topic, generation, partitionId, schemas.key, entries]);
+}
+
+function filterSetKey({ filters }: ScanSpec, schemas: SeenSchemas): string {
+  const texts = filters.map(({ dialect, strict, beside, text, resolved }) =>
+    isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, beside, text],
+  );
+  return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(texts)}`);
+}
+
+/** True only for a group that, according to the catalog, has no filter. */
+function isUnfiltered(resolved: ResolvedPolicy | undefined): boolean {
+  return resolved !== undefined && resolved.revision === undefined;
+}
+
+/** Throws `conflict` if the filter's digest isn't the one that the caller expects. */
+function checkDigest(filter: FilterTextSpec, { digest }: RunnableFilter): void {
+  if (filter.expectDigest === undefined || filter.expectDigest === digest) return;
+  if (filter.savedOptions !== undefined) refuseSaved(filter);
+  refuse(
+    'conflict',
+    `The filter's digest is ${digest}, but \`expect_digest\` is ${filter.expectDigest}. Check the filter, or update \`expect_digest\`.`,
+    {
+      field: besidePointer(filter, 'expect_digest'),
+      given: filter.expectDigest,
+    },
+  );
+}
+
+/** Returns the pointer to a sibling of the filter: `/filters/0/filter` and `codec` give `/filters/0/codec`. */
+function besidePointer({ pointer }: FilterTextSpec, name: string): string {
+  return pointer.replace(/\/[^/]*$/, `/${name}`);
+}
+
+/** Collects the schemas that the filters refer to. Unknown ids have already been refused. */
+function referredSchemas(filters: readonly RunnableFilter[], schemas: SeenSchemas): ReadonlyMap<number, WriterSchema> {
+  const ids = new Set(filters.flatMap(({ lowered }) => schemaIdsOf(lowered)));
+  return new Map([...ids].map((id) => [id, schemas.find(id)!.schema]));
+}
+
+function checkPatterns(filters: readonly RunnableFilter[]): void {
+  const patterns = new Set<string>();
+  for (const { lowered } of filters) {
+    for (const { pattern, caseInsensitive } of regexesOf(lowered.root))
+      patterns.add(patternKey(pattern, caseInsensitive));
+  }
+  if (patterns.size > PATTERNS_PER_SCAN_MAX) {
+    refuse(
+      'invalid_request',
+      `The filters use ${patterns.size} different regex patterns, but a scan allows ${PATTERNS_PER_SCAN_MAX}. Split them over several scans.`,
+      {
+        field: '/filters',
+        limit: PATTERNS_PER_SCAN_MAX,
+        given: patterns.size,
+      },
+    );
+  }
+}
+
+/** Builds the policy that frames and pages report for a filter, and the binding of its continuations. */
+function compiledEntry(
+  spec: ScanSpec,
+  entry: FilterEntrySpec,
+  { lowered, digest }: RunnableFilter,
+  schemas: SeenSchemas,
+): CompiledFilterEntry {
+  const { resolved } = entry;
+  const source = {
+    stream: spec.stream,
+    topic: spec.topic,
+    partitionId: spec.partitionId,
+    generation: spec.generation,
+    ...(resolved === undefined ? {} : { resolved }),
+  };
+  const policy = { id: entry.id, policy: policyOf(entry, digest) };
+  if (isUnfiltered(resolved)) return { lowered, policy, binding: { ...source, dialect: 0, digest, options: '' } };
+  const options = optionsOf(entry, lowered, schemas);
+  if (entry.savedOptions !== undefined && entry.savedOptions !== options) refuseSaved(entry);
+  return { lowered, policy, binding: { ...source, dialect: dialectNamed(entry.dialect).code, digest, options } };
+}
+
+function policyOf({ dialect, resolved }: FilterEntrySpec, digest: string): PagePolicy {
+  if (resolved === undefined) return { dialect, digest };
+  if (resolved.revision === undefined) return { mode: 'unfiltered', ...resolved.group };
+  return { mode: 'filtered', dialect, digest, ...resolved.revision, ...resolved.group };
+}
+
+/**
+ * Returns, as canonical text, everything other than the digest that decides which records are selected
+ * (docs/contract/scan-protocol.md §1 "Continuation"). Continuations and saved definitions are bound to this text.
+ * `schemas` must contain every schema that the filter refers to.
+ */
+export function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schemas: SeenSchemas): string {
+  const { codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs } = lowered;
+  const hashes = schemaRefs.map((id) => [id, schemas.find(id)!.hash]);
+  if (lowered.readerSchema !== undefined) hashes.push(['reader', schemas.find(lowered.readerSchema)!.hash]);
+  return JSON.stringify([codec, faultPolicy, foreignPolicy, mismatchPolicy, hashes, ...ownOptions(filter)]);
+}
+
+/** Returns the options that only some dialects have. Empty if the dialect keeps all options inside the filter. */
+function ownOptions({ beside }: FilterTextSpec): readonly unknown[] {
+  return beside === undefined ? [] : [beside.netCompat, beside.document];
+}
+
+/**
+ * Makes the `field` of a compiler's problem relative to the request: `/expr` becomes `/filters/0/filter/expr`. With
+ * `filter_text`, `field` names that member, and `filter_field` and `position` point into the text.
+ */
+function inRequest(problem: Problem, filter: FilterTextSpec): Problem {
+  if (filter.savedOptions !== undefined) return savedProblem(filter, problem.code);
+  const { field = '', position, errors, ...rest } = problem;
+  const inner = errors === undefined ? {} : { errors: errors.map((error) => inRequest(error, filter)) };
+  if (field.startsWith(BESIDE_FIELD)) {
+    return { ...rest, ...inner, field: besidePointer(filter, field.slice(BESIDE_FIELD.length)) };
+  }
+  if (!filter.asText) return { ...rest, ...inner, field: filter.pointer + field };
+  return {
+    ...rest,
+    ...inner,
+    field: filter.pointer,
+    ...(field === '' ? {} : { filter_field: field }),
+    ...(position === undefined ? {} : { position }),
+  };
+}
+
+/**
+ * The problem for a saved filter that no longer runs as it was saved. It reveals nothing about the filter, because a
+ * group's readers may not be allowed to see it. The request isn't at fault, so `invalid_request` becomes `conflict`.
+ */
+function savedProblem({ pointer }: FilterTextSpec, code: ErrorCode): Problem {
+  return {
+    code: code === 'invalid_request' ? 'conflict' : code,
+    detail:
+      'The saved filter can no longer run as it was saved: its version differs, or a writer schema that it uses is ' +
+      'missing or has changed. Restore the schema, or save a new revision.',
+    field: pointer,
+  };
+}
+
+function refuseSaved(filter: FilterTextSpec): never {
+  throw new Refusal(savedProblem(filter, 'conflict'));
+}
+
+/** Returns the cache weight of a scan: the size of its filter texts and of the schemas sent with it. */
+function weightOf({ filters, schemas }: ScanSpec): number {
+  const texts = filters.reduce((sum, { text }) => sum + text.length, 0);
+  return schemas.reduce((sum, { bytes }) => sum + bytes, texts);
+}

@@ -1,0 +1,31 @@
+/**
+ * Connects filter programs to the payload walkers and header readers, which `filter/` knows only as interfaces.
+ */
+import { walkerMakers, type WriterSchema } from '../../codec/codecs.js';
+import type { Kernel } from '../../core/kernel.js';
+import { ValueTape } from '../../core/record/value-tape.js';
+import type { EvaluationLimits } from '../../filter/ir.js';
+import type { ProgramDeps } from '../../filter/engine/deps.js';
+import type { RegexEngine } from '../../filter/text/regex.js';
+import { HeaderTape } from '../../segment/header-tape.js';
+import { recordKeyStart } from '../../segment/kafka/stored-record.js';
+import { headerReader } from '../../segment/kernel-headers.js';
+
+/** Returns what `compileProgram` needs, using the kernel if one is given. A worker's programs share one `tape`. */
+export function programInputs(
+  regex: RegexEngine,
+  limits: EvaluationLimits,
+  kernel?: Kernel,
+  tape = kernel?.tape ?? new ValueTape(),
+): ProgramDeps<WriterSchema> {
+  const headers = new HeaderTape();
+  return {
+    regex,
+    limits,
+    tape,
+    ...walkerMakers(kernel),
+    layHeaders: (...block) => headers.lay(...block),
+    recordKeyStart,
+    makeHeaders: (keys) => headerReader(keys, kernel),
+  };
+}

@@ -1,0 +1,93 @@
+/** What one filter keeps of a fetch: it applies the fault policies, stays within its room, and notes its steps. */
+import { type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import type { LoweredFilter } from '../../filter/ir.js';
+import type { Frame } from '../../segment/frame.js';
+import { TrimmedBatches } from '../../segment/kafka/filtered-batches.js';
+import type { FrameCursor } from '../../source/frame-cursor.js';
+import { policyFor } from '../fault-policy.js';
+import type { TrimEnd, TrimJob, TrimResult } from './fetch-task.js';
+
+/** Where a pass is. All its outputs share this, so a rejected record costs them nothing. */
+export interface TrimPlace {
+  readonly cursor: FrameCursor;
+  readonly fetched: DataView;
+  /** The records that were judged before the current one. */
+  examined: number;
+}
+
+type Terms = Pick<TrimJob, 'from' | 'skips' | 'room' | 'isFirst' | 'keepsCodec'>;
+
+export class TrimOutput {
+  /** Null while the filter runs. */
+  end: TrimEnd | null = null;
+  private readonly filter: LoweredFilter;
+  private readonly place: TrimPlace;
+  private readonly terms: Terms;
+  private readonly batches: TrimmedBatches;
+  private readonly steps: number[] = [];
+  /** Where the last step ended. */
+  private lastOffset: number;
+  private examinedBefore = 0;
+  /** Of the open step. */
+  private lastKept = -1;
+  private matched = 0;
+  private unevaluated = 0;
+  private dropped = 0;
+
+  constructor(filter: LoweredFilter, place: TrimPlace, terms: Terms) {
+    this.filter = filter;
+    this.place = place;
+    this.terms = terms;
+    this.batches = new TrimmedBatches(place.fetched, terms.keepsCodec);
+    this.lastOffset = terms.from - 1;
+  }
+
+  /** Handles the current record, which the filter didn't reject. */
+  take(outcome: Outcome): void {
+    const { frame } = this.place.cursor;
+    if (verdictOf(outcome) === SELECTED) return this.keep(frame, 0);
+    const reason = reasonOf(outcome);
+    const policy = policyFor(this.filter, reason);
+    if (policy === 'pass') this.keep(frame, 1);
+    else if (policy === 'drop' || this.terms.skips.includes(frame.offset)) this.dropped += 1;
+    else this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason] } });
+  }
+
+  /** Ends before the current record. */
+  stop(end: TrimEnd): void {
+    this.step(this.place.cursor.frame.offset - 1);
+    this.end = end;
+  }
+
+  /** Ends the open step at `lastOffset`. */
+  step(lastOffset: number, examined: number = this.place.examined): void {
+    if (this.end !== null || lastOffset <= this.lastOffset) return;
+    const fetchedAt = this.place.cursor.framePosition;
+    this.batches.close(fetchedAt);
+    this.steps.push(fetchedAt, lastOffset, this.batches.length, this.lastKept);
+    this.steps.push(examined - this.examinedBefore, this.matched, this.unevaluated, this.dropped);
+    this.lastOffset = lastOffset;
+    this.examinedBefore = examined;
+    this.lastKept = -1;
+    this.matched = this.unevaluated = this.dropped = 0;
+  }
+
+  result(): TrimResult {
+    return { bytes: this.batches.copy(), steps: new Float64Array(this.steps) };
+  }
+
+  private keep({ frameStart, frameEnd, offset }: Frame, unevaluated: number): void {
+    const { batches, terms, place } = this;
+    const mustKeep = terms.isFirst && batches.length === 0;
+    if (!mustKeep && batches.lengthWith(frameEnd - frameStart) > terms.room) return this.stop({});
+    if (batches.isTooFar(offset)) this.step(offset - 1);
+    batches.add(place.cursor.bytes, frameStart, frameEnd);
+    this.lastKept = offset;
+    this.matched += 1;
+    this.unevaluated += unevaluated;
+    if (batches.length <= terms.room) return;
+    // Not even a control batch fits after this record.
+    this.step(offset, place.examined + 1);
+    this.end = {};
+  }
+}

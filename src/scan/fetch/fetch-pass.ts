@@ -1,0 +1,190 @@
+/**
+ * One turn of trimming fetched Kafka batches, in a worker. It uses the compiler, the cursor and the bounds of a slice.
+ *
+ * Invariants:
+ * - Every checksum is verified, because the new batches get new ones and would hide the damage.
+ * - Nothing is carried to the next turn. That is a new job, which starts at the next offset.
+ * - A job's problem is its own. The other jobs still run.
+ */
+import { SHARED_PASS_BYTES_MAX, SLOW_PASS_BYTES_PER_MS, SLOW_PASS_MS } from '../../core/limits/fetch-filter-limits.js';
+import { REJECTED, verdictOf } from '../../core/record/verdict.js';
+import type { Program } from '../../filter/engine/program.js';
+import { kafkaReader } from '../../segment/kafka/reader.js';
+import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../source/cursor-status.js';
+import type { FrameCursor } from '../../source/frame-cursor.js';
+import { inlineSource } from '../../source/inline.js';
+import type { CompiledScan } from '../compile/compile.js';
+import { CHECK_GO_ON, SliceControl } from '../control.js';
+import { noCounters } from '../counters.js';
+import { problemFrom, type SliceRunner } from '../slice.js';
+import type { TrimTask } from '../task.js';
+import { TrimOutput, type TrimPlace } from './fetch-output.js';
+import type { TrimEnd, TrimJob, TrimReply } from './fetch-task.js';
+
+/** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
+export function trimTurn({ compiler, cursor, deps }: SliceRunner, task: TrimTask): TrimReply {
+  const { clock, isAwaited } = deps;
+  const control = new SliceControl({
+    control: task.control,
+    bounds: task.bounds,
+    clock,
+    deadlineAtMs: Infinity,
+    mayGoOn: () => isAwaited?.() === false,
+  });
+  const overdueAtMs = clock.nowMs() + 2 * task.bounds.timeMaxMs;
+  const passes: TrimReply['passes'][number][] = [];
+  for (const job of task.jobs) {
+    try {
+      const scan = compiler.compiled(job.scanKey, job.spec, noCounters());
+      const startedAtMs = clock.nowMs();
+      const bytesBefore = control.bytes;
+      const pass = new TrimPass(job, scan, cursor, control, () => clock.nowMs() > overdueAtMs);
+      const end = pass.run();
+      const results = pass.outputs.map((output) => output.result());
+      const work = results.reduce((sum, { bytes }) => sum + bytes.length, control.bytes - bytesBefore);
+      passes.push({ results, end, isSlow: clock.nowMs() - startedAtMs > SLOW_PASS_MS + work / SLOW_PASS_BYTES_PER_MS });
+    } catch (thrown) {
+      passes.push({ problem: problemFrom(thrown, deps) });
+    } finally {
+      compiler.tape.release();
+    }
+    control.skipped();
+    if (control.check() !== CHECK_GO_ON) break;
+  }
+  return { passes };
+}
+
+class TrimPass implements TrimPlace {
+  readonly cursor: FrameCursor;
+  readonly fetched: DataView;
+  examined = 0;
+  /** In the order of the job's filters. */
+  readonly outputs: readonly TrimOutput[];
+  private readonly leader: TrimOutput;
+  private readonly byFilter: TrimOutput[] = [];
+  private readonly job: TrimJob;
+  private readonly program: Program;
+  private readonly control: SliceControl;
+  private readonly isOverdue: () => boolean;
+  /** The first acquired range that doesn't end before the current record. */
+  private range = 0;
+  /** True while no filter is a candidate for the records being read. */
+  private isQuiet = false;
+
+  constructor(job: TrimJob, scan: CompiledScan, cursor: FrameCursor, control: SliceControl, isOverdue: () => boolean) {
+    const { records, filters, from, keepsCodec } = job;
+    this.cursor = cursor;
+    this.fetched = new DataView(records.buffer, records.byteOffset, records.length);
+    this.job = job;
+    this.program = scan.program;
+    this.control = control;
+    this.isOverdue = isOverdue;
+    const riding = { from, keepsCodec, skips: [], room: SHARED_PASS_BYTES_MAX / filters.length, isFirst: false };
+    for (let filter = 0; filter < scan.program.count; filter += 1) scan.program.setActive(filter, false);
+    this.outputs = filters.map((filter, index) => {
+      scan.program.setActive(filter, true);
+      return (this.byFilter[filter] = new TrimOutput(scan.entries[filter]!.lowered, this, index === 0 ? job : riding));
+    });
+    this.leader = this.outputs[0]!;
+  }
+
+  /** Returns the leader's end, or null if the turn is over. It always gets past one record or batch, or ends. */
+  run(): TrimEnd | null {
+    const { cursor, control, leader } = this;
+    this.open();
+    let end: TrimEnd | null = null;
+    do {
+      if (this.isQuiet && this.skipRejected()) continue;
+      const status = cursor.next();
+      if (status === CURSOR_FRAME) {
+        this.examine();
+        end = leader.end;
+      } else if (status === CURSOR_SKIPPED) {
+        this.step();
+        control.skipped();
+      } else {
+        end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
+      }
+    } while (end === null && control.check() === CHECK_GO_ON);
+    this.step();
+    return end;
+  }
+
+  private open(): void {
+    const { records, from, aborted } = this.job;
+    const { kernel, unpacked, batchBytesMax } = this.cursor;
+    const options = {
+      partitionId: 0,
+      baseOffset: 0,
+      sealed: true,
+      verifyChecksums: true,
+      kernel,
+      unpacked,
+      batchBytesMax,
+    };
+    const reader = kafkaReader(aborted.length === 0 ? options : { ...options, aborted });
+    // The ordinal says that the first batch may begin below `from`.
+    const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
+    this.cursor.open(inlineSource(records), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
+  }
+
+  private step(): void {
+    for (const output of this.outputs) output.step(this.cursor.reachedOffset);
+  }
+
+  private examine(): void {
+    const { program, control } = this;
+    const { frame, bytes } = this.cursor;
+    const frameBytes = frame.frameEnd - frame.frameStart;
+    control.passed(frameBytes);
+    if (!this.isWanted(frame.offset)) return;
+    program.begin(
+      bytes,
+      frame.payloadStart,
+      frame.payloadEnd,
+      frame.headersStart,
+      frame.headersEnd,
+      frame.marks,
+      frame,
+    );
+    const count = program.select();
+    this.isQuiet = count === 0 && this.job.acquired === undefined;
+    for (let at = 0; at < count; at += 1) {
+      const filter = program.candidates[at]!;
+      const output = this.byFilter[filter]!;
+      if (control.isEnded && output !== this.leader && this.isOverdue()) {
+        output.stop({});
+        continue;
+      }
+      const outcome = program.evaluate(filter);
+      if (verdictOf(outcome) !== REJECTED) output.take(outcome);
+      if (output.end !== null) program.setActive(filter, false);
+      control.evaluatedOn(frameBytes);
+    }
+    this.examined += 1;
+  }
+
+  private isWanted(offset: number): boolean {
+    const { acquired } = this.job;
+    if (acquired === undefined) return true;
+    while (this.range < acquired.length && acquired[this.range]!.last < offset) this.range += 1;
+    return this.range < acquired.length && acquired[this.range]!.first <= offset;
+  }
+
+  /** Moves past the next records that every filter rejects. Returns false if there is none. */
+  private skipRejected(): boolean {
+    const { cursor, control, program } = this;
+    const { table, next: from } = cursor.rows;
+    const ahead = cursor.rowsAhead;
+    if (table === null || ahead === 0) return false;
+    const end = control.rowsUntilCheck(table, from, from + ahead);
+    const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
+    this.isQuiet = count > 0 && from + count === end;
+    if (count === 0) return false;
+    control.passed(cursor.rows.bytesOf(from, from + count), count);
+    control.evaluated(program.evaluatedInSkipping);
+    cursor.takeRows(count);
+    this.examined += count;
+    return true;
+  }
+}

@@ -1,0 +1,73 @@
+/** The task that trims fetched Kafka batches for one turn, and its reply. Both are plain data, as in `scan/task.ts`. */
+import type { Problem } from '../../core/error-codes.js';
+import type { AbortedTransaction } from '../../segment/frame.js';
+
+/** `last` is included. */
+export interface OffsetRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** One pass over the batches of one partition. */
+export interface TrimJob {
+  /** The filters to compile, as in a slice. */
+  readonly scanKey: string;
+  readonly spec: SharedArrayBuffer;
+  /** The filters to run. The first is the leader, whose fetch this is. The others ride along until it stops. */
+  readonly filters: readonly number[];
+  /** Whole batches. The first one ends at `from` or later. */
+  readonly records: Uint8Array;
+  readonly from: number;
+  readonly acquired: readonly OffsetRange[] | undefined;
+  readonly aborted: readonly AbortedTransaction[];
+  readonly skips: readonly number[];
+  /** The most bytes of the leader's batches. */
+  readonly room: number;
+  /** True if the leader's first record is kept even if it doesn't fit. */
+  readonly isFirst: boolean;
+  readonly keepsCodec: boolean;
+}
+
+/**
+ * A step is what one filter made of one fetched batch, or of the part of it that the pass read. It begins right after
+ * the step before. These are its cells.
+ */
+export const STEP_FETCHED_AT = 0;
+export const STEP_LAST_OFFSET = 1;
+/** Where its batch ends in `TrimResult.bytes`. A step without matches has none. */
+export const STEP_BYTES_END = 2;
+/** The offset of its last kept record, or −1. */
+export const STEP_LAST_KEPT = 3;
+export const STEP_EXAMINED = 4;
+export const STEP_MATCHED = 5;
+export const STEP_UNEVALUATED = 6;
+export const STEP_DROPPED = 7;
+export const STEP_CELLS = 8;
+
+/** What one filter made of a job. */
+export interface TrimResult {
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly steps: Float64Array<ArrayBuffer>;
+}
+
+/** Why a filter goes no further. With neither member, it has no batches or no room left. */
+export interface TrimEnd {
+  /** The record that stopped the filter. `reason` is one of `REASON_NAMES`. */
+  readonly fault?: { readonly offset: number; readonly reason: string };
+  /** Why the next bytes can't be read, for example `checksum`. */
+  readonly damage?: string;
+}
+
+export interface TrimPassReply {
+  /** In the order of `TrimJob.filters`. */
+  readonly results: readonly TrimResult[];
+  /** The leader's end, or null if the turn was over first. */
+  readonly end: TrimEnd | null;
+  /** See SLOW_PASS_MS. */
+  readonly isSlow: boolean;
+}
+
+export interface TrimReply {
+  /** One for each job that the turn got to. That is at least the first. */
+  readonly passes: readonly (TrimPassReply | { readonly problem: Problem })[];
+}

@@ -1,0 +1,313 @@
+/**
+ * Builds the pages of one filter. A pager is created only when its filter delivers a record, faults or stops.
+ *
+ * It applies the fault policy to each outcome, delivers records, closes pages and writes their continuations
+ * (docs/contract/scan-protocol.md §1 "A page", docs/contract/scan-protocol.md §1 "Stops"). It never reads a segment.
+ * Its counts are a row of the progress table, which `scan/active-filters.ts` updates before every call.
+ *
+ * Invariants:
+ * - Every stop closes a page.
+ * - The totals of the response are the sum over its pages.
+ * - A record that stops a page isn't counted.
+ * - The offsets and the token in a `FilterChange` belong to the last closed page.
+ */
+import { identityOfStamp, identityOfTopic } from '../../core/log-identity.js';
+import { type Outcome, type Reason, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import type { EvaluationLimits } from '../../filter/ir.js';
+import type { FrameFormat } from '../../segment/formats.js';
+import type { Frame } from '../../segment/frame.js';
+import { type ContinuationBinding, writeContinuation, type ContinuationHint } from '../../wire/continuation.js';
+import type { StopName } from '../../core/stop-names.js';
+import type { PageFault } from '../../wire/page.js';
+import { policyFor } from '../fault-policy.js';
+import type { ScanBudgets } from '../budgets.js';
+import type { CompiledFilterEntry } from '../compile/compile.js';
+import { addTo } from '../counters.js';
+import type { FaultDetails } from '../fault-detail.js';
+import type { PageBuffers } from './page-buffers.js';
+import { encodePage } from './page-encode.js';
+import { OpenPage, type PageBatches, replyBytesOf } from './page.js';
+import { type CountColumn, DROPPED, MATCHED, type ProgressTable, UNEVALUATED } from '../progress-table.js';
+import type { ScanSpec } from '../plan/spec.js';
+import type { FilterChange, OpenPageState, PageOut, SliceCounters } from '../task.js';
+
+/** State shared by all pagers of a slice. */
+export interface SliceContext {
+  readonly spec: ScanSpec;
+  readonly limits: EvaluationLimits;
+  readonly budgets: ScanBudgets;
+  readonly frameFormat: FrameFormat;
+  readonly batches: PageBatches;
+  readonly signingKey: Uint8Array;
+  readonly counters: SliceCounters;
+  /** Finished pages of this slice, in the order they closed. */
+  readonly pages: PageOut[];
+  readonly buffers: PageBuffers;
+  readonly faultDetail: FaultDetails;
+  /** Highest offset known so far, −1 if none. */
+  frontier: number;
+  /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
+  kept(bytes: number): void;
+  /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
+  proofOf(hint: ContinuationHint, offset: number): number | undefined;
+  /** The current time in ms, for timing the encoding of pages. */
+  nowMs(): number;
+}
+
+/** The location of the current frame. Continuations carry it as a hint. */
+export interface FramePlace {
+  readonly segment: number;
+  readonly position: number;
+  /** The frame's fingerprint, if the log is identified by its records (`core/log-identity.ts`). */
+  readonly fingerprint: number;
+}
+
+/** A stop and its details. `budget: pages` appears only in the end frame. */
+export interface Ending {
+  readonly stop: StopName;
+  readonly budget?: 'examined' | 'examined_bytes' | 'pages';
+  readonly filled_by?: 'count' | 'reply_bytes';
+  readonly fault?: PageFault;
+  readonly torn_bytes?: number;
+}
+
+export class FilterPager {
+  private readonly index: number;
+  private readonly entry: CompiledFilterEntry;
+  private readonly context: SliceContext;
+  private readonly table: ProgressTable;
+  private readonly change: { -readonly [K in keyof FilterChange]: FilterChange[K] };
+  private isChanged = false;
+  private readonly matchedBefore: number;
+  private page: OpenPage | null;
+
+  /** `page` is the non-empty page that an earlier slice left open, if any. */
+  constructor(
+    index: number,
+    entry: CompiledFilterEntry,
+    context: SliceContext,
+    table: ProgressTable,
+    page: OpenPageState | null,
+  ) {
+    this.index = index;
+    this.entry = entry;
+    this.context = context;
+    this.table = table;
+    this.change = { filter: index };
+    this.matchedBefore = table.responseCount(index, MATCHED);
+    this.page = this.openPage(page);
+  }
+
+  get isRunning(): boolean {
+    return this.page !== null;
+  }
+
+  /** Returns what this slice changed about the filter, or null. */
+  changed(): FilterChange | null {
+    return this.isChanged ? this.change : null;
+  }
+
+  /** Returns the open page for the next slice, or null if it is empty. Don't use the pager afterwards. */
+  save(): OpenPageState | null {
+    return this.page === null || this.page.isEmpty ? null : this.page.save(this.index);
+  }
+
+  /** Handles a match or a fault for the record at `place`. Rejections never get here. */
+  take(outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
+    if (verdictOf(outcome) === SELECTED) {
+      this.deliver(null, bytes, frame, place);
+      return;
+    }
+    const reason = reasonOf(outcome);
+    const policy = policyFor(this.entry.lowered, reason);
+    if (policy === 'stop') {
+      this.countFault(REASON_NAMES[reason]);
+      const detail = this.context.faultDetail(this.entry.lowered, bytes, frame);
+      const fault = { offset: frame.offset, reason: REASON_NAMES[reason], ...(detail === undefined ? {} : { detail }) };
+      this.stopAt(frame, place, { stop: 'fault', fault });
+    } else if (policy === 'drop') {
+      this.countFault(REASON_NAMES[reason]);
+      this.classify(DROPPED, frame, place);
+      this.context.counters.dropped += 1;
+    } else {
+      this.deliver(reason, bytes, frame, place);
+    }
+  }
+
+  /** Closes the page with this stop and takes the filter out of the scan. */
+  stop(ending: Ending): void {
+    this.close(ending, -1);
+    this.leave(ending);
+  }
+
+  /** Takes the filter out of the scan without a page. Used if damage comes before its first record. */
+  abandon(ending: Ending): void {
+    this.leave(ending);
+  }
+
+  /** True if the first match of the response was found in this slice and its page is still open. */
+  get holdsFirstMatch(): boolean {
+    const { page, table, index } = this;
+    const matched = table.responseCount(index, MATCHED);
+    return page !== null && this.matchedBefore === 0 && matched > 0 && table.pageCount(index, MATCHED) === matched;
+  }
+
+  /** Closes the open page before it is full and opens the next one. */
+  flush(): void {
+    this.close({ stop: 'flushed' }, -1);
+    this.page = this.openPage(null);
+  }
+
+  /** Opens a new page, or reopens the one that an earlier slice left open. */
+  private openPage(state: OpenPageState | null): OpenPage {
+    const { spec, buffers, batches } = this.context;
+    return new OpenPage(spec.reply, state, buffers, batches);
+  }
+
+  /** Puts a record on the page. `reason` says why it couldn't be evaluated, and is null for a match. */
+  private deliver(reason: Reason | null, bytes: Uint8Array, frame: Frame, place: FramePlace): void {
+    const { context, table, index } = this;
+    const { spec, counters, budgets } = context;
+    const { offset } = frame;
+    const replyBytes = replyBytesOf(spec.reply, frame);
+    // The batch overhead that the record would have alone on a page.
+    const batchBytes = context.batches === 'none' ? 0 : context.batches.writer.moreBytes;
+    const isLarge = replyBytes + batchBytes > budgets.replyBytes;
+    if (isLarge && !this.mayExceedPage(frame)) {
+      const fault = { offset, reason: 'oversized_record', bytes: frame.frameEnd - frame.frameStart + batchBytes };
+      this.stopAt(frame, place, { stop: 'oversized_record', fault });
+      return;
+    }
+    const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(offset);
+    if (pageBytes > budgets.replyBytes && table.pageDelivered(index) > 0 && !this.fill('reply_bytes')) return;
+    const page = this.page!;
+    this.classify(reason === null ? MATCHED : UNEVALUATED, frame, place);
+    table.addReplyBytes(index, replyBytes + page.batchBytes(offset));
+    page.keep(bytes, frame);
+    context.kept(replyBytes + OVERHEAD_PER_RECORD);
+    if (reason === null) {
+      counters.matched += 1;
+    } else {
+      counters.unevaluated += 1;
+      page.noteUnevaluated(offset, reason);
+      this.countFault(REASON_NAMES[reason]);
+    }
+    if (spec.reply === 'records' || spec.reply === 'headers') counters.bytesReturned += replyBytes;
+    if (table.pageDelivered(index) >= budgets.count) this.fill('count');
+    else if (isLarge) this.fill('reply_bytes');
+  }
+
+  /** True if a record that exceeds `max_reply_bytes` gets a page to itself. */
+  private mayExceedPage({ payloadStart, payloadEnd }: Frame): boolean {
+    const { spec, limits } = this.context;
+    return spec.largeRecords === true && payloadEnd - payloadStart <= limits.maxPayloadBytes;
+  }
+
+  /** Counts a stopped, passed or dropped record for the metrics. */
+  private countFault(reason: string): void {
+    addTo(this.context.counters.faults, reason, 1);
+  }
+
+  /** Closes a full page and opens the next one. Returns false if the filter has used up its pages. */
+  private fill(filledBy: 'count' | 'reply_bytes'): boolean {
+    const { budgets } = this.context;
+    this.close({ stop: 'filled', filled_by: filledBy }, -1);
+    if (this.table.countFilled(this.index) < budgets.pages) {
+      this.page = this.openPage(null);
+      return true;
+    }
+    this.change.filled_by = filledBy;
+    this.leave({ stop: 'budget', budget: 'pages' });
+    return false;
+  }
+
+  /** Stops before a record without counting it. A continuation will stop at the same record again. */
+  private stopAt(frame: Frame, place: FramePlace, ending: Ending): void {
+    this.table.goOnAt(this.index, frame.offset);
+    this.table.hintAt(this.index, place.segment, place.position);
+    this.close(ending, frame.offset);
+    this.leave(ending);
+  }
+
+  /** Counts one record. */
+  private classify(column: CountColumn, frame: Frame, place: FramePlace): void {
+    const { table, index, context } = this;
+    const frameBytes = frame.frameEnd - frame.frameStart;
+    table.classify(index, column, 1, frameBytes, frame.offset);
+    table.hintAt(index, place.segment, place.position);
+    const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
+    table.stampAt(index, frame.offset, place.position, place.fingerprint, timestamp);
+    context.counters.bytesExamined += frameBytes;
+  }
+
+  /** Writes the page. `stoppedAt` is the offset of the record that stopped it, −1 where none did. */
+  private close(ending: Ending, stoppedAt: number): void {
+    const { context, change, table, index, entry } = this;
+    const { spec, frontier, counters } = context;
+    const startedAtMs = context.nowMs();
+    const { budget, ...rest } = ending;
+    const last = table.pageLast(index);
+    const nextScanOffset = stoppedAt >= 0 ? stoppedAt : last + 1;
+    const offsets = {
+      ...(stoppedAt < 0 && last < 0 ? {} : { next_scan_offset: nextScanOffset }),
+      ...(last < 0 || spec.diagnostic ? {} : { safe_ack_offset: last }),
+    };
+    table.proveHint(index, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
+    const continuation = continuationOf(spec, table, index, entry.binding, context.signingKey);
+    const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, index);
+    const skipped = table.pageSkipped(index);
+    Object.assign(change, offsets, { continuation });
+    this.isChanged = true;
+    const bytes = encodePage(context, entry, context.frameFormat, this.page!, table.pageCounts(index), {
+      ...rest,
+      ...(budget === undefined || budget === 'pages' ? {} : { budget }),
+      ...offsets,
+      ...(logIdentity === undefined ? {} : { log_identity: logIdentity }),
+      ...(skipped === 0 ? {} : { skipped_offsets: skipped }),
+      ...(frontier < 0 ? {} : { frontier }),
+      continuation,
+    });
+    table.closePage(index, offsets.next_scan_offset ?? -1);
+    const end = logIdentity === undefined ? {} : { end: { offset: last, logIdentity } };
+    context.pages.push({ filter: index, bytes, stop: ending.stop, fault: ending.fault, ...end });
+    counters.stagesMs.encode += context.nowMs() - startedAtMs;
+  }
+
+  private leave(ending: Ending): void {
+    const { change, context } = this;
+    this.page = null;
+    this.isChanged = true;
+    this.table.stop(this.index);
+    change.stop = ending.stop;
+    if (ending.budget !== undefined) change.budget = ending.budget;
+    if (ending.fault !== undefined) change.fault = ending.fault;
+    if (context.frontier >= 0) change.frontier = context.frontier;
+  }
+}
+
+/** The memory that a record takes on an open page besides its bytes: its offset, its position and its fault reason. */
+export const OVERHEAD_PER_RECORD = 64;
+
+/** Returns the token from which a filter resumes. If it hasn't classified a record yet, that is its original start. */
+export function continuationOf(
+  spec: ScanSpec,
+  table: ProgressTable,
+  filter: number,
+  binding: ContinuationBinding,
+  signingKey: Uint8Array,
+): string {
+  const start = table.continuationStart(filter);
+  const hint = table.hint(filter);
+  return writeContinuation(signingKey, binding, {
+    start,
+    hint: hint.segment < 0 ? undefined : hint,
+    logIdentity: logIdentityOf(spec, table, filter),
+  });
+}
+
+/** Returns the identity of the log as far as a filter has read it. Segments named in a request have none. */
+function logIdentityOf({ log }: ScanSpec, table: ProgressTable, filter: number): string | undefined {
+  if (log?.topicId !== undefined) return identityOfTopic(log.topicId);
+  const stamp = log?.stamps === undefined ? undefined : table.stamp(filter);
+  return stamp === undefined ? undefined : identityOfStamp(stamp);
+}

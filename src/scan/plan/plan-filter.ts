@@ -1,0 +1,108 @@
+/**
+ * Plans one filter entry for `scan`, `preview`, `diff`, `validate` and `test`
+ * (docs/contract/scan-protocol.md §1 "A filter entry", docs/contract/scan-protocol.md §2).
+ *
+ * It checks the dialect, the options next to the filter, and that the filter is given exactly once. The filter stays
+ * text until a worker compiles it.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
+import { FILTER_TEXT_BYTES_MAX } from '../../core/limits/limits.js';
+import { DEFAULT_DIALECT, dialectNamed } from '../../filter/dialect/dialects.js';
+import { schemaIdsOf } from '../../filter/ir.js';
+import type { TestRequest, ValidateRequest } from '../../wire/filter-request.js';
+import type { FilterEntryInput } from '../../wire/scan-request.js';
+import { type BesideMembers, besideMembers, planBeside } from './plan-options.js';
+import { planSchemas } from './plan-schemas.js';
+import type { FilterTextSpec } from './spec.js';
+import type { DefineTask, TestTask, ValidateTask } from '../task.js';
+
+/** A filter with the schemas that it refers to. */
+export type DefineRequest = FilterMembers & Pick<ValidateRequest, 'schemas'>;
+
+type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> & BesideMembers;
+
+/** Plans the filter of the entry at `field`, which is empty for `validate` and `test`. Throws a `Refusal`. */
+export function planFilterText(entry: FilterMembers, field: string): FilterTextSpec {
+  const dialect = dialectNamed(entry.dialect ?? DEFAULT_DIALECT, `${field}/dialect`);
+  const beside = planBeside(dialect, entry, field);
+  if ((entry.filter === undefined) === (entry.filter_text === undefined)) {
+    refuse(
+      'invalid_request',
+      'Give exactly one of `filter` (a JSON object) and `filter_text` (the same as a string).',
+      { field },
+    );
+  }
+  const asText = entry.filter_text !== undefined;
+  if (!asText && dialect.isPlainText === true)
+    refuse('invalid_request', 'An expression is not JSON. Send it as `filter_text`.', { field: `${field}/filter` });
+  const text = entry.filter_text ?? entry.filter!;
+  const pointer = `${field}/${asText ? 'filter_text' : 'filter'}`;
+  const given = Buffer.byteLength(text);
+  if (given > FILTER_TEXT_BYTES_MAX) {
+    refuse('invalid_request', `The filter has ${given} bytes, but the limit is ${FILTER_TEXT_BYTES_MAX}. Shorten it.`, {
+      field: pointer,
+      limit: FILTER_TEXT_BYTES_MAX,
+      given,
+    });
+  }
+  return {
+    dialect: dialect.name,
+    text,
+    ...(beside === undefined ? {} : { beside }),
+    pointer,
+    asText,
+    ...(entry.expect_digest === undefined ? {} : { expectDigest: entry.expect_digest.toLowerCase() }),
+    strict: entry.strict ?? false,
+  };
+}
+
+/** The task of `POST /v1/filters/validate`. */
+export function planValidate(request: ValidateRequest): ValidateTask {
+  return { kind: 'validate', filter: planFilterText(request, ''), schemas: planSchemas(request.schemas) };
+}
+
+/** The task that compiles a filter before it is saved (docs/contract/catalog.md §2). */
+export function planDefine(request: DefineRequest): DefineTask {
+  return { kind: 'define', filter: planFilterText(request, ''), schemas: planSchemas(request.schemas) };
+}
+
+/** Returns a planned filter's options as a request would write them, with all defaults spelled out. */
+export function besideWritten({ dialect, beside }: FilterTextSpec): Readonly<Record<string, unknown>> {
+  if (beside === undefined) return {};
+  const known = besideMembers(dialectNamed(dialect));
+  const members: BesideMembers = {
+    codec: beside.codec,
+    ...(beside.schemaRefs.length === 0 ? {} : { schema_refs: [...beside.schemaRefs] }),
+    ...(beside.readerSchema === undefined ? {} : { reader_schema: beside.readerSchema }),
+    fault_policy: beside.faultPolicy,
+    foreign_policy: beside.foreignPolicy,
+    mismatch_policy: beside.mismatchPolicy,
+    ...(known.includes('net_compat') ? { net_compat: beside.netCompat } : {}),
+    ...(known.includes('document') ? { document: beside.document } : {}),
+  };
+  return members;
+}
+
+/** The task of `POST /v1/filters/test`. */
+export function planTest(request: TestRequest): TestTask {
+  return {
+    kind: 'test',
+    filter: planFilterText(request, ''),
+    schemas: planSchemas(request.schemas),
+    record: request.record,
+    ...(request.limits === undefined ? {} : { limits: request.limits }),
+  };
+}
+
+/** Returns the schema ids that a filter names, without compiling it. A mistake in it is left for the worker to find. */
+export function namedSchemaIds({ beside, text }: FilterTextSpec): readonly number[] {
+  if (beside !== undefined) return schemaIdsOf(beside);
+  if (!text.includes('"schema_refs"')) return [];
+  try {
+    const ids: unknown = JSON.parse(text).schema_refs;
+    return Array.isArray(ids) ? ids.filter((id) => Number.isInteger(id) && id >= 0 && id <= SCHEMA_ID_MAX) : [];
+  } catch {
+    return [];
+  }
+}

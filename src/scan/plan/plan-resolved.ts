@@ -1,0 +1,140 @@
+/**
+ * Plans entries that name a group or a revision instead of sending a filter (docs/contract/catalog.md §3). The saved
+ * definition is planned as if the request had contained it. The caller does the catalog lookup.
+ *
+ * Invariants:
+ * - An entry runs unfiltered only if the catalog said that its group has no filter.
+ * - A refusal reveals nothing about a saved filter, because a group's readers may not be allowed to see it.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { OFFSET_MAX } from '../../core/limits/limits.js';
+import { DIALECTS } from '../../filter/dialect/dialects.js';
+import { checked } from '../../wire/check.js';
+import type { ResolvedPolicy } from '../../wire/policy.js';
+import { type FilterEntryInput, SavedMembersSchema, type ScanRequest, type StartInput } from '../../wire/scan-request.js';
+import { planFilterText } from './plan-filter.js';
+import type { ReaderPlace } from '../../core/same-log.js';
+import type { FilterEntrySpec } from './spec.js';
+
+/** A filter as the catalog saved it. */
+export interface SavedDefinition {
+  readonly dialect: string;
+  readonly filter_text: string;
+  readonly digest: string;
+  /** Everything other than the digest that decides the selection. See `optionsOf` in `scan/compile/compile.ts`. */
+  readonly options: string;
+  /** The options next to the filter, as members of a filter entry. */
+  readonly beside: Readonly<Record<string, unknown>>;
+}
+
+/** The catalog's answer for one entry. */
+export interface ResolvedEntry {
+  readonly policy: ResolvedPolicy;
+  /** The filter of the policy's revision, or null if the group has no filter. */
+  readonly definition: SavedDefinition | null;
+  /** The group's stored offset, null if there is none. Absent if the scan doesn't need it. */
+  readonly stored?: ReaderPlace | null;
+  /** If the entry names a revision: the group that owns its filter. Absent if no group does. */
+  readonly owner?: { readonly stream: string; readonly topic: string; readonly group: string };
+}
+
+/** The group or revision that an entry names. */
+export type CatalogName = { readonly group: string } | { readonly revision: NonNullable<FilterEntryInput['revision']> };
+
+/** The members allowed together with `group` or `revision`. The saved filter fixes all others. */
+const ALLOWED_MEMBERS = ['id', 'start', 'expect_digest', 'group', 'revision'];
+
+/**
+ * Returns the group or revision that the entry at `field` names, or undefined if it sends its own filter. Throws
+ * `invalid_request` if it names both, or adds a member that the saved filter fixes, such as `codec`.
+ */
+export function catalogNameOf(entry: FilterEntryInput, field: string): CatalogName | undefined {
+  const { group, revision } = entry;
+  if (group === undefined && revision === undefined) return undefined;
+  if (group !== undefined && revision !== undefined) {
+    refuse('invalid_request', 'This entry has both `group` and `revision`. Remove one of them.', { field });
+  }
+  const name = group === undefined ? 'revision' : 'group';
+  for (const [member, value] of Object.entries(entry)) {
+    if (value === undefined || ALLOWED_MEMBERS.includes(member)) continue;
+    refuse(
+      'invalid_request',
+      `\`${member}\` can't be combined with \`${name}\`, which runs the filter as it was saved. Remove \`${member}\`.`,
+      {
+        field: `${field}/${member}`,
+      },
+    );
+  }
+  return group === undefined ? { revision: revision! } : { group };
+}
+
+/** Returns the entry's own start, or else the request's. */
+export function startInputOf(request: Pick<ScanRequest, 'start'>, entry: FilterEntryInput): StartInput {
+  return entry.start ?? request.start ?? 'first';
+}
+
+/** Returns where a group resumes: right after its stored offset. */
+export function nextStart(storedOffset: number | null): StartInput {
+  return storedOffset === null ? 'first' : { offset: Math.min(storedOffset + 1, OFFSET_MAX) };
+}
+
+/** Plans the entry at `field`, using the catalog's answer as its filter. */
+export function planResolvedFilter(
+  entry: FilterEntryInput,
+  { policy, definition }: ResolvedEntry,
+  field: string,
+): Omit<FilterEntrySpec, 'id' | 'start'> {
+  const pointer = `${field}/${entry.group === undefined ? 'revision' : 'group'}`;
+  if (definition === null || policy.revision === undefined) {
+    if (definition !== null || policy.revision !== undefined) throw new Error('a policy is a filter or none');
+    checkExpected(entry, undefined, field);
+    return { resolved: policy, dialect: '', text: '', pointer, asText: true, strict: false };
+  }
+  checkExpected(entry, definition.digest, field);
+  const { dialect, text, beside } = savedFilter(definition, pointer);
+  return {
+    resolved: policy,
+    savedOptions: definition.options,
+    dialect,
+    text,
+    ...(beside === undefined ? {} : { beside }),
+    pointer,
+    asText: true,
+    expectDigest: definition.digest,
+    strict: false,
+  };
+}
+
+function savedFilter({ dialect, filter_text: text, beside }: SavedDefinition, pointer: string) {
+  if (!DIALECTS.has(dialect)) {
+    refuse(
+      'unsupported',
+      "The saved filter uses a dialect that this version of Winnow doesn't support. Upgrade the service.",
+      {
+        field: pointer,
+      },
+    );
+  }
+  try {
+    return planFilterText({ ...checked(SavedMembersSchema, beside), dialect, filter_text: text }, pointer);
+  } catch {
+    // Another version of the service saved it. Ignoring an unknown option could widen the filter.
+    return refuse(
+      'unsupported',
+      "The saved filter uses an option that this version of Winnow doesn't support. Upgrade the service.",
+      {
+        field: pointer,
+      },
+    );
+  }
+}
+
+function checkExpected({ expect_digest: expected }: FilterEntryInput, digest: string | undefined, field: string): void {
+  if (expected === undefined || expected.toLowerCase() === digest) return;
+  const has = digest === undefined ? 'The group has no filter' : `The filter's digest is ${digest}`;
+  refuse(
+    'conflict',
+    `${has}, but \`expect_digest\` is ${expected}. Check the saved filter, or change \`expect_digest\`.`,
+    { field: `${field}/expect_digest`, given: expected },
+  );
+}

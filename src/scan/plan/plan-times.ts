@@ -1,0 +1,39 @@
+/** Checks the times at which a scan starts and ends. */
+import { refuse } from '../../core/error-codes.js';
+import { SEGMENT_FORMATS, type SegmentFormatName } from '../../segment/formats.js';
+import type { RowStart } from '../progress-table.js';
+import type { ScanSpec } from './spec.js';
+import type { ScanCursorState } from '../task.js';
+
+const U64_MAX = 2n ** 64n - 1n;
+
+export const UNTIL_FIELD = '/until/timestamp';
+
+/** Returns microseconds as decimal text. `format` is that of the first segment, if the request names it. */
+export function planTime(given: number | string, format: SegmentFormatName | undefined, field: string): string {
+  checkHasTimes(format, field);
+  const timestamp = BigInt(given);
+  if (timestamp > U64_MAX) {
+    refuse('invalid_request', `Timestamp ${timestamp} doesn't fit in 64 bits. Give microseconds since 1970.`, {
+      field,
+      limit: String(U64_MAX),
+      given: String(timestamp),
+    });
+  }
+  return String(timestamp);
+}
+
+/** Refuses a start or an end in time if a segment turns out to be in a format without timestamps. */
+export function checkTimestamps(spec: ScanSpec, starts: readonly RowStart[], opened: ScanCursorState['opened']): void {
+  const at = starts.findIndex(({ start }) => start.at === 'timestamp');
+  for (const segment of opened) {
+    if (at >= 0) checkHasTimes(segment?.format, spec.filters[at]!.start.pointer);
+    if (spec.until !== undefined) checkHasTimes(segment?.format, UNTIL_FIELD);
+  }
+}
+
+function checkHasTimes(format: SegmentFormatName | undefined, field: string): void {
+  if (format === undefined || SEGMENT_FORMATS[format].hasTimestamps) return;
+  const way = field === UNTIL_FIELD ? 'Test a field of the payload instead of `until`' : 'Start at an offset instead';
+  refuse('invalid_request', `Records of format ${format} have no timestamps. ${way}.`, { field });
+}

@@ -1,0 +1,127 @@
+/** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
+import type { SchemaSource } from '../../codec/schema-source.js';
+import type { SegmentFormatName } from '../../segment/formats.js';
+import type { AbortedTransaction } from '../../segment/frame.js';
+import type { OpenedBefore } from '../../source/segment-source.js';
+import type { BesideFilter } from '../../filter/dialect/compiled-filter.js';
+import type { ResolvedPolicy } from '../../wire/policy.js';
+import type { LogState } from '../../core/same-log.js';
+
+export type ReplyForm = 'records' | 'headers' | 'offsets' | 'count';
+/** The encoding of pages and frames. A stream of `json` frames is NDJSON. */
+export type ReplyEncoding = 'json' | 'msgpack';
+
+/** The effective budgets of a response, as the reply announces them (docs/contract/scan-protocol.md §1). */
+export interface Budgets {
+  readonly count: number;
+  readonly max_reply_bytes: number;
+  readonly max_examined: number;
+  readonly max_examined_bytes: number;
+  readonly deadline_ms: number;
+  /** 0 means no limit: the scan goes on until a stop other than `filled`. */
+  readonly pages: number;
+  readonly progress_ms: number;
+}
+
+/** Where a filter starts; `pointer` is the member of the request that says so. */
+export type StartSpec = { readonly pointer: string } & (
+  | { readonly at: 'first' }
+  | { readonly at: 'last' }
+  | { readonly at: 'offset'; readonly offset: number }
+  /** Microseconds as decimal text, u64. */
+  | { readonly at: 'timestamp'; readonly timestamp: string }
+  | { readonly at: 'continue'; readonly token: string }
+);
+
+/** One filter, from the request or the catalog. It stays text, because the main thread never parses filters. */
+export interface FilterEntrySpec {
+  readonly id: string;
+  /** The catalog's answer, if the entry names a group or a revision. */
+  readonly resolved?: ResolvedPolicy;
+  /**
+   * For a saved filter: its `Definition.options` at the time it was saved. If it now compiles to different options, it
+   * is refused.
+   */
+  readonly savedOptions?: string;
+  /** The name of a supported dialect. Empty, like `text`, for a group without a filter. */
+  readonly dialect: string;
+  /** JSON text of the filter document. */
+  readonly text: string;
+  /** The options given next to the filter. Absent if the dialect keeps them inside. */
+  readonly beside?: BesideFilter;
+  /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */
+  readonly pointer: string;
+  /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */
+  readonly asText: boolean;
+  readonly start: StartSpec;
+  readonly expectDigest?: string;
+  readonly strict: boolean;
+}
+
+/** A writer schema from the request's `/schemas`. Only workers compile it. */
+export interface SchemaSpec {
+  readonly id: number;
+  readonly source: SchemaSource;
+  /** The size of the source in bytes, as counted against the limit. */
+  readonly bytes: number;
+  /** True if it comes from a schema registry instead. */
+  readonly isFetched?: boolean;
+}
+
+export interface SegmentSpec {
+  /** The format that the request names. If absent, it is recognised from the first bytes. */
+  readonly format?: SegmentFormatName;
+  /** For a listed segment: the first offset of the next one. Used to skip segments, never to hide records. */
+  readonly endsBefore?: number;
+  /** True if the segment comes from a listing rather than from the request. */
+  readonly isListed?: boolean;
+  /** The file's identity and the length to read, if they were fixed before the scan, as by a listing. */
+  readonly listed?: OpenedBefore;
+  /** For a broker's own file: the first offset, according to the file name. */
+  readonly firstOffset?: number;
+  /** True if the broker leaves no gap between offsets, so that a missing one is damage. */
+  readonly isGapless?: boolean;
+  /** The position of the frame or batch to begin at. Only for a scan's first segment. Defaults to 0. */
+  readonly startsAt?: number;
+  /** An index into `SliceTask.inline`, a path under a store's root, or a broker that sends the log in pieces. */
+  readonly place:
+    { readonly inline: number } | { readonly store: string; readonly path: string } | { readonly broker: string };
+  readonly baseOffset: number;
+  readonly lastOffset?: number;
+  readonly sealed: boolean;
+  readonly verifyChecksums: boolean;
+  /** The log's start offset. Records below it count as deleted, even if the segment still has them. */
+  readonly logStart?: number;
+  /** Transactions whose records are left out. */
+  readonly aborted?: readonly AbortedTransaction[];
+}
+
+export interface ScanSpec {
+  readonly requestId: string;
+  readonly stream: string;
+  readonly topic: string;
+  readonly generation: string;
+  readonly partitionId: number;
+  readonly segments: readonly SegmentSpec[];
+  /** Set only if a whole partition is read, from a store or a broker. */
+  readonly log?: LogState;
+  readonly filters: readonly FilterEntrySpec[];
+  readonly schemas: readonly SchemaSpec[];
+  /** Filters stop before their first record of this time or later. Microseconds as decimal text. */
+  readonly until?: string;
+  readonly reply: ReplyForm;
+  readonly encoding: ReplyEncoding;
+  /** True: frames with a `frame` member (NDJSON lines or MessagePack back to back); false: one bare page object. */
+  readonly framed: boolean;
+  /** True if pages may be sent before they are full (`flushed`). Streams do so unless asked for whole pages. */
+  readonly flushes: boolean;
+  readonly diagnostic: boolean;
+  /** True if one record may exceed `max_reply_bytes`. */
+  readonly largeRecords?: boolean;
+  readonly budgets: Budgets;
+}
+
+export type FilterTextSpec = Pick<
+  FilterEntrySpec,
+  'dialect' | 'text' | 'beside' | 'pointer' | 'asText' | 'expectDigest' | 'strict' | 'savedOptions'
+>;

@@ -1,0 +1,45 @@
+/**
+ * Presents the current record of a pass to the oracle. Headers are decoded on demand.
+ *
+ * The payload is copied, because stored bytes are in a window that gets overwritten, and inline bytes are in shared
+ * memory, which text decoders don't accept.
+ */
+import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../core/record/record-marks.js';
+import type { LogEntry } from '../../filter/engine/record.js';
+import type { EvaluatedRecord } from '../../filter/oracle/evaluate.js';
+import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../segment/header-block.js';
+import { recordKeyStart } from '../../segment/kafka/stored-record.js';
+
+/** Returns the record with its payload and header block at these half-open ranges. See `Program.begin`. */
+export function watchedRecord(
+  maxPayloadBytes: number,
+  bytes: Uint8Array,
+  payloadStart: number,
+  payloadEnd: number,
+  headersStart: number,
+  headersEnd: number,
+  marks = 0,
+  entry?: LogEntry,
+): EvaluatedRecord {
+  const payload = bytes.subarray(payloadStart, payloadEnd);
+  const isOdd = (marks & MARK_ODD_HEADERS) !== 0;
+  const hasKey = (marks & MARK_KEY_LAST) !== 0;
+  const micros = entry === undefined ? 0n : (BigInt(entry.timestampHigh) << 32n) | BigInt(entry.timestampLow);
+  return {
+    key: hasKey ? copyOf(bytes.subarray(recordKeyStart(bytes, headersStart, headersEnd), headersEnd)) : null,
+    offset: entry && BigInt(entry.offset),
+    timeNanos: micros === 0n ? undefined : micros * 1000n,
+    // A payload over the limit is never decoded, so it needs no copy.
+    payload: (marks & MARK_NULL_PAYLOAD) !== 0 ? null : payload.length > maxPayloadBytes ? payload : copyOf(payload),
+    headers(need) {
+      if (need === 'content_type') return decodeContentType(bytes, headersStart, headersEnd, isOdd);
+      const entries = decodeHeaderBlock(bytes, headersStart, headersEnd, isOdd);
+      return entries && textHeaders(entries);
+    },
+  };
+}
+
+/** Copies bytes into unshared memory. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes);
+}

@@ -1,0 +1,44 @@
+/**
+ * The base class of the programs for preview and diff. They have one filter, and evaluate it on every record without an
+ * index or any skipping.
+ */
+import type { Outcome } from '../../core/record/verdict.js';
+import type { EvaluatedRecord } from '../../filter/oracle/evaluate.js';
+import type { Program } from '../../filter/engine/program.js';
+import type { EvaluationLimits } from '../../filter/ir.js';
+import { watchedRecord } from './explained-record.js';
+
+export abstract class WatchedProgram implements Program {
+  readonly count = 1;
+  /** The one filter. */
+  readonly candidates = new Int32Array(1);
+  readonly evaluatedInSkipping = 0;
+  /** Not counted, because the clock is read before every watched record. */
+  readonly work = 0;
+  /** The current record. */
+  protected record!: EvaluatedRecord;
+  protected readonly limits: EvaluationLimits;
+  private isActive = false;
+
+  constructor(limits: EvaluationLimits) {
+    this.limits = limits;
+  }
+
+  abstract evaluate(): Outcome;
+
+  begin(...range: Parameters<Program['begin']>): void {
+    this.record = watchedRecord(this.limits.maxPayloadBytes, ...range);
+  }
+
+  setActive(_filter: number, isActive: boolean): void {
+    this.isActive = isActive;
+  }
+
+  skipRejected(): number {
+    return 0;
+  }
+
+  select(): number {
+    return this.isActive ? 1 : 0;
+  }
+}

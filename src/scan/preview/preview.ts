@@ -1,0 +1,224 @@
+/**
+ * Runs one slice of a preview (docs/contract/scan-protocol.md §2). It is a normal pass with one filter, but the oracle
+ * evaluates the records, so that it can fill the funnel and keep sample records for the reply.
+ *
+ * Invariants:
+ * - The examined count, the stop and the next offset come from the pass itself.
+ * - The funnel counts exactly the examined records.
+ * - At most `maxRecords` records are kept at a time, each with at most `PREVIEW_TEXT_BYTES` of its payload.
+ */
+import { PREVIEW_TEXT_BYTES } from '../../core/limits/service-limits.js';
+import { FAULT, type Outcome, reasonOf, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import { Evaluator } from '../../filter/oracle/evaluate.js';
+import { Funnel, type FunnelNode } from '../../filter/advice/funnel.js';
+import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
+import type { Program } from '../../filter/engine/program.js';
+import type { FrameCursor } from '../../source/frame-cursor.js';
+import type { FunnelNodeReply, PreviewRecord, PreviewReply } from '../../wire/preview.js';
+import { policyFor } from '../fault-policy.js';
+import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
+import { explanationOf, verdictMembers } from '../compile/filter-tasks.js';
+import { sharedDecoders } from '../compile/payload-decoders.js';
+import { fieldsOf, hintsOf, stillUnseen } from './preview-fields.js';
+import { ScanProgress } from '../progress.js';
+import type { SliceRunner, SliceWatch } from '../slice.js';
+import type { ScanSpec } from '../plan/spec.js';
+import type {
+  FilterProgress,
+  PreviewFound,
+  PreviewSliceReply,
+  PreviewTask,
+  ScanState,
+  UnseenField,
+  WorkerReply,
+} from '../task.js';
+import { WatchedProgram } from './explaining-program.js';
+import { copyOf } from './explained-record.js';
+
+/** Runs one slice of a preview. Never throws. */
+export function previewSlice(runner: SliceRunner, task: PreviewTask): WorkerReply<PreviewSliceReply> {
+  const watch = new PreviewWatch(runner, task);
+  const reply = runner.run(task.slice, watch);
+  if ('problem' in reply) return reply;
+  const { state, done, counters } = reply.ok;
+  return { ok: { state, counters, found: watch.found, ...(done ? { answer: watch.answer(state) } : {}) } };
+}
+
+class PreviewWatch implements SliceWatch {
+  private readonly runner: SliceRunner;
+  private readonly task: PreviewTask;
+  private judge!: PreviewProgram;
+  private scan!: CompiledScan;
+
+  constructor(runner: SliceRunner, task: PreviewTask) {
+    this.runner = runner;
+    this.task = task;
+  }
+
+  entry(entry: CompiledFilterEntry): CompiledFilterEntry {
+    return entry;
+  }
+
+  program(scan: CompiledScan, cursor: FrameCursor): Program {
+    this.scan = scan;
+    const { lowered } = scan.entries[0]!;
+    const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), this.runner.compiler.regex);
+    this.judge = new PreviewProgram(evaluator, cursor, this.task, this.runner.compiler.limits);
+    return this.judge;
+  }
+
+  get found(): PreviewFound {
+    return { funnel: this.judge.funnel.state, records: this.judge.records, unseen: this.judge.unseen };
+  }
+
+  answer(state: ScanState): PreviewReply {
+    const { spec, entries } = this.scan;
+    const { totals } = progressOf(state);
+    const { funnel, records, unseen } = this.judge;
+    const hints = hintsOf(unseen);
+    return {
+      policy: entries[0]!.policy.policy,
+      ...progressMembers(spec, state),
+      matched: totals.matched,
+      rejected: totals.rejected,
+      unevaluated_count: totals.unevaluated_count,
+      dropped: totals.dropped,
+      records: records.flat(),
+      funnel: { unjudged: funnel.state.unjudged, root: wireNode(funnel.tree()) },
+      ...(hints.length === 0 ? {} : { hints }),
+    };
+  }
+}
+
+/** Returns how far a finished pass got, as members of a `preview` or `diff` reply. */
+export function progressMembers(
+  { budgets }: ScanSpec,
+  state: ScanState,
+): Pick<PreviewReply, 'budgets' | 'examined' | 'examined_bytes' | 'stop' | 'budget' | 'fault' | 'next_scan_offset'> {
+  const { totals, stop, budget, fault, next_scan_offset: nextScanOffset } = progressOf(state);
+  const { max_examined, max_examined_bytes, deadline_ms } = budgets;
+  return {
+    budgets: { max_examined, max_examined_bytes, deadline_ms },
+    examined: totals.examined,
+    examined_bytes: totals.examined_bytes,
+    stop: stop!,
+    ...(budget === undefined || budget === 'pages' ? {} : { budget }),
+    ...(fault === undefined ? {} : { fault }),
+    ...(nextScanOffset === undefined ? {} : { next_scan_offset: nextScanOffset }),
+  };
+}
+
+/** Returns the progress of the only filter. The final state is enough, because its page closed in the last slice. */
+function progressOf(state: ScanState): FilterProgress {
+  const progress = new ScanProgress(['']);
+  progress.apply(state);
+  return progress.all()[0]!;
+}
+
+/** The classes of sample records, in the order in which the reply lists them. */
+const CLASSES = 4;
+const CLASS_SELECTED = 0;
+const CLASS_UNEVALUATED = 1;
+const CLASS_FAULT = 2;
+const CLASS_REJECTED = 3;
+
+class PreviewProgram extends WatchedProgram {
+  readonly funnel: Funnel;
+  readonly records: PreviewRecord[][];
+  unseen: UnseenField[];
+  private readonly evaluator: Evaluator;
+  private readonly cursor: FrameCursor;
+  private readonly maxRecords: number;
+  private readonly explain: boolean;
+
+  constructor(
+    evaluator: Evaluator,
+    cursor: FrameCursor,
+    { maxRecords, explain, found }: PreviewTask,
+    limits: EvaluationLimits,
+  ) {
+    super(limits);
+    this.evaluator = evaluator;
+    this.cursor = cursor;
+    this.maxRecords = maxRecords;
+    this.explain = explain;
+    this.funnel = new Funnel(evaluator, found?.funnel ?? null);
+    this.unseen = found?.unseen ?? fieldsOf(evaluator.filter);
+    this.records = Array.from({ length: CLASSES }, (_, kind) => [...(found?.records[kind] ?? [])]);
+  }
+
+  evaluate(): Outcome {
+    const outcome = this.funnel.judge(this.record, this.limits);
+    const { filter } = this.evaluator;
+    // A record that stops the pass isn't counted.
+    if (!stopsAt(outcome, filter)) this.funnel.count(this.cursor.frame.offset);
+    this.unseen = stillUnseen(this.unseen, this.evaluator, this.record, this.limits);
+    this.keep(classOf(outcome, filter), outcome);
+    return outcome;
+  }
+
+  /** Keeps the record as a sample if it fits. Earlier classes win over later ones, then lower offsets over higher. */
+  private keep(kind: number, outcome: Outcome): void {
+    const ahead = this.records.slice(0, kind + 1).reduce((sum, { length }) => sum + length, 0);
+    if (ahead >= this.maxRecords) return;
+    this.records[kind]!.push(this.shown(outcome));
+    const kept = this.records.reduce((sum, { length }) => sum + length, 0);
+    if (kept > this.maxRecords) this.records.findLast(({ length }) => length > 0)!.pop();
+  }
+
+  private shown(outcome: Outcome): PreviewRecord {
+    const { offset, timestampHigh, timestampLow } = this.cursor.frame;
+    const { payload } = this.record;
+    return {
+      offset,
+      timestamp: numberOrBigint((BigInt(timestampHigh) << 32n) | BigInt(timestampLow)),
+      ...verdictMembers(outcome, () => this.evaluator.read(this.record, this.limits)),
+      payload_text: payload === null ? null : lossyText(payload),
+      payload_truncated: payload !== null && payload.length > PREVIEW_TEXT_BYTES,
+      ...(this.explain ? { explanation: explanationOf(this.evaluator, this.record, this.limits) } : {}),
+    };
+  }
+}
+
+/** True if the fault policy ends the pass before the record. */
+export function stopsAt(outcome: Outcome, filter: LoweredFilter): boolean {
+  return verdictOf(outcome) === FAULT && policyFor(filter, reasonOf(outcome)) === 'stop';
+}
+
+/** True if the record is delivered: selected, or unevaluated under a `pass` policy. */
+export function isDelivered(outcome: Outcome, filter: LoweredFilter): boolean {
+  if (verdictOf(outcome) !== FAULT) return verdictOf(outcome) === SELECTED;
+  return policyFor(filter, reasonOf(outcome)) === 'pass';
+}
+
+function classOf(outcome: Outcome, filter: LoweredFilter): number {
+  if (verdictOf(outcome) === FAULT) return isDelivered(outcome, filter) ? CLASS_UNEVALUATED : CLASS_FAULT;
+  return verdictOf(outcome) === SELECTED ? CLASS_SELECTED : CLASS_REJECTED;
+}
+
+/** Decodes the start of a payload. A character split by the cut is dropped; other invalid bytes become U+FFFD. */
+function lossyText(payload: Uint8Array): string {
+  const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+  const isCut = payload.length > PREVIEW_TEXT_BYTES;
+  return decoder.decode(copyOf(payload.subarray(0, PREVIEW_TEXT_BYTES)), { stream: isCut });
+}
+
+function numberOrBigint(value: bigint): number | bigint {
+  const double = Number(value);
+  return Number.isSafeInteger(double) ? double : value;
+}
+
+function wireNode({ counts, children, ...caption }: FunnelNode): FunnelNodeReply {
+  return {
+    ...caption,
+    match: counts.match,
+    no_match: counts.noMatch,
+    unknown: counts.unknown,
+    mismatch: counts.mismatch,
+    unjudged: counts.unjudged,
+    not_reached: counts.notReached,
+    rejected: counts.rejected,
+    examples: counts.examples,
+    ...(children === undefined ? {} : { children: children.map(wireNode) }),
+  };
+}

@@ -1,0 +1,128 @@
+/** When blocks are built in the background, with one made-up worker that takes 5 ms, and made-up time. */
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { FairGate } from '../../src/admission/fair-semaphore.js';
+import { BUILD_IDLE_MS, BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX } from '../../src/column-cache/limits.js';
+import { BackgroundBuilds } from '../../src/column-cache/background-builds.js';
+import type { BlockTask, WorkerReply, WorkerTask } from '../../src/scan/task.js';
+import { startMark } from '../../src/source/cursor-place.js';
+import { blockName, removeFolders } from '../support/scan/column-store.js';
+import { keeperWith, metrics, specOf } from '../support/scan/column-cache-stage.js';
+
+const MADE = { segment: 0, records: 1, bytes: new Uint8Array(3000), fileVersion: '' };
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => {
+  vi.useRealTimers();
+  removeFolders();
+});
+
+/** The keeper has room for four blocks. */
+function open({ fails = false } = {}) {
+  const { keeper, has } = keeperWith({ WINNOW_COLUMNS_MEMORY_MAX: '17 KiB' });
+  const turns = new FairGate({ units: 1, holdersPerShard: 9, queuePerShard: 0, queue: 9 });
+  const stopping = new AbortController();
+  const started: number[] = [];
+  async function run<T>(task: WorkerTask): Promise<WorkerReply<T>> {
+    const { block } = task as BlockTask;
+    started.push(block!.index);
+    await new Promise((resolve) => setTimeout(resolve, 5));
+    return fails ? { problem: { code: 'backend', detail: '' } } : { ok: { made: { ...block, ...MADE } } as T };
+  }
+  const clock = { nowMs: () => Date.now() };
+  const builds = new BackgroundBuilds({
+    keeper,
+    metrics,
+    turns,
+    clock,
+    pool: { run },
+    workers: 1,
+    stopped: stopping.signal,
+  });
+  function scan(path: string, blocks: number, times = 1, planBytes = 100): void {
+    const names = Array.from({ length: blocks }, (_, index) => blockName(path, index));
+    const task = { scanKey: '1', spec: new SharedArrayBuffer(planBytes) };
+    for (let time = 0; time < times; time++) {
+      for (const name of names) {
+        keeper.ledger.touch(name);
+        const wanted = keeper.ledger.find(name) ? [] : [{ ...name, segment: 0, columnsKey: '', leadIn: startMark() }];
+        builds.noteSlice(specOf(path), task, wanted);
+      }
+    }
+  }
+  return { keeper, has, turns, stopping, started, builds, scan };
+}
+
+it('builds nothing in the short gaps between the pages of a scan', async () => {
+  const { scan, started } = open();
+  for (let page = 0; page < 20; page++) {
+    scan('a', 2);
+    await pass(BUILD_IDLE_MS - 1);
+  }
+  expect(started).toEqual([]);
+  await pass(100);
+  expect(started).toEqual([0, 1]);
+});
+
+it('gives the worker to a scan after the current block, and does not queue for it', async () => {
+  const { scan, started, turns } = open();
+  scan('a', 3, 2);
+  await pass(BUILD_IDLE_MS + 1);
+  const turn = turns.take({ shard: 'x', units: 1, nowMs: Date.now(), deadlineAtMs: Infinity }, () => undefined);
+  await pass(500);
+  expect([started, turns.holdersOf('x'), turns.waiting]).toEqual([[0], 1, 0]);
+  if ('hold' in turn) turn.hold.release(Date.now());
+  await pass(100);
+  expect([started, turns.used]).toEqual([[0, 1, 2], 0]);
+});
+
+it('builds the part of a large log that fits once, and replaces it when another log is read instead', async () => {
+  const { scan, started, has } = open();
+  for (let round = 0; round < 20; round++) {
+    scan('a', 10);
+    await pass(200);
+  }
+  expect(started).toEqual([0, 1, 2, 3]);
+  scan('b', 4, 2);
+  await pass(200);
+  expect([has('a', 3), has('b', 3)]).toEqual([false, true]);
+});
+
+it('tries a failing build more and more rarely', async () => {
+  const { scan, started } = open({ fails: true });
+  const triedAt: number[] = [];
+  for (let read = 1; read <= 200; read++) {
+    scan('a', 1);
+    await pass(100);
+    if (started.length > triedAt.length) triedAt.push(read);
+  }
+  expect(triedAt).toEqual([2, 6, 14, 30, 62, 126, 190]);
+});
+
+it('does not build what the scan went on to make itself', async () => {
+  const { scan, started, keeper } = open();
+  scan('a', 2, 2);
+  await keeper.keep({ ...blockName('a'), ...MADE }, { stream: 's', topic: 't', store: 'data', path: 'a' }, 'scan', 0);
+  await pass(100);
+  expect(started).toEqual([1]);
+});
+
+it('bounds the builds that wait, and the plans that they hold', async () => {
+  const { scan, builds } = open();
+  for (const path of 'abc') scan(path, 2, 2, BUILD_PLANS_BYTES_MAX / 2);
+  expect(builds.waiting).toBe(4);
+  await pass(100);
+  scan('d', BUILDS_QUEUED_MAX + 1, 2);
+  expect(builds.waiting).toBe(BUILDS_QUEUED_MAX);
+});
+
+it('discards the running build at a drop, and starts no other once the service stops', async () => {
+  const { scan, builds, started, has, stopping } = open();
+  scan('a', 3, 2);
+  await pass(BUILD_IDLE_MS + 1);
+  builds.forget();
+  scan('b', 3, 2);
+  stopping.abort();
+  await pass(100);
+  expect([started, has('a'), vi.getTimerCount()]).toEqual([[0], false, 0]);
+});

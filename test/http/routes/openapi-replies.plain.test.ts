@@ -1,0 +1,120 @@
+/** The example replies in `/openapi.json` are what a new service really answers to the example requests. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { EXAMPLE_FILTER, SCAN_EXAMPLE } from '../../../src/http/routes/openapi-examples.js';
+import { newCatalog } from '../../support/catalog/catalog.js';
+import {
+  ask,
+  framesOfText,
+  LATER_WORKER,
+  serviceWith,
+  stopServices,
+  type TestService,
+} from '../../support/http-service.js';
+import { examplePath } from '../../support/openapi-requests.js';
+
+interface Media {
+  readonly schema: { readonly $ref: string };
+  readonly example?: unknown;
+  readonly examples?: Record<string, { readonly value: unknown }>;
+}
+interface Operation {
+  readonly operationId: string;
+  readonly parameters?: Parameters<typeof examplePath>[1]['parameters'];
+  readonly requestBody?: { readonly content: Record<string, Media> };
+  readonly responses: Record<string, { readonly content: Record<string, Media> }>;
+}
+
+const folder = mkdtempSync(join(tmpdir(), 'winnow-schemas-'));
+let service: TestService;
+let removeCatalog: () => Promise<void>;
+let document: {
+  readonly paths: Record<string, Record<string, Operation>>;
+  readonly components: { readonly schemas: Record<string, { readonly examples: object[] }> };
+};
+
+beforeAll(async () => {
+  writeFileSync(
+    join(folder, '7.changes.avsc'),
+    '{"type":"record","name":"Change","fields":[{"name":"table","type":"string"}]}',
+  );
+  const { catalog, remove } = await newCatalog();
+  removeCatalog = remove;
+  service = await serviceWith(
+    { WINNOW_SCHEMAS_FOLDER: folder, WINNOW_STORES_DATA: folder },
+    { catalog, workerUrl: LATER_WORKER },
+  );
+  writeFileSync(join(folder, 'changes.ndjson'), SCAN_EXAMPLE.segments[0]!.bytes, 'base64');
+  document = (await send('GET', '/openapi.json')) as typeof document;
+});
+afterAll(async () => {
+  await stopServices();
+  await removeCatalog();
+  rmSync(folder, { recursive: true });
+});
+
+async function send(method: string, path: string, body?: object): Promise<unknown> {
+  const reply = await ask(service, { method, path, ...(body === undefined ? {} : { body: JSON.stringify(body) }) });
+  return JSON.parse(reply.text);
+}
+
+/** Replaces the values that differ from one service to the next by their type. */
+function stable(reply: unknown): unknown {
+  const varying = /^(request_id|continuation|engine)$|_micros$/;
+  return JSON.parse(JSON.stringify(reply, (key, value: unknown) => (varying.test(key) ? typeof value : value)));
+}
+
+it('every route answers its first example request with its example reply', async () => {
+  const unchecked = new Map(
+    Object.entries(document.paths).flatMap(([template, methods]) =>
+      Object.entries(methods).map(
+        ([method, operation]) => [operation.operationId, { template, method, operation }] as const,
+      ),
+    ),
+  );
+  const check = async (...ids: string[]): Promise<void> => {
+    for (const id of ids) {
+      const { template, method, operation } = unchecked.get(id)!;
+      unchecked.delete(id);
+      const name = operation.requestBody?.content['application/json']!.schema.$ref.split('/').at(-1);
+      const body = name === undefined ? undefined : document.components.schemas[name]!.examples[0];
+      const reply = await send(method.toUpperCase(), examplePath(template, operation), body);
+      const { example } = operation.responses['200']!.content['application/json']!;
+      expect.soft(stable(example), `the example reply of ${id}`).toEqual(stable(reply));
+    }
+  };
+
+  await check('getLiveness', 'getReadiness', 'getCapabilities', 'listSchemas');
+  await check('scan', 'validateFilter', 'testFilter', 'previewFilter', 'diffFilters');
+  await check('createFilter', 'getOperation', 'listFilters', 'getFilter', 'listRevisions', 'setRevisionState');
+  await check('listGroups', 'createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
+  await check('testGroupFilter', 'previewGroupFilter', 'acknowledge', 'getOffsets');
+  await check('heartbeat', 'leaveGroup', 'skipRecord');
+  await check('reviseGroupFilter', 'changeFilter', 'reviseFilter', 'dropFilter');
+  await send('PUT', '/v1/groups/orbit/changes/archive', {});
+  await send('PUT', '/v1/groups/orbit/changes/archive/filter', { filter: EXAMPLE_FILTER });
+  await check('removeGroupFilter', 'resetOffset');
+  await send('PUT', '/v1/groups/orbit/changes/old%20dashboard', {});
+  await check('deleteGroup');
+  await check('buildIndex', 'getIndex', 'dropIndex');
+
+  // These replies are too long to show, so their examples are excerpts.
+  expect([...unchecked.keys()]).toEqual(['getMetrics', 'getStats', 'getOpenApi']);
+});
+
+it('the example scan streams the example frames', async () => {
+  const { text } = await ask(service, {
+    body: JSON.stringify(SCAN_EXAMPLE),
+    headers: { accept: 'application/x-ndjson' },
+  });
+  const { examples } = document.paths['/v1/scan']!['post']!.responses['200']!.content['application/x-ndjson']!;
+  const frames = framesOfText(text).filter(({ frame }) => frame !== 'progress');
+  expect(stable(Object.values(examples!).map(({ value }) => value))).toEqual(stable(frames));
+});
+
+it('a bad request gets the example problem', async () => {
+  const { example } = document.paths['/v1/scan']!['post']!.responses['4XX']!.content['application/problem+json']!;
+  expect(stable(example)).toEqual(stable(await send('POST', '/v1/scan', { ...SCAN_EXAMPLE, reply: 'all' })));
+});

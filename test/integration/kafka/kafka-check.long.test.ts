@@ -1,0 +1,182 @@
+/** Runs `winnow kafka check` against a real broker and the built service. Each test undoes the problem that it makes. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
+import { Winnow } from '../../../src/client/winnow.js';
+import { MAIN, winnow } from '../../support/command.js';
+import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
+import { freePorts, type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+
+const SAFE = { dialect: 'cel', filter: 'mode == "safe"' } as const;
+const folder = mkdtempSync(join(tmpdir(), 'winnow-kafka-check-'));
+let broker: KafkaBroker;
+let service: ServiceProcess;
+let client: Winnow;
+let listen: string;
+let advertised: string;
+let closed: string;
+
+beforeAll(async () => {
+  broker = await startKafkaBroker();
+  const official = KafkaClient.start(broker.address);
+  await official.createTopic('changes');
+  await official.produce({ topic: 'changes', records: [{ value: '{"mode":' }, { value: '{"mode":"safe"}' }] });
+  await official.stop();
+  const ports = await freePorts(3);
+  [listen, advertised, closed] = ports.map((port) => `127.0.0.1:${port}`) as [string, string, string];
+  const settings = {
+    WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
+    WINNOW_POOL_WORKERS: '1',
+    WINNOW_KAFKA_LISTEN: listen,
+    WINNOW_KAFKA_BROKER: broker.address,
+    WINNOW_KAFKA_PORTS: `1=${ports[1]}`,
+  };
+  service = await startService(settings, [], MAIN);
+  client = new Winnow({ address: service.address });
+}, 180_000);
+
+afterAll(async () => {
+  await Promise.all([service?.stop(), broker?.stop()]);
+  rmSync(folder, { recursive: true });
+}, 60_000);
+
+async function check(keys: object = {}, ...more: string[]): Promise<CheckReport & { code: number }> {
+  const file = join(folder, 'check.toml');
+  const lines = Object.entries({ listen, broker: broker.address, ...keys }).map(
+    ([key, value]) => `${key} = ${JSON.stringify(value)}`,
+  );
+  writeFileSync(file, ['[kafka]', ...lines].join('\n'));
+  const { code, out } = await winnow([
+    'kafka',
+    'check',
+    '--json',
+    '--config',
+    file,
+    '--address',
+    service.address,
+    ...more,
+  ]);
+  return { code, ...(JSON.parse(out) as CheckReport) };
+}
+
+/** Returns the id of the group's filter. */
+async function createGroup(stream: string, topic: string, name: string): Promise<number> {
+  const group = client.stream(stream).topic(topic).consumerGroup(name);
+  onTestFinished(async () => void (await group.delete()));
+  return (await group.create({ filter: SAFE })).binding!.filter_id;
+}
+
+/** Returns the offsets that arrive. */
+async function consume(address: string, groupId: string): Promise<string[]> {
+  const consumer = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING }).consumer({
+    groupId,
+    maxWaitTimeInMs: 200,
+  });
+  onTestFinished(() => consumer.disconnect());
+  const offsets: string[] = [];
+  await consumer.subscribe({ topic: 'changes', fromBeginning: true });
+  // `run` also returns if the first try to join has failed, as it can on a new broker.
+  const joined = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve));
+  await consumer.run({ eachMessage: async ({ message }) => void offsets.push(message.offset) });
+  await joined;
+  return offsets;
+}
+
+/** Runs the command that ends a problem's text. */
+async function follow(problem: string): Promise<void> {
+  const command = problem.split(': winnow ')[1]!.split(' ');
+  expect(await winnow([...command, '--address', service.address])).toMatchObject({ code: 0, error: '' });
+}
+
+it('names the advertised address, and what groups and named clients receive', async () => {
+  await createGroup('kafka', 'changes', 'alerts');
+  await client.filters.register({ name: 'safe-mode', ...SAFE });
+  expect(await check({ clients: ['board=safe-mode', 'backup=*'] })).toEqual({
+    code: 0,
+    bootstrap_servers: listen,
+    brokers: [{ node_id: 1, address: broker.address, advertised }],
+    readers: [
+      { kind: 'group', name: 'alerts', topic: 'changes', receives: 'matches', filter_text: SAFE.filter },
+      { kind: 'client', name: 'board', receives: 'matches', filter_text: SAFE.filter },
+      { kind: 'client', name: 'backup', receives: 'everything' },
+    ],
+    problems: [],
+    warnings: [],
+  });
+});
+
+it("doesn't take a broker for the listener", async () => {
+  expect(await check({}, broker.address)).toMatchObject({
+    code: 1,
+    problems: [expect.stringContaining("is a broker, not Winnow's listener")],
+  });
+});
+
+it('says whether the listener is down, or the broker too', async () => {
+  const down = expect.stringMatching(/^The listener .*ECONNREFUSED.*winnow serve/);
+  expect(await check({ listen: closed })).toMatchObject({ code: 1, problems: [down] });
+  expect((await check({ listen: closed, broker: `127.0.0.1:${(await freePorts(1))[0]}` })).problems).toEqual([
+    down,
+    expect.stringMatching(/^The broker .*ECONNREFUSED/),
+  ]);
+});
+
+it('warns of a misspelt topic, a filter in another stream and a shared client id', async () => {
+  await createGroup('kafka', 'chnages', 'one');
+  await createGroup('main', 'changes', 'two');
+  await Promise.all([consume(broker.address, 'one'), consume(broker.address, 'two')]);
+  const { code, warnings, readers } = await check();
+  expect(code).toBe(0);
+  expect(readers).toContainEqual({ kind: 'group', name: 'two', receives: 'everything' });
+  expect(warnings).toEqual([
+    expect.stringContaining('The groups one, two share the client id "kafkajs"'),
+    expect.stringContaining('Group two has a filter in the stream main'),
+    expect.stringContaining('Kafka has no topic chnages'),
+  ]);
+  expect((await check({ clients: ['kafkajs=*'] })).warnings).toContain(
+    'Client kafkajs is in the group one, but kafka.clients decides what it receives.',
+  );
+});
+
+it("calls no group unfiltered while the catalog can't be read", async () => {
+  expect(await check({ clients: ['backup=*'] }, '--address', `http://${closed}`)).toMatchObject({
+    code: 1,
+    readers: [],
+    problems: [expect.stringContaining("The catalog can't be read")],
+  });
+});
+
+it('finds a client whose saved filter is missing or archived', async () => {
+  await client.filters.archive((await client.filters.register({ name: 'old', ...SAFE })).id);
+  expect(await check({ clients: ['board=safe', 'report=old'] })).toMatchObject({
+    code: 1,
+    problems: [
+      expect.stringContaining('no active filter is called safe.'),
+      expect.stringContaining('no active filter is called old.'),
+    ],
+  });
+});
+
+it('gives the command that resumes a paused filter', async () => {
+  await client.filters.setRevisionEnabled(await createGroup('kafka', 'changes', 'paused'), 1, false);
+  const { problems, readers } = await check();
+  expect(readers).toContainEqual({ kind: 'group', name: 'paused', topic: 'changes', receives: 'nothing' });
+  await follow(problems[0]!);
+  expect((await check()).problems).toEqual([]);
+});
+
+it('gives the command that moves a stuck group on', async () => {
+  await createGroup('kafka', 'changes', 'stuck');
+  const offsets = await consume(listen, 'stuck');
+  await follow(await vi.waitUntil(async () => (await check()).problems[0], 30_000));
+  await vi.waitFor(() => expect(offsets).toEqual(['1']), 30_000);
+  expect((await check()).problems).toEqual([]);
+});
+
+it('asks for the configuration if it has none', async () => {
+  expect(await winnow(['kafka', 'check'])).toMatchObject({ code: 2, error: expect.stringContaining('--config FILE') });
+});

@@ -1,0 +1,169 @@
+/** Real consumers read through the listener while it or the broker crashes, with logins, and from two brokers. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
+import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
+import { KAFKA_VERSIONS, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { eventually, isWanted, type Reading, receivedBy, Scene, type Topic } from './scene.js';
+
+interface Member {
+  readonly group: string;
+  readonly consumer: Consumer;
+  readonly isSharing?: boolean;
+}
+
+describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
+  let scene: Scene;
+
+  beforeAll(async () => {
+    scene = await Scene.start({ version, isSecured: true });
+    await scene.official.createUser(KAFKA_USER, KAFKA_PASSWORD);
+  }, 240_000);
+  afterEach(() => scene.closeConsumers());
+  afterAll(() => scene.stop());
+
+  /** Starts a group for each library, and for each group protocol that it and the broker have. */
+  function openAll(topic: Topic, reading: Reading = {}): Promise<Member[]> {
+    const open = async (library: Library, protocol: 'classic' | 'consumer'): Promise<Member> => {
+      const group = await scene.group(topic, `${library}-${protocol}`);
+      return { group, consumer: scene.open(library, topic, { group, protocol, ...reading }) };
+    };
+    const modern = version === '3.9.2' ? [] : [open('java', 'consumer'), open('librdkafka', 'consumer')];
+    return Promise.all([...LIBRARIES.map((library) => open(library, 'classic')), ...modern]);
+  }
+
+  /** A crash may cost a commit, so a match may come twice. None may be missing, and nothing else may come. */
+  async function expectDelivered(topic: Topic, members: readonly Member[]): Promise<void> {
+    const log = await scene.log(topic);
+    for (const { group, consumer, isSharing } of members) {
+      await eventually(() => {
+        const received = receivedBy([consumer]);
+        // A share group keeps no order.
+        if (isSharing) received.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
+        const distinct = new Map(received.map((record) => [JSON.stringify(record), record]));
+        expect([...distinct.values()], [group, ...new Set(consumer.errors)].join('\n')).toEqual(
+          log.records.filter(isWanted),
+        );
+      });
+    }
+  }
+
+  async function expectCaughtUp(topic: Topic, members: readonly Member[]): Promise<void> {
+    await expectDelivered(topic, members);
+    // A commit that is retried after an outage can overwrite a newer one, and librdkafka commits again only if it moves.
+    await scene.write(topic, '.');
+    const { ends } = await scene.log(topic);
+    for (const { group, isSharing } of members) {
+      await (isSharing ? scene.expectAcknowledged(group, topic) : scene.expectCommitted(group, ends));
+    }
+    expect(members.flatMap(({ consumer }) => consumer.records).filter((record) => !isWanted(record))).toEqual([]);
+  }
+
+  async function startReading(): Promise<{ topic: Topic; members: Member[] }> {
+    await scene.listen();
+    const topic = await scene.topic(2);
+    await scene.write(topic, '.x..');
+    const members = await openAll(topic, { partitionBytesMax: 5000 });
+    if (version !== '3.9.2') {
+      const group = await scene.shareGroup(topic);
+      members.push({ group, consumer: scene.open('java', topic, { group, protocol: 'share' }), isSharing: true });
+    }
+    await expectCaughtUp(topic, members);
+    return { topic, members };
+  }
+
+  const BACKLOG = `x${'.'.repeat(40)}`.repeat(15);
+
+  it('loses nothing and widens nothing when the listener is killed under running consumers', async () => {
+    const { topic, members } = await startReading();
+    // The first kill meets waiting fetches, and the second meets consumers at work.
+    for (const pattern of ['', BACKLOG]) {
+      await scene.write(topic, pattern);
+      await scene.killListener();
+      await scene.write(topic, '..x..x..');
+      await scene.listen();
+      await expectCaughtUp(topic, members);
+    }
+  });
+
+  it('loses nothing and widens nothing when the broker is killed', async () => {
+    const { topic, members } = await startReading();
+    await scene.write(topic, BACKLOG);
+    await scene.broker.restart();
+    await scene.write(topic, '..x..x..');
+    await expectCaughtUp(topic, members);
+  });
+
+  describe('with TLS on both sides', () => {
+    let topic: Topic;
+    let listen: () => Promise<void>;
+    let user: { username: string; password: string; ca: string };
+
+    beforeAll(async () => {
+      const [cert, key] = [join(scene.folder, 'cert.pem'), join(scene.folder, 'key.pem')];
+      const request = 'req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=winnow -addext subjectAltName=IP:127.0.0.1';
+      execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', key], { stdio: 'pipe' });
+      const { address, ca } = scene.broker.secure!;
+      const settings = {
+        WINNOW_KAFKA_BROKER: `kafkas://${address}?ca=${ca}`,
+        WINNOW_KAFKA_TLS_CERT: cert,
+        WINNOW_KAFKA_TLS_KEY: key,
+      };
+      listen = () => scene.listen(settings);
+      await listen();
+      user = { username: KAFKA_USER, password: KAFKA_PASSWORD, ca: cert };
+      topic = await scene.topic(2);
+      await scene.write(topic, BACKLOG);
+    });
+
+    it.each(['PLAIN', 'SCRAM-SHA-512'] as const)('filters for consumers that log in by %s', async (mechanism) => {
+      const log = await scene.log(topic);
+      for (const { group, consumer } of await openAll(topic, { login: { ...user, mechanism } })) {
+        await scene.expectRead(group, [consumer], log);
+      }
+    });
+
+    it("shows the broker's refusal of a wrong password", async () => {
+      const login = { ...user, mechanism: 'PLAIN', password: 'wrong' } as const;
+      for (const { group, consumer } of await openAll(topic, { login, retries: 0 })) {
+        await eventually(() => expect(consumer.errors.join(), group).toMatch(/Invalid username or password/));
+        expect(consumer.records).toEqual([]);
+      }
+    });
+
+    it('serves running consumers again after a kill, although it has no login of its own', async () => {
+      const members = await openAll(topic, { login: { ...user, mechanism: 'PLAIN' } });
+      await expectCaughtUp(topic, members);
+      await listen();
+      await scene.write(topic, '..x..');
+      await expectCaughtUp(topic, members);
+    });
+  });
+
+  it('keeps filtering when a second broker joins and partitions move between the two', async () => {
+    const { topic, members } = await startReading();
+    // A running consumer of `@platformatic/kafka` keeps asking the old leader, so it is started anew after each move.
+    const at = members.findIndex(({ group }) => group.startsWith('platformatic'));
+    const second = await startKafkaBroker({ version, joins: scene.broker, settings: ['log.retention.ms=-1'] });
+    onTestFinished(() => second.stop());
+    for (const leaders of [
+      [1, 2],
+      [2, 1],
+    ]) {
+      const { group, consumer: former } = members[at]!;
+      await former.close();
+      for (const [partition, node] of leaders.entries())
+        await scene.official.move({ topic: topic.name, partition, node });
+      await eventually(async () => expect(await scene.official.leaders(topic.name)).toEqual(leaders));
+      await scene.log(topic);
+      members[at] = { group, consumer: scene.open('platformatic', topic, { group }) };
+      members[at].consumer.records.push(...former.records);
+      await scene.write(topic, '..x..x..');
+      await expectCaughtUp(topic, members);
+    }
+    await scene.listen();
+    await scene.write(topic, '.x.');
+    await expectCaughtUp(topic, members);
+  });
+});

@@ -1,0 +1,234 @@
+/**
+ * A real broker, `winnow serve` in front of it, and a driver for each client library. What consumers should receive
+ * comes from Kafka's own client, which reads straight from the broker, and from `isWanted`.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, vi } from 'vitest';
+import { type ServiceProcess, startService } from '../../../bench/service-process.js';
+import { cel, type FilterDefinition, Winnow } from '../../../src/client/client.js';
+import { type Consumer, Driver, LIBRARIES, type Library } from '../../support/consumers/driver.js';
+import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
+import { KafkaClient, type KafkaRecordToSend, type ProduceRequest } from '../../support/kafka/kafka-broker-client.js';
+import { freePorts, type KafkaBroker, type KafkaBrokerOptions, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+
+export const FILTER = cel`level == "alarm"`;
+
+export function isWanted({ value }: ConsumedRecord): boolean {
+  return value !== null && JSON.parse(value).level === 'alarm';
+}
+
+/** Waits until `check` stops throwing. */
+export function eventually<Result>(check: () => Result | Promise<Result>): Promise<Result> {
+  return vi.waitFor(check, { timeout: 90_000, interval: 200 });
+}
+
+export interface Topic {
+  readonly name: string;
+  readonly partitions: readonly number[];
+}
+
+export interface Log {
+  /** By partition, then by offset. */
+  readonly records: readonly ConsumedRecord[];
+  readonly ends: Readonly<Record<number, number>>;
+}
+
+export type Reading = Omit<ConsumerOptions, 'address' | 'topic' | 'clientId'> & { readonly clientId?: string };
+
+/** Kafka's defaults would make tests wait, or need three brokers. */
+const BROKER_SETTINGS = [
+  'log.cleaner.backoff.ms=200',
+  'log.cleaner.dedupe.buffer.size=4000000',
+  'log.retention.ms=-1',
+  'group.consumer.min.heartbeat.interval.ms=500',
+  'group.consumer.heartbeat.interval.ms=500',
+  'group.share.min.heartbeat.interval.ms=500',
+  'group.share.heartbeat.interval.ms=500',
+  'share.coordinator.state.topic.replication.factor=1',
+  'share.coordinator.state.topic.min.isr=1',
+  'share.coordinator.state.topic.num.partitions=1',
+  // A broker that waits for the processor must not count as dead.
+  'broker.session.timeout.ms=6000',
+];
+
+export class Scene {
+  readonly broker: KafkaBroker;
+  readonly official: KafkaClient;
+  readonly folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
+  /** The listener's own port, and those for nodes 1 and 2. */
+  readonly #ports: readonly number[];
+  readonly #drivers: ReadonlyMap<Library, Driver>;
+  readonly #consumers: Consumer[] = [];
+  #service: ServiceProcess | undefined;
+  #names = 0;
+  #written = 0;
+
+  private constructor(broker: KafkaBroker, ports: readonly number[], { version }: KafkaBrokerOptions) {
+    this.broker = broker;
+    this.official = KafkaClient.start(broker.address);
+    this.#ports = ports;
+    this.#drivers = new Map(LIBRARIES.map((library) => [library, new Driver(library, version)]));
+  }
+
+  /** Starts all but the listener. */
+  static async start(options: KafkaBrokerOptions): Promise<Scene> {
+    const scene = new Scene(
+      await startKafkaBroker({ ...options, settings: BROKER_SETTINGS }),
+      await freePorts(3),
+      options,
+    );
+    // The first question about a group starts the coordinator. kafkajs would report its loading as a crash.
+    await scene.official.committed('nobody');
+    return scene;
+  }
+
+  get address(): string {
+    return `127.0.0.1:${this.#ports[0]}`;
+  }
+
+  get httpAddress(): string {
+    return this.#service!.address;
+  }
+
+  get winnow(): Winnow {
+    return new Winnow({ address: this.#service!.address });
+  }
+
+  /** Starts the listener on the same ports and catalog as before. One that still runs is killed first. */
+  async listen(settings: Record<string, string> = {}): Promise<void> {
+    await this.killListener();
+    const own = {
+      WINNOW_CATALOG_FILE: join(this.folder, 'catalog.db'),
+      WINNOW_KAFKA_LISTEN: `127.0.0.1:${this.#ports[0]}`,
+      WINNOW_KAFKA_BROKER: this.broker.address,
+      WINNOW_KAFKA_SETTLE_TIME: '1s',
+      WINNOW_KAFKA_PORTS: `1=${this.#ports[1]},2=${this.#ports[2]}`,
+    };
+    this.#service = await startService({ ...own, ...settings }, [], 'dist/src/cli/main.js');
+  }
+
+  async killListener(): Promise<void> {
+    const service = this.#service;
+    if (service === undefined) return;
+    this.#service = undefined;
+    process.kill(service.pid, 'SIGKILL');
+    await expect(service.stop()).rejects.toThrow('SIGKILL');
+  }
+
+  async topic(partitions = 1, config: Record<string, string | number> = {}): Promise<Topic> {
+    const name = `topic-${++this.#names}`;
+    await this.official.createTopic(name, config, partitions);
+    const topic = { name, partitions: Array.from({ length: partitions }, (_, partition) => partition) };
+    // A partition that isn't ready refuses a producer's first batches, and may then take later ones out of turn.
+    await this.log(topic);
+    return topic;
+  }
+
+  /** Creates a group in the catalog and returns its name. */
+  async group(topic: Topic, label: string, filter: FilterDefinition = FILTER): Promise<string> {
+    const name = `${label}-${++this.#names}`;
+    await this.winnow.stream('kafka').topic(topic.name).consumerGroup(name).create({ filter });
+    return name;
+  }
+
+  async shareGroup(topic: Topic, isolation = 'read_uncommitted'): Promise<string> {
+    const group = await this.group(topic, 'share');
+    await this.official.configureGroup(group, 'share.auto.offset.reset', 'earliest');
+    await this.official.configureGroup(group, 'share.isolation.level', isolation);
+    return group;
+  }
+
+  /** Returns one record for each character: `x` is wanted and `.` is not. Timestamps go up and down. */
+  records(pattern: string): KafkaRecordToSend[] {
+    return pattern.split('').map((mark) => {
+      const n = this.#written++;
+      return {
+        key: n % 5 === 0 ? null : `key-${n}`,
+        value: JSON.stringify({ n, level: mark === 'x' ? 'alarm' : 'info', text: 'é'.repeat(n % 70) }),
+        headers: (
+          [
+            ['trace', `t${n}`],
+            ['empty', null],
+          ] as const
+        ).slice(0, n % 3),
+        timestamp: 1_700_000_000_000 + ((n * 7919) % 100_000),
+      };
+    });
+  }
+
+  /** Appends records to each partition, in batches of about 15. */
+  async write(
+    topic: Topic,
+    pattern: string,
+    options: Pick<ProduceRequest, 'config' | 'transaction'> = {},
+  ): Promise<void> {
+    const config = { 'batch.size': 2000, 'linger.ms': 1000, ...options.config };
+    for (const partition of topic.partitions) {
+      await this.official.produce({ ...options, topic: topic.name, partition, records: this.records(pattern), config });
+    }
+  }
+
+  async log(topic: Topic, committed = false): Promise<Log> {
+    const records: ConsumedRecord[] = [];
+    const ends: Record<number, number> = {};
+    for (const partition of topic.partitions) {
+      const read = await this.official.read({ topic: topic.name, partition, committed });
+      records.push(...read.records.map((record) => ({ ...record, partition })));
+      ends[partition] = read.end;
+    }
+    return { records, ends };
+  }
+
+  /** The consumers of a group share a client id, as copies of one program do. */
+  open(library: Library, topic: Topic, reading: Reading): Consumer {
+    const options = { address: this.address, topic: topic.name, clientId: `program-${reading.group}`, ...reading };
+    const consumer = this.#drivers.get(library)!.open(options);
+    this.#consumers.push(consumer);
+    return consumer;
+  }
+
+  /** Waits until the group has committed the end of the log, and its consumers have received exactly `wanted`. */
+  async expectRead(group: string, consumers: readonly Consumer[], log: Log, wanted = isWanted): Promise<void> {
+    await expectReceived(consumers, log.records.filter(wanted));
+    await this.expectCommitted(group, log.ends);
+    expect(receivedBy(consumers)).toEqual(log.records.filter(wanted));
+  }
+
+  async expectCommitted(group: string, ends: Log['ends']): Promise<void> {
+    await eventually(async () => expect(await this.official.committed(group), `commits of ${group}`).toEqual(ends));
+  }
+
+  async expectAcknowledged(shareGroup: string, { partitions }: Topic): Promise<void> {
+    await eventually(async () => expect(await this.official.shareLags(shareGroup)).toEqual(partitions.map(() => 0)));
+  }
+
+  async closeConsumers(): Promise<void> {
+    await Promise.all(this.#consumers.splice(0).map((consumer) => consumer.close()));
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#drivers.values(), this.official].map((program) => program.stop()));
+    await Promise.all([this.#service?.stop(), this.broker.stop()]);
+    rmSync(this.folder, { recursive: true });
+  }
+}
+
+/** Sorts by partition. A single consumer's records keep their order within it, so a wrong order shows. */
+export function receivedBy(consumers: readonly Consumer[]): ConsumedRecord[] {
+  const records = consumers.flatMap((consumer) => consumer.records);
+  return records.sort((a, b) => a.partition - b.partition || (consumers.length > 1 ? a.offset - b.offset : 0));
+}
+
+export async function expectReceived(
+  consumers: readonly Consumer[],
+  records: readonly ConsumedRecord[],
+): Promise<void> {
+  const errors = (): string[] => consumers.flatMap((consumer) => consumer.errors);
+  await eventually(() => {
+    if (errors().length === 0) expect(receivedBy(consumers).length).toBeGreaterThanOrEqual(records.length);
+  });
+  expect(errors()).toEqual([]);
+  expect(receivedBy(consumers)).toEqual(records);
+}

@@ -1,0 +1,298 @@
+/** The trimmer's replies at their edges, its turns, and what groups do and don't share. */
+import { gzipSync } from 'node:zlib';
+import { describe, expect, test } from 'vitest';
+import { refuse } from '../../../src/core/error-codes.js';
+import { SHARED_BYTES_MAX, SHARING_PAUSE_MS, TRIM_MS_MAX, TRIM_REST_MS_MIN } from '../../../src/core/limits/fetch-filter-limits.js';
+import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
+import { enterGate } from '../../../src/run/acquire.js';
+import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
+import { planSchemas } from '../../../src/scan/plan/plan-schemas.js';
+import { kafkaBatch, type KafkaBatchInput, kafkaMessage, sealBatch } from '../../support/kafka/kafka-writer.js';
+import { offsetsIn, readBatches } from '../../support/kafka/kafkajs-batches.js';
+import { SteppingClock, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { type Asked, LOST, orderOf, recordsOf, STAYS, TrimStage } from '../../support/kafka/fetch-filter-stage.js';
+
+/** A record `{"n":…}` for each digit. An `x` makes one that isn't JSON. */
+function batch(baseOffset: number, digits: string, more: Partial<KafkaBatchInput> = {}): Uint8Array {
+  return kafkaBatch({ baseOffset, records: [...digits].map((digit) => ({ value: `{"n":${digit}}` })), ...more });
+}
+
+function trimOnes(batches: Uint8Array[], asked: Partial<Asked> = {}) {
+  const stage = new TrimStage();
+  return stage.trim({ entry: stage.group('n == 1'), records: Buffer.concat(batches), ...asked });
+}
+
+describe('a reply', () => {
+  test('without matches is one COMMIT marker at the last offset', async () => {
+    const { records } = await trimOnes([batch(0, '00'), batch(2, '', { lastOffset: 9 })]);
+    expect(records).toHaveLength(78);
+    expect(await readBatches(records)).toMatchObject([
+      { attributes: 48, records: [{ offset: 9, key: '\0\0\0\u0001' }] },
+    ]);
+  });
+
+  test('is empty if the only batch is cut', async () => {
+    const trimmed = await trimOnes([batch(5, '11').subarray(0, 70)], { from: 5 });
+    expect([trimmed.records.length, trimmed.lastOffset, trimmed.damage]).toEqual([0, 4, undefined]);
+  });
+
+  test('ends before a fault, but not one below the fetch offset, and skips only faults', async () => {
+    const trimmed = await trimOnes([batch(0, 'x1x10x1')], { from: 1, skips: [2, 3] });
+    expect(await offsetsIn(trimmed)).toEqual([1, 3]);
+    expect(trimmed).toMatchObject({ lastOffset: 4, fault: { offset: 5, reason: 'malformed' } });
+    expect(trimmed.counts).toMatchObject({ examined: 4, matched: 2, dropped: 1 });
+  });
+
+  test('for a share group has only acquired records, and no marker', async () => {
+    const acquired = [
+      { first: 1, last: 1 },
+      { first: 4, last: 6 },
+    ];
+    const trimmed = await trimOnes([batch(0, '11x10101')], { from: 1, acquired });
+    expect(await readBatches(trimmed.records)).toMatchObject([{ records: [{ offset: 1 }, { offset: 5 }] }]);
+    expect(trimmed.counts.examined).toBe(4);
+  });
+
+  test.each([
+    ['checksum', batch(2, '11').fill(7, 70, 71)],
+    ['length', batch(2, '11').fill(0, 8, 12)],
+    ['order', batch(1, '11')],
+    ['compressed', batch(2, '11', { attributes: 1 })],
+  ])('ends before damage: %s', async (damage, damaged) => {
+    for (const recordsMax of [2, 100]) {
+      const stage = new TrimStage({ bounds: { ...WIDE_BOUNDS, recordsMax } });
+      const records = Buffer.concat([batch(0, '10'), damaged, batch(4, '1')]);
+      const trimmed = await stage.trim({ entry: stage.group('n == 1'), records });
+      expect([await offsetsIn(trimmed), trimmed.lastOffset, trimmed.damage]).toEqual([[0], 1, damage]);
+    }
+  });
+
+  test('keeps the offsets of old messages that are too far apart for one batch', async () => {
+    const set = Buffer.concat([0, 2 ** 32].map((offset) => kafkaMessage(0, offset, { value: '{"n":1}' })));
+    expect(await offsetsIn(await trimOnes([kafkaMessage(0, 2 ** 32, { value: gzipSync(set) }, 1)]))).toEqual([
+      0,
+      2 ** 32,
+    ]);
+  });
+
+  test('is well formed whatever bytes were fetched', async () => {
+    const random = new Seeded(1);
+    const stage = new TrimStage({ bounds: { ...WIDE_BOUNDS, recordsMax: 3 } });
+    const entry = stage.group('n == 1');
+    for (let round = 0; round < 500; round += 1) {
+      const batches = [batch(0, '101'), batch(3, '01'), batch(5, '10')];
+      const changed = random.pick(batches);
+      changed[random.below(changed.length)] = random.pick([0, 1, 0x7f, 0xff, random.below(256)]);
+      sealBatch(changed);
+      const trimmed = await stage.trim({ entry, records: Buffer.concat(batches) });
+      expect((await readBatches(trimmed.records)).at(-1)?.lastOffset ?? -1).toBe(trimmed.lastOffset);
+    }
+  });
+});
+
+describe('turns', () => {
+  const records = batch(0, '1'.repeat(10));
+  const inPairs = () => new TrimStage({ bounds: { ...WIDE_BOUNDS, recordsMax: 2 } });
+
+  test('small partitions travel in one task', async () => {
+    const stage = new TrimStage();
+    const entry = stage.group('n == 1');
+    const all = await stage.trimAll(...[0, 1, 2].map((partition) => ({ entry, records, partition })));
+    expect(all.map((one) => recordsOf(one).counts.matched)).toEqual([10, 10, 10]);
+    expect(stage.tasks).toHaveLength(1);
+  });
+
+  test('a scan does not wait behind 400 fetches, and none of them is refused', async () => {
+    const stage = new TrimStage();
+    const entry = stage.group('n == 1');
+    const fetches = Array.from({ length: 400 }, (_, partition) => stage.trim({ entry, records, partition }));
+    await fetches[0];
+    const before = stage.tasks.length;
+    const turn = await enterGate(
+      stage.admission.turns,
+      { shard: 'a', units: 1, deadlineAtMs: Infinity },
+      stage.clock,
+      STAYS,
+    );
+    expect(turn).toHaveProperty('hold');
+    expect(stage.tasks.length - before).toBeLessThanOrEqual(2);
+    await Promise.all(fetches);
+  });
+
+  test('a late fetch is answered with some progress in every partition', async () => {
+    const stage = inPairs();
+    const entry = stage.group('n == 1');
+    stage.onTask = () => void (stage.clock.ms += TRIM_MS_MAX);
+    const all = await stage.trimAll({ entry, records }, { entry, records, partition: 1 });
+    expect(all).toMatchObject([{ lastOffset: 1 }, { lastOffset: 1 }]);
+  });
+
+  test('a client that is gone gets no further turn', async () => {
+    const stage = inPairs();
+    const gone = new AbortController();
+    stage.onTask = () => gone.abort();
+    await stage.trimmer.trim([orderOf({ entry: stage.group('n == 1'), records })], gone.signal);
+    expect(stage.tasks).toHaveLength(1);
+  });
+
+  test('a partition that keeps losing its worker rests, and the others go on', async () => {
+    const stage = new TrimStage();
+    const entry = stage.group('n == 1');
+    const fetch = () => stage.trimAll({ entry, records, from: 3 }, { entry, records, partition: 1 });
+    let losses = 0;
+    stage.onTask = ({ jobs }) => jobs.some(({ from }) => from === 3) && (losses += 1) > 0;
+    for (let round = 0; round < 10; round += 1)
+      expect(await fetch()).toMatchObject([{ problem: LOST }, { lastOffset: 9 }]);
+    expect(losses).toBe(3);
+    stage.onTask = () => false;
+    stage.clock.ms += TRIM_REST_MS_MIN;
+    expect(await fetch()).toMatchObject([{ lastOffset: 9 }, { lastOffset: 9 }]);
+  });
+});
+
+test('a filter runs once the registry gives its schema, and judges nothing before', async () => {
+  const schema = JSON.stringify({ type: 'record', name: 'r', fields: [{ name: 'n', type: 'int' }] });
+  const schemas = [{ id: 7, source: { kind: 'avro', schema } } as const];
+  const answers = [
+    () => refuse('unavailable', 'Down.'),
+    () => undefined,
+    () => ({ ...planSchemas(schemas)[0]!, isFetched: true as const }),
+  ];
+  const stage = new TrimStage({
+    fetched: new FetchedSchemas({ find: async () => answers.shift()!() }, [], new SteppingClock(0)),
+  });
+  const entry = stage.group({ dialect: 'cel', filter_text: 'n == 1', codec: 'avro', schema_refs: [7], schemas });
+  const records = kafkaBatch({ records: [0, 1].map((n) => ({ value: Uint8Array.of(0, 0, 0, 0, 7, 2 * n) })) });
+  expect(await stage.trimAll({ entry, records })).toMatchObject([{ problem: { code: 'unavailable' } }]);
+  expect((await stage.trimAll({ entry, records }))[0]).toHaveProperty('problem');
+  expect(await offsetsIn(await stage.trim({ entry, records }))).toEqual([1]);
+});
+
+/** Groups that have each read offset 0, and so are expected at 1. */
+async function atTheEnd(...filters: Parameters<TrimStage['group']>[0][]) {
+  const stage = new TrimStage();
+  const groups = filters.map((filter) => stage.group(filter));
+  for (const entry of groups) await stage.trim({ entry, records: batch(0, '0') });
+  stage.tasks.length = 0;
+  const read = async (group: number, from: number, batches: Uint8Array[], asked: Partial<Asked> = {}) =>
+    offsetsIn(await stage.trim({ entry: groups[group]!, from, records: Buffer.concat(batches), ...asked }));
+  /** The number of filters in each pass so far. */
+  const passes = () => stage.tasks.flatMap(({ jobs }) => jobs.map((job) => job.filters.length));
+  return { stage, groups, read, passes };
+}
+
+describe('sharing', () => {
+  test('groups that fetch at once need one pass, and equal filters run once', async () => {
+    const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2', 'n == 2');
+    expect(await Promise.all([0, 1, 2].map((group) => read(group, 1, [batch(1, '120')])))).toEqual([[1], [2], [2]]);
+    expect([passes(), stage.trimmer.keptBytes]).toEqual([[2], 0]);
+  });
+
+  test('each batch is read once if fetches come apart and are cut differently', async () => {
+    const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2');
+    const log = [1, 3, 5, 7].map((offset) => batch(offset, '12'));
+    expect(await read(0, 1, log.slice(0, 2))).toEqual([1, 3]);
+    expect(await read(0, 5, log.slice(2, 3))).toEqual([5]);
+    stage.clock.ms += 500;
+    expect(await read(1, 1, log.slice(0, 1))).toEqual([2]);
+    expect(await read(1, 3, log.slice(1))).toEqual([4, 6, 8]);
+    expect(await read(0, 7, log.slice(3))).toEqual([7]);
+    expect([passes(), stage.trimmer.keptBytes]).toEqual([[2, 2, 2], 0]);
+  });
+
+  test("a reader gets nothing from other bytes, even with the same header and in the leader's reused memory", async () => {
+    const { stage, groups } = await atTheEnd('n == 1', 'n == 2');
+    const records = new Uint8Array(new SharedArrayBuffer(batch(1, '12').length));
+    records.set(batch(1, '12'));
+    await stage.trim({ entry: groups[0]!, from: 1, records });
+    records.set(batch(1, '21').subarray(61), 61);
+    expect(await stage.trim({ entry: groups[1]!, from: 1, records })).toMatchObject({
+      lastOffset: 0,
+      damage: 'checksum',
+    });
+    expect(await offsetsIn(await stage.trim({ entry: groups[1]!, from: 1, records: sealBatch(records) }))).toEqual([1]);
+  });
+
+  test.each([0, 1])('each reader keeps its own isolation level, if reader %i hides aborted records', async (hider) => {
+    const { read } = await atTheEnd('n == 1', 'n == 1');
+    const log = [batch(1, '1'), batch(2, '1', { producerId: 7n, attributes: 16 })];
+    for (const group of [0, 1]) {
+      const aborted = group === hider ? [{ producerId: 7n, firstOffset: 2 }] : [];
+      expect(await read(group, 1, log, { aborted })).toEqual(group === hider ? [1] : [1, 2]);
+    }
+  });
+
+  test("one group's stop or skip is not another's", async () => {
+    const { read } = await atTheEnd(
+      'n == 1',
+      { dialect: 'cel', filter_text: 'n == 1', fault_policy: 'pass' },
+      'n == 1',
+    );
+    const log = [batch(1, '1x1')];
+    expect(await read(0, 1, log, { skips: [2] })).toEqual([1, 3]);
+    expect(await read(2, 1, log)).toEqual([1]);
+    expect(await read(1, 1, log)).toEqual([1, 2, 3]);
+  });
+
+  test('a group whose filter has changed gets nothing from the old one', async () => {
+    const { stage, groups, read } = await atTheEnd('n == 1', 'n > 0');
+    await read(0, 1, [batch(1, '12')]);
+    const entry = { ...stage.group('n == 2'), policy: groups[1]!.policy };
+    expect(await read(1, 1, [batch(1, '12')], { entry })).toEqual([2]);
+  });
+
+  test("a filter that doesn't compile stays out of the pass of the others", async () => {
+    const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2');
+    const { policy, definition } = stage.group('n == 1');
+    const entry: ResolvedEntry = { policy, definition: { ...definition!, filter_text: 'n ==' } };
+    const records = batch(1, '12');
+    expect(await stage.trimAll({ entry, from: 1, records })).toMatchObject([{ problem: { code: 'conflict' } }]);
+    expect([await read(0, 1, [records]), await read(1, 1, [records]), passes()]).toEqual([[1], [2], [1, 2]]);
+  });
+
+  test('if a shared pass loses its worker, all get their records alone, and share again later', async () => {
+    const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2');
+    const both = (from: number) => Promise.all([0, 1].map((group) => read(group, from, [batch(from, '12')])));
+    stage.onTask = () => stage.tasks.length === 1;
+    expect([await both(1), await both(3)].flat(2)).toEqual([1, 2, 3, 4]);
+    stage.clock.ms += SHARING_PAUSE_MS;
+    expect(await both(5)).toEqual([[5], [6]]);
+    expect(passes()).toEqual([2, 1, 1, 1, 1, 2]);
+  });
+
+  test('a slow filter ends up alone, and the others share again', async () => {
+    const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2', 'n == 3');
+    for (const from of [1, 4, 7, 10, 13]) {
+      for (const group of [0, 1, 2]) {
+        stage.onTask = ({ jobs }) => void (stage.clock.stepMs = group === 2 || jobs[0]!.filters.length === 3 ? 5 : 0);
+        expect(await read(group, from, [batch(from, '123')])).toEqual([from + group]);
+      }
+    }
+    expect(passes()).toEqual([3, 3, 3, 1, 1, 1, 2, 1]);
+  });
+
+  test('riders that an overdue turn left in the middle of a record lose nothing', async () => {
+    const { stage, read, passes } = await atTheEnd('n > 0', 'n > 1', 'n > 2');
+    const log = [kafkaBatch({ baseOffset: 1, records: [{ value: `{"n":3${' '.repeat(300_000)}}` }] })];
+    stage.onTask = () => void (stage.clock.stepMs = WIDE_BOUNDS.timeMaxMs);
+    for (const group of [0, 1, 2]) {
+      stage.clock.stepMs = 0;
+      expect(await read(group, 1, log)).toEqual([1]);
+    }
+    expect(passes()[0]).toBe(3);
+    expect(passes().length).toBeGreaterThan(1);
+  });
+
+  test('the memory for readers that never come is bounded', async () => {
+    const stage = new TrimStage();
+    const [entry, absent] = [stage.group('record.offset > 0'), stage.group('record.offset > 0')];
+    const records = kafkaBatch({ baseOffset: 1, records: [{ value: new Uint8Array(1_000_000) }] });
+    for (let partition = 0; partition < 20; partition += 1) {
+      await stage.trim({ entry: absent, partition, records: batch(0, '0') });
+      await stage.trim({ entry, partition, from: 1, records });
+    }
+    expect(stage.trimmer.keptBytes).toBeGreaterThan(SHARED_BYTES_MAX / 2);
+    expect(stage.trimmer.keptBytes).toBeLessThanOrEqual(SHARED_BYTES_MAX);
+  });
+});

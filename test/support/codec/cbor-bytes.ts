@@ -1,0 +1,243 @@
+/** Valid and invalid CBOR edge cases in hex, and containers to wrap them in. */
+import type { Value } from '../../../src/codec/value.js';
+
+/** A head with `count` in one byte, for fewer than 24. */
+function head(major: number, count: number): string {
+  return ((major << 5) | count).toString(16).padStart(2, '0');
+}
+
+function textItem(text: string): string {
+  const bytes = Buffer.from(text, 'utf8');
+  const length = bytes.length.toString(16);
+  const start = bytes.length < 24 ? head(3, bytes.length) : `79${length.padStart(4, '0')}`;
+  return start + bytes.toString('hex');
+}
+
+/** Items and the values they are. */
+export const WELL_FORMED_ITEMS: readonly (readonly [hex: string, value: Value])[] = [
+  ['00', 0n],
+  ['17', 23n],
+  ['1817', 23n],
+  ['1818', 24n],
+  ['18ff', 255n],
+  ['190100', 256n],
+  ['190001', 1n],
+  ['19ffff', 65_535n],
+  ['1affffffff', 4_294_967_295n],
+  ['1b0000000100000000', 4_294_967_296n],
+  ['1b001fffffffffffff', 9_007_199_254_740_991n],
+  ['1b0020000000000000', 9_007_199_254_740_992n],
+  ['1b0020000000000001', 9_007_199_254_740_993n],
+  ['1b7fffffffffffffff', 9_223_372_036_854_775_807n],
+  ['1b8000000000000000', 9_223_372_036_854_775_808n],
+  ['1bffffffffffffffff', 18_446_744_073_709_551_615n],
+  ['1b0000000000000007', 7n],
+  ['20', -1n],
+  ['37', -24n],
+  ['3800', -1n],
+  ['38ff', -256n],
+  ['39ffff', -65_536n],
+  ['3affffffff', -4_294_967_296n],
+  ['3b001ffffffffffffe', -9_007_199_254_740_991n],
+  ['3b001fffffffffffff', -9_007_199_254_740_992n],
+  ['3b0020000000000000', -9_007_199_254_740_993n],
+  ['3b7fffffffffffffff', -9_223_372_036_854_775_808n],
+  ['3b00000000ffffffff', -4_294_967_296n],
+  ['40', []],
+  ['4100', [0n]],
+  ['4380ff7f', [128n, 255n, 127n]],
+  ['5803010203', [1n, 2n, 3n]],
+  ['5900020506', [5n, 6n]],
+  [`57${'80'.repeat(23)}`, Array.from({ length: 23 }, () => 128n)],
+  [`5818${'ff'.repeat(24)}`, Array.from({ length: 24 }, () => 255n)],
+  ['60', ''],
+  ['6161', 'a'],
+  ['62c3a9', 'é'],
+  ['63e794b5', '电'],
+  ['64f09f9bb0', '🛰'],
+  ['63efbbbf', '\ufeff'],
+  ['6100', '\u0000'],
+  ['780161', 'a'],
+  ['79000161', 'a'],
+  ['7a0000000161', 'a'],
+  ['7b000000000000000161', 'a'],
+  ...[7, 8, 9, 15, 16, 17, 22, 23, 24, 40].flatMap((length) => [
+    [textItem('x'.repeat(length)), 'x'.repeat(length)] as const,
+    [textItem(`${'x'.repeat(length - 2)}é`), `${'x'.repeat(length - 2)}é`] as const,
+    [textItem(`é${'x'.repeat(length - 2)}`), `é${'x'.repeat(length - 2)}`] as const,
+  ]),
+  ['80', []],
+  ['9800', []],
+  ['8101', [1n]],
+  ['98020102', [1n, 2n]],
+  ['9b000000000000000100', [0n]],
+  ['8240f6', [[], null]],
+  [`9820${'f4'.repeat(32)}`, Array.from({ length: 32 }, () => false)],
+  ['a0', new Map()],
+  ['b800', new Map()],
+  ['a1616101', new Map([['a', 1n]])],
+  ['b90001616101', new Map([['a', 1n]])],
+  ['a16000', new Map([['', 0n]])],
+  [
+    'a361610162626202616303',
+    new Map([
+      ['a', 1n],
+      ['bb', 2n],
+      ['c', 3n],
+    ]),
+  ],
+  [
+    'a2616101616202',
+    new Map([
+      ['a', 1n],
+      ['b', 2n],
+    ]),
+  ],
+  [
+    'a26161a16161016162a1616102',
+    new Map([
+      ['a', new Map([['a', 1n]])],
+      ['b', new Map([['a', 2n]])],
+    ]),
+  ],
+  [
+    'a262610001616102',
+    new Map([
+      ['a\u0000', 1n],
+      ['a', 2n],
+    ]),
+  ],
+  ['f4', false],
+  ['f5', true],
+  ['f6', null],
+  ['f7', null],
+  ['f90000', 0],
+  ['f98000', -0],
+  ['f93c00', 1],
+  ['f90001', 2 ** -24],
+  ['f903ff', 1023 * 2 ** -24],
+  ['f90400', 2 ** -14],
+  ['f97bff', 65_504],
+  ['f9fbff', -65_504],
+  ['f9c500', -5],
+  ['fa47c35000', 100_000],
+  ['fa7f7fffff', 3.4028234663852886e38],
+  ['fa00000001', 2 ** -149],
+  ['fa80000000', -0],
+  ['fa3dcccccd', Math.fround(0.1)],
+  ['fb3fb999999999999a', 0.1],
+  ['fb7fefffffffffffff', Number.MAX_VALUE],
+  ['fbffefffffffffffff', -Number.MAX_VALUE],
+  ['fb0000000000000001', Number.MIN_VALUE],
+  ['fb8000000000000000', -0],
+  ['fb4014000000000000', 5],
+];
+
+const INDEFINITE_AND_RESERVED = [0, 1, 2, 3, 4, 5, 6, 7].flatMap((major) =>
+  [28, 29, 30, 31].map((info) => head(major, info)),
+);
+const SIMPLE_VALUES = Array.from({ length: 20 }, (_, value) => head(7, value));
+const TAGS = Array.from({ length: 24 }, (_, tag) => `${head(6, tag)}00`);
+
+/** Not what the contract takes, wherever they stand in the places of {@link AROUND_ITEM}. */
+export const MALFORMED_ITEMS: readonly string[] = [
+  ...INDEFINITE_AND_RESERVED,
+  '5f4101ff',
+  '7f6161ff',
+  '9f01ff',
+  'bf616101ff',
+  ...SIMPLE_VALUES,
+  'f800',
+  'f814',
+  'f820',
+  'f8ff',
+  ...TAGS,
+  'd80000',
+  'd9d9f700',
+  'da0000000000',
+  'db000000000000000000',
+  'c249010000000000000000',
+  '3b8000000000000000',
+  '3bffffffffffffffff',
+  'f97c00',
+  'f9fc00',
+  'f97e00',
+  'f97c01',
+  'fa7f800000',
+  'faff800000',
+  'fa7fc00000',
+  'fa7f800001',
+  'fb7ff0000000000000',
+  'fbfff0000000000000',
+  'fb7ff8000000000000',
+  'fb7ff0000000000001',
+  '6180',
+  '61ff',
+  '62c080',
+  '62c328',
+  '63e08080',
+  '63eda080',
+  '63e28261',
+  '64f0808080',
+  '64f4908080',
+  '64f5808080',
+  '62e282',
+  '6261c3',
+  `67${'78'.repeat(6)}c3`,
+  `68${'78'.repeat(7)}80`,
+  `6f${'78'.repeat(14)}ff`,
+  `70${'78'.repeat(15)}ff`,
+  `71${'78'.repeat(16)}ff`,
+  `7818${'78'.repeat(23)}c3`,
+  ...[5, 6, 7, 8, 9, 12].flatMap((length) => [
+    `a1${head(3, length)}${'78'.repeat(length - 1)}80f6`,
+    `a1${head(3, length)}${'78'.repeat(length - 3)}c32878f6`,
+  ]),
+  'a10000',
+  'a1f600',
+  'a1410000',
+  'a1806100',
+  'a1c0616100',
+  'a1618000',
+  'a2616101616102',
+  'a261610178016102',
+  'a260016002',
+  'a36161016162026161f6',
+  'a26161a0616180',
+  'a2616161626161f6',
+  'a26261620162616202',
+  'a26861626364656667680168616263646566676802',
+  'a2696162636465666768690169616263646566676869f6',
+  'a262c3a90162c3a902',
+  'a16161a2616101616102',
+  '81a2616101616102',
+  '8201a2616101616102',
+  '9bffffffffffffffff',
+  '9b0000000100000000',
+  '9affffffff',
+  'bbffffffffffffffff',
+  'bb8000000000000000',
+  'bb0000000080000000',
+  '5bffffffffffffffff',
+  '7bffffffffffffffff',
+  '7b0000000100000000',
+];
+
+/** Ways to have an item in a payload. */
+export const AROUND_ITEM: readonly ((item: string) => string)[] = [
+  (item) => item,
+  (item) => `81${item}`,
+  (item) => `82f6${item}`,
+  (item) => `82${item}${textItem('behind it stands more than is read at once')}`,
+  (item) => `a16161${item}`,
+  (item) => `a2${textItem('filler')}f4${textItem('mode')}${item}`,
+  (item) => `a26161${item}6162${textItem('and behind it stands something')}`,
+  (item) => `a16161a16162a16163${item}`,
+  (item) => `a3616101${textItem('ninebytes')}82${item}${item}${textItem('b')}00`,
+];
+
+/** The bytes that hexadecimal text spells. */
+export function fromHex(hex: string): Uint8Array {
+  if (!/^(?:[0-9a-f]{2})*$/.test(hex)) throw new Error(`not hexadecimal: ${hex}`);
+  return Uint8Array.from(Buffer.from(hex, 'hex'));
+}

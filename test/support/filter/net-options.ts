@@ -1,0 +1,24 @@
+/** Options under which tests compile filters of the `net` language: strict mode unless they say otherwise. */
+import { besideDefaults } from '../../../src/filter/dialect/filter-options.js';
+import type { BesideFilter, CompileOptions } from '../../../src/filter/dialect/compiled-filter.js';
+import { NET_BESIDE } from '../../../src/filter/dialect/net/compile.js';
+import type { RegexEngine } from '../../../src/filter/text/regex.js';
+
+/** The language has no patterns; whoever asks for one is wrong. */
+const noPatterns: RegexEngine = {
+  compile(pattern) {
+    throw new Error(`a pattern where there are none: ${pattern}`);
+  },
+};
+
+export function netOptions(
+  beside: Partial<BesideFilter> = {},
+  options: Partial<Omit<CompileOptions, 'beside'>> = {},
+): CompileOptions {
+  return {
+    strict: false,
+    regex: noPatterns,
+    beside: { ...besideDefaults(NET_BESIDE), ...beside },
+    ...options,
+  };
+}

@@ -1,0 +1,180 @@
+/**
+ * Starts a real Kafka broker: one node, in a temporary folder, on a free loopback port. It ends on `stop` or when the
+ * test's process dies. `npm run test:setup` fetches its jars, as listed in `test/integration/kafka/pom.xml`.
+ *
+ * A start takes about 6 seconds, so tests that can share a broker should: each takes topics of its own.
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { cacheFolder, endingWithUs } from '../installed.js';
+import { secureListener } from './kafka-broker-security.js';
+
+/** The newest version, and the last one that also runs with ZooKeeper. */
+export const KAFKA_VERSIONS = ['4.4.0', '3.9.2'] as const;
+export type KafkaVersion = (typeof KAFKA_VERSIONS)[number];
+
+/** The version that most tests use. */
+export const KAFKA_VERSION: KafkaVersion = '4.4.0';
+
+export interface KafkaBrokerOptions {
+  readonly version?: KafkaVersion;
+  /** Lines of `server.properties`; a later line beats an earlier one, and these come last. */
+  readonly settings?: readonly string[];
+  /** True for a second listener with TLS and logins: `KafkaBroker.secure`. */
+  readonly isSecured?: boolean;
+  /** Makes this broker node 2 in the cluster of that one. */
+  readonly joins?: KafkaBroker;
+}
+
+export interface KafkaBroker {
+  /** `127.0.0.1:PORT`, without TLS or a password. */
+  readonly address: string;
+  /** The listener that takes only known users, over TLS; `ca` is the file that its certificate is checked with. */
+  readonly secure?: { readonly address: string; readonly ca: string };
+  /** The address of the cluster's controller. */
+  readonly controller: string;
+  /** Holds the folders `TOPIC-PARTITION` and the checkpoints. */
+  readonly dataFolder: string;
+  /** Ends the broker at once, as a crash would, and starts it on the same data and port. */
+  restart(): Promise<void>;
+  /** A second time it does nothing. */
+  stop(): Promise<void>;
+}
+
+/** Small and quick to compile: a test's broker lives for seconds. */
+const JAVA_OPTIONS = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
+
+/** 16 bytes in base64, as every cluster has. */
+const CLUSTER_ID = 'd2lubm93LXRlc3RzLTAwMQ';
+
+export async function startKafkaBroker({
+  version = KAFKA_VERSION,
+  settings = [],
+  isSecured = false,
+  joins,
+}: KafkaBrokerOptions = {}): Promise<KafkaBroker> {
+  const jars = kafkaJars(version);
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-kafka-'));
+  const dataFolder = join(folder, 'data');
+  const properties = join(folder, 'server.properties');
+  const [port, controllerPort, securePort] = await freePorts(3);
+  const secure = isSecured ? secureListener(folder) : undefined;
+  const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(isSecured ? [`SECURE://localhost:${securePort}`] : [])];
+  const controller = joins?.controller ?? `127.0.0.1:${controllerPort}`;
+  if (joins === undefined) listeners.push(`CONTROLLER://${controller}`);
+  const own = [
+    ...(joins === undefined ? ['process.roles=broker,controller', 'node.id=1'] : ['process.roles=broker', 'node.id=2']),
+    `listeners=${listeners.join(',')}`,
+    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL,CONTROLLER:PLAINTEXT',
+    'inter.broker.listener.name=PLAINTEXT',
+    'controller.listener.names=CONTROLLER',
+    `controller.quorum.voters=1@${controller}`,
+    `log.dirs=${dataFolder}`,
+    // One node holds the only copy of everything, and one partition of each inner topic is enough.
+    'offsets.topic.replication.factor=1',
+    'offsets.topic.num.partitions=1',
+    'transaction.state.log.replication.factor=1',
+    'transaction.state.log.min.isr=1',
+    'transaction.state.log.num.partitions=1',
+    'group.initial.rebalance.delay.ms=0',
+    'auto.create.topics.enable=false',
+    // After a crash the controller lets a broker back in when this time is over, 9 seconds by default.
+    'broker.session.timeout.ms=2000',
+    'broker.heartbeat.interval.ms=500',
+  ];
+  writeFileSync(properties, [...own, ...(secure?.settings ?? []), ...settings, ''].join('\n'));
+  await run(jars, ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', properties]);
+  let server = await startServer(jars, properties);
+  return {
+    address: `127.0.0.1:${port}`,
+    ...(secure === undefined ? {} : { secure: { address: `localhost:${securePort}`, ca: secure.ca } }),
+    controller,
+    dataFolder,
+    async restart() {
+      await end(server, 'SIGKILL');
+      server = await startServer(jars, properties);
+    },
+    async stop() {
+      await end(server, 'SIGTERM');
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Returns the folder that `fetchKafkaCommand` fills. */
+export function kafkaFolder(version: KafkaVersion): string {
+  return cacheFolder(`kafka-${version}`);
+}
+
+export function fetchKafkaCommand(version: KafkaVersion): string[] {
+  return ['mvn', '-q', '-B', '-f', 'test/integration/kafka/pom.xml', 'dependency:copy-dependencies', `-Dkafka.version=${version}`];
+}
+
+/** Returns the folder with the jars of a version. Throws if they have not been fetched. */
+export function kafkaJars(version: KafkaVersion): string {
+  const jars = kafkaFolder(version);
+  if (existsSync(jars)) return jars;
+  throw new Error(`Kafka ${version} is not in ${jars}. Fetch it with: npm run test:setup`);
+}
+
+/** Starts Java with these jars. It ends when this process does. */
+export function spawnJava(jars: string, parameters: readonly string[]): ChildProcess {
+  return spawn(...endingWithUs('KILL', 'java', [...JAVA_OPTIONS, '-cp', `${jars}/*`, ...parameters]));
+}
+
+async function run(jars: string, parameters: readonly string[]): Promise<void> {
+  const child = spawnJava(jars, parameters);
+  let said = '';
+  child.stdout!.on('data', (chunk: Buffer) => (said += chunk.toString()));
+  child.stderr!.on('data', (chunk: Buffer) => (said += chunk.toString()));
+  const [code] = await once(child, 'close');
+  if (code !== 0) throw new Error(`${parameters[0]} failed: ${said}`);
+}
+
+/**
+ * A broker loads thousands of classes. An archive of them, beside the jars, halves the time of a start; the first broker
+ * that ends in order writes it.
+ */
+async function startServer(jars: string, properties: string): Promise<ChildProcess> {
+  const archive = join(jars, 'classes.jsa');
+  const own = `${archive}.${process.pid}`;
+  const isArchived = existsSync(archive);
+  const option = isArchived ? `-XX:SharedArchiveFile=${archive}` : `-XX:ArchiveClassesAtExit=${own}`;
+  const server = spawnJava(jars, [option, 'kafka.Kafka', properties]);
+  server.once('exit', () => {
+    if (!isArchived && existsSync(own)) renameSync(own, archive);
+  });
+  let log = '';
+  // It says so once it answers, and goes on writing: the pipes have to stay open.
+  await new Promise<void>((resolve, reject) => {
+    const read = (chunk: Buffer): void => {
+      log = (log + chunk.toString()).slice(-20_000);
+      if (log.includes('Kafka Server started')) resolve();
+    };
+    server.stdout!.on('data', read);
+    server.stderr!.on('data', read);
+    server.once('error', reject);
+    server.once('exit', () => reject(new Error(`Kafka did not start: ${log}`)));
+  });
+  return server;
+}
+
+async function end(server: ChildProcess, signal: NodeJS.Signals): Promise<void> {
+  if (server.exitCode !== null || server.signalCode !== null) return;
+  const exit = once(server, 'exit');
+  server.kill(signal);
+  await exit;
+}
+
+/** Ports that nobody listens on now: all are taken at once, so that they differ, and given back. */
+export async function freePorts(count: number): Promise<number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => (server.address() as { port: number }).port);
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return ports;
+}

@@ -1,0 +1,43 @@
+/** A keeper without workers, and made-up blocks of real files to give it. */
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { loadConfig } from '../../../src/config/load.js';
+import { Keeper } from '../../../src/column-cache/column-cache.js';
+import { columnDepsOf } from '../../../src/column-cache/worker-view.js';
+import { Metrics } from '../../../src/metrics/metrics.js';
+import type { ScanSpec } from '../../../src/scan/plan/spec.js';
+import { fileStateOf } from '../../../src/source/files/stored-file.js';
+import { blockName, newFolder, writeUnder } from './column-store.js';
+
+export const metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
+
+/** The members of a plan that the keeper reads. */
+export function specOf(path: string, store = 'data'): ScanSpec {
+  return {
+    stream: 's',
+    topic: 't',
+    segments: [{ place: { store, path } }],
+    filters: [{ text: '{}' }],
+    schemas: [],
+  } as unknown as ScanSpec;
+}
+
+export function keeperWith(env: Record<string, string> = {}, root: string = newFolder()) {
+  const config = loadConfig('', { WINNOW_STORES_DATA: root, ...env });
+  const warnings: string[] = [];
+  const keeper = new Keeper({ config, metrics, warn: (_, message) => warnings.push(message) });
+  const view = () => columnDepsOf(keeper.setup!, config.stores);
+  return {
+    keeper,
+    root,
+    warnings,
+    view,
+    has: (path: string, index = 0): boolean => view().blocks.read(blockName(path, index)) !== undefined,
+    keep(path: string, index = 0, length = 3000) {
+      if (!existsSync(join(root, path))) writeUnder(root, path, 'records');
+      const fileVersion = fileStateOf(statSync(join(root, path), { bigint: true })).version;
+      const made = { ...blockName(path, index), segment: 0, records: 1, bytes: new Uint8Array(length), fileVersion };
+      return keeper.keep(made, { stream: 's', topic: 't', store: 'data', path }, 'request', Infinity);
+    },
+  };
+}

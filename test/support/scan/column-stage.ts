@@ -1,0 +1,99 @@
+/** Runs scans of a store in this thread, with and without columns. The blocks are small, and kept in a map. */
+import type { BlockName, ColumnReport } from '../../../src/scan/columns/exchange.js';
+import { openPlace } from '../../../src/scan/segment-place.js';
+import type { SliceRunner } from '../../../src/scan/slice.js';
+import type { BlockTask } from '../../../src/scan/task.js';
+import { Stores } from '../../../src/source/files/store.js';
+import { newKernel } from '../kernel.js';
+import { newRunner, scan, type ScanOptions } from './scan-harness.js';
+
+const keyOf = ({ segmentKey, index }: BlockName) => `${segmentKey} ${index}`;
+const KERNELS = [newKernel(), undefined];
+
+export class ColumnStage {
+  readonly blocks = new Map<string, Uint8Array>();
+  readonly stores: Stores;
+  readonly totals = { skipped: 0, stale: 0, byProducts: 0, bytesRead: 0 };
+  /** The time of day. By default every file has settled. */
+  unixMs = Infinity;
+  /** Set it to mimic a file system whose change times can't be trusted. */
+  fileVersion: string | undefined;
+  private wanted: BlockTask[] = [];
+  private readonly plain: SliceRunner;
+  /** One on each engine, so that each reads the other's blocks. */
+  private readonly runners: readonly SliceRunner[];
+
+  constructor(folder: string, spanBytes: number) {
+    this.stores = new Stores({ data: { folder } });
+    const openSegment = this.open.bind(this);
+    const blocks = { epoch: 0, read: (name: BlockName) => this.blocks.get(keyOf(name)) };
+    const columns = { blocks, spanBytes, wallClock: { unixMs: () => this.unixMs }, isAllowed: () => true };
+    this.plain = newRunner({ openSegment });
+    this.runners = KERNELS.map((kernel) => this.reporting(newRunner({ kernel, openSegment, columns })));
+  }
+
+  without(request: object, options?: ScanOptions) {
+    return scan([this.plain], request, options);
+  }
+
+  with(request: object, options?: ScanOptions) {
+    return scan(this.runners, request, options);
+  }
+
+  /** Builds the blocks that scans have missed, each with up to `following` more. */
+  build(following = 0, runner = 0): void {
+    for (const task of this.wanted.splice(0)) {
+      let { block } = task;
+      for (let left = following; left >= 0 && block !== undefined; left--) {
+        const { made, next } = this.runners[runner]!.build({ ...task, block });
+        if (made !== undefined) this.blocks.set(keyOf(made), made.bytes.slice());
+        block = next;
+      }
+    }
+  }
+
+  forget(): void {
+    this.blocks.clear();
+    this.wanted = [];
+  }
+
+  private open(...segment: Parameters<typeof openPlace> extends [unknown, ...infer Rest] ? Rest : never) {
+    const source = openPlace(this.stores, ...segment);
+    const read = source.read.bind(source);
+    source.read = (position, into, at, length) => {
+      this.totals.bytesRead += length;
+      return read(position, into, at, length);
+    };
+    return Object.assign(source, this.fileVersion && { file: { version: this.fileVersion, changedAtMs: 0 } });
+  }
+
+  private reporting(runner: SliceRunner): SliceRunner {
+    const run = runner.run.bind(runner);
+    runner.run = (task) => {
+      const reply = run(task);
+      if ('ok' in reply) this.take(reply.ok.columns!, task);
+      return reply;
+    };
+    return runner;
+  }
+
+  private take(report: ColumnReport, { scanKey, spec }: Pick<BlockTask, 'scanKey' | 'spec'>): void {
+    for (const made of report.made) this.blocks.set(keyOf(made), made.bytes.slice());
+    for (const block of report.wanted)
+      this.wanted.push({ kind: 'block', scanKey, spec, segment: block.segment, block });
+    this.totals.skipped += report.recordsSkipped;
+    this.totals.stale += report.stale.length;
+    this.totals.byProducts += report.made.length;
+  }
+}
+
+/** Everything in a reply but its id and the text of its continuations. Pages of different filters may come in any order. */
+export function replyOf(result: ReturnType<typeof scan>) {
+  if ('problem' in result) return result;
+  const pages = result.pages.toSorted((a, b) => a.id.localeCompare(b.id));
+  return { pages: pages.map(withoutToken), filters: result.filters.map(withoutToken), damage: result.damage };
+}
+
+function withoutToken(value: object): object {
+  return { ...value, continuation: '', request_id: '' };
+}

@@ -1,0 +1,188 @@
+/**
+ * The kernel's walker for CBOR as encoders write it (docs/contract/lenient-cbor.md). It is apart from the strict one in
+ * `cbor.ts`, which is built around known counts and the search for repeated keys. Both use the same image and slots.
+ *
+ * Invariants: bytes past the payload may be loaded but never affect the result. The depth limit bounds recursion. Each
+ * function returns the end of what it read, or 0 at the first error.
+ */
+import { isPlainKey, pastChunks, pastOddKey, unescapeCbor } from './cbor-chunks';
+import {
+  ARRAY,
+  BREAK,
+  BYTES,
+  contentAt,
+  countAt,
+  INDEFINITE,
+  INLINE_ARGUMENTS,
+  isDoubtful,
+  MAP,
+  pastOdd,
+  pastText,
+  plainSize,
+  shortText,
+  SHORT_TEXT_BYTES,
+  TEXT,
+} from './cbor-heads';
+import { isTag, pastTaggedNumber, pastTags, putOddNumber } from './cbor-tags';
+import {
+  childByKey,
+  clearSubtree,
+  depthMax,
+  firstIndexOf,
+  hashOf,
+  hashOfText,
+  indexOf,
+  isMarked,
+  keyMarksOf,
+  nextIndexOf,
+  NO_NODE,
+  payloadBytesMax,
+  ROOT,
+  slotCount,
+  slotOf,
+} from './cbor-tree';
+import { putBytes, putItem } from './cbor-values';
+import { CBOR_SLOTS_AT, JSON_TEXT_AT, WINDOW_AT } from '../layout';
+import { openRow, putKind, putRange, SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING_ESCAPED } from '../slots';
+import { isText } from '../texts';
+
+// Reasons: `src/core/record/verdict.ts`.
+const NO_REASON: i32 = 0;
+const MALFORMED: i32 = 6;
+const TOO_LARGE: i32 = 7;
+const TOO_DEEP: i32 = 8;
+
+/** The count of a container that ends with a break. */
+const UNTIL_BREAK: i32 = -1;
+
+/** Why the walk failed, if it did. */
+let failure: i32 = MALFORMED;
+
+/** Like `walkCbor`. */
+export function walkLenientCbor(start: i32, end: i32): i32 {
+  if (<usize>(end - start) > payloadBytesMax()) return TOO_LARGE;
+  openRow(CBOR_SLOTS_AT, 1, slotCount(), 0);
+  failure = MALFORMED;
+  const past = WINDOW_AT + <usize>end;
+  return readItem(WINDOW_AT + <usize>start, past, ROOT, <i32>depthMax()) == past ? NO_REASON : failure;
+}
+
+/** `room` is the number of levels that may still open. */
+function readItem(p: usize, end: usize, node: usize, room: i32): usize {
+  const head = <u32>load<u8>(p);
+  const past = p + plainSize(head);
+  if (past == p || past > end || inline.always(isDoubtful(p, head))) return readOther(p, end, node, room);
+  if (node != NO_NODE) putItem(node, p, past);
+  return past;
+}
+
+/** Reads an item that is not plain, or is doubtful. */
+function readOther(p: usize, end: usize, node: usize, room: i32): usize {
+  if (p >= end) return 0;
+  const head = <u32>load<u8>(p);
+  if (head - ARRAY < 0x40) return readContainer(p, end, node, room);
+  if (head - BYTES < 0x40) return readString(p, end, node);
+  let past = p + plainSize(head);
+  if (isTag(p)) {
+    const item = pastTags(p, end);
+    if (item != p) return item == 0 ? 0 : readItem(item, end, node, room);
+    past = pastTaggedNumber(p, end);
+  }
+  if (past <= p || past > end) return 0;
+  if (node != NO_NODE && slotOf(node) >= 0) putOddNumber(slotOf(node), p);
+  return past;
+}
+
+function readString(p: usize, end: usize, node: usize): usize {
+  const head = <u32>load<u8>(p);
+  const isChunked = (head & 31) == INDEFINITE;
+  const past = isChunked ? pastChunks(p, end) : pastOdd(p, end);
+  if (past == 0 || node == NO_NODE) return past;
+  if (!isChunked) putItem(node, p, past);
+  else {
+    putSpan(node, head < TEXT ? SLOT_ARRAY : SLOT_STRING_ESCAPED, p, past);
+    if (head < TEXT && firstIndexOf(node) != NO_NODE) putBytes(node, JSON_TEXT_AT, unescapeCbor(p - WINDOW_AT));
+  }
+  return past;
+}
+
+function readContainer(p: usize, end: usize, node: usize, room: i32): usize {
+  const info = (<u32>load<u8>(p)) & 31;
+  const isMap = <u32>load<u8>(p) >= MAP;
+  let count = UNTIL_BREAK;
+  let first = p + 1;
+  if (info != INDEFINITE) {
+    count = info < INLINE_ARGUMENTS ? <i32>info : countAt(p, end);
+    if (count < 0) return 0;
+    if (info >= INLINE_ARGUMENTS) first = contentAt(p);
+    if (<usize>count > (end - first) >> usize(isMap)) return 0;
+  }
+  const past = isMap ? readMembers(first, end, count, node, room) : readElements(first, end, count, node, room);
+  if (past != 0 && node != NO_NODE) putSpan(node, isMap ? SLOT_OBJECT : SLOT_ARRAY, p, past);
+  return past;
+}
+
+function readElements(first: usize, end: usize, count: i32, node: usize, room: i32): usize {
+  let p = first;
+  let wanted = node == NO_NODE ? NO_NODE : firstIndexOf(node);
+  for (let index = 0; index != count; index++) {
+    if (p >= end) return 0;
+    if (count == UNTIL_BREAK && load<u8>(p) == BREAK) return p + 1;
+    if (room == 0) return tooDeep();
+    let child = NO_NODE;
+    if (wanted != NO_NODE && indexOf(wanted) == <u32>index) {
+      child = wanted;
+      wanted = nextIndexOf(child);
+    }
+    p = inline.always(readItem(p, end, child, room - 1));
+    if (p == 0) return 0;
+  }
+  return p;
+}
+
+function readMembers(first: usize, end: usize, count: i32, node: usize, room: i32): usize {
+  let p = first;
+  const marks = node == NO_NODE ? 0 : keyMarksOf(node);
+  for (let index = 0; index != count; index++) {
+    if (p >= end) return 0;
+    const key = p;
+    const length = <u32>load<u8>(key) - TEXT;
+    let mayBeWanted = marks != 0;
+    if (length <= SHORT_TEXT_BYTES) {
+      const content = shortText(key + 1, length);
+      p = key + 1 + <usize>length;
+      if (p > end || (i8x16.bitmask(content) != 0 && !isText(key + 1, length))) return 0;
+      mayBeWanted = mayBeWanted && isMarked(marks, hashOf(content, length));
+    } else {
+      if (count == UNTIL_BREAK && load<u8>(p) == BREAK) return p + 1;
+      p = isPlainKey(key) ? pastText(key, end) : pastOddKey(key, end);
+      if (p == 0) return 0;
+    }
+    if (room == 0) return tooDeep();
+    const child = mayBeWanted ? childAt(node, key, p) : NO_NODE;
+    // The key may be a repeated one, whose last value counts.
+    if (child != NO_NODE) clearSubtree(child);
+    p = inline.always(readItem(p, end, child, room - 1));
+    if (p == 0) return 0;
+  }
+  return p;
+}
+
+/** Returns the child of `node` for the valid key at `key`…`past`, or NO_NODE. */
+function childAt(node: usize, key: usize, past: usize): usize {
+  const text = isPlainKey(key) ? contentAt(key) : JSON_TEXT_AT;
+  const length = isPlainKey(key) ? <u32>(past - text) : unescapeCbor(key - WINDOW_AT);
+  return childByKey(node, hashOfText(text, length), text, length);
+}
+
+function putSpan(node: usize, kind: u8, from: usize, past: usize): void {
+  const slot = slotOf(node);
+  if (slot < 0) return;
+  putKind(slot, kind);
+  putRange(slot, from - WINDOW_AT, past - WINDOW_AT);
+}
+
+function tooDeep(): usize {
+  failure = TOO_DEEP;
+  return 0;
+}

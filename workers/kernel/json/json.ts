@@ -1,0 +1,93 @@
+/**
+ * The entry point of the JSON kernel (docs/contract/laser-filter.md §5). For each payload in a batch, it validates the
+ * bytes (`json-bitmaps.ts`), applies the needle gate (`workers/kernel/needles.ts`) and fills the slots (`json-values.ts`).
+ */
+import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from '../layout';
+import { isSpace, mapPayload } from './json-bitmaps';
+import { findValues, hasComma } from './json-values';
+import { isBarren } from '../needles';
+import { depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
+
+// Reasons: `src/core/record/verdict.ts`.
+const NO_REASON: u8 = 0;
+const MALFORMED: u8 = 6;
+const TOO_LARGE: u8 = 7;
+const TOO_DEEP: u8 = 8;
+
+/** Returned instead of a reason: the payload is valid but contains no needle, so its slots were not filled. */
+export const BARREN: i32 = 253;
+
+// Columns of the frame table: `src/core/kernel.ts`.
+const PAYLOAD_STARTS: usize = FRAMES_AT + <usize>FRAME_ROWS * 20;
+const PAYLOAD_ENDS: usize = FRAMES_AT + <usize>FRAME_ROWS * 24;
+export const PAYLOAD_REASONS: usize = FRAMES_AT + <usize>FRAME_ROWS * 32;
+
+/**
+ * Walks the payloads of `count` rows of the frame table, starting at `first`. Stores a reason for each, and fills a row
+ * of slots for each valid one. Slot row 0 belongs to `first`.
+ */
+export function walkJson(first: i32, count: i32): void {
+  for (let row = 0; row < count; row++) {
+    const column = <usize>(first + row);
+    const start = WINDOW_AT + load<u32>(PAYLOAD_STARTS + (column << 2));
+    const end = WINDOW_AT + load<u32>(PAYLOAD_ENDS + (column << 2));
+    store<u8>(PAYLOAD_REASONS + column, walkOne(start, end, <usize>row));
+  }
+}
+
+function walkOne(start: usize, end: usize, row: usize): u8 {
+  if (end - start > payloadBytesMax()) return TOO_LARGE;
+  let root = start;
+  while (root < end && isSpace(load<u8>(root))) root++;
+  if (root == end) return MALFORMED;
+  if ((load<u8>(root) & 0xdf) != 0x5b) return walkScalar(root, end, row) ? NO_REASON : faultOf(root, end);
+  if (!mapPayload(root, end, depthMax())) return faultOf(root, end);
+  if (isBarren(start, end)) return <u8>BARREN;
+  fillRow(root, row);
+  return NO_REASON;
+}
+
+/**
+ * Walks a root that is no container, and returns whether it is valid. Both stages rely on a closing bracket, so `12` is
+ * read as `[12]`. The two bytes around it are borrowed for that, and put back.
+ */
+function walkScalar(root: usize, end: usize, row: usize): bool {
+  const before = load<u8>(root - 1);
+  const behind = load<u8>(end);
+  store<u8>(root - 1, 0x5b);
+  store<u8>(end, 0x5d);
+  const isValid = mapPayload(root - 1, end + 1, 1) && !hasComma();
+  if (isValid) fillRow(root, row);
+  store<u8>(root - 1, before);
+  store<u8>(end, behind);
+  return isValid;
+}
+
+function fillRow(root: usize, row: usize): void {
+  if (slotCount() == 0) return;
+  openPathRow(row);
+  findValues(root);
+}
+
+function faultOf(start: usize, end: usize): u8 {
+  return exceedsDepth(start, end, depthMax()) ? TOO_DEEP : MALFORMED;
+}
+
+/**
+ * True if brackets outside strings nest deeper than `max` anywhere, even in invalid JSON. The count never falls below
+ * zero and ignores other errors. An unterminated string hides everything after it.
+ */
+function exceedsDepth(start: usize, end: usize, max: i32): bool {
+  let depth = 0;
+  let at = start;
+  while (at < end) {
+    const byte = <u32>load<u8>(at++);
+    if (byte == 0x22) {
+      while (at < end && load<u8>(at) != 0x22) at += load<u8>(at) == 0x5c ? 2 : 1;
+      at++;
+    } else if (byte == 0x7b || byte == 0x5b) {
+      if (++depth > max) return true;
+    } else if ((byte == 0x7d || byte == 0x5d) && depth > 0) depth--;
+  }
+  return false;
+}

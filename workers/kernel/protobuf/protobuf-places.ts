@@ -1,0 +1,119 @@
+/**
+ * Notes where the wanted values are during a Protobuf walk, and fills the slots once it has succeeded.
+ *
+ * A later field may replace a whole message, through a oneof or a map key. Nothing is cleared then. Each place is
+ * stamped when its value begins, and is set only if it is younger than its parent. So a field costs the same however
+ * many paths lead through it, and a new stamp on the root forgets the last payload.
+ */
+import { BYTES, capture, elementEnd } from './protobuf-capture';
+import { link, PACKED } from './protobuf-chains';
+import { MAP, Message, Place, REPEATED, SINGULAR } from './protobuf-image';
+import { entryKey, placeOfKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
+import { afterVarint, lengthAt } from './protobuf-wire';
+import { putKind, SLOT_ARRAY, SLOT_OBJECT } from '../slots';
+
+/** The last stamp. 64 bits last for centuries. */
+let clock: u64 = 0;
+
+/** Gives a place a new value, which replaces the old one and all that was in it. */
+export function begin(place: Place, occurrence: usize): void {
+  place.born = ++clock;
+  place.first = occurrence;
+  place.last = occurrence;
+}
+
+/** Adds an occurrence to a message, repeated field or map. */
+function extend(place: Place, occurrence: usize): void {
+  if (place.born > place.parent.born) {
+    link(place.last, occurrence);
+    place.last = occurrence;
+  } else {
+    begin(place, occurrence);
+    place.count = 0;
+    place.awaited = place.child;
+  }
+}
+
+/** Sets a member of a oneof, which unsets the member before it. */
+function choose(member: Place): void {
+  const before = load<Place | null>(member.chosenAt);
+  if (before != null && before != member) before.born = 0;
+  store<Place>(member.chosenAt, member);
+}
+
+/** Counts an element of a repeated field. Returns its place if it is wanted. */
+function noteElement(list: Place, from: usize): Place | null {
+  const element = list.awaited;
+  if (element == null || element.index != list.count++) return null;
+  list.awaited = element.sibling;
+  begin(element, from);
+  return element;
+}
+
+export function noteScalar(place: Place, from: usize): void {
+  if (place.shape == SINGULAR) {
+    if (place.chosenAt != 0) choose(place);
+    begin(place, from);
+  } else {
+    extend(place, from);
+    if (place.awaited != null) noteElement(place, from);
+  }
+}
+
+/** Notes validated packed elements, which end at `past`. */
+export function notePacked(list: Place, from: usize, past: usize): void {
+  extend(list, from | PACKED);
+  for (let p = afterVarint(from); p < past && list.awaited != null; p = elementEnd(list.type, p)) noteElement(list, p);
+}
+
+/** Notes a message or map entry that the walk is about to enter. Returns the table to walk it with. */
+export function noteMessage(place: Place, from: usize): Message {
+  if (place.chosenAt != 0) choose(place);
+  extend(place, from);
+  if (place.shape == REPEATED) {
+    const element = noteElement(place, from);
+    if (element != null) return element.message;
+  } else if (place.keyCount != 0) noteEntry(place, from);
+  return place.message;
+}
+
+function noteEntry(map: Place, from: usize): void {
+  readEntry(map.message, from);
+  const value = placeOfKey(map, entryKey);
+  map.message.value.message = value == null ? map.otherValues : value.message;
+  if (value == null) return;
+  begin(value, valueFirst);
+  value.last = valueLast;
+}
+
+/** Fills the slots below a place that is set. */
+export function fillBelow(parent: Place): void {
+  let place = parent.child;
+  while (place != null) {
+    if (place.born < parent.born && place.hasDefault != 0) begin(place, 0);
+    if (place.born > parent.born) fill(place);
+    place = place.sibling;
+  }
+}
+
+function fill(place: Place): void {
+  if (place.slot >= 0) {
+    if (place.shape == SINGULAR) capture(place, place.last, place.slot);
+    else putKind(place.slot, place.shape == MAP ? SLOT_OBJECT : SLOT_ARRAY);
+  }
+  if (place.child == null) return;
+  if (place.type == BYTES && place.shape == SINGULAR) noteBytes(place);
+  fillBelow(place);
+}
+
+/** Notes the bytes that are wanted by index from a `bytes` value. */
+function noteBytes(bytes: Place): void {
+  if (bytes.last == 0) return;
+  const start = afterVarint(bytes.last);
+  const length = lengthAt(bytes.last);
+  let byte = bytes.child;
+  while (byte != null && byte.index < length) {
+    begin(byte, start + <usize>byte.index);
+    byte = byte.sibling;
+  }
+}
