@@ -45,8 +45,8 @@ export function trimPart(scale: number): Part {
         schemas: [],
         continuationKeys: [new Uint8Array(32)],
         metrics: NO_METRICS,
-        startPool: (options, probe) =>
-          ScanPool.start({ ...options, onRestart: console.error, onFault: console.error }, probe),
+        startPool: (options, warmUp) =>
+          ScanPool.start({ ...options, onRestart: console.error, onFault: console.error }, warmUp),
       });
       try {
         const groups = await Promise.all(Array.from({ length: GROUPS }, (_, id) => groupOf(runtime, id)));
@@ -71,7 +71,7 @@ async function groupOf({ runner }: Runtime, id: number): Promise<ResolvedEntry> 
   };
 }
 
-function sharingCase({ trimmer }: Runtime, groups: readonly ResolvedEntry[], shape: Shape): Case {
+function sharingCase({ fetchFilter }: Runtime, groups: readonly ResolvedEntry[], shape: Shape): Case {
   const fetches = fetchesOf(shape);
   const perFetch = shape.batches * shape.records;
   const side = (name: string, readers: number, isShared: boolean, keepsCodec = false): Side => ({
@@ -93,7 +93,7 @@ function sharingCase({ trimmer }: Runtime, groups: readonly ResolvedEntry[], sha
             bytesMax: 2 ** 20,
             keepsCodec,
           };
-          const trimmed = (await trimmer.trim([order], STAYS))[0]!;
+          const trimmed = (await fetchFilter.trim([order], STAYS))[0]!;
           if ('problem' in trimmed) throw new Error(trimmed.problem.detail);
           sum.add(trimmed.counts.matched);
           sum.add(trimmed.lastOffset);

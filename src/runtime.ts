@@ -19,9 +19,9 @@ import type { PoolOptions, TaskPool } from './pool/scan-pool.js';
 import { SchemaRegistry } from './registry/schema-registry.js';
 import { checkSchemas } from './run/check-schemas.js';
 import { FetchedSchemas } from './run/fetched-schemas.js';
-import { probeTask } from './run/warm-up.js';
+import { warmUpTask } from './run/warm-up.js';
 import { Runner, type RunnerOptions } from './run/runner.js';
-import { Trimmer } from './listener/filtering/fetch-filter.js';
+import { FetchFilter } from './listener/filtering/fetch-filter.js';
 import { TurnsAwaited } from './run/turns-awaited.js';
 import type { WorkerModules, WorkerTask } from './scan/task.js';
 
@@ -41,13 +41,13 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   readonly continuationKeys: readonly Uint8Array[];
   /** Where workers find columns. Without it they use none. */
   readonly columns?: ColumnSetup | undefined;
-  /** Starts the pool that runs tasks. It may run `probe`, a tiny scan, to find out early that a worker is broken. */
-  startPool(options: Pick<PoolOptions, 'workers' | 'setup' | 'killAfterMs'>, probe: WorkerTask): Promise<Pool>;
+  /** Starts the pool that runs tasks. It may run `warmUp`, a tiny scan, to find out early that a worker is broken. */
+  startPool(options: Pick<PoolOptions, 'workers' | 'setup' | 'killAfterMs'>, warmUp: WorkerTask): Promise<Pool>;
 }
 
 export interface Runtime<Pool extends TaskPool = TaskPool> {
   readonly runner: Runner;
-  readonly trimmer: Trimmer;
+  readonly fetchFilter: FetchFilter;
   readonly admission: Admission;
   readonly pool: Pool;
   readonly fetched: FetchedSchemas | undefined;
@@ -80,7 +80,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   };
   // Workers compile user input, so they refuse to start without this flag.
   v8.setFlagsFromString('--disallow-code-generation-from-strings');
-  const pool = await startPool({ workers, setup, killAfterMs: config.slice.killAfterMs }, probeTask(PROCESS_CLOCK));
+  const pool = await startPool({ workers, setup, killAfterMs: config.slice.killAfterMs }, warmUpTask(PROCESS_CLOCK));
   const close = async (): Promise<void> => {
     registry?.close();
     await pool.close();
@@ -92,13 +92,13 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     await close();
     throw thrown;
   }
-  const means = { pool, admission, fetched, clock: PROCESS_CLOCK, bounds: config.slice, caps: config.limits };
+  const deps = { pool, admission, fetched, clock: PROCESS_CLOCK, bounds: config.slice, caps: config.limits };
   const runner = new Runner({
     ...runnerOptions,
-    ...means,
+    ...deps,
     brokers,
     pageMemory,
     inlineBytesMax: config.admission.inlineBytesMax,
   });
-  return { runner, trimmer: new Trimmer(means), admission, pool, fetched, close };
+  return { runner, fetchFilter: new FetchFilter(deps), admission, pool, fetched, close };
 }

@@ -30,17 +30,17 @@ import { KeyRing } from './http/auth/key-ring.js';
 import { Listener } from './http/listen.js';
 import { faultPlace, type Log } from './http/log.js';
 import { ColumnIndex } from './column-cache/column-index.js';
-import { Keeper } from './column-cache/column-cache.js';
+import { ColumnCache } from './column-cache/column-cache.js';
 import type { FilteringOptions } from './listener/filtering/options.js';
 import type { KafkaListener } from './listener/kafka-listener.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
 import { engineOf, loadModules } from './pool/modules.js';
 import { usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
-import { GroupWatch } from './run/groups/group-monitor.js';
+import { GroupMonitor } from './run/groups/group-monitor.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, startRuntime } from './runtime.js';
-import { besideMembers } from './scan/plan/plan-options.js';
+import { optionMembers } from './scan/plan/plan-options.js';
 import { type DialectDetails, EVALUATOR_VERSION } from './wire/capabilities.js';
 
 /** The HTTP instance, with its routes built. */
@@ -119,11 +119,11 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const metrics = new Metrics(VERSION, EVALUATOR_VERSION, [...DIALECTS.keys()], () => liveFiguresOf(runtime!));
   metrics.noteEngine(engine);
   const keys = new KeyRing(config.auth.keys);
-  const groupWatch = options.catalog && groupWatchOf(options.catalog, log);
+  const groupMonitor = options.catalog && groupMonitorOf(options.catalog, log);
   const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
-  const keeper = new Keeper({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
+  const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
   const app = await buildApp({
-    groupWatch,
+    groupMonitor,
     config,
     keys,
     version: VERSION,
@@ -148,11 +148,11 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     registry: config.schemas.registry,
     continuationKeys: continuationKeys(config, log),
     metrics,
-    columns: keeper.setup,
+    columns: cache.setup,
     onSlice: (...slice) => index.noteSlice(...slice),
     loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loopDelayMsMax),
     ...(policies === undefined ? {} : { policies }),
-    startPool: (poolOptions, probe) =>
+    startPool: (poolOptions, warmUp) =>
       ScanPool.start(
         {
           ...poolOptions,
@@ -164,11 +164,11 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
           ...(options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl }),
           ...(options.threadUrl === undefined ? {} : { threadUrl: options.threadUrl }),
         },
-        probe,
+        warmUp,
       ),
   });
   const index: ColumnIndex = new ColumnIndex({
-    keeper,
+    cache,
     metrics,
     workers,
     pool: runtime.pool,
@@ -180,8 +180,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   if (engine === 'walker') log.warn({}, slowEngineWarning(config.pool.engine));
   if (folder !== '') log.info({ schemas: schemas.length }, 'writer schemas compiled');
   loopDelays.enable();
-  groupWatch?.start();
-  keeper.start();
+  groupMonitor?.start();
+  cache.start();
   if (!isGuarded(config.auth) && !isLoopback(config.http.host)) {
     log.warn(
       { host: config.http.host },
@@ -192,16 +192,21 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   let kafka: KafkaListener | undefined;
   const stop = async (graceMs: number): Promise<void> => {
     await stopService(app, listener, runtime, graceMs, kafka);
-    groupWatch?.stop();
+    groupMonitor?.stop();
     await runtime.close();
-    await keeper.close();
+    await cache.close();
     metrics.close();
     loopDelays.disable();
   };
   try {
     if (config.kafka !== undefined) {
-      const { trimmer } = runtime;
-      kafka = await openKafka(config.kafka, log, { policies: policies!, groupWatch: groupWatch!, trimmer, metrics });
+      const { fetchFilter } = runtime;
+      kafka = await openKafka(config.kafka, log, {
+        policies: policies!,
+        groupMonitor: groupMonitor!,
+        fetchFilter,
+        metrics,
+      });
     }
     const address = await listener.open(config.http);
     let closed: Promise<void> | undefined;
@@ -252,8 +257,8 @@ function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Log
   return new Policies({ catalog, metrics, clock: PROCESS_CLOCK, cache: config.policies, onFault });
 }
 
-function groupWatchOf({ progress }: Catalog, log: Log): GroupWatch {
-  return new GroupWatch({
+function groupMonitorOf({ progress }: Catalog, log: Log): GroupMonitor {
+  return new GroupMonitor({
     progress,
     clock: PROCESS_CLOCK,
     onEvent: ({ group: { stream, topic, group }, fault: { partition_id, offset, reason }, isStuck }) => {
@@ -272,7 +277,7 @@ function detailsOf(dialect: Dialect): DialectDetails {
     name,
     versions: [...versions],
     codecs: [...(beside?.codecs ?? CODEC_NAMES)],
-    beside: [...besideMembers(dialect)],
+    beside: [...optionMembers(dialect)],
     limits: Object.fromEntries(
       Object.entries(limits).map(([limit, value]) => [limit, Number.isSafeInteger(value) ? value : String(value)]),
     ),

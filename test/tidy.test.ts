@@ -128,7 +128,12 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     why: 'a filter knows values, slots and the JSON in `json(text)`, never the codec of a payload',
   },
   { from: 'guard', to: 'scan', files: /\/compile\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
-  { from: 'column-cache', to: 'scan', files: /\/(columns\/(exchange|worker-columns)|task|plan\/[a-z-]+)\.ts$/, why: 'to the cache, a block is only bytes' },
+  {
+    from: 'column-cache',
+    to: 'scan',
+    files: /\/(columns\/(exchange|worker-columns)|task|plan\/[a-z-]+)\.ts$/,
+    why: 'to the cache, a block is only bytes',
+  },
   { from: 'pool', to: 'scan', files: /\/(fetch-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   ...['run', 'listener'].map((from) => ({
     from,
@@ -344,7 +349,9 @@ describe('the files', () => {
   });
 
   it('are all used by the product', () => {
-    const used = new Set([...product, ...kernel].flatMap((file) => file.imports.map((name) => localTarget(file, name))));
+    const used = new Set(
+      [...product, ...kernel].flatMap((file) => file.imports.map((name) => localTarget(file, name))),
+    );
     const unused = [...product, ...kernel].map(({ path }) => path).filter((path) => !used.has(path));
     expect(unused.sort()).toEqual(ENTRY_POINTS);
   });

@@ -10,11 +10,11 @@ import { readFileSync } from 'node:fs';
 const KERNEL_URL = new URL('kernel.wasm', import.meta.url);
 
 /** The smallest module with vector instructions: `(func (result v128) i32.const 0 i8x16.splat i8x16.popcnt)`. */
-const SIMD_PROBE = Buffer.from('0061736d010000000105016000017b030201000a0a0108004100fd0ffd620b', 'hex');
+const SIMD_SAMPLE = Buffer.from('0061736d010000000105016000017b030201000a0a0108004100fd0ffd620b', 'hex');
 
 /** Returns true if this runtime and processor support WebAssembly SIMD. */
 export function hasWasmSimd(): boolean {
-  return WebAssembly.validate(SIMD_PROBE);
+  return WebAssembly.validate(SIMD_SAMPLE);
 }
 
 /** Compiles the kernel synchronously, so call it only at start-up. Throws if the binary is missing or damaged. */

@@ -18,7 +18,7 @@ import { openPlace } from '../src/scan/segment-place.js';
 import { previewSlice } from '../src/scan/preview/preview.js';
 import { problemFrom, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
-import { trimTurn } from '../src/scan/fetch/fetch-pass.js';
+import { runFetchTask } from '../src/scan/fetch/fetch-pass.js';
 import { Stores } from '../src/source/files/store.js';
 
 refuseCodeGeneration();
@@ -49,7 +49,7 @@ export default function runTask(task: WorkerTask): WorkerReply<unknown> {
       case 'slice':
         return runner.run(task);
       case 'trim':
-        return { ok: trimTurn(runner, task) };
+        return { ok: runFetchTask(runner, task) };
       case 'block':
         return { ok: runner.build(task) };
       case 'validate':
@@ -67,7 +67,7 @@ export default function runTask(task: WorkerTask): WorkerReply<unknown> {
       case 'topic':
         return { ok: stores.partitionIds(task.store, task.topic, '/store') };
       case 'schema':
-        runner.compiler.shelf.check(task.id);
+        runner.compiler.schemaCache.check(task.id);
         return { ok: null };
     }
   } catch (thrown) {

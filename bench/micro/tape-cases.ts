@@ -72,7 +72,7 @@ function valuesOf(payloads: readonly Uint8Array[], path: Path): Values {
     at += payload.length;
     if (walker.slots.kinds[0]! < SLOT_ARRAY) continue;
     ranges.push(walker.slots.starts[0]!, walker.slots.ends[0]!);
-    walker.lay(tape, bytes, 0);
+    walker.writeTape(tape, bytes, 0);
   }
   return { bytes: bytes.slice(0, at), ranges: Int32Array.from(ranges), cells: tape.count };
 }
@@ -91,14 +91,14 @@ function laying(name: string, scale: number, make: () => Values): Case {
     sides: () => {
       const { window, exports } = theKernel();
       window.set(values().bytes);
-      const parts = new TapeParts(theKernel(), exports.layJsonPart);
+      const parts = new TapeParts(theKernel(), exports.writeJsonTapePart);
       const tape = new ValueTape();
       return [
-        laySide('kernel', values(), passes(), (start) => exports.layJson(start, 0)),
+        laySide('kernel', values(), passes(), (start) => exports.writeJsonTape(start, 0)),
         laySide('in parts', values(), passes(), (start) => {
           tape.clear();
           exports.beginJsonValue(start);
-          parts.lay(tape);
+          parts.writeTape(tape);
           return tape.count;
         }),
       ];
@@ -106,14 +106,14 @@ function laying(name: string, scale: number, make: () => Values): Case {
   };
 }
 
-/** `lay` puts the value at `start` of the window on an empty tape and returns how many cells it takes. */
-function laySide(name: string, { ranges }: Values, passes: number, lay: (start: number) => number): Side {
+/** `writeTape` puts the value at `start` of the window on an empty tape and returns how many cells it takes. */
+function laySide(name: string, { ranges }: Values, passes: number, writeTape: (start: number) => number): Side {
   return {
     name,
     run() {
       const checksum = new Checksum();
       for (let pass = 0; pass < passes; pass++) {
-        for (let at = 0; at < ranges.length; at += 2) checksum.add(lay(ranges[at]!));
+        for (let at = 0; at < ranges.length; at += 2) checksum.add(writeTape(ranges[at]!));
       }
       return checksum.value;
     },

@@ -6,7 +6,7 @@
  * `validate`, go through the `tasks` gate before they wait for a turn.
  */
 import { ADMISSION_QUEUE_MAX } from '../core/limits/service-limits.js';
-import { FairGate } from './fair-semaphore.js';
+import { FairSemaphore } from './fair-semaphore.js';
 
 /** From the configuration's `admission` section and the pool's size. */
 export interface AdmissionCaps {
@@ -21,29 +21,29 @@ export interface AdmissionCaps {
 /** The gates are independent. A scan that is refused at one must release its holds on the others. */
 export interface Admission {
   /** Units: scans. A full shard is refused at once unless `queuePerShard` lets it wait. */
-  readonly slots: FairGate;
+  readonly slots: FairSemaphore;
   /** Units: bytes of inline segments. */
-  readonly inlineBytes: FairGate;
+  readonly inlineBytes: FairSemaphore;
   /** Units: worker tasks other than scans, running or waiting for a turn. When it is full, it refuses at once. */
-  readonly tasks: FairGate;
+  readonly tasks: FairSemaphore;
   /** Units: slices and other worker tasks. */
-  readonly turns: FairGate;
+  readonly turns: FairSemaphore;
 }
 
 /** Creates the gates. `onTurnsAwaited` is called whenever the number of waiters for a turn changes. */
 export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: number) => void): Admission {
   const anyShard = { holdersPerShard: Number.MAX_SAFE_INTEGER / 2, queuePerShard: 0 };
   return {
-    slots: new FairGate({
+    slots: new FairSemaphore({
       units: caps.scansTotal,
       holdersPerShard: caps.scansPerShard,
       queuePerShard: caps.queuePerShard,
       queue: ADMISSION_QUEUE_MAX,
     }),
-    inlineBytes: new FairGate({ ...anyShard, units: caps.inlineBytesMax, queue: ADMISSION_QUEUE_MAX }),
-    tasks: new FairGate({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),
+    inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inlineBytesMax, queue: ADMISSION_QUEUE_MAX }),
+    tasks: new FairSemaphore({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),
     // The queue fits every running scan and every task, so it is never full.
-    turns: new FairGate(
+    turns: new FairSemaphore(
       { ...anyShard, units: caps.workers, queue: caps.scansTotal + ADMISSION_QUEUE_MAX },
       onTurnsAwaited,
     ),

@@ -15,7 +15,7 @@
 import { DrainRate } from './drain-rate.js';
 
 /** Bounds of a gate, in its own unit (scans, bytes, turns). */
-export interface GateCaps {
+export interface SemaphoreCaps {
   /** Units in use at once over all shards. */
   readonly units: number;
   /** Holders at once per shard. */
@@ -32,13 +32,13 @@ export interface GateCaps {
  */
 export const REFUSAL_REASONS = ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop'] as const;
 
-export interface GateRefusal {
+export interface SemaphoreRefusal {
   readonly reason: (typeof REFUSAL_REASONS)[number];
   /** For `Retry-After`, from the measured drain rate: 1…60. */
   readonly retryAfterS: number;
 }
 
-export interface GateRequest {
+export interface SemaphoreRequest {
   readonly shard: string;
   /** From 1 to the gate's `units`. The caller must refuse larger requests, which would wait forever. */
   readonly units: number;
@@ -48,15 +48,15 @@ export interface GateRequest {
 }
 
 /** Called once when a wait ends, with `null` if the units were granted. */
-export type Settle = (refusal: GateRefusal | null) => void;
+export type Settle = (refusal: SemaphoreRefusal | null) => void;
 
 /** What a request got. `held`: go on. `waiting`: `settle` will be called unless the hold is released before. */
-export type GateDecision =
-  | { readonly state: 'held' | 'waiting'; readonly hold: Hold }
-  | { readonly state: 'refused'; readonly refusal: GateRefusal };
+export type SemaphoreDecision =
+  | { readonly state: 'held' | 'waiting'; readonly permit: Permit }
+  | { readonly state: 'refused'; readonly refusal: SemaphoreRefusal };
 
 /** A handle on units that were granted or are being waited for. */
-export interface Hold {
+export interface Permit {
   /**
    * Gives the units back, or withdraws from the queue. Returns false, and does nothing, from the second call on and
    * after a refusal.
@@ -78,8 +78,8 @@ interface ShardState {
   readonly waiting: Entry[];
 }
 
-export class FairGate {
-  private readonly caps: GateCaps;
+export class FairSemaphore {
+  private readonly caps: SemaphoreCaps;
   private readonly drainRate = new DrainRate();
   private readonly shards = new Map<string, ShardState>();
   /** Shards with waiters, next to be served first. */
@@ -92,7 +92,7 @@ export class FairGate {
   private readonly onWaiting: (waiting: number) => void;
 
   /** `onWaiting` is called whenever the number of waiters changes. */
-  constructor(caps: GateCaps, onWaiting: (waiting: number) => void = ignore) {
+  constructor(caps: SemaphoreCaps, onWaiting: (waiting: number) => void = ignore) {
     this.caps = caps;
     this.onWaiting = onWaiting;
   }
@@ -113,7 +113,7 @@ export class FairGate {
   }
 
   /** Asks for units. `settle` is called only if the decision is `waiting`, never from inside this call. */
-  take(request: GateRequest, settle: Settle): GateDecision {
+  take(request: SemaphoreRequest, settle: Settle): SemaphoreDecision {
     const { shard, units, nowMs, deadlineAtMs } = request;
     if (this.isDraining) return this.refused('draining', 0, nowMs);
     const state = this.shards.get(shard) ?? { holders: 0, waiting: [] };
@@ -121,17 +121,17 @@ export class FairGate {
       return this.refused('shard_full', state.waiting.length, nowMs);
     }
     const entry: Entry = { shard, units, deadlineAtMs, settle, state: 'waiting' };
-    const hold: Hold = { release: (atMs) => this.release(entry, atMs) };
+    const permit: Permit = { release: (atMs) => this.release(entry, atMs) };
     if (this.canServe(state, units) && !this.isSomeoneAhead()) {
       this.shards.set(shard, state);
       this.grant(entry, state);
-      return { state: 'held', hold };
+      return { state: 'held', permit };
     }
     if (this.waitingCount >= this.caps.queue) return this.refused('queue_full', this.waitingCount, nowMs);
     if (deadlineAtMs <= nowMs) return this.refused('queue_deadline', this.waitingCount, nowMs);
     this.shards.set(shard, state);
     this.enqueue(entry, state);
-    return { state: 'waiting', hold };
+    return { state: 'waiting', permit };
   }
 
   /** Refuses every waiter whose deadline is `nowMs` or earlier. */
@@ -147,7 +147,7 @@ export class FairGate {
     this.refuseWaiting('draining', nowMs, () => true);
   }
 
-  private refused(reason: GateRefusal['reason'], ahead: number, nowMs: number): GateDecision {
+  private refused(reason: SemaphoreRefusal['reason'], ahead: number, nowMs: number): SemaphoreDecision {
     return { state: 'refused', refusal: { reason, retryAfterS: this.drainRate.retryAfterS(ahead, nowMs) } };
   }
 
@@ -231,7 +231,7 @@ export class FairGate {
     return this.rotation.find((shard) => this.shards.get(shard)!.holders < this.caps.holdersPerShard);
   }
 
-  private refuseWaiting(reason: GateRefusal['reason'], nowMs: number, isRefused: (entry: Entry) => boolean): void {
+  private refuseWaiting(reason: SemaphoreRefusal['reason'], nowMs: number, isRefused: (entry: Entry) => boolean): void {
     const refused = [...this.shards.values()].flatMap((state) => state.waiting.filter(isRefused));
     for (const entry of refused) {
       const state = this.shards.get(entry.shard)!;

@@ -5,7 +5,7 @@
 import { MUTATIONS_MAX, MUTATIONS_PER_CALLER_MAX } from '../core/limits/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
 
-export class MutationGate {
+export class MutationLimiter {
   readonly #running = new Map<string, number>();
   #runningTotal = 0;
 

@@ -37,7 +37,7 @@ import { SqlGroupProgress } from './groups/group-progress.js';
 import { createGroup, groupRow, groupWithId } from './groups/groups.js';
 import { listFilters, listRevisions } from './lists.js';
 import { Leases, removeMember } from './groups/members.js';
-import { MutationGate } from './mutation-limiter.js';
+import { MutationLimiter } from './mutation-limiter.js';
 import { type Asked, findOutcome, identifyOperation, OutcomeCache, readOutcome, saveOutcome } from './operations.js';
 import { readPolicy } from './groups/policy.js';
 import { resetOffset } from './groups/reset-offset.js';
@@ -63,7 +63,7 @@ class SqlCatalog implements Catalog {
   readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
   readonly #nowMicros: () => number;
-  readonly #gate = new MutationGate();
+  readonly #gate = new MutationLimiter();
   readonly #outcomes: OutcomeCache;
   readonly #leases: Leases;
 

@@ -17,22 +17,22 @@ export const EXPRESSION_DIALECT = 'cel';
 export interface FilterArguments extends SchemasArgument {
   readonly where?: string;
   readonly dialect?: string;
-  readonly codec?: Beside['codec'];
+  readonly codec?: GivenOptions['codec'];
   readonly schemaRef?: readonly string[];
   readonly readerSchema?: string;
-  readonly faultPolicy?: Beside['fault_policy'];
-  readonly foreignPolicy?: Beside['foreign_policy'];
-  readonly document?: Beside['document'];
+  readonly faultPolicy?: GivenOptions['fault_policy'];
+  readonly foreignPolicy?: GivenOptions['foreign_policy'];
+  readonly document?: GivenOptions['document'];
   readonly netCompat?: true;
   readonly portable?: true;
 }
 
 /** The members of a filter entry that come from options. */
-type Beside = Pick<
+type GivenOptions = Pick<
   FilterEntryInput,
   'codec' | 'schema_refs' | 'reader_schema' | 'fault_policy' | 'foreign_policy' | 'document' | 'net_compat' | 'portable'
 >;
-export type GivenFilter = Beside & Pick<FilterEntryInput, 'dialect'> & { readonly filter_text: string };
+export type GivenFilter = GivenOptions & Pick<FilterEntryInput, 'dialect'> & { readonly filter_text: string };
 
 /** Adds the filter options and `--schemas` to a command. */
 export function filterOptions(command: Command): Command {
@@ -141,10 +141,10 @@ export async function filterPairOf(
     ...(withWhere === undefined ? {} : { where: withWhere }),
     ...(dialect === undefined ? {} : { dialect }),
   });
-  const { besideMembers } = await import('../scan/plan/plan-options.js');
+  const { optionMembers } = await import('../scan/plan/plan-options.js');
   const { DEFAULT_DIALECT, dialectNamed } = await import('../filter/dialect/dialects.js');
   const known = (given: GivenFilter): readonly string[] =>
-    besideMembers(dialectNamed(given.dialect ?? DEFAULT_DIALECT));
+    optionMembers(dialectNamed(given.dialect ?? DEFAULT_DIALECT));
   return { a: without(a, known(b), known(a)), b: without(b, known(a), known(b)) };
 }
 

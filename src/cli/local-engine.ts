@@ -29,7 +29,7 @@ export interface CompilingEngine extends LocalEngine, Pick<Runtime, 'fetched'> {
 }
 
 /** The stores, brokers and schemas that a command's requests may refer to. */
-export interface LocalMeans {
+export interface LocalDeps {
   /** Stores by name. */
   readonly stores?: Readonly<Record<string, StoreRoot>>;
   /** Kafka clusters by name. */
@@ -48,7 +48,7 @@ const LONG_SLICES = { recordsMax: 2 ** 20, bytesMax: 2 ** 26, timeMaxMs: 100 };
  * Starts the engine, calls `use`, and always stops the engine again. Throws a `Refusal` if a schema doesn't compile.
  */
 export async function withLocalEngine<T>(
-  { stores = {}, brokers = {}, schemas = [], registry, workers = 1 }: LocalMeans,
+  { stores = {}, brokers = {}, schemas = [], registry, workers = 1 }: LocalDeps,
   use: (engine: CompilingEngine) => Promise<T>,
 ): Promise<T> {
   // This setting changes verdicts, so a command must be able to use the same value as a service.
@@ -71,7 +71,7 @@ export async function withLocalEngine<T>(
       registry,
       continuationKeys: [randomBytes(32)],
       metrics: NO_METRICS,
-      startPool: (options, probe) => ScanPool.start({ ...options, onRestart, onFault }, probe),
+      startPool: (options, warmUp) => ScanPool.start({ ...options, onRestart, onFault }, warmUp),
     });
     try {
       return await use({

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { readSchemaFolder, type RegisteredSchema } from '../registry/schema-folder.js';
 import { readRegistry } from '../config/registry-url.js';
 import { refuse } from '../core/error-codes.js';
-import type { LocalMeans } from './local-engine.js';
+import type { LocalDeps } from './local-engine.js';
 
 /** The options as the command line gives them. */
 export interface SchemasArgument {
@@ -26,7 +26,7 @@ export function schemasOf({ schemas }: SchemasArgument): readonly RegisteredSche
 }
 
 /** Returns the folder's schemas and the schema registry, for a command that runs without a service. */
-export function schemaMeansOf(options: SchemasArgument): Pick<LocalMeans, 'schemas' | 'registry'> {
+export function schemaDepsOf(options: SchemasArgument): Pick<LocalDeps, 'schemas' | 'registry'> {
   const { WINNOW_SCHEMAS_REGISTRY_URL: url = '', WINNOW_SCHEMAS_REGISTRY_TOKEN: token = '' } = process.env;
   const registry = readRegistry(options.schemaRegistry ?? url, token);
   if (registry !== undefined && 'fault' in registry) refuse('invalid_request', `Schema registry: ${registry.fault}.`);

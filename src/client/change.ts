@@ -28,10 +28,10 @@ export interface ChangeOptions {
 }
 
 /** The settings that go with a filter, such as its codec (docs/contract/scan-protocol.md §1). */
-type Beside = Omit<FilterEntryInput, 'id' | 'filter' | 'filter_text' | 'revision' | 'group' | 'start'>;
+type GivenOptions = Omit<FilterEntryInput, 'id' | 'filter' | 'filter_text' | 'revision' | 'group' | 'start'>;
 
 /** A filter, as text from a builder or as a document, with its settings. */
-export interface FilterDefinition extends Beside {
+export interface FilterDefinition extends GivenOptions {
   readonly filter: string | object;
   /** Writer schemas to check it against, in addition to the registry's. */
   readonly schemas?: SchemaInput[];

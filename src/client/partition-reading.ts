@@ -7,7 +7,7 @@
  */
 import type { Page } from '../wire/page.js';
 import type { StartInput } from '../wire/scan-request.js';
-import { AckLedger } from './ack-ledger.js';
+import { AckTracker } from './ack-tracker.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';
 import {
   FilterExecutionError,
@@ -45,7 +45,7 @@ export interface JoinedPolicy extends Judging {
 
 export class PartitionReading {
   readonly partitionId: number;
-  readonly ledger = new AckLedger();
+  readonly acks = new AckTracker();
   /** The partition isn't read again before this time on the connection's clock. */
   restsUntilMs = 0;
   /** Why the last attempt to read failed, if it may succeed later. */
@@ -127,7 +127,7 @@ export class PartitionReading {
 
   /** Resolves once everything that is done now is stored. Concurrent calls share the next request. */
   async store(): Promise<void> {
-    const wanted = this.ledger.done ?? -1;
+    const wanted = this.acks.done ?? -1;
     while (this.storedOffset < wanted) {
       this.storing ??= this.sendDone().finally(() => (this.storing = undefined));
       await this.storing;
@@ -136,7 +136,7 @@ export class PartitionReading {
 
   /** Returns where to continue after a rejoin: at the first record that isn't done, or at the original start. */
   restart(): GroupStart {
-    const { done, unfinished } = this.ledger;
+    const { done, unfinished } = this.acks;
     if (this.origin === 'next') return this.origin;
     if (done !== undefined) return { offset: done + 1 };
     // Prefer an offset: `last` may mean another record by now, and a continuation is valid for only one policy.
@@ -178,7 +178,7 @@ export class PartitionReading {
       this.origin = 'first';
       this.continuation = undefined;
     }
-    if (page.safeAckOffset !== undefined) this.ledger.add(page.offsets, page.safeAckOffset, page.logIdentity);
+    if (page.safeAckOffset !== undefined) this.acks.add(page.offsets, page.safeAckOffset, page.logIdentity);
     return page;
   }
 
@@ -223,7 +223,7 @@ export class PartitionReading {
   }
 
   private async sendDone(): Promise<void> {
-    const offset = this.ledger.done!;
+    const offset = this.acks.done!;
     const { mode, digest, group_id, policy_generation } = this.joined.policy!;
     const { generation } = this.group;
     const body = {
@@ -234,7 +234,7 @@ export class PartitionReading {
       policy_generation,
       mode,
       digest,
-      log_identity: this.ledger.logIdentity,
+      log_identity: this.acks.logIdentity,
       member: this.member,
     };
     const path = `${pathNamed(this.group, await this.name())}/acks`;

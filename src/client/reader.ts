@@ -104,22 +104,22 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** {@link ack} for every record of a page. */
   async ackPage(page: ScanPage): Promise<void> {
-    const { ledger } = this.partitionOf(page);
-    for (const offset of page.offsets) ledger.finish(offset);
+    const { acks } = this.partitionOf(page);
+    for (const offset of page.offsets) acks.finish(offset);
     this.wake();
     await this.store(page.partitionId);
   }
 
   /** {@link ack} for this record and every one before it in its partition, of earlier pages too. */
   async ackThrough(record: WinnowRecord): Promise<void> {
-    this.partitionOf(record).ledger.finishThrough(record.offset);
+    this.partitionOf(record).acks.finishThrough(record.offset);
     this.wake();
     await this.store(record.partitionId);
   }
 
   /** Marks a record as handled without storing it. {@link store} or any later acknowledgment stores it. */
   finish(record: WinnowRecord): void {
-    this.partitionOf(record).ledger.finish(record.offset);
+    this.partitionOf(record).acks.finish(record.offset);
     this.wake();
   }
 
@@ -252,7 +252,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   private isReadable(partition: PartitionReading): boolean {
-    return this.isCurrent(partition) && partition.ledger.openPages < this.plan.maxUnackedPages;
+    return this.isCurrent(partition) && partition.acks.openPages < this.plan.maxUnackedPages;
   }
 
   private owned(page: ScanPage, partition: PartitionReading): ScanPage {

@@ -33,7 +33,7 @@ export class StuckPartitions {
    * thrown when no partition has more to read.
    */
   async note(stuck: PartitionReading, error: WinnowError, all: readonly PartitionReading[]): Promise<void> {
-    const what = `${stuck.ledger.done} ${error.message}`;
+    const what = `${stuck.acks.done} ${error.message}`;
     if (this.known.get(stuck)?.what !== what) {
       await this.handler?.(error, stuck.partitionId);
       this.known.set(stuck, { what, sinceMs: this.clock.nowMs() });

@@ -27,7 +27,7 @@ import type { DecoderLimits, SchemaWalker } from './walker.js';
 
 export class Adapter implements SchemaWalker {
   readonly slots: Slots;
-  readonly isBarren = false;
+  readonly lacksNeedles = false;
   unescaped: Uint8Array = new Uint8Array(0);
   private readonly paths: readonly Path[];
   private readonly limits: DecoderLimits;
@@ -68,18 +68,18 @@ export class Adapter implements SchemaWalker {
     return this.unescaped.length;
   }
 
-  lay(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
-    this.layValue(tape, this.values[slot]!);
+  writeTape(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
+    this.writeTapeValue(tape, this.values[slot]!);
   }
 
   /** Returns the value's cell. The decoder has limited the depth. */
-  private layValue(tape: ValueTape, value: Value): number {
+  private writeTapeValue(tape: ValueTape, value: Value): number {
     const cell = tape.add();
     this.put(tape.slots, cell, value);
-    if (Array.isArray(value)) for (const element of value) this.layValue(tape, element);
+    if (Array.isArray(value)) for (const element of value) this.writeTapeValue(tape, element);
     if (value instanceof Map) {
       for (const [key, member] of value) {
-        const at = this.layValue(tape, member);
+        const at = this.writeTapeValue(tape, member);
         tape.keyKinds[at] = SLOT_STRING_ESCAPED;
         tape.keyStarts[at] = tape.keyEnds[at] = this.texts.push(key) - 1;
       }

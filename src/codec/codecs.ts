@@ -29,7 +29,7 @@ import { SchemaPrefix } from './schema-prefix.js';
 import type { PathShape } from './schema-shape.js';
 import type { SchemaSource } from './schema-source.js';
 import type { PayloadDecoder, SchemaDecoder } from './value.js';
-import type { DecoderLimits, NeedleGate, PayloadWalker, SchemaWalker } from './walker.js';
+import type { DecoderLimits, NeedleSearch, PayloadWalker, SchemaWalker } from './walker.js';
 
 /** A compiled schema. Its `family` is the name of its codec. */
 export type WriterSchema = AvroSchema | ProtobufSchema;
@@ -44,7 +44,7 @@ interface PlainRow {
   /** The walker that uses the WebAssembly kernel. It may ignore the gate. */
   readonly KernelWalker: new (
     kernel: Kernel,
-    ...wanted: [...WalkerArguments, gate: NeedleGate | null]
+    ...wanted: [...WalkerArguments, gate: NeedleSearch | null]
   ) => PayloadWalker;
 }
 
@@ -146,7 +146,7 @@ export function walkerMakers(kernel?: Kernel) {
     resolveSchema,
     makePrefixReader: (codec: SchemaCodec, schemas: ReadonlyMap<number, WriterSchema>) =>
       new SchemaPrefix(codec, schemas),
-    makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits, gate: NeedleGate | null = null) {
+    makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits, gate: NeedleSearch | null = null) {
       const { decode, KernelWalker }: PlainRow = TABLE[codec];
       return kernel === undefined
         ? new Adapter(paths, limits, [decode])

@@ -2,7 +2,7 @@
  * What the kernel's walkers of all codecs share: they hand a payload to the adapter if the kernel can't read it. That
  * happens if the program's paths or schemas don't fit the kernel's tables, or if the bytes are outside its window.
  *
- * Invariant: `unescape` and `lay` go to whichever of the two read the last payload. Both fill the same slots.
+ * Invariant: `unescape` and `writeTape` go to whichever of the two read the last payload. Both fill the same slots.
  */
 import type { Kernel } from '../core/kernel.js';
 import type { Slots } from '../core/record/slots.js';
@@ -13,7 +13,7 @@ import type { SchemaWalker } from './walker.js';
 
 export abstract class KernelWalker implements SchemaWalker {
   readonly slots: Slots;
-  isBarren = false;
+  lacksNeedles = false;
   unescaped: Uint8Array = new Uint8Array(0);
   protected readonly kernel: Kernel;
   /** The index of the chosen schema. */
@@ -38,7 +38,7 @@ export abstract class KernelWalker implements SchemaWalker {
   walk(bytes: Uint8Array, start: number, end: number): Reason {
     this.isAdapted = bytes !== this.window;
     if (!this.isAdapted) return this.walkWindow(start, end);
-    this.isBarren = false;
+    this.lacksNeedles = false;
     this.disown();
     this.adapter.chooseSchema(this.schema);
     return this.adapter.walk(bytes, start, end);
@@ -51,9 +51,9 @@ export abstract class KernelWalker implements SchemaWalker {
     return length;
   }
 
-  lay(tape: ValueTape, bytes: Uint8Array, slot: number): void {
-    if (this.isAdapted) this.adapter.lay(tape, bytes, slot);
-    else this.layWindow(tape, slot);
+  writeTape(tape: ValueTape, bytes: Uint8Array, slot: number): void {
+    if (this.isAdapted) this.adapter.writeTape(tape, bytes, slot);
+    else this.writeWindowTape(tape, slot);
   }
 
   /** Like `walk`, for a payload in the kernel's window. */
@@ -62,8 +62,8 @@ export abstract class KernelWalker implements SchemaWalker {
   /** Like `unescape`, after `walkWindow`. Every call must set `unescaped`, because the adapter sets it too. */
   protected abstract unescapeWindow(start: number, end: number): number;
 
-  /** Like `lay`, after `walkWindow`. */
-  protected abstract layWindow(tape: ValueTape, slot: number): void;
+  /** Like `writeTape`, after `walkWindow`. */
+  protected abstract writeWindowTape(tape: ValueTape, slot: number): void;
 
   /** Leaves the codec's regions of the kernel without an owner, because the adapter is about to overwrite the slots. */
   protected abstract disown(): void;

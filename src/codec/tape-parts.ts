@@ -18,23 +18,23 @@ import {
 import { type TapeColumn, ValueTape } from '../core/record/value-tape.js';
 
 export class TapeParts {
-  private readonly layPart: (base: number) => number;
+  private readonly writeTapePart: (base: number) => number;
   private readonly part: ValueTape;
   /** A count, then the cell and the `past` of each container of an earlier part that ends in this one. */
   private readonly ends: Int32Array;
 
-  /** `layPart` is the function of the kernel that writes the next part for one codec. */
-  constructor({ exports, buffer }: Kernel, layPart: (base: number) => number) {
-    this.layPart = layPart;
+  /** `writeTapePart` is the function of the kernel that writes the next part for one codec. */
+  constructor({ exports, buffer }: Kernel, writeTapePart: (base: number) => number) {
+    this.writeTapePart = writeTapePart;
     this.part = new ValueTape({ buffer, at: exports.PART_AT.value, cells: exports.PART_CELLS.value });
     this.ends = new Int32Array(buffer, exports.PART_ENDS_AT.value, exports.PART_ENDS_BYTES.value / 4);
   }
 
   /** Appends the value that was last chosen in the kernel to `tape`. */
-  lay(tape: ValueTape): void {
-    const { layPart, part, ends } = this;
+  writeTape(tape: ValueTape): void {
+    const { writeTapePart, part, ends } = this;
     for (;;) {
-      const count = layPart(tape.count);
+      const count = writeTapePart(tape.count);
       // Containers may also end after the last cell.
       for (let at = 1; at <= ends[0]!; at++) tape.past[ends[at * 2 - 1]!] = ends[at * 2]!;
       if (count === 0) return;

@@ -27,7 +27,7 @@ export type Needles = readonly Uint8Array[];
  * is *barren* if every reader has a condition whose needles are all absent and can't be hidden in `\u` escapes. Needles
  * contain no byte that JSON can escape in any other way.
  */
-export interface NeedleGate {
+export interface NeedleSearch {
   readonly payloadBytesMax: number;
   /** The conditions of each reader, at least one each. */
   readonly choices: readonly (readonly Needles[])[];
@@ -58,7 +58,7 @@ export interface PayloadWalker {
    * True after a successful `walk` if the payload is barren under the walker's gate. The slots are then undefined. A
    * walker doesn't have to detect barren payloads, and never reports one without a gate.
    */
-  readonly isBarren: boolean;
+  readonly lacksNeedles: boolean;
   /** Only a walker that reads payloads in batches has one. */
   readonly rowJudge?: RowJudge | undefined;
   /** Returns NO_REASON, or else MALFORMED, TOO_LARGE or TOO_DEEP, with the precedence that the contract defines. */
@@ -72,7 +72,7 @@ export interface PayloadWalker {
    * succeeded on the same `bytes`. Numbers are exact. Takes time linear in the payload, and allocates only if the tape
    * grows.
    */
-  lay(tape: ValueTape, bytes: Uint8Array, slot: number): void;
+  writeTape(tape: ValueTape, bytes: Uint8Array, slot: number): void;
 }
 
 /** A walker for payloads that can only be read with their writer schema. */

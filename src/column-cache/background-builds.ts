@@ -10,16 +10,16 @@ import type { WantedBlock } from '../scan/columns/exchange.js';
 import { BUILD_IDLE_MS } from './limits.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { compileMsOf } from '../run/compile-time.js';
-import { enterGate } from '../run/acquire.js';
-import type { ScanMeans } from '../run/slice-driver.js';
+import { acquire } from '../run/acquire.js';
+import type { ScanDeps } from '../run/slice-driver.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import type { BlockReply, BlockTask } from '../scan/task.js';
 import { BuildQueue, type QueuedBuild } from './build-queue.js';
-import type { Keeper } from './column-cache.js';
+import type { ColumnCache } from './column-cache.js';
 import { namedFileOf } from './origin.js';
 
-export interface BuildMeans extends Pick<ScanMeans, 'pool' | 'turns' | 'clock'> {
-  readonly keeper: Keeper;
+export interface BuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock'> {
+  readonly cache: ColumnCache;
   readonly metrics: Metrics;
   readonly workers: number;
   /** Aborts when the service begins to shut down. */
@@ -30,7 +30,7 @@ export interface BuildMeans extends Pick<ScanMeans, 'pool' | 'turns' | 'clock'> 
 const SPARE_TURN = { shard: '(columns)', units: 1, deadlineAtMs: -Infinity } as const;
 
 export class BackgroundBuilds {
-  private readonly means: BuildMeans;
+  private readonly deps: BuildDeps;
   private queue = new BuildQueue();
   /** When scans last needed every worker. */
   private crowdedAtMs = -Infinity;
@@ -38,8 +38,8 @@ export class BackgroundBuilds {
   private timer: NodeJS.Timeout | undefined;
   private running = 0;
 
-  constructor(means: BuildMeans) {
-    this.means = means;
+  constructor(deps: BuildDeps) {
+    this.deps = deps;
   }
 
   /** The builds that are queued or running. */
@@ -53,12 +53,12 @@ export class BackgroundBuilds {
     { scanKey, spec }: Pick<BlockTask, 'scanKey' | 'spec'>,
     wanted: readonly WantedBlock[],
   ): void {
-    const { turns, workers, clock, keeper } = this.means;
+    const { turns, workers, clock, cache } = this.deps;
     if (turns.used - turns.holdersOf(SPARE_TURN.shard) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
     for (const { segment, columnsKey, ...block } of wanted) {
       const task = { kind: 'block', scanKey, spec, segment, block } as const;
       const order = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
-      this.queue.noteColdRead(order, columnsKey, keeper.ledger.now());
+      this.queue.noteColdRead(order, columnsKey, cache.lru.now());
     }
     this.plan();
   }
@@ -69,16 +69,16 @@ export class BackgroundBuilds {
   }
 
   private plan(): void {
-    if (this.queue.size === 0 || this.means.stopped.aborted) return;
+    if (this.queue.size === 0 || this.deps.stopped.aborted) return;
     this.timer ??= setTimeout(() => void this.work(), BUILD_IDLE_MS).unref();
   }
 
   private async work(): Promise<void> {
-    const { turns, clock, stopped } = this.means;
+    const { turns, clock, stopped } = this.deps;
     while (this.queue.size > 0 && clock.nowMs() - this.crowdedAtMs >= BUILD_IDLE_MS) {
-      const turn = await enterGate(turns, SPARE_TURN, clock, stopped);
+      const turn = await acquire(turns, SPARE_TURN, clock, stopped);
       if (turn === null || 'refusal' in turn) break;
-      const release = (): void => void turn.hold.release(clock.nowMs());
+      const release = (): void => void turn.permit.release(clock.nowMs());
       const build = this.queue.take((queued) => this.isUseful(queued));
       if (build === undefined) release();
       else await this.build(build, release);
@@ -89,12 +89,12 @@ export class BackgroundBuilds {
 
   /** False if there is no room, or a scan has made the block since. */
   private isUseful({ task: { block }, readAt, readBeforeAt }: QueuedBuild): boolean {
-    const { keeper } = this.means;
-    return (keeper.ledger.find(block)?.scannedAt ?? 0) < readAt && keeper.hasRoomFor(block, readBeforeAt);
+    const { cache } = this.deps;
+    return (cache.lru.find(block)?.scannedAt ?? 0) < readAt && cache.hasRoomFor(block, readBeforeAt);
   }
 
   private async build(build: QueuedBuild, releaseTurn: () => void): Promise<void> {
-    const { pool, keeper, metrics, clock } = this.means;
+    const { pool, cache, metrics, clock } = this.deps;
     const { queue } = this;
     const startMs = clock.nowMs();
     this.running = 1;
@@ -103,7 +103,7 @@ export class BackgroundBuilds {
     metrics.recordBackgroundBuild(clock.nowMs() - startMs);
     // A problem, such as a file that is gone, is for the next scan to report.
     const made = 'ok' in reply && queue === this.queue ? reply.ok.made : undefined;
-    if (made !== undefined) await keeper.keep(made, build.file, 'background', build.readBeforeAt);
+    if (made !== undefined) await cache.keep(made, build.file, 'background', build.readBeforeAt);
     this.running = 0;
   }
 }

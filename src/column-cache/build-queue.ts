@@ -6,25 +6,19 @@
  */
 import type { BlockName } from '../scan/columns/exchange.js';
 import { domainDigest } from '../core/digest.js';
-import {
-  BUILD_PLANS_BYTES_MAX,
-  BUILDS_QUEUED_MAX,
-  COLD_BLOCKS_MAX,
-  COLD_READS_MAX,
-  COLD_READS_MIN,
-} from './limits.js';
+import { BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX, COLD_BLOCKS_MAX, COLD_READS_MAX, COLD_READS_MIN } from './limits.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import type { BlockTask } from '../scan/task.js';
 import type { Moment } from './lru-list.js';
 import type { NamedFile } from './origin.js';
 
-export interface BuildOrder {
+export interface BuildRequest {
   readonly task: BlockTask & { readonly block: BlockName };
   readonly file: NamedFile;
   readonly compileMs: number;
 }
 
-export interface QueuedBuild extends BuildOrder {
+export interface QueuedBuild extends BuildRequest {
   /** The read that queued it, and the one before. */
   readonly readAt: Moment;
   readonly readBeforeAt: Moment;
@@ -47,7 +41,7 @@ export class BuildQueue {
     return this.builds.size;
   }
 
-  noteColdRead(order: BuildOrder, columnsKey: string, readAt: Moment): void {
+  noteColdRead(order: BuildRequest, columnsKey: string, readAt: Moment): void {
     const key = keyOf(order.task.block, columnsKey);
     const reads = this.reads.get(key) ?? { count: 0, needed: COLD_READS_MIN, lastAt: 0 };
     const readBeforeAt = reads.lastAt;

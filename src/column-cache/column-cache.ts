@@ -18,22 +18,22 @@ import type { TopicName } from '../source/files/listed-partition.js';
 import type { IndexSize, IndexStatus } from '../wire/column-index.js';
 import type { BlockStore } from './block-store.js';
 import { FolderBlocks, type FoundBlock } from './folder-blocks.js';
-import { type KeptBlock, type KeptSegment, Ledger, type Moment } from './lru-list.js';
+import { type KeptBlock, type KeptSegment, LruList, type Moment } from './lru-list.js';
 import { MemoryBlocks } from './memory-blocks.js';
 import { isForbidden, isUnchanged, type NamedFile, namedFileOf, topicsOf } from './origin.js';
 import type { ColumnSetup } from './worker-view.js';
 
-export interface KeeperOptions {
+export interface ColumnCacheOptions {
   readonly config: Pick<Config, 'columns' | 'stores'>;
   readonly metrics: Metrics;
   readonly warn: (fields: object, message: string) => void;
 }
 
-export class Keeper {
-  readonly ledger: Ledger;
+export class ColumnCache {
+  readonly lru: LruList;
   /** For the workers. Undefined if columns are turned off. */
   readonly setup: ColumnSetup | undefined;
-  private readonly options: KeeperOptions;
+  private readonly options: ColumnCacheOptions;
   private readonly store: BlockStore;
   private readonly epoch = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   private sweepTimer: NodeJS.Timeout | undefined;
@@ -41,18 +41,18 @@ export class Keeper {
   private isClosed = false;
 
   /** Takes over the blocks in the folder, if there is one. It blocks on the disk meanwhile. */
-  constructor(options: KeeperOptions) {
+  constructor(options: ColumnCacheOptions) {
     this.options = options;
     const { isEnabled, forbidden } = options.config.columns;
     const { store, found } = this.openStore();
     this.store = store;
-    this.ledger = new Ledger(store.bytesMax);
+    this.lru = new LruList(store.bytesMax);
     this.setup = isEnabled ? { place: store.place, epoch: this.epoch, forbidden } : undefined;
     for (const block of found) {
-      if (this.makeRoom(block, block.space, Infinity)) this.ledger.add(block, block.space, block.origin);
+      if (this.makeRoom(block, block.space, Infinity)) this.lru.add(block, block.space, block.origin);
       else store.remove(block);
     }
-    for (const { origin, blocks } of this.ledger.segments.values()) {
+    for (const { origin, blocks } of this.lru.segments.values()) {
       if (!isEnabled || isForbidden(forbidden, origin, options.config.stores)) this.remove(blocks.values(), 'dropped');
     }
     this.publishSize();
@@ -74,7 +74,7 @@ export class Keeper {
 
   /** Takes note of what a slice did. A block that it made on its way may never be read, so it only gets free space. */
   note(spec: ScanSpec, { used, made, stale }: ColumnReport): void {
-    for (const name of used) this.ledger.touch(name);
+    for (const name of used) this.lru.touch(name);
     for (const block of made) void this.keep(block, namedFileOf(spec, block.segment)!, 'scan', 0);
     if (stale.length === 0) return;
     this.options.warn(
@@ -82,16 +82,16 @@ export class Keeper {
       'a segment changed without getting a new change time: add its topic to columns.forbidden_topics',
     );
     void this.withdraw(
-      stale.flatMap((key) => this.ledger.segments.get(key) ?? []),
+      stale.flatMap((key) => this.lru.segments.get(key) ?? []),
       'stale',
     );
   }
 
   /** True if a block of average size would be kept. */
   hasRoomFor(name: BlockName, unusedSince: Moment): boolean {
-    const { ledger } = this;
-    const space = ledger.bytes / Math.max(ledger.count, 1);
-    return this.store.isReady && ledger.displacedBy(name, space, unusedSince) !== undefined;
+    const { lru } = this;
+    const space = lru.bytes / Math.max(lru.count, 1);
+    return this.store.isReady && lru.displacedBy(name, space, unusedSince) !== undefined;
   }
 
   /** Stores a block if it fits in place of those `unusedSince`. Resolves with its space, or with why it wasn't kept. */
@@ -101,17 +101,17 @@ export class Keeper {
     by: BlockMaker,
     unusedSince: Moment,
   ): Promise<number | 'full' | 'failed'> {
-    const { ledger, store } = this;
+    const { lru, store } = this;
     const origin = { ...file, fileVersion: made.fileVersion };
     const space = store.spaceFor(made.bytes.length, origin);
     this.options.metrics.recordBlockBuilt(by);
     if (this.isClosed || !store.isReady) return 'failed';
     if (space > BLOCK_BYTES_MAX || !this.makeRoom(made, space, unusedSince)) return 'full';
-    const block = ledger.add(made, space, origin);
+    const block = lru.add(made, space, origin);
     if (by === 'scan') block.scannedAt = block.usedAt;
     this.publishSize();
     if (await store.write(block, made.bytes, origin)) return space;
-    if (ledger.find(block) === block) this.remove([block], 'unwritten');
+    if (lru.find(block) === block) this.remove([block], 'unwritten');
     return 'failed';
   }
 
@@ -120,7 +120,7 @@ export class Keeper {
     const { stores } = this.options.config;
     const isMeant = (one: TopicName): boolean =>
       (stream ?? one.stream) === one.stream && (topic ?? one.topic) === one.topic;
-    const segments = [...this.ledger.segments.values()].filter(({ origin }) => topicsOf(origin, stores).some(isMeant));
+    const segments = [...this.lru.segments.values()].filter(({ origin }) => topicsOf(origin, stores).some(isMeant));
     const size = sizeOf(segments);
     if (await this.withdraw(segments, 'dropped')) return size;
     return refuse(
@@ -132,7 +132,7 @@ export class Keeper {
   /** Deletes the blocks of files that are gone or changed. */
   async sweep(): Promise<void> {
     this.hasWarned = false;
-    for (const { origin, blocks } of this.ledger.segments.values()) {
+    for (const { origin, blocks } of this.lru.segments.values()) {
       const isKept = await isUnchanged(origin, this.options.config.stores);
       if (this.isClosed) return;
       if (!isKept) this.remove(blocks.values(), 'gone');
@@ -142,7 +142,7 @@ export class Keeper {
 
   status(): Omit<IndexStatus, 'builds_waiting'> {
     const byTopic = new Map<string, KeptSegment[]>();
-    for (const segment of this.ledger.segments.values()) {
+    for (const segment of this.lru.segments.values()) {
       const key = JSON.stringify([segment.origin.stream, segment.origin.topic]);
       if (!byTopic.has(key)) byTopic.set(key, []);
       byTopic.get(key)!.push(segment);
@@ -154,9 +154,9 @@ export class Keeper {
     const place = 'folder' in this.store.place ? 'folder' : 'memory';
     return {
       mode: this.setup === undefined ? 'off' : place,
-      segments: this.ledger.segments.size,
-      blocks: this.ledger.count,
-      bytes: this.ledger.bytes,
+      segments: this.lru.segments.size,
+      blocks: this.lru.count,
+      bytes: this.lru.bytes,
       bytes_max: this.store.bytesMax,
       topics: topics.sort((a, b) => b.bytes - a.bytes),
     };
@@ -185,7 +185,7 @@ export class Keeper {
   }
 
   private makeRoom(name: BlockName, space: number, unusedSince: Moment): boolean {
-    const displaced = this.ledger.displacedBy(name, space, unusedSince);
+    const displaced = this.lru.displacedBy(name, space, unusedSince);
     if (displaced !== undefined) this.remove(displaced, 'displaced');
     return displaced !== undefined;
   }
@@ -200,7 +200,7 @@ export class Keeper {
 
   private remove(blocks: Iterable<KeptBlock>, reason: BlockRemoval): void {
     for (const block of blocks) {
-      this.ledger.remove(block);
+      this.lru.remove(block);
       this.store.remove(block);
       this.options.metrics.recordBlockRemoved(reason);
     }
@@ -208,7 +208,7 @@ export class Keeper {
   }
 
   private publishSize(): void {
-    this.options.metrics.noteBlocksKept(this.ledger.count, this.ledger.bytes);
+    this.options.metrics.noteBlocksKept(this.lru.count, this.lru.bytes);
   }
 }
 

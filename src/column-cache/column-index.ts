@@ -1,39 +1,39 @@
 /** What the service does with columns: it follows the slices of scans, and answers `/v1/index` (docs/columns.md). */
 import type { ColumnReport } from '../scan/columns/exchange.js';
 import { Refusal, refuse } from '../core/error-codes.js';
-import { refuseAtGate, refuseClientGone } from '../run/acquire.js';
+import { refusePermit, refuseClientGone } from '../run/acquire.js';
 import type { PreparedScan } from '../run/run-request.js';
 import { driveSlices, type PlannedScan, type SliceDriver } from '../run/slice-driver.js';
 import type { BlockReply, BlockTask, SliceTask } from '../scan/task.js';
 import type { TopicName } from '../source/files/listed-partition.js';
 import type { IndexBuilt, IndexSize, IndexStatus } from '../wire/column-index.js';
-import { BackgroundBuilds, type BuildMeans } from './background-builds.js';
+import { BackgroundBuilds, type BuildDeps } from './background-builds.js';
 import { type NamedFile, namedFileOf } from './origin.js';
 
 export class ColumnIndex {
-  private readonly means: BuildMeans;
+  private readonly deps: BuildDeps;
   private readonly background: BackgroundBuilds;
 
-  constructor(means: BuildMeans) {
-    this.means = means;
-    this.background = new BackgroundBuilds(means);
+  constructor(deps: BuildDeps) {
+    this.deps = deps;
+    this.background = new BackgroundBuilds(deps);
   }
 
   /** The service's own scans, such as those that measure lag, cause no builds. */
   noteSlice({ spec, isCounted = true }: PlannedScan, task: SliceTask, report: ColumnReport | undefined): void {
     this.background.noteSlice(spec, task, isCounted ? (report?.wanted ?? []) : []);
     if (report === undefined) return;
-    this.means.keeper.note(spec, report);
-    if (isCounted) this.means.metrics.recordColumnUse(report);
+    this.deps.cache.note(spec, report);
+    if (isCounted) this.deps.metrics.recordColumnUse(report);
   }
 
   status(): IndexStatus {
-    return { ...this.means.keeper.status(), builds_waiting: this.background.waiting };
+    return { ...this.deps.cache.status(), builds_waiting: this.background.waiting };
   }
 
   drop(wanted: Partial<TopicName>): Promise<IndexSize> {
     this.background.forget();
-    return this.means.keeper.drop(wanted);
+    return this.deps.cache.drop(wanted);
   }
 
   /**
@@ -41,13 +41,13 @@ export class ColumnIndex {
    * there is none, retention has deleted it and all before it, so it begins at the first.
    */
   async build(
-    { planned, inlineHold }: PreparedScan,
+    { planned, inlinePermit }: PreparedScan,
     fromPath: string | undefined,
     gone: AbortSignal,
   ): Promise<IndexBuilt> {
-    const { means } = this;
-    inlineHold?.release(means.clock.nowMs());
-    if (means.keeper.setup === undefined) refuse('unsupported', 'Columns are turned off. Set columns.enabled to true.');
+    const { deps } = this;
+    inlinePermit?.release(deps.clock.nowMs());
+    if (deps.cache.setup === undefined) refuse('unsupported', 'Columns are turned off. Set columns.enabled to true.');
     const files = planned.spec.segments.map(
       (_, at) =>
         namedFileOf(planned.spec, at) ??
@@ -59,12 +59,12 @@ export class ColumnIndex {
       0,
       files.findIndex(({ path }) => path === fromPath),
     );
-    return driveSlices(planned, means, { gone, stop: gone }, (driver) => this.buildFiles(driver, files, from));
+    return driveSlices(planned, deps, { gone, stop: gone }, (driver) => this.buildFiles(driver, files, from));
   }
 
   private async buildFiles(driver: SliceDriver, files: readonly NamedFile[], from: number): Promise<IndexBuilt> {
-    const { keeper, clock } = this.means;
-    const startedAt = keeper.ledger.now();
+    const { cache, clock } = this.deps;
+    const startedAt = cache.lru.now();
     const built = { segments: 0, segments_skipped: 0, blocks: 0, bytes: 0, records: 0 };
     for (let segment = from; segment < files.length; segment++) {
       const file = files[segment]!;
@@ -74,7 +74,7 @@ export class ColumnIndex {
       let reply = await this.buildBlock(driver, { segment });
       built[reply.made === undefined ? 'segments_skipped' : 'segments'] += 1;
       while (reply.made !== undefined) {
-        const space = await keeper.keep(reply.made, file, 'request', startedAt);
+        const space = await cache.keep(reply.made, file, 'request', startedAt);
         if (space === 'full') return { stop: 'full', ...built };
         if (space === 'failed')
           refuse(
@@ -91,11 +91,11 @@ export class ColumnIndex {
   }
 
   private async buildBlock(driver: SliceDriver, which: Pick<BlockTask, 'segment' | 'block'>): Promise<BlockReply> {
-    if (this.means.stopped.aborted) refuse('unavailable', 'The service is shutting down. Try again.');
+    if (this.deps.stopped.aborted) refuse('unavailable', 'The service is shutting down. Try again.');
     const { scanKey, spec } = driver.first;
     const reply = await driver.run<BlockReply>({ kind: 'block', scanKey, spec, ...which });
     if (reply === null) return refuseClientGone();
-    if ('refusal' in reply) return refuseAtGate(reply.refusal);
+    if ('refusal' in reply) return refusePermit(reply.refusal);
     if ('problem' in reply) throw new Refusal(reply.problem);
     return reply.ok;
   }

@@ -25,7 +25,7 @@ export interface KeptSegment {
   readonly blocks: Map<number, KeptBlock>;
 }
 
-export class Ledger {
+export class LruList {
   readonly segments = new Map<string, KeptSegment>();
   bytes = 0;
   private readonly byUse = new Set<KeptBlock>();

@@ -18,7 +18,12 @@ import {
   PAYLOAD_BYTES_CEILING,
   PROGRESS_MS_CAP,
 } from '../core/limits/limits.js';
-import { POLICIES_CACHED, POLICIES_CACHED_MAX, POLICY_AGE_MS_MAX, UNBOUND_AGE_MS_MAX } from '../core/limits/read-limits.js';
+import {
+  POLICIES_CACHED,
+  POLICIES_CACHED_MAX,
+  POLICY_AGE_MS_MAX,
+  UNBOUND_AGE_MS_MAX,
+} from '../core/limits/read-limits.js';
 import {
   JSON_BODY_BYTES_MAX,
   MSGPACK_BODY_BYTES_MAX,

@@ -80,7 +80,7 @@ export interface KernelExports {
   /** Like `readHeaders`, but for one slot. Other keys are ignored. */
   readHeader(first: number, count: number, slot: number): void;
   /** Returned instead of a reason: the payload is valid but contains none of the needles. Its slots aren't filled. */
-  readonly BARREN: KernelPlace;
+  readonly LACKS_NEEDLES: KernelPlace;
   /**
    * Walks the JSON payloads of `count` rows, starting at `first`, for the paths in PATH_IMAGE. Sets `payloadReasons`
    * and fills rows 0, 1, … of PATH_SLOTS.
@@ -95,11 +95,11 @@ export interface KernelExports {
    * Writes the valid JSON container at `start` of the window to the tape, starting at cell `first`. Returns the next
    * free cell, or 0 if the tape is too short.
    */
-  layJson(start: number, first: number): number;
-  /** Chooses the valid JSON container at `start` of the window for `layJsonPart`. */
+  writeJsonTape(start: number, first: number): number;
+  /** Chooses the valid JSON container at `start` of the window for `writeJsonTapePart`. */
   beginJsonValue(start: number): void;
   /** Writes its next cells to PART, to be copied to cell `base` of a tape. Returns how many, or 0 after the last. */
-  layJsonPart(base: number): number;
+  writeJsonTapePart(base: number): number;
   /** Unescapes the valid JSON string at `start`…`end` of the window into JSON_TEXT, and returns its length. */
   unescapeJson(start: number, end: number): number;
   /**
@@ -108,9 +108,9 @@ export interface KernelExports {
    */
   walkAvro(start: number, end: number, schema: number): number;
   /** Like the three functions for JSON. An Avro value is given by the range and the low word of its slot. */
-  layAvro(start: number, end: number, type: number, first: number): number;
+  writeAvroTape(start: number, end: number, type: number, first: number): number;
   beginAvroValue(start: number, end: number, type: number): void;
-  layAvroPart(base: number): number;
+  writeAvroTapePart(base: number): number;
   /**
    * Walks the CBOR payload at `start`…`end` of the window for the paths in CBOR_IMAGE. Returns a reason, or 0 after
    * filling CBOR_SLOTS.
@@ -120,9 +120,9 @@ export interface KernelExports {
   /** Writes the chunked text or the integer key at `start` to JSON_TEXT. Returns its length. */
   unescapeCbor(start: number): number;
   /** Like the three functions for JSON. */
-  layCbor(start: number, first: number, isLenient: number): number;
+  writeCborTape(start: number, first: number, isLenient: number): number;
   beginCborValue(start: number, isLenient: number): void;
-  layCborPart(base: number): number;
+  writeCborTapePart(base: number): number;
   /**
    * Walks the Protobuf payload at `start`…`end` of the window with a schema from PROTOBUF_IMAGE. Returns a reason,
    * or 0 after filling PROTOBUF_SLOTS.
@@ -130,12 +130,12 @@ export interface KernelExports {
   walkProtobuf(start: number, end: number, schema: number): number;
   /**
    * Writes the value at a place of PROTOBUF_IMAGE to the tape, from cell `first`. Returns the next free cell, or its
-   * complement if `layProtobufPart` must write the rest. Values of one `turn` share the cells of their defaults.
+   * complement if `writeProtobufTapePart` must write the rest. Values of one `turn` share the cells of their defaults.
    */
-  layProtobuf(place: number, turn: number, first: number): number;
-  /** Like `layProtobuf`, but leaves all of the value to `layProtobufPart`. */
+  writeProtobufTape(place: number, turn: number, first: number): number;
+  /** Like `writeProtobufTape`, but leaves all of the value to `writeProtobufTapePart`. */
   beginProtobufValue(place: number, turn: number): void;
-  readonly layProtobufPart: (base: number) => number;
+  readonly writeProtobufTapePart: (base: number) => number;
   /** Writes the integer or boolean map key at address `key` as text to PROTOBUF_KEY, and returns its length. */
   printProtobufKey(type: number, key: number): number;
   /** Returns which of the needles in NEEDLES occur in a row's payload: bit `i` for needle `i`. */

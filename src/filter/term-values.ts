@@ -4,7 +4,12 @@
  *
  * A function here returns undefined where the term is a *mismatch*. The caller deals with null first.
  */
-import { CALL_WORK, CONVERTED_TEXT_MAX, EXPRESSION_WORK_MAX, PATTERN_SEARCHES_MAX } from '../core/limits/expression-limits.js';
+import {
+  CALL_WORK,
+  CONVERTED_TEXT_MAX,
+  EXPRESSION_WORK_MAX,
+  PATTERN_SEARCHES_MAX,
+} from '../core/limits/expression-limits.js';
 import { compareByCodePoint } from '../core/text-order.js';
 import { nanosOf, nanosText, parseDuration, parseTime, SECOND_NANOS, secondsOf } from './term-times.js';
 import type { Arithmetic, Conversion, Nanos, Relation, Term } from './term.js';

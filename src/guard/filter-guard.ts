@@ -5,8 +5,8 @@
 import { compileSchema, type WriterSchema } from '../codec/codecs.js';
 import { refuse } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
-import { besideDefaults } from '../filter/dialect/filter-options.js';
-import type { BesideFilter, Dialect } from '../filter/dialect/compiled-filter.js';
+import { optionDefaults } from '../filter/dialect/filter-options.js';
+import type { FilterOptions, Dialect } from '../filter/dialect/compiled-filter.js';
 import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
 import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
 import type { RegexEngine } from '../filter/text/regex.js';
@@ -14,13 +14,13 @@ import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
 import { RecordJudge } from './record-judge.js';
 
 /** The settings that accompany a filter in a scan request (docs/contract/scan-protocol.md §1). */
-type Beside = Omit<
+type GivenOptions = Omit<
   FilterEntryInput,
   'id' | 'filter' | 'filter_text' | 'revision' | 'group' | 'start' | 'expect_digest'
 >;
 
 /** A filter in the form that `winnow/client` accepts: as text or as an object. */
-export interface GuardedFilter extends Beside {
+export interface GuardedFilter extends GivenOptions {
   readonly filter: string | object;
 }
 
@@ -93,7 +93,7 @@ export class FilterGuard {
 
   private compile({ filter, dialect: name = DEFAULT_DIALECT, strict = false, ...members }: GuardedFilter) {
     const dialect = dialectNamed(name);
-    const beside = besideOf(dialect, members);
+    const beside = filterOptionsOf(dialect, members);
     const options = { strict, regex: this.regex, ...(beside === undefined ? {} : { beside }) };
     return dialect.compile(typeof filter === 'string' ? filter : textOf(filter), options);
   }
@@ -115,12 +115,12 @@ export class FilterGuard {
 
 /** The cast is safe because the service validated these settings when it saved them. */
 function entryOf({ dialect, filter_text: filter, beside }: SavedFilter): GuardedFilter {
-  return { ...(beside as Beside), dialect, filter };
+  return { ...(beside as GivenOptions), dialect, filter };
 }
 
-function besideOf({ name, beside: rules }: Dialect, members: Beside): BesideFilter | undefined {
+function filterOptionsOf({ name, beside: rules }: Dialect, members: GivenOptions): FilterOptions | undefined {
   if (rules === null) return undefined;
-  const byDefault = besideDefaults(rules);
+  const byDefault = optionDefaults(rules);
   const codec = members.codec ?? byDefault.codec;
   if (!rules.codecs.includes(codec))
     refuse(

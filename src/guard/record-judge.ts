@@ -11,7 +11,15 @@ import type { HeaderValue } from '../core/record/header-value.js';
 import type { Kernel } from '../core/kernel.js';
 import { DEPTH_CEILING, REGEX_SUBJECT_BYTES_FLOOR, PAYLOAD_BYTES_CEILING } from '../core/limits/limits.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../core/record/record-marks.js';
-import { FAULT, isDataFault, type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../core/record/verdict.js';
+import {
+  FAULT,
+  isDataFault,
+  type Outcome,
+  REASON_NAMES,
+  reasonOf,
+  SELECTED,
+  verdictOf,
+} from '../core/record/verdict.js';
 import { type EvaluationLimits, type LoweredFilter, limitsFor } from '../filter/ir.js';
 import { compileProgram, type Program } from '../filter/engine/program.js';
 import type { LogEntry } from '../filter/engine/record.js';

@@ -2,7 +2,7 @@
  * Content negotiation: parses the `Accept` header and chooses the media type of a reply
  * (docs/contract/scan-protocol.md §1 "Reply").
  */
-import type { ScanOrder } from '../run/run-request.js';
+import type { RunRequest } from '../run/run-request.js';
 
 /** Media types of replies. */
 export const JSON_TYPE = 'application/json';
@@ -68,7 +68,7 @@ function rangeOf(entry: string): MediaRange[] {
 export interface ScanReplyForm {
   readonly type: string;
   readonly framed: boolean;
-  readonly encoding: ScanOrder['encoding'];
+  readonly encoding: RunRequest['encoding'];
 }
 
 /**
@@ -92,6 +92,6 @@ export function objectReplyType(accept: Accept): (typeof OBJECT_TYPES)[number] |
   return accept.best(OBJECT_TYPES);
 }
 
-function encodingOf(type: string): ScanOrder['encoding'] {
+function encodingOf(type: string): RunRequest['encoding'] {
   return type === JSON_TYPE || type === NDJSON_TYPE ? 'json' : 'msgpack';
 }

@@ -8,7 +8,7 @@ import type { EngineName } from '../core/engine.js';
 import type { ColumnIndex } from '../column-cache/column-index.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { RouteLabel } from '../metrics/table.js';
-import type { GroupWatch } from '../run/groups/group-monitor.js';
+import type { GroupMonitor } from '../run/groups/group-monitor.js';
 import type { Runner } from '../run/runner.js';
 import type { DialectDetails } from '../wire/capabilities.js';
 import type { SchemaList } from '../wire/schema-list.js';
@@ -51,7 +51,7 @@ export interface AppOptions {
   /** Stores saved filters and groups. Without a catalog, their routes answer `unsupported`. */
   readonly catalog?: Catalog;
   /** Present with a catalog. */
-  readonly groupWatch: GroupWatch | undefined;
+  readonly groupMonitor: GroupMonitor | undefined;
   /** A function, because the routes are built before the runner exists (`service.ts` explains why). */
   readonly runner: () => Runner;
   readonly index: () => ColumnIndex;

@@ -71,7 +71,7 @@ export class FrameStream implements ScanSink {
 }
 
 /** Keeps the page of a single-page reply. */
-export class PageKeeper implements ScanSink {
+export class PageSink implements ScanSink {
   readonly isDrained = true;
   /** The reply body, set when the page arrives. */
   body: Uint8Array | undefined;

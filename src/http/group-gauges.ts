@@ -9,7 +9,7 @@ import { SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/limits/status-limits
 import { GroupFigures } from '../metrics/group-figures.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
-import { surveyOf } from './routes/group-status.js';
+import { lagMeasurementOf } from './routes/group-status.js';
 
 export class GroupGauges {
   readonly #options: AppOptions;
@@ -43,13 +43,13 @@ export class GroupGauges {
   }
 
   async #round({ progress }: Catalog): Promise<void> {
-    const { clock, metrics, runner, groupWatch, log } = this.#options;
+    const { clock, metrics, runner, groupMonitor, log } = this.#options;
     const { stopped } = runner();
     const startedAtMs = clock.nowMs();
     this.#dueAtMs = Infinity;
     try {
-      await groupWatch?.saved();
-      const survey = surveyOf(this.#options, { gone: stopped, groupMsMax: Infinity });
+      await groupMonitor?.saved();
+      const survey = lagMeasurementOf(this.#options, { gone: stopped, groupMsMax: Infinity });
       const figures = new GroupFigures();
       for await (const { group } of progress.groups()) {
         const one = await progress.of(group);

@@ -11,7 +11,7 @@
 import { SMALL_MESSAGE_BYTES } from './limits.js';
 
 /** The memory of one message. */
-export interface Loan {
+export interface PooledBuffer {
   readonly bytes: Buffer;
   /** Only the first call counts. No open socket and no worker may use the bytes any more. */
   release(): void;
@@ -19,7 +19,7 @@ export interface Loan {
 
 interface Waiter {
   readonly length: number;
-  grant(loan: Loan): void;
+  grant(pooled: PooledBuffer): void;
 }
 
 export class MessageMemory {
@@ -48,7 +48,7 @@ export class MessageMemory {
   }
 
   /** Calls `grant` at once if there is room, or else later. Returns a function that gives up waiting. */
-  borrow(length: number, grant: (loan: Loan) => void): () => void {
+  borrow(length: number, grant: (pooled: PooledBuffer) => void): () => void {
     const waiter = { length, grant };
     if (length <= SMALL_MESSAGE_BYTES) grant(this.lendSmall(length));
     else {
@@ -74,19 +74,19 @@ export class MessageMemory {
 
   private serve(): void {
     for (const waiter of this.waiters) {
-      const loan = this.lendLarge(waiter.length);
-      if (loan === undefined) return;
+      const pooled = this.lendLarge(waiter.length);
+      if (pooled === undefined) return;
       this.waiters.delete(waiter);
-      waiter.grant(loan);
+      waiter.grant(pooled);
     }
   }
 
-  private lendSmall(length: number): Loan {
+  private lendSmall(length: number): PooledBuffer {
     const buffer = this.idle.pop() ?? new SharedArrayBuffer(SMALL_MESSAGE_BYTES);
-    return loanOf(Buffer.from(buffer, 0, length), () => this.idle.push(buffer));
+    return pooledBufferOf(Buffer.from(buffer, 0, length), () => this.idle.push(buffer));
   }
 
-  private lendLarge(length: number): Loan | undefined {
+  private lendLarge(length: number): PooledBuffer | undefined {
     const { spans } = this;
     let [index, from] = [0, 0];
     for (; index < spans.length && spans[index]!.from - from < length; index += 1) from = spans[index]!.to;
@@ -94,7 +94,7 @@ export class MessageMemory {
     const span = { from, to: from + length };
     spans.splice(index, 0, span);
     this.counted += length;
-    return loanOf(Buffer.from(this.arena, from, length), () => {
+    return pooledBufferOf(Buffer.from(this.arena, from, length), () => {
       spans.splice(spans.indexOf(span), 1);
       this.counted -= length;
       this.serve();
@@ -102,7 +102,7 @@ export class MessageMemory {
   }
 }
 
-function loanOf(bytes: Buffer, giveBack: () => void): Loan {
+function pooledBufferOf(bytes: Buffer, giveBack: () => void): PooledBuffer {
   let isReleased = false;
   const release = (): void => {
     if (isReleased) return;

@@ -10,7 +10,7 @@ import type { OnReadOpts, Socket } from 'node:net';
 import { copyBytes } from '../core/copy-bytes.js';
 import { KEEP_ALIVE_MS, LINGER_MS_MAX, SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
-import type { Loan, MessageMemory } from './message-memory.js';
+import type { PooledBuffer, MessageMemory } from './message-memory.js';
 
 const LENGTH_BYTES = 4;
 /** A correlation id. */
@@ -34,12 +34,12 @@ export interface Transfer {
 }
 
 interface Reading {
-  resolve(message: Loan | undefined): void;
+  resolve(message: PooledBuffer | undefined): void;
   reject(fault: ConnectionFault): void;
   /** What is being filled. Undefined while the message waits for memory. */
   target: Buffer | undefined;
   transfer: Transfer;
-  loan?: Loan;
+  pooled?: PooledBuffer;
   stopWaiting?: () => void;
 }
 
@@ -56,7 +56,7 @@ export class MessageSocket {
   constructor(options: MessageSocketOptions) {
     this.options = options;
     this.socket = options.open({
-      buffer: () => this.reading?.loan?.bytes.subarray(this.reading.transfer.moved) ?? SCRATCH,
+      buffer: () => this.reading?.pooled?.bytes.subarray(this.reading.transfer.moved) ?? SCRATCH,
       callback: (length, buffer) => {
         if (buffer === SCRATCH) this.receive(SCRATCH.subarray(0, length));
         else if (this.reading !== undefined) this.advance(this.reading, length);
@@ -76,12 +76,12 @@ export class MessageSocket {
   /** The message that the peer is in the middle of. Waiting for a message or for memory is no transfer. */
   get transfer(): Transfer | undefined {
     const { reading } = this;
-    const hasBegun = reading?.target !== undefined && (reading.loan !== undefined || reading.transfer.moved > 0);
+    const hasBegun = reading?.target !== undefined && (reading.pooled !== undefined || reading.transfer.moved > 0);
     return hasBegun ? reading.transfer : this.writing;
   }
 
   /** The next message, or undefined if the socket closes first. Call it once at a time. */
-  read(): Promise<Loan | undefined> {
+  read(): Promise<PooledBuffer | undefined> {
     return new Promise((resolve, reject) => {
       this.reading = { resolve, reject, target: this.lengthField, transfer: { length: LENGTH_BYTES, moved: 0 } };
       this.consume();
@@ -150,9 +150,9 @@ export class MessageSocket {
   private advance(reading: Reading, bytes: number): void {
     reading.transfer.moved += bytes;
     if (reading.transfer.moved < reading.transfer.length) return;
-    if (reading.loan === undefined) return this.begin(reading);
+    if (reading.pooled === undefined) return this.begin(reading);
     this.reading = undefined;
-    reading.resolve(reading.loan);
+    reading.resolve(reading.pooled);
   }
 
   private begin(reading: Reading): void {
@@ -167,9 +167,9 @@ export class MessageSocket {
       return reading.reject(new ConnectionFault(`the ${peer} ${fault}`));
     }
     reading.target = undefined;
-    reading.stopWaiting = memory.borrow(length, (loan) => {
-      reading.loan = loan;
-      reading.target = loan.bytes;
+    reading.stopWaiting = memory.borrow(length, (pooled) => {
+      reading.pooled = pooled;
+      reading.target = pooled.bytes;
       reading.transfer = { length, moved: 0 };
       this.consume();
     });
@@ -179,7 +179,7 @@ export class MessageSocket {
     const { reading } = this;
     this.reading = undefined;
     reading?.stopWaiting?.();
-    reading?.loan?.release();
+    reading?.pooled?.release();
     reading?.resolve(undefined);
   }
 }

@@ -15,7 +15,7 @@ import { askOlderVersion, capVersions } from './api-versions.js';
 import { LOGIN_APIS } from './apis.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { FetchCall, FetchHandler } from './exchange.js';
-import type { Loan, MessageMemory } from './message-memory.js';
+import type { PooledBuffer, MessageMemory } from './message-memory.js';
 import { MessageSocket, type Transfer } from './message-socket.js';
 import type { Route } from './ports.js';
 import { Link, type Readers } from './readers.js';
@@ -58,7 +58,7 @@ export class Relay {
   private link: Link | undefined;
   /** The request in flight, and the memory of the broker's reply to it. */
   private request: Request | undefined;
-  private reply: Loan | undefined;
+  private reply: PooledBuffer | undefined;
   private watch: Watch | undefined;
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
@@ -125,7 +125,7 @@ export class Relay {
     }
   }
 
-  private async serve(message: Loan): Promise<void> {
+  private async serve(message: PooledBuffer): Promise<void> {
     try {
       const request = (this.request = readRequest(message.bytes));
       const link = (this.link ??= new Link(this.address, request.clientId));
@@ -141,7 +141,11 @@ export class Relay {
   }
 
   /** Returns the reply's body, or undefined if the request has no reply. */
-  private async answer(request: Request, link: Link, message: Loan): Promise<readonly Uint8Array[] | undefined> {
+  private async answer(
+    request: Request,
+    link: Link,
+    message: PooledBuffer,
+  ): Promise<readonly Uint8Array[] | undefined> {
     const { name, version, clientId, body } = request;
     const { cluster, readers, handleFetch } = this.context;
     if (request.isTooNew) return [askOlderVersion()];

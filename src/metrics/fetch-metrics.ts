@@ -12,7 +12,7 @@ type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 type Counts = Record<(typeof FETCH_COUNTS)[number], number>;
 
 /** What became of one partition of a fetch; the trimmer's result has this shape. */
-interface TrimFigures {
+interface FetchFilterFigures {
   readonly records: Uint8Array;
   readonly lastOffset: number;
   readonly counts: Readonly<Record<'examined' | 'matched' | 'unevaluated' | 'dropped' | 'bytesExamined', number>>;
@@ -48,7 +48,11 @@ export class FetchMetrics {
     this.#add('kafka_bytes_unfiltered_total', {}, bytes);
   }
 
-  recordTrim(group: GroupName | undefined, partition: number, { records, lastOffset, counts }: TrimFigures): void {
+  recordFiltered(
+    group: GroupName | undefined,
+    partition: number,
+    { records, lastOffset, counts }: FetchFilterFigures,
+  ): void {
     const added: Counts = {
       reads: 1,
       records_examined: counts.examined,

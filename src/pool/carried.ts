@@ -3,9 +3,9 @@
  * a page of 64 MiB takes 876 ms; transferring it takes 16. The sender's views are empty afterwards. Pages in shared
  * memory stay where they are.
  */
-import { TRIM_TRANSFER_BYTES_MIN } from '../core/limits/fetch-filter-limits.js';
+import { FETCH_TRANSFER_BYTES_MIN } from '../core/limits/fetch-filter-limits.js';
 import type { ScanState, SliceReply, WorkerReply, WorkerTask } from '../scan/task.js';
-import type { TrimReply } from '../scan/fetch/fetch-task.js';
+import type { FetchTaskReply } from '../scan/fetch/fetch-task.js';
 
 /** Returns a task's buffers: the progress table and the open pages. */
 export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
@@ -14,7 +14,7 @@ export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
 
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or trimmed batches. */
 export function replyBuffers(reply: WorkerReply<unknown>): ArrayBuffer[] {
-  if ('ok' in reply && isTrimReply(reply.ok)) return trimBuffers(reply.ok);
+  if ('ok' in reply && isFetchTaskReply(reply.ok)) return fetchBuffers(reply.ok);
   if (!('ok' in reply) || !isSliceReply(reply.ok)) return [];
   const { pages, state } = reply.ok;
   return [...pages.map(({ bytes }) => bytes.buffer).filter(isMovable), ...stateBuffers(state)];
@@ -29,12 +29,12 @@ function stateBuffers({ table, pages }: ScanState): ArrayBuffer[] {
   return [table.buffer, ...ofPages.filter(isMovable)];
 }
 
-function trimBuffers({ passes }: TrimReply): ArrayBuffer[] {
+function fetchBuffers({ passes }: FetchTaskReply): ArrayBuffer[] {
   const results = passes.flatMap((pass) => ('results' in pass ? pass.results : []));
-  return results.map(({ bytes }) => bytes.buffer).filter(({ byteLength }) => byteLength >= TRIM_TRANSFER_BYTES_MIN);
+  return results.map(({ bytes }) => bytes.buffer).filter(({ byteLength }) => byteLength >= FETCH_TRANSFER_BYTES_MIN);
 }
 
-function isTrimReply(value: unknown): value is TrimReply {
+function isFetchTaskReply(value: unknown): value is FetchTaskReply {
   return typeof value === 'object' && value !== null && 'passes' in value;
 }
 

@@ -90,13 +90,13 @@ export class ScanPool {
   }
 
   /**
-   * Spawns the threads and runs `probe` once on each, so that a worker that cannot start is found now. Rejects with
+   * Spawns the threads and runs `warmUp` once on each, so that a worker that cannot start is found now. Rejects with
    * the workers' own fault; the pool is then closed.
    */
-  static async start(options: PoolOptions, probe: WorkerTask): Promise<ScanPool> {
+  static async start(options: PoolOptions, warmUp: WorkerTask): Promise<ScanPool> {
     const pool = new ScanPool(options);
     try {
-      await Promise.all([...pool.lanes].map((lane) => pool.tryOut(lane, probe)));
+      await Promise.all([...pool.lanes].map((lane) => pool.tryOut(lane, warmUp)));
       return pool;
     } catch (thrown) {
       await pool.close();
@@ -147,11 +147,11 @@ export class ScanPool {
     await Promise.all([...this.lanes].map(({ ended }) => ended));
   }
 
-  /** Runs `probe` on a lane once it is ready, with no timeout. Rejects if the thread can't start or the probe fails. */
-  private async tryOut(lane: Lane, probe: WorkerTask): Promise<void> {
+  /** Runs `warmUp` on a lane once it is ready, with no timeout. Rejects if the thread can't start or the probe fails. */
+  private async tryOut(lane: Lane, warmUp: WorkerTask): Promise<void> {
     const fault = await Promise.race([lane.ready, lane.ended]);
     if (fault !== undefined) throw fault;
-    const answer = await lane.run(probe);
+    const answer = await lane.run(warmUp);
     if (answer === null) throw await lane.ended;
     if ('thrown' in answer) throw answer.thrown;
     if ('problem' in answer.reply) throw new Error(`a worker's first task failed: ${answer.reply.problem.detail}`);

@@ -2,7 +2,7 @@
  * Lets callers await a gate (docs/contract/scan-protocol.md §4). The gates themselves are plain counters; this file
  * adds the timers and promises.
  */
-import type { FairGate, GateRefusal, Hold } from '../admission/fair-semaphore.js';
+import type { FairSemaphore, SemaphoreRefusal, Permit } from '../admission/fair-semaphore.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 
@@ -10,7 +10,7 @@ import { refuse } from '../core/error-codes.js';
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** What a request asks of a gate. */
-export interface GateAsk {
+export interface PermitRequest {
   readonly shard: string;
   readonly units: number;
   /** When to give up waiting. Infinite for a scan that is already running. */
@@ -21,21 +21,21 @@ export interface GateAsk {
  * Resolves with the hold once the gate grants it, or with the refusal. When `signal` aborts while waiting, the place in
  * the queue is given up and the promise resolves with `null`.
  */
-export function enterGate(
-  gate: FairGate,
-  ask: GateAsk,
+export function acquire(
+  semaphore: FairSemaphore,
+  ask: PermitRequest,
   clock: Clock,
   signal: AbortSignal,
-): Promise<{ readonly hold: Hold } | { readonly refusal: GateRefusal } | null> {
+): Promise<{ readonly permit: Permit } | { readonly refusal: SemaphoreRefusal } | null> {
   if (signal.aborted) return Promise.resolve(null);
-  let settle: (outcome: { readonly hold: Hold } | { readonly refusal: GateRefusal } | null) => void;
+  let settle: (outcome: { readonly permit: Permit } | { readonly refusal: SemaphoreRefusal } | null) => void;
   const { shard, units, deadlineAtMs } = ask;
-  const decision = gate.take({ shard, units, deadlineAtMs, nowMs: clock.nowMs() }, (refusal) =>
-    settle(refusal === null && decision.state !== 'refused' ? { hold: decision.hold } : { refusal: refusal! }),
+  const decision = semaphore.take({ shard, units, deadlineAtMs, nowMs: clock.nowMs() }, (refusal) =>
+    settle(refusal === null && decision.state !== 'refused' ? { permit: decision.permit } : { refusal: refusal! }),
   );
   // Most slices get a turn at once, and need no timer or listener.
   if (decision.state === 'refused') return Promise.resolve({ refusal: decision.refusal });
-  if (decision.state === 'held') return Promise.resolve({ hold: decision.hold });
+  if (decision.state === 'held') return Promise.resolve({ permit: decision.permit });
   return new Promise((resolve) => {
     let timer: NodeJS.Timeout | undefined;
     let isSettled = false;
@@ -46,14 +46,14 @@ export function enterGate(
       resolve(outcome);
     };
     const onAbort = (): void => {
-      decision.hold.release(clock.nowMs());
+      decision.permit.release(clock.nowMs());
       settle(null);
     };
     // A timer can fire slightly early, so set it again until the gate has answered.
     const awaitDeadline = (): void => {
       const leftMs = Math.min(Math.max(ask.deadlineAtMs - clock.nowMs(), 1), TIMER_MS_MAX);
       timer = setTimeout(() => {
-        gate.expire(clock.nowMs());
+        semaphore.expire(clock.nowMs());
         if (!isSettled) awaitDeadline();
       }, leftMs);
     };
@@ -63,7 +63,7 @@ export function enterGate(
 }
 
 /** Turns a gate's refusal into the contract's problem: `capacity_exhausted`, or `unavailable` while draining. */
-export function refuseAtGate(refusal: GateRefusal): never {
+export function refusePermit(refusal: SemaphoreRefusal): never {
   const details = {
     shard_full: 'This shard has reached its limit of concurrent scans. Try again later, or run fewer at once.',
     queue_full: 'The service is busy and its queue is full. Try again later.',

@@ -4,13 +4,13 @@
  * entry and goes through the same checks.
  */
 import type { Definition } from '../catalog/catalog.js';
-import { besideWritten, type DefineRequest } from '../scan/plan/plan-filter.js';
+import { writtenOptions, type DefineRequest } from '../scan/plan/plan-filter.js';
 import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
 /** Returns what the catalog saves for a filter: its canonical text and its options, with defaults spelled out. */
 export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter): Definition {
   const { canonical, digest, options } = compiled;
-  return { dialect: filter.dialect, filter_text: canonical, digest, options, beside: besideWritten(filter) };
+  return { dialect: filter.dialect, filter_text: canonical, digest, options, beside: writtenOptions(filter) };
 }
 
 /**

@@ -6,29 +6,29 @@
  * results so far, and after its deadline with `stop: deadline`.
  */
 import { Refusal } from '../core/error-codes.js';
-import type { SliceCounters, SliceTask, WatchReply, WatchTask } from '../scan/task.js';
-import { refuseAtGate, refuseClientGone } from './acquire.js';
-import { driveSlices, type PlannedScan, type ScanMeans, type ScanSignals } from './slice-driver.js';
+import type { SliceCounters, SliceTask, ExplainReply, ExplainTask } from '../scan/task.js';
+import { refusePermit, refuseClientGone } from './acquire.js';
+import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
 
 /** Makes the task of one slice; `found` is what the slices before it found, `null` for the first. */
-export type WatchTaskOf<Found> = (slice: SliceTask, found: Found | null) => WatchTask;
+export type ExplainTaskOf<Found> = (slice: SliceTask, found: Found | null) => ExplainTask;
 
 /** Runs all slices. Throws a `Refusal` if the request is bad, no turn is free in time, or a worker is lost. */
-export function runWatch<Found, Answer>(
+export function runExplain<Found, Answer>(
   scan: PlannedScan,
-  means: ScanMeans,
+  deps: ScanDeps,
   signals: ScanSignals,
-  taskOf: WatchTaskOf<Found>,
+  taskOf: ExplainTaskOf<Found>,
 ): Promise<Answer> {
-  const { metrics } = means;
-  return driveSlices(scan, means, signals, async (driver) => {
+  const { metrics } = deps;
+  return driveSlices(scan, deps, signals, async (driver) => {
     // Only the first slice gives up waiting at the deadline. After it there are results to report.
-    let reply = await driver.run<WatchReply<Found, Answer>>(taskOf(driver.first, null), scan.deadlineAtMs);
+    let reply = await driver.run<ExplainReply<Found, Answer>>(taskOf(driver.first, null), scan.deadlineAtMs);
     for (;;) {
       if (reply === null) return refuseClientGone();
       if ('refusal' in reply) {
         metrics.recordRefusal(reply.refusal.reason);
-        return refuseAtGate(reply.refusal);
+        return refusePermit(reply.refusal);
       }
       if ('problem' in reply) throw new Refusal(reply.problem);
       const { counters, state, found, answer } = reply.ok;

@@ -1,5 +1,5 @@
 /** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
-import type { Hold } from '../admission/fair-semaphore.js';
+import type { Permit } from '../admission/fair-semaphore.js';
 import type { Problem } from '../core/error-codes.js';
 import type { ReplyEncoding } from '../scan/plan/spec.js';
 import type { ScanRequest } from '../wire/scan-request.js';
@@ -14,7 +14,7 @@ export interface ScanSlot {
   release(): void;
 }
 
-export interface ScanOrder {
+export interface RunRequest {
   readonly slot: ScanSlot;
   /** Checked against its schema. */
   readonly request: ScanRequest;
@@ -49,5 +49,5 @@ export interface PreparedScan {
   readonly planned: PlannedScan;
   /** Called if the scan is refused before its first page. */
   readonly onRefusal?: (problem: Problem) => void;
-  readonly inlineHold: Hold | undefined;
+  readonly inlinePermit: Permit | undefined;
 }

@@ -9,7 +9,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import type { Admission } from '../admission/admission.js';
-import type { FairGate, Hold } from '../admission/fair-semaphore.js';
+import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { type LoopDelayGuard, SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import type { Definition } from '../catalog/catalog.js';
@@ -40,19 +40,19 @@ import { openBrokerLog } from './broker-log.js';
 import { schemaCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
-import { type GateAsk, enterGate, refuseAtGate, refuseClientGone } from './acquire.js';
-import type { ScanSlot, ScanOrder, Asker, PreparedScan } from './run-request.js';
+import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
+import type { ScanSlot, RunRequest, Asker, PreparedScan } from './run-request.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
 import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { SentIdentities } from './groups/sent-identities.js';
 import type { ScanSink } from './sink.js';
-import { inSharedMemory, type ScanMeans, type ScanSignals } from './slice-driver.js';
+import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { TopicPartitions } from './topic-partitions.js';
-import { runWatch, type WatchTaskOf } from './explain-run.js';
+import { runExplain, type ExplainTaskOf } from './explain-run.js';
 
-export interface RunnerOptions extends Pick<ScanMeans, 'pageMemory' | 'onSlice'> {
+export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
   readonly pool: Pick<TaskPool, 'run'>;
   readonly admission: Admission;
   readonly metrics: RunMetrics;
@@ -109,11 +109,11 @@ export class Runner {
     this.shed();
     // The body with the scan's own deadline has not been read, so waiting is bounded by the default one.
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
-    const entry = await enterGate(admission.slots, { shard, units: 1, deadlineAtMs }, clock, signal);
+    const entry = await acquire(admission.slots, { shard, units: 1, deadlineAtMs }, clock, signal);
     if (entry === null) return null;
     if ('refusal' in entry) {
       metrics.recordRefusal(entry.refusal.reason);
-      return refuseAtGate(entry.refusal);
+      return refusePermit(entry.refusal);
     }
     metrics.recordAdmissionWait(clock.nowMs() - arrivedAtMs);
     const ended = metrics.scanStarted(shard);
@@ -121,7 +121,7 @@ export class Runner {
       shard,
       arrivedAtMs,
       release: () => {
-        if (entry.hold.release(clock.nowMs())) ended();
+        if (entry.permit.release(clock.nowMs())) ended();
       },
     };
   }
@@ -133,7 +133,7 @@ export class Runner {
    * Throws the request's refusal, `too_large` if the inline bytes could never fit, or `capacity_exhausted` if they
    * don't fit before the scan's deadline.
    */
-  async prepare(order: ScanOrder, gone: AbortSignal): Promise<PreparedScan> {
+  async prepare(order: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
     const { slot, request } = order;
     const { policies, brokers } = this.options;
     const resolved =
@@ -158,14 +158,14 @@ export class Runner {
       request.broker === undefined ? undefined : await openBrokerLog(brokers, request.broker, request, needsEnd, gone);
     const spec = log === undefined ? plan.spec : { ...plan.spec, log: log.state };
     if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log);
-    const { planned, inlineHold } = await this.place({ ...plan, spec }, slot.shard, gone);
+    const { planned, inlinePermit } = await this.place({ ...plan, spec }, slot.shard, gone);
     return {
       planned: {
         ...planned,
         ...(order.mayRead === undefined ? {} : { mayRead: order.mayRead }),
         ...(log === undefined ? {} : { log: log.reading }),
       },
-      inlineHold,
+      inlinePermit,
     };
   }
 
@@ -173,8 +173,8 @@ export class Runner {
    * Runs one scan to its last frame. Throws a `Refusal` if nothing has been sent yet; later faults become an error
    * frame and are returned as the outcome. `gone` aborts when the receiver disconnects. Doesn't release the slot.
    */
-  async scan({ planned, inlineHold }: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
-    return this.cancellable(inlineHold, gone, (means, signals) => runScan(planned, means, sink, signals));
+  async scan({ planned, inlinePermit }: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
+    return this.cancellable(inlinePermit, gone, (deps, signals) => runScan(planned, deps, sink, signals));
   }
 
   /** `POST /v1/filters/validate` (docs/contract/scan-protocol.md §2). Throws the filter's refusal. */
@@ -255,7 +255,7 @@ export class Runner {
     const patience = { deadlineAtMs, signals: [gone, this.stopped] };
     const schemas = await this.options.fetched?.complete(spec.schemas, [...spec.filters, ...more], patience);
     const bytes = plan.inline.reduce((sum, view) => sum + view.byteLength, 0);
-    const inlineHold = await this.holdInline(bytes, shard, deadlineAtMs, gone);
+    const inlinePermit = await this.reserveInline(bytes, shard, deadlineAtMs, gone);
     this.scans += 1;
     const planned = {
       spec: schemas === undefined ? spec : { ...spec, schemas },
@@ -265,7 +265,7 @@ export class Runner {
       bounds: this.options.bounds,
       shard,
     };
-    return { planned, inlineHold };
+    return { planned, inlinePermit };
   }
 
   /**
@@ -274,41 +274,41 @@ export class Runner {
   private async watch<Found, Answer>(
     placed: Promise<PreparedScan>,
     gone: AbortSignal,
-    taskOf: WatchTaskOf<Found>,
+    taskOf: ExplainTaskOf<Found>,
   ): Promise<Answer> {
-    const { planned, inlineHold } = await placed;
+    const { planned, inlinePermit } = await placed;
     const { admission, clock } = this.options;
     const { shard, deadlineAtMs } = planned;
-    return this.cancellable(inlineHold, gone, async (means, signals) => {
-      const hold = await this.takeHold(admission.tasks, { shard, units: 1, deadlineAtMs }, gone);
+    return this.cancellable(inlinePermit, gone, async (deps, signals) => {
+      const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, gone);
       try {
-        return await runWatch<Found, Answer>(planned, means, signals, taskOf);
+        return await runExplain<Found, Answer>(planned, deps, signals, taskOf);
       } finally {
-        hold.release(clock.nowMs());
+        permit.release(clock.nowMs());
       }
     });
   }
 
   /** Starts a run that draining or a disconnect can cancel, and releases its inline bytes when it ends. */
   private async cancellable<T>(
-    inlineHold: Hold | undefined,
+    inlinePermit: Permit | undefined,
     gone: AbortSignal,
-    start: (means: ScanMeans, signals: ScanSignals) => Promise<T>,
+    start: (deps: ScanDeps, signals: ScanSignals) => Promise<T>,
   ): Promise<T> {
     const { admission, clock, pool, metrics, pageMemory, onSlice } = this.options;
     const stop = new AbortController();
     const onGone = (): void => stop.abort();
     gone.addEventListener('abort', onGone, { once: true });
     if (gone.aborted || this.stopped.aborted) stop.abort();
-    const means = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, sent: this.sent };
-    const run = start(means, { gone, stop: stop.signal });
+    const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, sent: this.sent };
+    const run = start(deps, { gone, stop: stop.signal });
     this.running.set(stop, run);
     try {
       return await run;
     } finally {
       this.running.delete(stop);
       gone.removeEventListener('abort', onGone);
-      inlineHold?.release(clock.nowMs());
+      inlinePermit?.release(clock.nowMs());
     }
   }
 
@@ -317,15 +317,15 @@ export class Runner {
     const { clock, metrics, loopDelay } = this.options;
     if (loopDelay?.isOverloaded(clock.nowMs()) !== true) return;
     metrics.recordRefusal('event_loop');
-    refuseAtGate({ reason: 'event_loop', retryAfterS: SHED_RETRY_AFTER_S });
+    refusePermit({ reason: 'event_loop', retryAfterS: SHED_RETRY_AFTER_S });
   }
 
-  private async holdInline(
+  private async reserveInline(
     bytes: number,
     shard: string,
     deadlineAtMs: number,
     signal: AbortSignal,
-  ): Promise<Hold | undefined> {
+  ): Promise<Permit | undefined> {
     const { admission, inlineBytesMax } = this.options;
     if (bytes === 0) return undefined;
     if (bytes > inlineBytesMax) {
@@ -339,7 +339,7 @@ export class Runner {
         },
       );
     }
-    return this.takeHold(admission.inlineBytes, { shard, units: bytes, deadlineAtMs }, signal);
+    return this.takePermit(admission.inlineBytes, { shard, units: bytes, deadlineAtMs }, signal);
   }
 
   private async task<T>(
@@ -351,13 +351,13 @@ export class Runner {
     const { admission, clock } = this.options;
     this.shed();
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
-    const hold = await this.takeHold(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
+    const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, signal);
     try {
       const patience = { deadlineAtMs, signals: [signal, this.stopped] };
       const schemas = (await this.options.fetched?.complete(task.schemas, [task.filter], patience)) ?? task.schemas;
       return await this.onTurn<T>({ ...task, schemas }, shard, deadlineAtMs, signal);
     } finally {
-      hold.release(clock.nowMs());
+      permit.release(clock.nowMs());
     }
   }
 
@@ -369,7 +369,7 @@ export class Runner {
   /** Waits for a turn and runs one task. Throws if the gate or the worker refuses. */
   private async onTurn<T>(task: OneTask, shard: string, deadlineAtMs: number, signal: AbortSignal): Promise<T> {
     const { admission, clock } = this.options;
-    const turn = await this.takeHold(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
+    const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
     try {
       return await this.answer<T>(task);
     } finally {
@@ -378,13 +378,13 @@ export class Runner {
   }
 
   /** Waits at a gate and returns the hold. Throws if the gate refuses. */
-  private async takeHold(gate: FairGate, ask: GateAsk, signal: AbortSignal): Promise<Hold> {
+  private async takePermit(semaphore: FairSemaphore, ask: PermitRequest, signal: AbortSignal): Promise<Permit> {
     const { clock, metrics } = this.options;
-    const entry = await enterGate(gate, ask, clock, signal);
+    const entry = await acquire(semaphore, ask, clock, signal);
     if (entry === null) return refuseClientGone();
-    if ('hold' in entry) return entry.hold;
+    if ('permit' in entry) return entry.permit;
     metrics.recordRefusal(entry.refusal.reason);
-    return refuseAtGate(entry.refusal);
+    return refusePermit(entry.refusal);
   }
 
   private async answer<T>(task: OneTask): Promise<T> {

@@ -3,14 +3,14 @@
  */
 import type { Page } from '../wire/page.js';
 import { refuseClientGone } from './acquire.js';
-import type { Asker, ScanOrder } from './run-request.js';
+import type { Asker, RunRequest } from './run-request.js';
 import type { Runner } from './runner.js';
 import type { ScanSink } from './sink.js';
 
 /** Throws what a scan throws. The page is parsed on the main thread, so the request must not ask for records. */
 export async function scanPage(
   runner: Pick<Runner, 'admit' | 'prepare' | 'scan'>,
-  { isCounted = true, ...wanted }: Pick<ScanOrder, 'request' | 'resolved'> & { readonly isCounted?: boolean },
+  { isCounted = true, ...wanted }: Pick<RunRequest, 'request' | 'resolved'> & { readonly isCounted?: boolean },
   { shard, arrivedAtMs, requestId }: Asker,
   gone: AbortSignal,
 ): Promise<Page> {
@@ -19,8 +19,8 @@ export async function scanPage(
   try {
     const order = { ...wanted, slot, requestId, encoding: 'json', framed: false } as const;
     const pages = new PageText();
-    const { planned, inlineHold } = await runner.prepare(order, gone);
-    const outcome = await runner.scan({ planned: { ...planned, isCounted }, inlineHold }, pages, gone);
+    const { planned, inlinePermit } = await runner.prepare(order, gone);
+    const outcome = await runner.scan({ planned: { ...planned, isCounted }, inlinePermit }, pages, gone);
     if (outcome === 'client_gone') return refuseClientGone();
     return JSON.parse(pages.text) as Page;
   } finally {

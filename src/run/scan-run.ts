@@ -19,28 +19,23 @@
 import { Refusal, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { isShared } from '../core/page-memory.js';
 import { ScanProgress } from '../scan/progress.js';
-import type { LogPiece } from '../source/log-chunk.js';
+import type { LogChunk } from '../source/log-chunk.js';
 import type { ScanState, SliceReply, WorkerReply } from '../scan/task.js';
 import { beginFrame, encodeFrame, endFrame, errorFrame, ProgressReport } from './frames.js';
 import type { ScanSink } from './sink.js';
-import { driveSlices, type PlannedScan, type ScanMeans, type ScanSignals, type SliceDriver } from './slice-driver.js';
+import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals, type SliceDriver } from './slice-driver.js';
 
 /** How a reply ended: complete, with an error frame, or without a receiver. */
 export type ScanOutcome = 'ok' | ErrorCode | 'client_gone';
 
 /** Runs a scan. Throws a `Refusal` only if nothing has been sent yet. */
-export function runScan(
-  scan: PlannedScan,
-  means: ScanMeans,
-  sink: ScanSink,
-  signals: ScanSignals,
-): Promise<ScanOutcome> {
-  return driveSlices(scan, means, signals, (driver) => new ScanRun(scan, means, sink, signals, driver).toTheEnd());
+export function runScan(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals): Promise<ScanOutcome> {
+  return driveSlices(scan, deps, signals, (driver) => new ScanRun(scan, deps, sink, signals, driver).toTheEnd());
 }
 
 class ScanRun {
   private readonly scan: PlannedScan;
-  private readonly means: ScanMeans;
+  private readonly deps: ScanDeps;
   private readonly sink: ScanSink;
   private readonly signals: ScanSignals;
   private readonly driver: SliceDriver;
@@ -51,19 +46,19 @@ class ScanRun {
   /** The filters' progress as of the last successful slice. */
   private readonly filters: ScanProgress;
   /** The piece of a broker's log for the next slice. */
-  private piece: LogPiece | undefined;
+  private chunk: LogChunk | undefined;
   /** When the stream began or was last sent a progress frame. */
   private progressAtMs = 0;
   /** Set from the first frame of a stream to its last. */
   private progressTimer: NodeJS.Timeout | undefined;
 
-  constructor(scan: PlannedScan, means: ScanMeans, sink: ScanSink, signals: ScanSignals, driver: SliceDriver) {
+  constructor(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals, driver: SliceDriver) {
     this.scan = scan;
-    this.means = means;
+    this.deps = deps;
     this.sink = sink;
     this.signals = signals;
     this.driver = driver;
-    this.pageHolder = sink.borrowPage === undefined ? undefined : means.pageMemory?.newHolder();
+    this.pageHolder = sink.borrowPage === undefined ? undefined : deps.pageMemory?.newHolder();
     // A group without a filter has no dialect.
     this.dialects = [...new Set(scan.spec.filters.map(({ dialect }) => dialect))].filter((dialect) => dialect !== '');
     this.filters = new ScanProgress(scan.spec.filters.map(({ id }) => id));
@@ -81,7 +76,7 @@ class ScanRun {
   }
 
   private freePages(): void {
-    if (this.pageHolder !== undefined) this.means.pageMemory!.freeAll(this.pageHolder);
+    if (this.pageHolder !== undefined) this.deps.pageMemory!.freeAll(this.pageHolder);
   }
 
   private async slices(): Promise<ScanOutcome> {
@@ -108,9 +103,9 @@ class ScanRun {
 
   /** Runs one slice. Returns `null` if the receiver disconnected while it waited for its turn. */
   private async slice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
-    const { driver, piece, pageHolder } = this;
-    const reply = await driver.run<SliceReply>({ ...driver.first, state, piece, pageHolder });
-    if (reply !== null && 'ok' in reply) this.means.onSlice?.(this.scan, driver.first, reply.ok.columns);
+    const { driver, chunk, pageHolder } = this;
+    const reply = await driver.run<SliceReply>({ ...driver.first, state, chunk, pageHolder });
+    if (reply !== null && 'ok' in reply) this.deps.onSlice?.(this.scan, driver.first, reply.ok.columns);
     if (reply === null || !('refusal' in reply)) return reply;
     const detail = 'All workers are busy. Try again later.';
     return { problem: { code: 'capacity_exhausted', detail, retry_after_s: reply.refusal.retryAfterS } };
@@ -122,11 +117,11 @@ class ScanRun {
    */
   private async fetch({ wanted }: SliceReply): Promise<Problem | undefined> {
     if (wanted === undefined) return undefined;
-    this.piece = undefined;
-    const leftMs = Math.max(0, Math.ceil(this.scan.deadlineAtMs - this.means.clock.nowMs()));
+    this.chunk = undefined;
+    const leftMs = Math.max(0, Math.ceil(this.scan.deadlineAtMs - this.deps.clock.nowMs()));
     const ending = AbortSignal.any([this.signals.stop, AbortSignal.timeout(leftMs)]);
     try {
-      this.piece = await this.scan.log!.next(wanted, ending);
+      this.chunk = await this.scan.log!.next(wanted, ending);
     } catch (thrown) {
       if (thrown instanceof Refusal) return thrown.problem;
       if (!ending.aborted) throw thrown;
@@ -135,7 +130,7 @@ class ScanRun {
   }
 
   private count({ counters, pages }: SliceReply): void {
-    const { metrics } = this.means;
+    const { metrics } = this.deps;
     if (this.scan.isCounted !== false) {
       metrics.recordSlice(counters, this.dialects);
       for (const page of pages) metrics.recordPage(page.stop);
@@ -148,21 +143,21 @@ class ScanRun {
     const { framed, encoding } = this.scan.spec;
     if (framed && isFirst) this.sink.begin(encodeFrame(encoding, beginFrame(this.scan.spec, reply.begin ?? [])));
     for (const page of reply.pages) {
-      this.means.sent?.note(this.scan.spec, page);
+      this.deps.sent?.note(this.scan.spec, page);
       this.scan.onPage?.(page);
       const { bytes } = page;
-      if (isShared(bytes)) this.sink.borrowPage!(bytes, this.means.pageMemory!.lend(this.pageHolder!, bytes));
+      if (isShared(bytes)) this.sink.borrowPage!(bytes, this.deps.pageMemory!.lend(this.pageHolder!, bytes));
       else this.sink.page(bytes);
     }
     if (!framed || reply.done || !isFirst) return;
-    this.progressAtMs = this.means.clock.nowMs();
+    this.progressAtMs = this.deps.clock.nowMs();
     this.awaitProgress();
   }
 
   /** Sends a progress frame if none was sent for `progress_ms` and the receiver is reading. */
   private sendProgress(): void {
     const { encoding, budgets, framed } = this.scan.spec;
-    const nowMs = this.means.clock.nowMs();
+    const nowMs = this.deps.clock.nowMs();
     if (!framed || nowMs - this.progressAtMs < budgets.progress_ms || !this.sink.isDrained) return;
     this.sink.progress(encodeFrame(encoding, this.progress.frame(this.scanned, this.filters.all())));
     this.progressAtMs = nowMs;
@@ -170,7 +165,7 @@ class ScanRun {
 
   /** Keeps a timer running for the next progress frame, even during a slice or a wait. */
   private awaitProgress(): void {
-    const dueInMs = this.progressAtMs + this.scan.spec.budgets.progress_ms - this.means.clock.nowMs();
+    const dueInMs = this.progressAtMs + this.scan.spec.budgets.progress_ms - this.deps.clock.nowMs();
     // If a frame is overdue, the receiver isn't reading. Try again after a full period.
     const pauseMs = dueInMs > 0 ? dueInMs : this.scan.spec.budgets.progress_ms;
     this.progressTimer = setTimeout(() => {
@@ -212,7 +207,7 @@ class ScanRun {
   /** Waits for the receiver, but not past the deadline or a stop: then a last slice closes the pages. */
   private async receiver(): Promise<void> {
     if (this.sink.isDrained) return;
-    const leftMs = this.scan.deadlineAtMs - this.means.clock.nowMs();
+    const leftMs = this.scan.deadlineAtMs - this.deps.clock.nowMs();
     if (leftMs <= 0 || this.signals.stop.aborted) return;
     await new Promise<void>((resolve) => {
       const done = (): void => {

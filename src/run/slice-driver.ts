@@ -7,7 +7,7 @@
  * - Permission is checked after that wait, right before the slice starts.
  * - A busy worker reads no messages, so a run is cancelled through a flag in shared memory.
  */
-import type { FairGate, GateRefusal } from '../admission/fair-semaphore.js';
+import type { FairSemaphore, SemaphoreRefusal } from '../admission/fair-semaphore.js';
 import type { LogReading } from '../kafka/client/log-reading.js';
 import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
@@ -25,12 +25,12 @@ import {
   type SliceBounds,
   type SliceReply,
   type SliceTask,
-  type WatchTask,
+  type ExplainTask,
   type WorkerReply,
 } from '../scan/task.js';
 import { packed } from '../wire/msgpack.js';
 import { compileMsOf } from './compile-time.js';
-import { enterGate } from './acquire.js';
+import { acquire } from './acquire.js';
 import type { RunMetrics } from './run-metrics.js';
 import type { SentIdentities } from './groups/sent-identities.js';
 
@@ -54,9 +54,9 @@ export interface PlannedScan {
 }
 
 /** The parts of the runtime that a run uses. */
-export interface ScanMeans {
+export interface ScanDeps {
   readonly pool: Pick<TaskPool, 'run'>;
-  readonly turns: FairGate;
+  readonly turns: FairSemaphore;
   readonly metrics: RunMetrics;
   readonly clock: Clock;
   readonly pageMemory?: PageMemory | undefined;
@@ -74,7 +74,7 @@ export interface ScanSignals {
 }
 
 export interface SliceDriver {
-  /** The task of the first slice. Later slices differ from it only in `state` and `piece`. */
+  /** The task of the first slice. Later slices differ from it only in `state` and `chunk`. */
   readonly first: SliceTask;
   /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
   lostWorker?: Promise<void>;
@@ -83,9 +83,9 @@ export interface SliceDriver {
    * disconnected during the wait. By default the wait has no limit: a slice past the deadline still has pages to close.
    */
   run<T>(
-    task: SliceTask | WatchTask | BlockTask,
+    task: SliceTask | ExplainTask | BlockTask,
     waitEndsAtMs?: number,
-  ): Promise<WorkerReply<T> | { readonly refusal: GateRefusal } | null>;
+  ): Promise<WorkerReply<T> | { readonly refusal: SemaphoreRefusal } | null>;
 }
 
 /** The caller lost permission, before the scan or during it (docs/contract/catalog.md §5). */
@@ -97,22 +97,22 @@ const REVOKED: Problem = {
 /** Calls `use` with a driver for the scan. Until `use` is done, `signals.stop` sets the workers' cancel flag. */
 export async function driveSlices<Result>(
   scan: PlannedScan,
-  { pool, turns, clock }: ScanMeans,
+  { pool, turns, clock }: ScanDeps,
   signals: ScanSignals,
   use: (driver: SliceDriver) => Promise<Result>,
 ): Promise<Result> {
   const compileMs = compileMsOf(scan.spec);
   const driver: SliceDriver = {
     first: firstSliceTask(scan),
-    async run<T>(task: SliceTask | WatchTask | BlockTask, waitEndsAtMs = Infinity) {
+    async run<T>(task: SliceTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs };
-      const turn = await enterGate(turns, ask, clock, signals.gone);
+      const turn = await acquire(turns, ask, clock, signals.gone);
       if (turn === null || 'refusal' in turn) return turn;
       try {
         if (scan.mayRead?.() === false) return { problem: REVOKED };
         return await pool.run<T>(task, compileMs, (silent) => (driver.lostWorker = silent));
       } finally {
-        turn.hold.release(clock.nowMs());
+        turn.permit.release(clock.nowMs());
       }
     },
   };

@@ -28,7 +28,7 @@ interface Listing {
   known: readonly number[] | undefined;
 }
 
-interface Means {
+interface PartitionsDeps {
   readonly clock: Clock;
   readonly brokers?: ReadonlyMap<string, Cluster>;
 }
@@ -36,13 +36,13 @@ interface Means {
 type AskWorker = (task: TopicTask, shard: string) => Promise<number[]>;
 
 export class TopicPartitions {
-  readonly #means: Means;
+  readonly #means: PartitionsDeps;
   readonly #stopped: AbortSignal;
   readonly #askWorker: AskWorker;
   readonly #listings = new RecentlyUsed<Listing>(TOPICS_LISTED, Infinity);
 
-  constructor(means: Means, stopped: AbortSignal, askWorker: AskWorker) {
-    this.#means = means;
+  constructor(deps: PartitionsDeps, stopped: AbortSignal, askWorker: AskWorker) {
+    this.#means = deps;
     this.#stopped = stopped;
     this.#askWorker = askWorker;
   }

@@ -12,7 +12,7 @@ const FILTER = '{"v":1,"evaluator_version":1,"expr":{"present":"a"},"codec":"jso
 const SEGMENT = '{"a":1}\n{"b":1}\n';
 
 /** Builds the probe's task. It succeeds only if the worker can produce a page. */
-export function probeTask(clock: Clock): SliceTask {
+export function warmUpTask(clock: Clock): SliceTask {
   const { spec, inline, deadlineAtMs } = planScan({
     request: {
       v: 1,

@@ -18,9 +18,15 @@ import type { FrameTable } from '../core/kernel.js';
 import type { Outcome } from '../core/record/verdict.js';
 import type { Program } from '../filter/engine/program.js';
 import type { Frame } from '../segment/frame.js';
-import type { PieceWanted } from '../source/log-chunk.js';
+import type { ChunkWanted } from '../source/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
-import { type Ending, FilterPager, type FramePlace, OVERHEAD_PER_RECORD, type SliceContext } from './pages/filter-pager.js';
+import {
+  type Ending,
+  FilterPager,
+  type FramePlace,
+  OVERHEAD_PER_RECORD,
+  type SliceContext,
+} from './pages/filter-pager.js';
 import { REJECTED_COUNT, type ProgressTable } from './progress-table.js';
 import type { FilterChange, OpenPageState } from './task.js';
 import { WaitingFilters } from './waiting-filters.js';
@@ -43,7 +49,7 @@ const LAST_FINGERPRINT = 9;
 const LAST_TIMESTAMP = 10;
 const CELLS = 11;
 
-export class Roster {
+export class ActiveFilters {
   /** The number of active filters. */
   activeCount = 0;
   private runningCount = 0;
@@ -114,7 +120,7 @@ export class Roster {
   }
 
   /** Returns the offset or time (ms) to fetch next, given that the log has been read up to `from`. */
-  wantedFrom(from: number): Pick<PieceWanted, 'offset' | 'timestamp'> {
+  wantedFrom(from: number): Pick<ChunkWanted, 'offset' | 'timestamp'> {
     const { table } = this;
     let offset = Infinity;
     let timestamp = Infinity;
@@ -350,7 +356,7 @@ export class Roster {
     this.settledBytes[filter] = pass[BYTES]!;
     this.lastRecords[filter] = pass[RECORDS]! + budgets.examined - table.examined(filter);
     this.lastBytes[filter] = pass[BYTES]! + budgets.examinedBytes - table.examinedBytes(filter);
-    this.watchBudgets(filter);
+    this.trackBudgets(filter);
   }
 
   private remove(filter: number): void {
@@ -374,7 +380,7 @@ export class Roster {
     pass[FARTHEST_BYTES] = -Infinity;
   }
 
-  private watchBudgets(filter: number): void {
+  private trackBudgets(filter: number): void {
     const { pass } = this;
     pass[NEAREST_RECORDS] = Math.min(pass[NEAREST_RECORDS]!, this.lastRecords[filter]!);
     pass[NEAREST_BYTES] = Math.min(pass[NEAREST_BYTES]!, this.lastBytes[filter]!);
@@ -390,10 +396,10 @@ export class Roster {
     for (let filter = 0; filter < this.table.count; filter++) {
       if (this.isActive[filter] === 0) continue;
       // The first record of a response is always examined.
-      if (!this.hasExamined(filter)) this.watchBudgets(filter);
+      if (!this.hasExamined(filter)) this.trackBudgets(filter);
       else if (pass[RECORDS]! >= this.lastRecords[filter]!) this.stop(filter, { stop: 'budget', budget: 'examined' });
       else if (bytesAfter > this.lastBytes[filter]!) this.stop(filter, { stop: 'budget', budget: 'examined_bytes' });
-      else this.watchBudgets(filter);
+      else this.trackBudgets(filter);
     }
   }
 }

@@ -10,7 +10,7 @@ import type { Frame } from '../segment/frame.js';
 import type { SliceControl } from './control.js';
 import { sharedDecoders } from './compile/payload-decoders.js';
 import type { SeenSchemas } from './compile/schema-cache.js';
-import { watchedRecord } from './preview/explained-record.js';
+import { explainedRecord } from './preview/explained-record.js';
 
 export type FaultDetails = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame) => string | undefined;
 
@@ -22,7 +22,7 @@ export function faultDetails(schemas: SeenSchemas, limits: EvaluationLimits, con
     if (payloadEnd - payloadStart > FAULT_DETAIL_BYTES_MAX) return undefined;
     if (last?.offset !== offset) {
       const ranges = [payloadStart, payloadEnd, headersStart, headersEnd] as const;
-      last = { offset, record: watchedRecord(limits.maxPayloadBytes, bytes, ...ranges, marks) };
+      last = { offset, record: explainedRecord(limits.maxPayloadBytes, bytes, ...ranges, marks) };
     }
     control.checkSoon();
     decodersOf ??= sharedDecoders(schemas);

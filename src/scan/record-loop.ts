@@ -16,14 +16,14 @@ import type { SegmentSource } from '../source/segment-source.js';
 import type { BlockJumps } from './columns/block-jumps.js';
 import { type CheckResult, CHECK_GO_ON, type SliceControl } from './control.js';
 import type { SliceContext } from './pages/filter-pager.js';
-import type { Roster } from './active-filters.js';
+import type { ActiveFilters } from './active-filters.js';
 import type { SegmentBlocks } from './columns/segment-blocks.js';
 import type { ScanCursorState } from './task.js';
 import { Until } from './until.js';
 
 export interface RecordLoopDeps {
   readonly program: Program;
-  readonly roster: Roster;
+  readonly activeFilters: ActiveFilters;
   readonly context: SliceContext;
   readonly control: SliceControl;
   readonly cursor: FrameCursor;
@@ -60,18 +60,18 @@ export class RecordLoop {
   }
 
   /** Call it before the cursor opens a segment. Pieces get no hints, because the next request fetches different ones. */
-  begin(segment: number, source: SegmentSource, isPiece: boolean): void {
+  begin(segment: number, source: SegmentSource, isChunk: boolean): void {
     this.segment = segment;
-    this.place.segment = isPiece ? NONE : segment;
+    this.place.segment = isChunk ? NONE : segment;
     this.isFile = source.resident === null;
     this.setReadAhead();
   }
 
   /** Moves the filters up to the cursor, even across offsets that have no record. */
   reach(): void {
-    const { cursor, roster } = this.deps;
+    const { cursor, activeFilters } = this.deps;
     this.place.position = cursor.framePosition;
-    roster.reach(cursor.reachedOffset, this.place);
+    activeFilters.reach(cursor.reachedOffset, this.place);
   }
 
   /**
@@ -79,7 +79,7 @@ export class RecordLoop {
    * the last filter stops.
    */
   run(isLocating: boolean): CheckResult {
-    const { control, cursor, roster } = this.deps;
+    const { control, cursor, activeFilters } = this.deps;
     const { frame } = cursor;
     for (;;) {
       const blocks = this.blocks !== null && cursor.nextPosition >= this.blocks.idleUntil ? this.blocks : null;
@@ -95,8 +95,8 @@ export class RecordLoop {
       } else {
         const isBegun = this.examine();
         blocks?.met(isBegun);
-        if (!roster.isRunning) return CHECK_GO_ON;
-        if (roster.activeCount === 0) this.endBeforeUnwanted();
+        if (!activeFilters.isRunning) return CHECK_GO_ON;
+        if (activeFilters.activeCount === 0) this.endBeforeUnwanted();
       }
     }
   }
@@ -106,20 +106,20 @@ export class RecordLoop {
    * Otherwise it would depend on the length of slices whether a scan meets damage there.
    */
   private endBeforeUnwanted(): void {
-    const { cursor, control, roster } = this.deps;
-    const { waiting } = roster;
+    const { cursor, control, activeFilters } = this.deps;
+    const { waiting } = activeFilters;
     if (cursor.unpacks && !waiting.waitsForTime && waiting.nextStart > cursor.shownFrom) control.endSlice();
   }
 
   /** Offers the current record to every active filter. Returns false if there is none. */
   private examine(): boolean {
-    const { roster, program, cursor, control, context } = this.deps;
+    const { activeFilters, program, cursor, control, context } = this.deps;
     const { frame, bytes } = cursor;
-    roster.admit(frame);
-    if (this.until?.isReached(frame.timestampHigh, frame.timestampLow) === true && roster.activeCount > 0) {
-      roster.stopActive({ stop: 'until' });
+    activeFilters.admit(frame);
+    if (this.until?.isReached(frame.timestampHigh, frame.timestampLow) === true && activeFilters.activeCount > 0) {
+      activeFilters.stopActive({ stop: 'until' });
     }
-    const taking = roster.activeCount;
+    const taking = activeFilters.activeCount;
     if (taking > 0) {
       this.noteFrame();
       const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
@@ -131,15 +131,15 @@ export class RecordLoop {
       for (let at = 0; at < count; at += 1) {
         if (control.isEnded) {
           this.isMidRecord = true;
-          roster.leaveUnjudged(candidates[at]!);
+          activeFilters.leaveUnjudged(candidates[at]!);
           continue;
         }
         const filter = candidates[at]!;
         const outcome = program.evaluate(filter);
-        if (verdictOf(outcome) !== REJECTED) roster.take(filter, outcome, bytes, frame, this.place);
+        if (verdictOf(outcome) !== REJECTED) activeFilters.take(filter, outcome, bytes, frame, this.place);
         control.evaluatedOn(frame.frameEnd - frame.frameStart, program.work);
       }
-      roster.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart);
+      activeFilters.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart);
     }
     if (control.isCheckDue) this.setReadAhead();
     return taking > 0;
@@ -156,13 +156,15 @@ export class RecordLoop {
    * `examine` on each. Returns false if the next record has to be read.
    */
   private jump(blocks: SegmentBlocks, jumps: BlockJumps): boolean {
-    const { roster, cursor, control } = this.deps;
-    const { waiting } = roster;
+    const { activeFilters, cursor, control } = this.deps;
+    const { waiting } = activeFilters;
     const { rows, row } = jumps;
     if (waiting.waitsForTime) return false;
     if (rows.offsets[row]! >= waiting.nextStart) waiting.enterUpTo(rows.offsets[row]!);
-    const isExamined = roster.activeCount > 0;
-    const end = isExamined ? roster.rowsUntilChange(rows, row, jumps.rejectedEnd()) : jumps.endBelow(waiting.nextStart);
+    const isExamined = activeFilters.activeCount > 0;
+    const end = isExamined
+      ? activeFilters.rowsUntilChange(rows, row, jumps.rejectedEnd())
+      : jumps.endBelow(waiting.nextStart);
     if (end <= row) return false;
     if (!jumps.jumpTo(end, this.isStamped)) {
       blocks.distrust();
@@ -174,7 +176,7 @@ export class RecordLoop {
     if (!isExamined) return true;
     const bytes = rows.frameEnds[end - 1]! - rows.frameStarts[row]!;
     this.noteFrame();
-    roster.passed(cursor.frame, this.place, end - row, bytes);
+    activeFilters.passed(cursor.frame, this.place, end - row, bytes);
     blocks.report.recordsSkipped += end - row;
     blocks.report.bytesSkipped += bytes;
     return true;
@@ -193,11 +195,11 @@ export class RecordLoop {
    * records tend to come together.
    */
   private skipRejected(): boolean {
-    const { roster, program, cursor, control, context } = this.deps;
+    const { activeFilters, program, cursor, control, context } = this.deps;
     const { table, next: from } = cursor.rows;
     const ahead = cursor.rowsAhead;
     if (table === null || ahead === 0) return false;
-    const most = roster.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
+    const most = activeFilters.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
     const end = this.until === null ? most : this.until.firstRow(table, from, most);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
     // If skipping stopped early, the next record needs a full evaluation.
@@ -207,9 +209,9 @@ export class RecordLoop {
     cursor.takeRows(count);
     control.passed(bytes, count);
     const evaluated = program.evaluatedInSkipping;
-    context.counters.skippedByIndex += roster.activeCount * count - evaluated;
+    context.counters.skippedByIndex += activeFilters.activeCount * count - evaluated;
     this.noteFrame();
-    roster.passed(cursor.frame, this.place, count, bytes);
+    activeFilters.passed(cursor.frame, this.place, count, bytes);
     if (evaluated > 0) control.evaluated(evaluated);
     if (control.isCheckDue) this.setReadAhead();
     return true;
@@ -233,9 +235,9 @@ export class RecordLoop {
    * Limits read-ahead to what the slice's bounds and the filters' budgets can use (docs/contract/scan-protocol.md §4).
    */
   private setReadAhead(): void {
-    const { cursor, control, roster } = this.deps;
+    const { cursor, control, activeFilters } = this.deps;
     if (!this.isFile) return;
-    const worth = roster.worthReading(cursor.averageFrameBytes);
+    const worth = activeFilters.worthReading(cursor.averageFrameBytes);
     cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth));
   }
 }

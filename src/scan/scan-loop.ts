@@ -12,7 +12,7 @@ import { type Problem, Refusal } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-status.js';
-import type { LogPiece, PieceWanted } from '../source/log-chunk.js';
+import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';
 import { damageProblem } from './damage.js';
@@ -27,7 +27,7 @@ export interface PassDeps extends RecordLoopDeps {
   /** Opens the segment at an index of the request; the pass closes it. */
   openSegment(index: number): SegmentSource;
   /** The current piece of the log, if the scan reads from a broker. */
-  readonly piece: LogPiece | undefined;
+  readonly chunk: LogChunk | undefined;
   readonly columns: SliceColumns | undefined;
 }
 
@@ -45,16 +45,16 @@ export class ScanPass {
   /** Bytes left by a crash that were skipped in the segments closed so far. */
   private skippedBytes: number;
   /** True if the only segment is a broker's log, which arrives in pieces. */
-  private readonly isInPieces: boolean;
+  private readonly isInChunks: boolean;
   /** The piece being read. Undefined once it is used up and the next one must be fetched. */
-  private piece: LogPiece | undefined;
+  private chunk: LogChunk | undefined;
   /** Stored bytes that the filters may still examine, as far as that is known. */
   private worthFetching = Infinity;
 
   constructor(deps: PassDeps, state: ScanCursorState) {
     this.deps = deps;
-    this.isInPieces = isInPieces(deps.context.spec);
-    this.piece = deps.piece;
+    this.isInChunks = isInChunks(deps.context.spec);
+    this.chunk = deps.chunk;
     this.opened = state.opened;
     this.phase = state.phase;
     this.skippedBytes = state.skippedBytes;
@@ -62,7 +62,7 @@ export class ScanPass {
     this.mark = { ...state.mark };
     this.records = new RecordLoop(deps, state.last);
     // No filter is active while the last record is being located.
-    if (this.phase === 'scan') deps.roster.gather(this.mark.previousOffset);
+    if (this.phase === 'scan') deps.activeFilters.gather(this.mark.previousOffset);
   }
 
   /**
@@ -96,16 +96,16 @@ export class ScanPass {
   }
 
   /** The piece to fetch for the next slice, if this one used up its piece of a broker's log. Read it after `run`. */
-  get wanted(): PieceWanted | undefined {
-    if (!this.isInPieces || this.piece !== undefined || !this.isRunning) return undefined;
+  get wanted(): ChunkWanted | undefined {
+    if (!this.isInChunks || this.chunk !== undefined || !this.isRunning) return undefined;
     const from = this.mark.previousOffset + 1;
     if (this.phase === 'locate' && from === 0) return { offset: Infinity, isLast: true, bytesMax: Infinity };
-    return { ...this.deps.roster.wantedFrom(from), bytesMax: this.worthFetching };
+    return { ...this.deps.activeFilters.wantedFrom(from), bytesMax: this.worthFetching };
   }
 
   /** True while some filter has not stopped. */
   get isRunning(): boolean {
-    return this.deps.roster.isRunning;
+    return this.deps.activeFilters.isRunning;
   }
 
   /**
@@ -117,7 +117,7 @@ export class ScanPass {
     if (this.source === null && !this.openNext()) {
       const check = control.check();
       if (check !== CHECK_GO_ON) return this.halt(check);
-      if (this.isInPieces && this.piece === undefined) return false;
+      if (this.isInChunks && this.chunk === undefined) return false;
       this.reachEnd(0);
       return true;
     }
@@ -149,13 +149,13 @@ export class ScanPass {
    */
   private get isAmongDeleted(): boolean {
     const { cursor, context } = this.deps;
-    return cursor.reachedOffset + 1 < (this.piece?.logStart ?? context.spec.log?.start ?? 0);
+    return cursor.reachedOffset + 1 < (this.chunk?.logStart ?? context.spec.log?.start ?? 0);
   }
 
   /** Ends the slice, and stops all filters on cancellation or at the deadline. Always returns false. */
   private halt(check: CheckResult): boolean {
-    if (check === CHECK_CANCELLED) this.deps.roster.stopAll({ stop: 'cancelled' });
-    else if (check === CHECK_DEADLINE) this.deps.roster.stopAll({ stop: 'deadline' });
+    if (check === CHECK_CANCELLED) this.deps.activeFilters.stopAll({ stop: 'cancelled' });
+    else if (check === CHECK_DEADLINE) this.deps.activeFilters.stopAll({ stop: 'deadline' });
     return false;
   }
 
@@ -163,7 +163,7 @@ export class ScanPass {
   private openNext(): boolean {
     const { cursor, context, columns } = this.deps;
     const { segments } = context.spec;
-    if (this.isInPieces && this.piece === undefined) return false;
+    if (this.isInChunks && this.chunk === undefined) return false;
     const lowest = this.lowestWanted();
     let opened = this.opened[this.segment] ?? null;
     while (this.segment < segments.length && (opened === null || this.maySkipSegment(lowest))) {
@@ -175,7 +175,7 @@ export class ScanPass {
     }
     if (opened === null) return false;
     this.source = this.deps.openSegment(this.segment);
-    this.records.begin(this.segment, this.source, this.isInPieces);
+    this.records.begin(this.segment, this.source, this.isInChunks);
     openCursor(cursor, context.spec, this.segment, this.source, opened, this.mark, lowest);
     const keyed = this.phase === 'scan' ? columns?.keyed(context.spec, this.segment, this.source, opened) : undefined;
     this.records.blocks = keyed ? new SegmentBlocks(columns!, keyed, cursor, this.mark, this.source.length) : null;
@@ -188,9 +188,9 @@ export class ScanPass {
    * the rest is still read, because damage or the remains of a crash may follow.
    */
   private maySkipSegment(lowest: number): boolean {
-    const { context, roster } = this.deps;
+    const { context, activeFilters } = this.deps;
     const segment = context.spec.segments[this.segment]!;
-    const isAtTail = this.mark.previousOffset + 1 === segment.endsBefore && roster.someHasExamined;
+    const isAtTail = this.mark.previousOffset + 1 === segment.endsBefore && activeFilters.someHasExamined;
     return !isAtTail && isBelow(segment, lowest);
   }
 
@@ -198,9 +198,9 @@ export class ScanPass {
   private leaveSegment(): void {
     this.deps.cursor.saveNext(this.mark);
     this.closeSegment();
-    const { piece } = this;
-    if (piece !== undefined && !this.isLastPiece(piece)) {
-      this.awaitPiece(this.mark.previousOffset);
+    const { chunk } = this;
+    if (chunk !== undefined && !this.isLastChunk(chunk)) {
+      this.awaitChunk(this.mark.previousOffset);
       return;
     }
     this.segment += 1;
@@ -208,18 +208,18 @@ export class ScanPass {
   }
 
   /** Returns true if this is the last piece of a broker's log, and then moves the filters to the log's end. */
-  private isLastPiece({ nextOffset, end }: LogPiece): boolean {
-    const { cursor, roster } = this.deps;
-    this.worthFetching = roster.worthReading(cursor.averageFrameBytes);
+  private isLastChunk({ nextOffset, end }: LogChunk): boolean {
+    const { cursor, activeFilters } = this.deps;
+    this.worthFetching = activeFilters.worthReading(cursor.averageFrameBytes);
     if (nextOffset < end) return false;
     this.mark.previousOffset = Math.max(this.mark.previousOffset, end - 1);
-    if (this.phase === 'scan') roster.reach(end - 1, this.records.place);
+    if (this.phase === 'scan') activeFilters.reach(end - 1, this.records.place);
     return true;
   }
 
   /** The next piece may begin in the middle of a batch whose first records were read already. */
-  private awaitPiece(previousOffset: number): void {
-    this.piece = undefined;
+  private awaitChunk(previousOffset: number): void {
+    this.chunk = undefined;
     this.segment = 0;
     this.mark = { position: 0, ordinal: 1, previousOffset };
   }
@@ -237,7 +237,11 @@ export class ScanPass {
     const tornBytes = unfinishedBytes + this.skippedBytes;
     context.frontier = Math.max(context.frontier, this.mark.previousOffset);
     if (this.phase === 'locate') this.goToLast();
-    else this.deps.roster.stopAll({ stop: 'end_of_visible', ...(tornBytes === 0 ? {} : { torn_bytes: tornBytes }) });
+    else
+      this.deps.activeFilters.stopAll({
+        stop: 'end_of_visible',
+        ...(tornBytes === 0 ? {} : { torn_bytes: tornBytes }),
+      });
   }
 
   /** Starts the real scan once the last visible record is known: there, or earlier if another filter starts earlier. */
@@ -245,22 +249,22 @@ export class ScanPass {
     const { last } = this.records;
     this.phase = 'scan';
     this.skippedBytes = 0;
-    if (this.piece !== undefined) {
-      const { end } = this.piece;
-      this.deps.roster.startAtLast(Math.max(last.offset === NONE ? end - 1 : last.offset, 0));
-      this.awaitPiece(this.lowestWanted() - 1);
-      this.deps.roster.gather(this.mark.previousOffset);
+    if (this.chunk !== undefined) {
+      const { end } = this.chunk;
+      this.deps.activeFilters.startAtLast(Math.max(last.offset === NONE ? end - 1 : last.offset, 0));
+      this.awaitChunk(this.lowestWanted() - 1);
+      this.deps.activeFilters.gather(this.mark.previousOffset);
       return;
     }
-    this.deps.roster.startAtLast(Math.max(last.offset, 0));
+    this.deps.activeFilters.startAtLast(Math.max(last.offset, 0));
     const isBeyondOthers = last.offset !== NONE && this.lowestWanted() >= last.offset;
     this.segment = isBeyondOthers ? last.segment : 0;
     this.mark = isBeyondOthers ? { ...last.mark } : firstMark(this.deps.context.spec);
-    this.deps.roster.gather(this.mark.previousOffset);
+    this.deps.activeFilters.gather(this.mark.previousOffset);
   }
 
   private meetDamage(): void {
-    const { cursor, roster, context } = this.deps;
+    const { cursor, activeFilters, context } = this.deps;
     cursor.saveNext(this.mark);
     const place = {
       segment: this.segment,
@@ -268,17 +272,17 @@ export class ScanPass {
       ...(this.mark.previousOffset < 0 ? {} : { offset_before: this.mark.previousOffset }),
     };
     const problem = damageProblem(context.spec.segments[this.segment]!, cursor.fault, this.source!, place);
-    if (!roster.someHasExamined) throw new Refusal(problem);
-    roster.stopAtDamage({ stop: 'corrupt', fault: { reason: problem.code, ...place } });
+    if (!activeFilters.someHasExamined) throw new Refusal(problem);
+    activeFilters.stopAtDamage({ stop: 'corrupt', fault: { reason: problem.code, ...place } });
     this.damage = problem;
   }
 
   private lowestWanted(): number {
-    return this.deps.roster.lowestWanted(OFFSET_MAX);
+    return this.deps.activeFilters.lowestWanted(OFFSET_MAX);
   }
 }
 
 /** True for a scan of a broker's log, which is its only segment. */
-export function isInPieces({ segments }: ScanSpec): boolean {
+export function isInChunks({ segments }: ScanSpec): boolean {
   return segments.length === 1 && 'broker' in segments[0]!.place;
 }

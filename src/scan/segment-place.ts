@@ -13,12 +13,12 @@ export function openPlace(
   stores: Stores,
   { place, isListed, listed }: SegmentSpec,
   index: number,
-  { inline, piece }: Pick<SliceTask, 'inline' | 'piece'>,
+  { inline, chunk }: Pick<SliceTask, 'inline' | 'chunk'>,
   before: OpenedBefore | null,
 ): SegmentSource {
   if ('inline' in place) return inlineSource(inline[place.inline]!);
   // A broker's log is empty until its first piece arrives.
-  if ('broker' in place) return inlineSource(piece?.bytes ?? new Uint8Array(0));
+  if ('broker' in place) return inlineSource(chunk?.bytes ?? new Uint8Array(0));
   const { store, path } = place;
   if (isListed !== true) return stores.open(store, path, `/segments/${index}`, before ?? listed);
   return stores.openListed(store, path, '/store', { listed, before: before ?? undefined });

@@ -21,7 +21,7 @@ import type { PageMemory } from '../core/page-memory.js';
 import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
 import { FrameCursor } from '../source/frame-cursor.js';
-import type { LogPiece } from '../source/log-chunk.js';
+import type { LogChunk } from '../source/log-chunk.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
 import { Window } from '../source/window.js';
 import { buildBlock } from './columns/build-block.js';
@@ -35,9 +35,9 @@ import { needsProof, proofOf, provenMark } from './hint-proof.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
 import { pageBatches } from './pages/page.js';
-import { Roster } from './active-filters.js';
+import { ActiveFilters } from './active-filters.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
-import { isInPieces, ScanPass } from './scan-loop.js';
+import { isInChunks, ScanPass } from './scan-loop.js';
 import { checkTimestamps } from './plan/plan-times.js';
 import { SliceColumns } from './columns/segment-blocks.js';
 import { SliceSources } from './slice-sources.js';
@@ -78,7 +78,7 @@ export interface SliceDeps {
   openSegment(
     segment: SegmentSpec,
     index: number,
-    task: Pick<SliceTask, 'inline' | 'piece'>,
+    task: Pick<SliceTask, 'inline' | 'chunk'>,
     before: OpenedBefore | null,
   ): SegmentSource;
   /** Called with any exception other than a `Refusal`. That is a bug of ours, and is answered as `backend`. */
@@ -100,7 +100,7 @@ export interface SliceDeps {
  * Lets a preview or diff replace the compiled program of a one-filter scan. The pass, its stops and its counts stay the
  * same, so it reads exactly as far as a scan would.
  */
-export interface SliceWatch {
+export interface SliceExplainer {
   /** Called once per slice. While the program evaluates a record, `cursor.frame` describes that record. */
   program(scan: CompiledScan, cursor: FrameCursor): Program;
   /** Returns the filter as the scan should treat it. Its policies decide where the pass stops. */
@@ -140,8 +140,8 @@ export class SliceRunner {
     );
   }
 
-  /** Runs one slice, with `watch` if given. Throws only if memory runs out. */
-  run(task: SliceTask, watch?: SliceWatch): WorkerReply<SliceReply> {
+  /** Runs one slice, with `explainer` if given. Throws only if memory runs out. */
+  run(task: SliceTask, explainer?: SliceExplainer): WorkerReply<SliceReply> {
     let sources: SliceSources | undefined;
     this.buffers.begin(task.pageHolder);
     try {
@@ -151,7 +151,7 @@ export class SliceRunner {
       sources = new SliceSources((index, before) =>
         scan.stages.timedSource(this.deps.openSegment(scan.spec.segments[index]!, index, task, before)),
       );
-      return { ok: this.runSlice(task, { scan, sources, counters, startedAtMs }, watch) };
+      return { ok: this.runSlice(task, { scan, sources, counters, startedAtMs }, explainer) };
     } catch (thrown) {
       return { problem: problemFrom(thrown, this.deps) };
     } finally {
@@ -175,25 +175,25 @@ export class SliceRunner {
     }
   }
 
-  private runSlice(task: SliceTask, begun: BegunSlice, watch: SliceWatch | undefined): SliceReply {
+  private runSlice(task: SliceTask, begun: BegunSlice, explainer: SliceExplainer | undefined): SliceReply {
     const { clock, continuationKeys } = this.deps;
     const { scan, sources, counters, startedAtMs } = begun;
     scan.stages.reset();
     const state = task.state ?? this.firstState(sources, scan);
     const atStart = task.state === null ? new ProgressTable(state.table.slice()) : null;
     const table = new ProgressTable(state.table);
-    table.skipDeleted(task.piece?.logStart ?? scan.spec.log?.start ?? 0);
+    table.skipDeleted(task.chunk?.logStart ?? scan.spec.log?.start ?? 0);
     // A watched record can cost as much as a thousand checks, so check before each one.
     const control = new SliceControl({
       ...task,
       clock,
-      ...(watch === undefined
-        ? { ...checkInterval(this.deps), mayGoOn: () => this.mayGoOn(context, roster) }
+      ...(explainer === undefined
+        ? { ...checkInterval(this.deps), mayGoOn: () => this.mayGoOn(context, activeFilters) }
         : EVERY_RECORD),
     });
     let bufferedBytes = 0;
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
-    const spec = specOfPiece(scan.spec, task.piece);
+    const spec = specOfChunk(scan.spec, task.chunk);
     const context: SliceContext = {
       spec,
       limits: this.compiler.limits,
@@ -204,7 +204,7 @@ export class SliceRunner {
       counters,
       pages: [],
       buffers: this.buffers,
-      frontier: Math.max(state.cursor.frontier, (task.piece?.end ?? 0) - 1),
+      frontier: Math.max(state.cursor.frontier, (task.chunk?.end ?? 0) - 1),
       kept: (bytes) => {
         bufferedBytes += bytes;
         if (bufferedBytes >= OPEN_PAGES_BYTES_MAX) control.endSlice();
@@ -213,31 +213,31 @@ export class SliceRunner {
       proofOf: this.prover(sources, scan, state.cursor.opened),
       nowMs: () => clock.nowMs(),
     };
-    const program = watch?.program(scan, this.cursor) ?? scan.program;
-    const entries = watch === undefined ? scan.entries : scan.entries.map((entry) => watch.entry(entry));
-    const roster = new Roster(entries, context, program, table, state.pages);
+    const program = explainer?.program(scan, this.cursor) ?? scan.program;
+    const entries = explainer === undefined ? scan.entries : scan.entries.map((entry) => explainer.entry(entry));
+    const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
     // Pages left open by earlier slices count toward the memory limit too.
-    bufferedBytes = roster.bufferedBytes;
+    bufferedBytes = activeFilters.bufferedBytes;
     // A watcher has to see the rejected records too, and `until` their times, which columns don't have.
-    const mayJump = watch === undefined && spec.until === undefined;
+    const mayJump = explainer === undefined && spec.until === undefined;
     const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
     const pass = new ScanPass(
       {
         program,
-        roster,
+        activeFilters,
         context,
         control,
         cursor: this.cursor,
         openSegment: (index) => sources.take(index, state.cursor.opened[index] ?? null),
-        piece: task.piece,
+        chunk: task.chunk,
         columns,
       },
       state.cursor,
     );
     const examinedBefore = entries.map((_, filter) => table.examined(filter));
     pass.run();
-    if (scan.spec.flushes && pass.isRunning) roster.flush(OPEN_PAGES_BYTES_MAX);
-    roster.settleAll();
+    if (scan.spec.flushes && pass.isRunning) activeFilters.flush(OPEN_PAGES_BYTES_MAX);
+    activeFilters.settleAll();
     entries.forEach(({ lowered }, filter) => {
       const examined = table.examined(filter) - examinedBefore[filter]!;
       if (examined > 0) addTo(counters.examined, lowered.codec, examined);
@@ -248,10 +248,11 @@ export class SliceRunner {
       ...(task.state === null ? { begin: scan.entries.map(({ policy }) => policy) } : {}),
       pages: context.pages,
       state: {
-        changes: atStart === null ? roster.changes() : this.withStartTokens(roster.changes(), scan, atStart),
+        changes:
+          atStart === null ? activeFilters.changes() : this.withStartTokens(activeFilters.changes(), scan, atStart),
         cursor: pass.save(),
         table: table.cells,
-        pages: roster.savePages(),
+        pages: activeFilters.savePages(),
       },
       done: !pass.isRunning,
       ...(wanted === undefined ? {} : { wanted }),
@@ -278,9 +279,9 @@ export class SliceRunner {
   }
 
   /** True if returning to the main thread would be pointless: no task waits, and there is nothing to send. */
-  private mayGoOn({ spec, pages }: SliceContext, roster: Roster): boolean {
+  private mayGoOn({ spec, pages }: SliceContext, activeFilters: ActiveFilters): boolean {
     if (this.deps.isAwaited?.() !== false || pages.length > 0) return false;
-    return !spec.flushes || !roster.holdsFirstMatch;
+    return !spec.flushes || !activeFilters.holdsFirstMatch;
   }
 
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */
@@ -295,7 +296,7 @@ export class SliceRunner {
     );
     checkTimestamps(scan.spec, starts, opened);
     const placed =
-      seeksLast || isInPieces(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
+      seeksLast || isInChunks(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
     return {
       changes: [],
       cursor: {
@@ -359,9 +360,9 @@ export class SliceRunner {
 }
 
 /** Copies the log's start, end and aborted transactions from a broker's piece into the spec's segment. */
-function specOfPiece(spec: ScanSpec, piece: LogPiece | undefined): ScanSpec {
-  if (piece === undefined) return spec;
-  const { logStart, end, aborted } = piece;
+function specOfChunk(spec: ScanSpec, chunk: LogChunk | undefined): ScanSpec {
+  if (chunk === undefined) return spec;
+  const { logStart, end, aborted } = chunk;
   return { ...spec, segments: spec.segments.map((log) => ({ ...log, logStart, lastOffset: end - 1, aborted })) };
 }
 

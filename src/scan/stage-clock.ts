@@ -76,8 +76,8 @@ class TimedWalker implements PayloadWalker {
     this.rowJudge = walker.rowJudge;
   }
 
-  get isBarren(): boolean {
-    return this.walker.isBarren;
+  get lacksNeedles(): boolean {
+    return this.walker.lacksNeedles;
   }
 
   get unescaped(): Uint8Array {
@@ -92,8 +92,8 @@ class TimedWalker implements PayloadWalker {
     return this.walker.unescape(bytes, start, end);
   }
 
-  lay(tape: ValueTape, bytes: Uint8Array, slot: number): void {
-    this.walker.lay(tape, bytes, slot);
+  writeTape(tape: ValueTape, bytes: Uint8Array, slot: number): void {
+    this.walker.writeTape(tape, bytes, slot);
   }
 }
 

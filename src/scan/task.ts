@@ -13,7 +13,7 @@ import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { Isolation, PartitionListing, PartitionName, PartitionSeen } from '../source/files/listed-partition.js';
-import type { LogPiece, PieceWanted } from '../source/log-chunk.js';
+import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
 import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { StopName } from '../core/stop-names.js';
@@ -23,7 +23,7 @@ import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { SchemaSpec, FilterTextSpec } from './plan/spec.js';
-import type { TrimJob } from './fetch/fetch-task.js';
+import type { FetchJob } from './fetch/fetch-task.js';
 
 /** Bounds of one slice (docs/contract/scan-protocol.md §4). */
 export interface SliceBounds {
@@ -52,7 +52,7 @@ export interface SliceTask {
   /**
    * The piece of a broker's log that the previous slice asked for. Absent on the first slice, or if it came too late.
    */
-  readonly piece?: LogPiece | undefined;
+  readonly chunk?: LogChunk | undefined;
   /** `null` on the first slice, which compiles, checks continuations and finds the start before it reads. */
   readonly state: ScanState | null;
   /** The run's number in `WorkerSetup.pageMemory`. Without it, its pages get ordinary memory. */
@@ -193,7 +193,7 @@ export interface SliceReply {
   /** True when every filter has stopped. */
   readonly done: boolean;
   /** The piece of a broker's log to fetch, if this slice used up its own. */
-  readonly wanted?: PieceWanted;
+  readonly wanted?: ChunkWanted;
   /**
    * Damage found after some filter had examined a record; `done` is then true. A stream ends with an error frame for
    * it, and a single page reports `stop: corrupt`.
@@ -242,7 +242,7 @@ export interface TestTask {
  * A slice of a `preview` or `diff` (docs/contract/scan-protocol.md §2): a one-filter scan in which the oracle evaluates
  * the records. The filter is in the slice's spec; for a diff that is entry `a`.
  */
-export type WatchTask = PreviewTask | DiffTask;
+export type ExplainTask = PreviewTask | DiffTask;
 
 export interface PreviewTask {
   readonly kind: 'preview';
@@ -284,7 +284,7 @@ export interface DiffFound {
   stoppedBy?: 'a' | 'b' | 'both';
 }
 
-export interface WatchReply<Found, Answer> {
+export interface ExplainReply<Found, Answer> {
   readonly state: ScanState;
   readonly found: Found;
   /** The body of the reply, from the last slice. */
@@ -292,8 +292,8 @@ export interface WatchReply<Found, Answer> {
   readonly counters: SliceCounters;
 }
 
-export type PreviewSliceReply = WatchReply<PreviewFound, PreviewReply>;
-export type DiffSliceReply = WatchReply<DiffFound, DiffReply>;
+export type PreviewSliceReply = ExplainReply<PreviewFound, PreviewReply>;
+export type DiffSliceReply = ExplainReply<DiffFound, DiffReply>;
 
 /** Compiles one registry schema. A problem's `field` points into the schema. */
 export interface SchemaTask {
@@ -344,9 +344,9 @@ export interface BlockReply {
 }
 
 /** One turn of trimming for the Kafka listener. */
-export interface TrimTask extends Pick<SliceTask, 'control' | 'bounds'> {
+export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly kind: 'trim';
-  readonly jobs: readonly TrimJob[];
+  readonly jobs: readonly FetchJob[];
 }
 
 export type WorkerTask =
@@ -354,12 +354,12 @@ export type WorkerTask =
   | ValidateTask
   | DefineTask
   | TestTask
-  | WatchTask
+  | ExplainTask
   | SchemaTask
   | ListTask
   | TopicTask
   | BlockTask
-  | TrimTask;
+  | FetchTask;
 
 /** A task returns a value or a problem. Exceptions don't cross threads. */
 export type WorkerReply<T> = { readonly ok: T } | { readonly problem: Problem };

@@ -7,16 +7,16 @@ import { copyBytes } from '../core/copy-bytes.js';
 const VIEW_BYTES_MIN = 64;
 
 /** Copies `from[start, start + length)` to `into[at…]` and returns the end. A negative length copies nothing. */
-export function copyPiece(from: Uint8Array, start: number, length: number, into: Uint8Array, at: number): number {
+export function copyChunk(from: Uint8Array, start: number, length: number, into: Uint8Array, at: number): number {
   if (length <= 0) return at;
   if (length < VIEW_BYTES_MIN) for (let i = 0; i < length; i += 1) into[at + i] = from[start + i]!;
   else into.set(from.subarray(start, start + length), at);
   return at + length;
 }
 
-/** Like {@link copyPiece}, for a target that may be in shared memory. */
+/** Like {@link copyChunk}, for a target that may be in shared memory. */
 export function copyToPage(from: Uint8Array, start: number, length: number, into: Uint8Array, at: number): number {
-  if (length < VIEW_BYTES_MIN) return copyPiece(from, start, length, into, at);
+  if (length < VIEW_BYTES_MIN) return copyChunk(from, start, length, into, at);
   copyBytes(from.subarray(start, start + length), into, at);
   return at + length;
 }

@@ -32,7 +32,7 @@ export class HeaderTape {
    * Appends the block `bytes[start, end)` to the tape. The key `headers` isn't in the record's bytes, so it is written
    * as a SLOT_STRING_ESCAPED with an empty range.
    */
-  lay(tape: ValueTape, bytes: Uint8Array, start: number, end: number): void {
+  writeTape(tape: ValueTape, bytes: Uint8Array, start: number, end: number): void {
     const root = addContainer(tape, SLOT_OBJECT);
     const headers = addContainer(tape, SLOT_OBJECT);
     tape.keyKinds[headers] = SLOT_STRING_ESCAPED;
@@ -45,7 +45,7 @@ export class HeaderTape {
       const valueEnd = valueStart + readU32(bytes, keyEnd + 1);
       if (bytes[p] === TEXT_KEY_KIND) {
         const cell = tape.count;
-        this.layValue(tape, bytes[keyEnd]!, bytes, valueStart, valueEnd);
+        this.writeTapeValue(tape, bytes[keyEnd]!, bytes, valueStart, valueEnd);
         tape.keyKinds[cell] = SLOT_STRING;
         tape.keyStarts[cell] = keyStart;
         tape.keyEnds[cell] = keyEnd;
@@ -56,7 +56,7 @@ export class HeaderTape {
     tape.past[headers] = tape.count;
   }
 
-  private layValue(tape: ValueTape, kind: number, bytes: Uint8Array, start: number, end: number): void {
+  private writeTapeValue(tape: ValueTape, kind: number, bytes: Uint8Array, start: number, end: number): void {
     const { slots } = this.reader;
     this.reader.readGoodValue(kind, bytes, start, end);
     if (slots.kinds[0] === SLOT_OBJECT) {

@@ -30,7 +30,13 @@ export const PLAIN_HEADER_BYTES = 64;
 /** Where the marks are in the header. */
 export const PLAIN_MARKS_AT = 56;
 
-export { MARK_KEY_LAST, MARK_NO_TIMESTAMP, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS, MARKS } from '../core/record/record-marks.js';
+export {
+  MARK_KEY_LAST,
+  MARK_NO_TIMESTAMP,
+  MARK_NULL_PAYLOAD,
+  MARK_ODD_HEADERS,
+  MARKS,
+} from '../core/record/record-marks.js';
 
 /** Kind of a header value that is null, with length 0; it occurs only in odd header blocks. */
 export const NULL_HEADER_KIND = 255;

@@ -14,7 +14,7 @@
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
 import type { Kernel } from '../core/kernel.js';
-import { BATCH_BYTES_MAX, INLINE_PIECE_BYTES, PROBE_RECORDS_MAX } from '../core/limits/limits.js';
+import { BATCH_BYTES_MAX, INLINE_CHUNK_BYTES, PROBE_RECORDS_MAX } from '../core/limits/limits.js';
 import { MARKS } from '../core/record/record-marks.js';
 import type { BatchReader } from '../segment/batch.js';
 import {
@@ -311,7 +311,7 @@ export class FrameCursor {
   #fill(feed: BatchFeed): CursorStatus {
     this.rows.forget(this.#reader);
     this.#loaded.window.reserve(0, 0, 0);
-    let status = feed.next(this.#loaded.window.bytes, Math.min(this.#loaded.window.capacity, INLINE_PIECE_BYTES));
+    let status = feed.next(this.#loaded.window.bytes, Math.min(this.#loaded.window.capacity, INLINE_CHUNK_BYTES));
     if (feed.needed > 0) {
       this.#loaded.window.reserve(feed.needed, 0, 0);
       status = feed.next(this.#loaded.window.bytes, feed.needed);
@@ -370,7 +370,7 @@ export class FrameCursor {
   /** Loads at least `neededBytes`, or the rest of the segment. Returns false if the file has shrunk. */
   #refill(neededBytes: number): boolean {
     this.rows.forget(this.#reader);
-    let wanted = this.#loaded.source.resident === null ? this.readAheadBytes : INLINE_PIECE_BYTES;
+    let wanted = this.#loaded.source.resident === null ? this.readAheadBytes : INLINE_CHUNK_BYTES;
     if (this.#isProbing) wanted = Math.min(wanted, PROBE_RECORDS_MAX * this.#reader.frameBytesMin);
     this.#isProbing = false;
     const isLoaded = this.#loaded.load(neededBytes, wanted);

@@ -1,13 +1,13 @@
 /**
  * A scan reads a broker's log in pieces, and each is fetched when the previous one is used up.
  *
- * The worker asks with a `PieceWanted`, and the thread that talks to the broker answers with a `LogPiece`. For example,
+ * The worker asks with a `ChunkWanted`, and the thread that talks to the broker answers with a `LogChunk`. For example,
  * a scan from offset 500 asks for `{offset: 500}`, gets the batches 480–620, and then asks for `{offset: 621}`.
  */
 import type { AbortedTransaction } from '../segment/frame.js';
 
 /** What a scan needs next of a log. */
-export interface PieceWanted {
+export interface ChunkWanted {
   /** From this offset on. Infinity if only a time or the last record is wanted. */
   readonly offset: number;
   /** Or from the first record at or after this time (milliseconds), if that comes earlier. */
@@ -18,7 +18,7 @@ export interface PieceWanted {
   readonly bytesMax: number;
 }
 
-export interface LogPiece {
+export interface LogChunk {
   /** Batches back to back, in shared memory. The first one may begin below the offset that was asked for. */
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** Where the next piece begins; the offset that was asked for if there is nothing. */

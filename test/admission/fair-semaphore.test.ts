@@ -2,81 +2,88 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';
-import { FairGate } from '../../src/admission/fair-semaphore.js';
-import type { GateCaps, GateDecision, GateRefusal, Hold } from '../../src/admission/fair-semaphore.js';
+import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
+import type { SemaphoreCaps, SemaphoreDecision, SemaphoreRefusal, Permit } from '../../src/admission/fair-semaphore.js';
 import { ADMISSION_QUEUE_MAX } from '../../src/core/limits/service-limits.js';
 
-const WIDE: GateCaps = { units: 100, holdersPerShard: 16, queuePerShard: 0, queue: 10 };
+const WIDE: SemaphoreCaps = { units: 100, holdersPerShard: 16, queuePerShard: 0, queue: 10 };
 
 function neverSettled(): void {
   throw new Error('settled although it did not wait');
 }
 
-function ask(gate: FairGate, shard: string, deadlineAtMs = 1_000, units = 1, nowMs = 0): GateDecision {
-  return gate.take({ shard, units, nowMs, deadlineAtMs }, neverSettled);
+function ask(semaphore: FairSemaphore, shard: string, deadlineAtMs = 1_000, units = 1, nowMs = 0): SemaphoreDecision {
+  return semaphore.take({ shard, units, nowMs, deadlineAtMs }, neverSettled);
 }
 
-function held(decision: GateDecision): Hold {
+function held(decision: SemaphoreDecision): Permit {
   if (decision.state !== 'held') throw new Error(`expected a hold, got ${decision.state}`);
-  return decision.hold;
+  return decision.permit;
 }
 
-function refusal(decision: GateDecision): GateRefusal {
+function refusal(decision: SemaphoreDecision): SemaphoreRefusal {
   if (decision.state !== 'refused') throw new Error(`expected a refusal, got ${decision.state}`);
   return decision.refusal;
 }
 
 /** Takes and notes in `log` when the wait ends. */
-function queue(gate: FairGate, log: string[], name: string, shard: string, deadlineAtMs = 1_000, units = 1): Hold {
-  const decision = gate.take({ shard, units, nowMs: 0, deadlineAtMs }, (outcome) =>
+function queue(
+  semaphore: FairSemaphore,
+  log: string[],
+  name: string,
+  shard: string,
+  deadlineAtMs = 1_000,
+  units = 1,
+): Permit {
+  const decision = semaphore.take({ shard, units, nowMs: 0, deadlineAtMs }, (outcome) =>
     log.push(outcome === null ? name : `${name}:${outcome.reason}`),
   );
   if (decision.state === 'refused') throw new Error(decision.refusal.reason);
-  return decision.hold;
+  return decision.permit;
 }
 
 describe('the cap of a shard', () => {
   it('the seventeenth scan of a shard is refused at once while another shard is served', () => {
-    const gate = new FairGate(WIDE);
-    for (let index = 0; index < 16; index += 1) held(ask(gate, 'a'));
-    expect(refusal(ask(gate, 'a')).reason).toBe('shard_full');
-    held(ask(gate, 'b'));
-    expect(gate.holdersOf('a')).toBe(16);
+    const semaphore = new FairSemaphore(WIDE);
+    for (let index = 0; index < 16; index += 1) held(ask(semaphore, 'a'));
+    expect(refusal(ask(semaphore, 'a')).reason).toBe('shard_full');
+    held(ask(semaphore, 'b'));
+    expect(semaphore.holdersOf('a')).toBe(16);
   });
 
   it('a refused request leaves every counter unchanged', () => {
-    const gate = new FairGate({ ...WIDE, holdersPerShard: 1 });
-    held(ask(gate, 'a'));
-    ask(gate, 'a');
-    expect([gate.used, gate.waiting, gate.holdersOf('a')]).toEqual([1, 0, 1]);
+    const semaphore = new FairSemaphore({ ...WIDE, holdersPerShard: 1 });
+    held(ask(semaphore, 'a'));
+    ask(semaphore, 'a');
+    expect([semaphore.used, semaphore.waiting, semaphore.holdersOf('a')]).toEqual([1, 0, 1]);
   });
 
   it('with a queue a full shard waits up to it, and is refused past it', () => {
-    const gate = new FairGate({ ...WIDE, holdersPerShard: 1, queuePerShard: 2 });
+    const semaphore = new FairSemaphore({ ...WIDE, holdersPerShard: 1, queuePerShard: 2 });
     const log: string[] = [];
-    const first = held(ask(gate, 'a'));
-    queue(gate, log, 'second', 'a');
-    queue(gate, log, 'third', 'a');
-    expect(refusal(ask(gate, 'a')).reason).toBe('shard_full');
+    const first = held(ask(semaphore, 'a'));
+    queue(semaphore, log, 'second', 'a');
+    queue(semaphore, log, 'third', 'a');
+    expect(refusal(ask(semaphore, 'a')).reason).toBe('shard_full');
     first.release(1);
     expect(log).toEqual(['second']);
   });
 
   it('a shard that waits for its own slot does not hold up another shard', () => {
-    const gate = new FairGate({ ...WIDE, holdersPerShard: 1, queuePerShard: 1 });
-    held(ask(gate, 'a'));
-    queue(gate, [], 'waits', 'a');
-    held(ask(gate, 'b'));
+    const semaphore = new FairSemaphore({ ...WIDE, holdersPerShard: 1, queuePerShard: 1 });
+    held(ask(semaphore, 'a'));
+    queue(semaphore, [], 'waits', 'a');
+    held(ask(semaphore, 'b'));
   });
 });
 
 describe('the shared queue', () => {
   it('serves shards in rotation however many waiters each has', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const holds = [held(ask(gate, 'x'))];
-    for (const name of ['a1', 'a2', 'a3']) holds.push(queue(gate, log, name, 'a'));
-    for (const name of ['b1', 'c1']) holds.push(queue(gate, log, name, name[0]!));
+    const holds = [held(ask(semaphore, 'x'))];
+    for (const name of ['a1', 'a2', 'a3']) holds.push(queue(semaphore, log, name, 'a'));
+    for (const name of ['b1', 'c1']) holds.push(queue(semaphore, log, name, name[0]!));
     for (const name of ['', 'a1', 'b1', 'c1', 'a2']) {
       const at = ['', 'a1', 'a2', 'a3', 'b1', 'c1'].indexOf(name);
       holds[at]!.release(1);
@@ -85,39 +92,43 @@ describe('the shared queue', () => {
   });
 
   it('a shard that was served last stands behind one that begins to wait after it', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const holds = [held(ask(gate, 'wide')), queue(gate, log, 'wide 1', 'wide'), queue(gate, log, 'wide 2', 'wide')];
-    holds.push(queue(gate, log, 'narrow', 'narrow'));
+    const holds = [
+      held(ask(semaphore, 'wide')),
+      queue(semaphore, log, 'wide 1', 'wide'),
+      queue(semaphore, log, 'wide 2', 'wide'),
+    ];
+    holds.push(queue(semaphore, log, 'narrow', 'narrow'));
     holds[0]!.release(1);
     expect(log).toEqual(['narrow']);
     holds[3]!.release(2);
     // It comes back before the wide shard's turn is over, and again before its next.
-    holds.push(queue(gate, log, 'narrow again', 'narrow'));
+    holds.push(queue(semaphore, log, 'narrow again', 'narrow'));
     holds[1]!.release(3);
     expect(log).toEqual(['narrow', 'wide 1', 'narrow again']);
   });
 
   it('shards that come new all the time do not keep an old one waiting', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const holds = new Map([['', held(ask(gate, 'old'))]]);
-    holds.set('old', queue(gate, log, 'old', 'old'));
+    const holds = new Map([['', held(ask(semaphore, 'old'))]]);
+    holds.set('old', queue(semaphore, log, 'old', 'old'));
     for (let count = 0; count < 5; count += 1) {
-      for (const one of [`new ${count}.1`, `new ${count}.2`]) holds.set(one, queue(gate, log, one, one));
+      for (const one of [`new ${count}.1`, `new ${count}.2`]) holds.set(one, queue(semaphore, log, one, one));
       holds.get(log.at(-1) ?? '')!.release(1);
     }
     expect(log.indexOf('old')).toBe(2);
   });
 
   it('serves the earliest deadline of a shard first, equal ones in order of arrival', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const first = held(ask(gate, 'x'));
+    const first = held(ask(semaphore, 'x'));
     const holds = [
-      queue(gate, log, 'late', 'a', 900),
-      queue(gate, log, 'soon', 'a', 100),
-      queue(gate, log, 'soon too', 'a', 100),
+      queue(semaphore, log, 'late', 'a', 900),
+      queue(semaphore, log, 'soon', 'a', 100),
+      queue(semaphore, log, 'soon too', 'a', 100),
     ];
     first.release(1);
     holds[1]!.release(2);
@@ -126,105 +137,106 @@ describe('the shared queue', () => {
   });
 
   it('a waiter too big for what is free is not overtaken by smaller newcomers', () => {
-    const gate = new FairGate({ ...WIDE, units: 10 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 10 });
     const log: string[] = [];
-    const small = held(ask(gate, 'x', 1_000, 6));
-    queue(gate, log, 'big', 'a', 1_000, 8);
-    queue(gate, log, 'small', 'b', 1_000, 1);
+    const small = held(ask(semaphore, 'x', 1_000, 6));
+    queue(semaphore, log, 'big', 'a', 1_000, 8);
+    queue(semaphore, log, 'small', 'b', 1_000, 1);
     expect(log).toEqual([]);
     small.release(1);
     expect(log).toEqual(['big', 'small']);
   });
 
   it('past the bound of the queue a request is refused', () => {
-    const gate = new FairGate({ ...WIDE, units: 1, queue: 1 });
-    held(ask(gate, 'x'));
-    queue(gate, [], 'waits', 'a');
-    expect(refusal(ask(gate, 'b')).reason).toBe('queue_full');
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1, queue: 1 });
+    held(ask(semaphore, 'x'));
+    queue(semaphore, [], 'waits', 'a');
+    expect(refusal(ask(semaphore, 'b')).reason).toBe('queue_full');
   });
 
   it('past its deadline a waiter is refused, and those behind it move up', () => {
-    const gate = new FairGate({ ...WIDE, units: 10 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 10 });
     const log: string[] = [];
-    held(ask(gate, 'x', 1_000, 6));
-    queue(gate, log, 'big', 'a', 50, 8);
-    queue(gate, log, 'small', 'b', 1_000, 1);
-    gate.expire(49);
+    held(ask(semaphore, 'x', 1_000, 6));
+    queue(semaphore, log, 'big', 'a', 50, 8);
+    queue(semaphore, log, 'small', 'b', 1_000, 1);
+    semaphore.expire(49);
     expect(log).toEqual([]);
-    gate.expire(50);
+    semaphore.expire(50);
     expect(log).toEqual(['big:queue_deadline', 'small']);
   });
 
   it('a deadline that has passed on arrival is refused instead of queued', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
-    held(ask(gate, 'x'));
-    expect(refusal(ask(gate, 'a', 10, 1, 10)).reason).toBe('queue_deadline');
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
+    held(ask(semaphore, 'x'));
+    expect(refusal(ask(semaphore, 'a', 10, 1, 10)).reason).toBe('queue_deadline');
   });
 
   it('draining refuses the waiters and every newcomer, and lets holders finish', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const first = held(ask(gate, 'x'));
-    queue(gate, log, 'waits', 'a');
-    gate.drain(5);
+    const first = held(ask(semaphore, 'x'));
+    queue(semaphore, log, 'waits', 'a');
+    semaphore.drain(5);
     expect(log).toEqual(['waits:draining']);
-    expect(refusal(ask(gate, 'b')).reason).toBe('draining');
+    expect(refusal(ask(semaphore, 'b')).reason).toBe('draining');
     expect(first.release(6)).toBe(true);
-    expect(gate.used).toBe(0);
+    expect(semaphore.used).toBe(0);
   });
 });
 
 describe('release', () => {
   it('counts once: the second release does nothing', () => {
-    const gate = new FairGate(WIDE);
-    const hold = held(ask(gate, 'a'));
-    expect(hold.release(1)).toBe(true);
-    expect(hold.release(1)).toBe(false);
-    expect(gate.used).toBe(0);
+    const semaphore = new FairSemaphore(WIDE);
+    const permit = held(ask(semaphore, 'a'));
+    expect(permit.release(1)).toBe(true);
+    expect(permit.release(1)).toBe(false);
+    expect(semaphore.used).toBe(0);
   });
 
   it('withdraws a waiter, which is then never settled', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const first = held(ask(gate, 'x'));
-    const waiter = queue(gate, log, 'gone', 'a');
+    const first = held(ask(semaphore, 'x'));
+    const waiter = queue(semaphore, log, 'gone', 'a');
     expect(waiter.release(1)).toBe(true);
     first.release(2);
     expect(log).toEqual([]);
-    expect([gate.used, gate.waiting]).toEqual([0, 0]);
+    expect([semaphore.used, semaphore.waiting]).toEqual([0, 0]);
   });
 
   it('of a refused waiter does nothing', () => {
-    const gate = new FairGate({ ...WIDE, units: 1 });
-    held(ask(gate, 'x'));
-    const waiter = queue(gate, [], 'expires', 'a', 5);
-    gate.expire(5);
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
+    held(ask(semaphore, 'x'));
+    const waiter = queue(semaphore, [], 'expires', 'a', 5);
+    semaphore.expire(5);
     expect(waiter.release(6)).toBe(false);
-    expect(gate.used).toBe(1);
+    expect(semaphore.used).toBe(1);
   });
 });
 
 describe('Retry-After', () => {
   it('is a second before anything was measured', () => {
-    const gate = new FairGate({ ...WIDE, holdersPerShard: 1 });
-    held(ask(gate, 'a'));
-    expect(refusal(ask(gate, 'a')).retryAfterS).toBe(1);
+    const semaphore = new FairSemaphore({ ...WIDE, holdersPerShard: 1 });
+    held(ask(semaphore, 'a'));
+    expect(refusal(ask(semaphore, 'a')).retryAfterS).toBe(1);
   });
 
   it('follows the measured drain rate and the length of the queue', () => {
-    const gate = new FairGate({ ...WIDE, units: 1, queue: 3 });
-    for (let second = 0; second < 10; second += 1) held(ask(gate, 'a', 1e9, 1, second * 1e3)).release(second * 1e3);
-    gate.take({ shard: 'x', units: 1, nowMs: 10_000, deadlineAtMs: 1e9 }, neverSettled);
-    for (let index = 0; index < 3; index += 1) queue(gate, [], 'waits', 'a', 1e9);
+    const semaphore = new FairSemaphore({ ...WIDE, units: 1, queue: 3 });
+    for (let second = 0; second < 10; second += 1)
+      held(ask(semaphore, 'a', 1e9, 1, second * 1e3)).release(second * 1e3);
+    semaphore.take({ shard: 'x', units: 1, nowMs: 10_000, deadlineAtMs: 1e9 }, neverSettled);
+    for (let index = 0; index < 3; index += 1) queue(semaphore, [], 'waits', 'a', 1e9);
     // Ten releases in ten seconds, three waiters ahead: the fourth release from now is four seconds away.
-    expect(refusal(ask(gate, 'b', 1e9, 1, 10_000)).retryAfterS).toBe(4);
+    expect(refusal(ask(semaphore, 'b', 1e9, 1, 10_000)).retryAfterS).toBe(4);
   });
 
   it('never leaves one second … one minute', () => {
-    const gate = new FairGate({ ...WIDE, holdersPerShard: 1 });
-    held(ask(gate, 'a')).release(0);
-    held(ask(gate, 'a'));
-    expect(refusal(ask(gate, 'a', 1e12, 1, 1e9)).retryAfterS).toBe(60);
+    const semaphore = new FairSemaphore({ ...WIDE, holdersPerShard: 1 });
+    held(ask(semaphore, 'a')).release(0);
+    held(ask(semaphore, 'a'));
+    expect(refusal(ask(semaphore, 'a', 1e12, 1, 1e9)).retryAfterS).toBe(60);
   });
 });
 
@@ -243,40 +255,40 @@ describe('under any sequence of requests, releases and expiries', () => {
     fc.assert(
       fc.property(steps, (sequence) => {
         const caps = { units: 7, holdersPerShard: 3, queuePerShard: 2, queue: 5 };
-        const gate = new FairGate(caps);
-        const holds: Hold[] = [];
+        const semaphore = new FairSemaphore(caps);
+        const holds: Permit[] = [];
         const running = new Map<number, { shard: string; units: number }>();
         const settled = new Set<number>();
         for (const step of sequence) {
           if (step[0] === 'take') {
             const id = holds.length;
             const one = { shard: `s${step[1]}`, units: step[2] };
-            const decision = gate.take({ ...one, nowMs: 0, deadlineAtMs: step[3] + 1 }, (outcome) => {
+            const decision = semaphore.take({ ...one, nowMs: 0, deadlineAtMs: step[3] + 1 }, (outcome) => {
               expect(settled.has(id)).toBe(false);
               settled.add(id);
               if (outcome === null) running.set(id, one);
             });
-            if (decision.state !== 'refused') holds.push(decision.hold);
+            if (decision.state !== 'refused') holds.push(decision.permit);
             if (decision.state === 'held') running.set(id, one);
           } else if (step[0] === 'release') {
-            const hold = holds[step[1]];
-            if (hold !== undefined) {
+            const permit = holds[step[1]];
+            if (permit !== undefined) {
               running.delete(step[1]);
-              hold.release(step[1]);
+              permit.release(step[1]);
             }
-          } else gate.expire(step[1]);
+          } else semaphore.expire(step[1]);
           const used = [...running.values()].reduce((sum, one) => sum + one.units, 0);
-          expect(gate.used).toBe(used);
+          expect(semaphore.used).toBe(used);
           expect(used).toBeLessThanOrEqual(caps.units);
-          expect(gate.waiting).toBeLessThanOrEqual(caps.queue);
+          expect(semaphore.waiting).toBeLessThanOrEqual(caps.queue);
           for (const shard of ['s0', 's1', 's2', 's3']) {
             const holders = [...running.values()].filter((one) => one.shard === shard).length;
-            expect(gate.holdersOf(shard)).toBe(holders);
+            expect(semaphore.holdersOf(shard)).toBe(holders);
             expect(holders).toBeLessThanOrEqual(caps.holdersPerShard);
           }
         }
-        for (const hold of holds) hold.release(1_000);
-        expect([gate.used, gate.waiting]).toEqual([0, 0]);
+        for (const permit of holds) permit.release(1_000);
+        expect([semaphore.used, semaphore.waiting]).toEqual([0, 0]);
       }),
       { seed: 20261130, numRuns: 500 },
     );
@@ -305,17 +317,17 @@ describe('the gates of a service', () => {
 
 it('whoever watches a gate knows how many wait, whichever way they leave', () => {
   const seen: number[] = [];
-  const gate = new FairGate({ ...WIDE, units: 1 }, (waiting) => seen.push(waiting));
-  const first = held(ask(gate, 'a'));
+  const semaphore = new FairSemaphore({ ...WIDE, units: 1 }, (waiting) => seen.push(waiting));
+  const first = held(ask(semaphore, 'a'));
   expect(seen).toEqual([]);
-  queue(gate, [], 'granted', 'b');
-  const withdrawn = queue(gate, [], 'withdrawn', 'c');
-  queue(gate, [], 'expired', 'd', 5);
-  queue(gate, [], 'drained', 'e');
+  queue(semaphore, [], 'granted', 'b');
+  const withdrawn = queue(semaphore, [], 'withdrawn', 'c');
+  queue(semaphore, [], 'expired', 'd', 5);
+  queue(semaphore, [], 'drained', 'e');
   expect(seen.splice(0)).toEqual([1, 2, 3, 4]);
   first.release(1);
   withdrawn.release(1);
-  gate.expire(5);
-  gate.drain(6);
+  semaphore.expire(5);
+  semaphore.drain(6);
   expect(seen).toEqual([3, 2, 1, 0]);
 });

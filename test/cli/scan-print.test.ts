@@ -1,6 +1,11 @@
 /** How `winnow scan` shows records of Kafka, whose keys, payloads and header values may be null. */
 import { expect, it } from 'vitest';
-import { NdjsonPrinter, type PrintedRecord, type RecordPrinter, TablePrinter } from '../../src/cli/search/scan-print.js';
+import {
+  NdjsonPrinter,
+  type PrintedRecord,
+  type RecordPrinter,
+  TablePrinter,
+} from '../../src/cli/search/scan-print.js';
 
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 const raw = (text: string) => ({ kind: 'raw', value: base64(text) });

@@ -1,6 +1,6 @@
 /** When blocks are built in the background, with one made-up worker that takes 5 ms, and made-up time. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { FairGate } from '../../src/admission/fair-semaphore.js';
+import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
 import { BUILD_IDLE_MS, BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX } from '../../src/column-cache/limits.js';
 import { BackgroundBuilds } from '../../src/column-cache/background-builds.js';
 import type { BlockTask, WorkerReply, WorkerTask } from '../../src/scan/task.js';
@@ -19,8 +19,8 @@ afterEach(() => {
 
 /** The keeper has room for four blocks. */
 function open({ fails = false } = {}) {
-  const { keeper, has } = keeperWith({ WINNOW_COLUMNS_MEMORY_MAX: '17 KiB' });
-  const turns = new FairGate({ units: 1, holdersPerShard: 9, queuePerShard: 0, queue: 9 });
+  const { cache, has } = keeperWith({ WINNOW_COLUMNS_MEMORY_MAX: '17 KiB' });
+  const turns = new FairSemaphore({ units: 1, holdersPerShard: 9, queuePerShard: 0, queue: 9 });
   const stopping = new AbortController();
   const started: number[] = [];
   async function run<T>(task: WorkerTask): Promise<WorkerReply<T>> {
@@ -31,7 +31,7 @@ function open({ fails = false } = {}) {
   }
   const clock = { nowMs: () => Date.now() };
   const builds = new BackgroundBuilds({
-    keeper,
+    cache,
     metrics,
     turns,
     clock,
@@ -44,13 +44,13 @@ function open({ fails = false } = {}) {
     const task = { scanKey: '1', spec: new SharedArrayBuffer(planBytes) };
     for (let time = 0; time < times; time++) {
       for (const name of names) {
-        keeper.ledger.touch(name);
-        const wanted = keeper.ledger.find(name) ? [] : [{ ...name, segment: 0, columnsKey: '', leadIn: startMark() }];
+        cache.lru.touch(name);
+        const wanted = cache.lru.find(name) ? [] : [{ ...name, segment: 0, columnsKey: '', leadIn: startMark() }];
         builds.noteSlice(specOf(path), task, wanted);
       }
     }
   }
-  return { keeper, has, turns, stopping, started, builds, scan };
+  return { cache, has, turns, stopping, started, builds, scan };
 }
 
 it('builds nothing in the short gaps between the pages of a scan', async () => {
@@ -71,7 +71,7 @@ it('gives the worker to a scan after the current block, and does not queue for i
   const turn = turns.take({ shard: 'x', units: 1, nowMs: Date.now(), deadlineAtMs: Infinity }, () => undefined);
   await pass(500);
   expect([started, turns.holdersOf('x'), turns.waiting]).toEqual([[0], 1, 0]);
-  if ('hold' in turn) turn.hold.release(Date.now());
+  if ('permit' in turn) turn.permit.release(Date.now());
   await pass(100);
   expect([started, turns.used]).toEqual([[0, 1, 2], 0]);
 });
@@ -100,9 +100,9 @@ it('tries a failing build more and more rarely', async () => {
 });
 
 it('does not build what the scan went on to make itself', async () => {
-  const { scan, started, keeper } = open();
+  const { scan, started, cache } = open();
   scan('a', 2, 2);
-  await keeper.keep({ ...blockName('a'), ...MADE }, { stream: 's', topic: 't', store: 'data', path: 'a' }, 'scan', 0);
+  await cache.keep({ ...blockName('a'), ...MADE }, { stream: 's', topic: 't', store: 'data', path: 'a' }, 'scan', 0);
   await pass(100);
   expect(started).toEqual([1]);
 });

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BLOCKS_KEPT_MAX, SWEEP_PERIOD_MS } from '../../src/column-cache/limits.js';
 import { blockFileName } from '../../src/column-cache/block-file.js';
-import { Ledger } from '../../src/column-cache/lru-list.js';
+import { LruList } from '../../src/column-cache/lru-list.js';
 import { blockName, newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { eventually } from '../support/http-service.js';
 import { keeperWith, specOf } from '../support/scan/column-cache-stage.js';
@@ -35,56 +35,56 @@ describe.each(['memory', 'folder'])('with room for four blocks in %s, the keeper
     );
 
   it('displaces the block that was used longest ago, and none for one that can never fit', async () => {
-    const { keeper, keep, has } = open();
+    const { cache, keep, has } = open();
     const kept = (): string => [...'abcdef'].filter((path) => has(path)).join('');
     for (const path of 'abcd') await keep(path);
-    keeper.note(specOf('a'), { ...NOTHING, used: [blockName('a')] });
+    cache.note(specOf('a'), { ...NOTHING, used: [blockName('a')] });
     await keep('e');
     expect(await keep('f', 0, 20_000)).toBe('full');
     expect(kept()).toBe('acde');
     await keep('c', 0, 7000);
     expect(kept()).toBe('ace');
-    expect(keeper.status()).toMatchObject({ mode, blocks: 3 });
+    expect(cache.status()).toMatchObject({ mode, blocks: 3 });
   });
 
   it('deletes the blocks of gone and changed files at the next sweep', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-    const { keeper, keep, has, root } = open();
+    const { cache, keep, has, root } = open();
     for (const path of 'abc') await keep(path);
-    keeper.start();
+    cache.start();
     await eventually(() => vi.getTimerCount() === 1);
     rmSync(join(root, 'a'));
     appendFileSync(join(root, 'b'), 'more');
     vi.advanceTimersByTime(SWEEP_PERIOD_MS);
     await eventually(() => vi.getTimerCount() === 1);
     expect([has('a'), has('b'), has('c')]).toEqual([false, false, true]);
-    await keeper.close();
+    await cache.close();
     expect(vi.getTimerCount()).toBe(0);
   });
 
   it('deletes all blocks of a stale segment, and then tells the workers', async () => {
-    const { keeper, keep, has, view, warnings } = open();
+    const { cache, keep, has, view, warnings } = open();
     await Promise.all([keep('a', 0), keep('a', 1), keep('b')]);
-    keeper.note(specOf('a'), { ...NOTHING, stale: [blockName('a').segmentKey] });
+    cache.note(specOf('a'), { ...NOTHING, stale: [blockName('a').segmentKey] });
     await eventually(() => view().blocks.epoch === 1);
     expect([has('a', 0), has('a', 1), has('b')]).toEqual([false, false, true]);
     expect(warnings).toHaveLength(1);
   });
 
   it('drops a topic by the folder of its files, including a block that is being written', async () => {
-    const { keeper, keep, has } = open();
+    const { cache, keep, has } = open();
     const paths = ['shop/cards/0/a', 'shop/orders/0/a', 'bank/cards/0/a'];
     for (const path of paths) void keep(path);
-    expect(await keeper.drop({ stream: 'shop', topic: 'cards' })).toMatchObject({ segments: 1 });
+    expect(await cache.drop({ stream: 'shop', topic: 'cards' })).toMatchObject({ segments: 1 });
     expect(paths.map((path) => has(path))).toEqual([false, true, true]);
   });
 });
 
 it('keeps a bounded number of blocks, however small they are', () => {
-  const ledger = new Ledger(Infinity);
+  const lru = new LruList(Infinity);
   const origin = { stream: '', topic: '', store: '', path: '', fileVersion: '' };
-  for (let index = 0; index < BLOCKS_KEPT_MAX; index++) ledger.add({ segmentKey: 'a', index }, 1, origin);
-  expect(ledger.displacedBy({ segmentKey: 'b', index: 0 }, 1, Infinity)).toMatchObject([{ index: 0 }]);
+  for (let index = 0; index < BLOCKS_KEPT_MAX; index++) lru.add({ segmentKey: 'a', index }, 1, origin);
+  expect(lru.displacedBy({ segmentKey: 'b', index: 0 }, 1, Infinity)).toMatchObject([{ index: 0 }]);
 });
 
 describe('the folder', () => {
@@ -94,7 +94,7 @@ describe('the folder', () => {
     const folder = join(env.WINNOW_COLUMNS_FOLDER, 'winnow-blocks');
     const restart = async (more: Record<string, string> = {}) => {
       const next = keeperWith({ ...env, ...more }, stage.root);
-      await next.keeper.sweep();
+      await next.cache.sweep();
       return next;
     };
     return { ...stage, folder, restart, fileOf: (path: string) => join(folder, blockFileName(blockName(path))) };
@@ -106,9 +106,9 @@ describe('the folder', () => {
     chmodSync(folder, 0o777);
     for (const file of [`${fileOf('a')}.part`, fileOf('b'), join(folder, 'x.block'), join(folder, 'x.part')])
       writeFileSync(file, 'x');
-    const { keeper } = await restart();
+    const { cache } = await restart();
     expect([folder, fileOf('a')].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o600]);
-    expect(await keeper.drop({})).toEqual({ segments: 1, blocks: 1, bytes: 4096 });
+    expect(await cache.drop({})).toEqual({ segments: 1, blocks: 1, bytes: 4096 });
     expect(readdirSync(folder).sort()).toEqual(['x.block', 'x.part']);
   });
 
@@ -134,29 +134,29 @@ describe('the folder', () => {
   ])('after a restart with %o has %i of 6 blocks', async (env, blocks) => {
     const { keep, folder, restart } = open();
     for (const topic of 'abcdef') await keep(`shop/${topic}/0/file`);
-    expect((await restart(env)).keeper.status().blocks).toBe(blocks);
+    expect((await restart(env)).cache.status().blocks).toBe(blocks);
     expect(readdirSync(folder)).toHaveLength(blocks);
   });
 
   it('causes one warning while it is broken, and is used again afterwards', async () => {
-    const { keeper, keep, folder, warnings } = open();
+    const { cache, keep, folder, warnings } = open();
     rmSync(folder, { recursive: true });
     writeFileSync(folder, '');
     expect([await keep('a'), await keep('b')]).toEqual(['failed', 'failed']);
-    expect([keeper.status().bytes, warnings.length]).toEqual([0, 1]);
+    expect([cache.status().bytes, warnings.length]).toEqual([0, 1]);
     rmSync(folder);
     expect(await keep('a')).toBe(4096);
   });
 
   it('makes a drop fail until its files are really gone', async () => {
-    const { keeper, keep, folder, fileOf } = open();
+    const { cache, keep, folder, fileOf } = open();
     await keep('a');
     rmSync(fileOf('a'));
     mkdirSync(fileOf('a'));
-    await expect(keeper.drop({})).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(cache.drop({})).rejects.toMatchObject({ code: 'unavailable' });
     rmSync(fileOf('a'), { recursive: true });
     writeFileSync(fileOf('a'), 'values');
-    await keeper.drop({});
+    await cache.drop({});
     expect(readdirSync(folder)).toEqual([]);
   });
 
@@ -170,8 +170,8 @@ describe('the folder', () => {
     const { folder, restart } = open();
     rmSync(folder, { recursive: true });
     symlinkSync(newFolder(), folder);
-    const { keeper, warnings } = await restart();
-    expect([keeper.status().mode, warnings.length]).toEqual(['memory', 1]);
+    const { cache, warnings } = await restart();
+    expect([cache.status().mode, warnings.length]).toEqual(['memory', 1]);
   });
 });
 

@@ -58,12 +58,12 @@ it.for(['memory', 'folder'])(
 );
 
 it('lists 1,000 segments of 64 blocks in 1 KiB per segment and 200 bytes per block', async ({ annotate }) => {
-  const { keeper, keep } = keeperWith({ WINNOW_COLUMNS_MEMORY_MAX: '128 MiB' });
+  const { cache, keep } = keeperWith({ WINNOW_COLUMNS_MEMORY_MAX: '128 MiB' });
   const before = usage().heapUsed;
   for (let block = 0; block < 64 * SEGMENTS; block++) await keep(`shop/orders/0/${block >> 6}`, block % 64, 1);
   const grown = usage().heapUsed - before;
   await annotate(`${(grown / MIB).toFixed(1)} MiB`);
-  expect(keeper.status()).toMatchObject({ segments: SEGMENTS, blocks: 64 * SEGMENTS });
+  expect(cache.status()).toMatchObject({ segments: SEGMENTS, blocks: 64 * SEGMENTS });
   expect(grown).toBeLessThan(SEGMENTS * (1024 + 64 * 200));
 });
 

@@ -50,9 +50,9 @@ function walkerOf(ids: readonly number[], walks: number[]): SchemaWalker {
   return {
     slots,
     unescaped: new Uint8Array(0),
-    isBarren: false,
+    lacksNeedles: false,
     unescape: () => never(),
-    lay: () => never(),
+    writeTape: () => never(),
     chooseSchema(index) {
       chosen = ids[index]!;
     },

@@ -6,7 +6,12 @@ import { describe, expect, it } from 'vitest';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { latin1 } from '../support/segment/iggy-drain.js';
 import { type IggyFile, readIggyFiles, type VisibleRecords } from '../support/segment/iggy-files.js';
-import { type RecordedPartition, recordedPartitions, recordedReplies, recordOf } from '../support/segment/iggy-fixtures.js';
+import {
+  type RecordedPartition,
+  recordedPartitions,
+  recordedReplies,
+  recordOf,
+} from '../support/segment/iggy-fixtures.js';
 import { encodeEarlySegment } from '../support/segment/iggy-writer.js';
 import { fuzzScale, FUZZ_SUITE, fuzzSeed } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';

@@ -94,7 +94,7 @@ describe.each(WALKER_ENGINES)('$name', FUZZ_SUITE, (engine) => {
       const records = bareRecords(randomPayloads(random, pool));
       const staged = stageBatch(engine, records, gapsFor(random, records));
       const skips = random.pick([0, 0, 0.3, 0.9]);
-      const company = random.pick([0, 0.05, 0.5]);
+      const sharedProgram = random.pick([0, 0.05, 0.5]);
       const usual = random.pick(readers);
       for (const [index, record] of staged.entries()) {
         if (random.chance(0.02)) break;
@@ -103,7 +103,7 @@ describe.each(WALKER_ENGINES)('$name', FUZZ_SUITE, (engine) => {
         engine.moveTo?.(isStaged ? index : -1);
         const reason = check(engine, usual, record);
         seen.set(reason, (seen.get(reason) ?? 0) + 1);
-        if (!random.chance(company)) continue;
+        if (!random.chance(sharedProgram)) continue;
         if (random.chance(0.5)) check(engine, random.pick(readers), record);
         if (random.chance(0.5)) {
           engine.moveTo?.(-1);

@@ -58,7 +58,7 @@ describe('a reader', () => {
       end += 1;
       return Promise.resolve(-1);
     });
-    const piece = await new LogReading(log).next({ offset: Infinity, timestamp: 1000, bytesMax: 1000 }, signal);
-    expect(Buffer.from(piece.bytes)).toEqual(FROM_3.records);
+    const chunk = await new LogReading(log).next({ offset: Infinity, timestamp: 1000, bytesMax: 1000 }, signal);
+    expect(Buffer.from(chunk.bytes)).toEqual(FROM_3.records);
   });
 });

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
-import { pieceOf } from '../../src/kafka/client/log-chunk.js';
+import { chunkOf } from '../../src/kafka/client/log-chunk.js';
 import { MessageReader } from '../../src/kafka/protocol/message-reader.js';
 import { MessageWriter } from '../../src/kafka/protocol/message-writer.js';
 import { FETCH, METADATA, readFetch, readMetadata } from '../../src/kafka/protocol/requests.js';
@@ -103,7 +103,7 @@ describe('a reply', () => {
         (reply: MessageReader) => readMetadata(reply, 0),
         (reply: MessageReader) => {
           const fetched = readFetch(reply, FETCH.newest);
-          if ('records' in fetched) pieceOf(fetched, 0, true);
+          if ('records' in fetched) chunkOf(fetched, 0, true);
         },
       ]) {
         try {

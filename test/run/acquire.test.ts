@@ -1,8 +1,8 @@
 /** Waiting at a gate with real timers: granted, refused at the deadline, given up; and what a refusal turns into. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { FairGate } from '../../src/admission/fair-semaphore.js';
+import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
 import { problemOf } from '../../src/core/error-codes.js';
-import { enterGate, refuseAtGate } from '../../src/run/acquire.js';
+import { acquire, refusePermit } from '../../src/run/acquire.js';
 
 afterEach(() => {
   vi.useRealTimers();
@@ -10,8 +10,8 @@ afterEach(() => {
 
 const CLOCK = { nowMs: () => performance.now() };
 
-function gate(): FairGate {
-  return new FairGate({ units: 1, holdersPerShard: 10, queuePerShard: 0, queue: 10 });
+function semaphore(): FairSemaphore {
+  return new FairSemaphore({ units: 1, holdersPerShard: 10, queuePerShard: 0, queue: 10 });
 }
 
 function ask(deadlineAtMs = Infinity) {
@@ -21,20 +21,20 @@ function ask(deadlineAtMs = Infinity) {
 const NEVER = new AbortController().signal;
 
 it('the first is let through at once, the second when the first is done', async () => {
-  const one = gate();
-  const first = await enterGate(one, ask(), CLOCK, NEVER);
-  const second = enterGate(one, ask(), CLOCK, NEVER);
-  if (first === null || !('hold' in first)) throw new Error('expected a hold');
-  first.hold.release(CLOCK.nowMs());
-  expect(await second).toHaveProperty('hold');
+  const one = semaphore();
+  const first = await acquire(one, ask(), CLOCK, NEVER);
+  const second = acquire(one, ask(), CLOCK, NEVER);
+  if (first === null || !('permit' in first)) throw new Error('expected a hold');
+  first.permit.release(CLOCK.nowMs());
+  expect(await second).toHaveProperty('permit');
 });
 
 it('waiting ends in a refusal at the deadline and leaves no timer behind', async () => {
   vi.useFakeTimers();
   const clock = { nowMs: () => Date.now() };
-  const one = gate();
-  await enterGate(one, ask(), clock, NEVER);
-  const refused = enterGate(one, ask(clock.nowMs() + 20), clock, NEVER);
+  const one = semaphore();
+  await acquire(one, ask(), clock, NEVER);
+  const refused = acquire(one, ask(clock.nowMs() + 20), clock, NEVER);
   await vi.advanceTimersByTimeAsync(19);
   expect([one.waiting, vi.getTimerCount()]).toEqual([1, 1]);
   await vi.advanceTimersByTimeAsync(1);
@@ -43,20 +43,20 @@ it('waiting ends in a refusal at the deadline and leaves no timer behind', async
 });
 
 it('who goes away while waiting leaves no trace', async () => {
-  const one = gate();
-  await enterGate(one, ask(), CLOCK, NEVER);
+  const one = semaphore();
+  await acquire(one, ask(), CLOCK, NEVER);
   const leaving = new AbortController();
-  const waiting = enterGate(one, ask(CLOCK.nowMs() + 60_000), CLOCK, leaving.signal);
+  const waiting = acquire(one, ask(CLOCK.nowMs() + 60_000), CLOCK, leaving.signal);
   expect(one.waiting).toBe(1);
   leaving.abort();
   expect(await waiting).toBeNull();
   expect(one.waiting).toBe(0);
-  expect(await enterGate(one, ask(), CLOCK, AbortSignal.abort())).toBeNull();
+  expect(await acquire(one, ask(), CLOCK, AbortSignal.abort())).toBeNull();
 });
 
-function problem(reason: Parameters<typeof refuseAtGate>[0]['reason']) {
+function problem(reason: Parameters<typeof refusePermit>[0]['reason']) {
   try {
-    return refuseAtGate({ reason, retryAfterS: 7 });
+    return refusePermit({ reason, retryAfterS: 7 });
   } catch (thrown) {
     return problemOf(thrown);
   }

@@ -6,12 +6,12 @@ import { describe, expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';
 import { Metrics } from '../../src/metrics/metrics.js';
 import type { PlannedScan } from '../../src/run/slice-driver.js';
-import { runWatch } from '../../src/run/explain-run.js';
+import { runExplain } from '../../src/run/explain-run.js';
 import { noCounters } from '../../src/scan/counters.js';
-import { CONTROL_CANCEL, type PreviewTask, type WatchReply, type WorkerReply } from '../../src/scan/task.js';
+import { CONTROL_CANCEL, type PreviewTask, type ExplainReply, type WorkerReply } from '../../src/scan/task.js';
 import type { Problem } from '../../src/core/error-codes.js';
 
-type Answer = WorkerReply<WatchReply<string, string>>;
+type Answer = WorkerReply<ExplainReply<string, string>>;
 
 const CAPS = { scansPerShard: 1, scansTotal: 1, queuePerShard: 0, inlineBytesMax: 1, workers: 1 };
 
@@ -23,7 +23,7 @@ function house() {
   return { clock, admission, metrics };
 }
 
-function slice(found: string, more: Partial<WatchReply<string, string>> = {}): Answer {
+function slice(found: string, more: Partial<ExplainReply<string, string>> = {}): Answer {
   const counters = { ...noCounters(), recordsScanned: 10, matched: 4, bytesExamined: 70, examined: { json: 10 } };
   return { ok: { state: `after ${found}` as never, found, counters, ...more } };
 }
@@ -48,10 +48,10 @@ function run(
     deadlineAtMs: 60_000,
     shard: 'one',
   } as unknown as PlannedScan;
-  const means = { pool: pool as never, turns: admission.turns, metrics, clock };
-  const answer = runWatch<string, string>(
+  const deps = { pool: pool as never, turns: admission.turns, metrics, clock };
+  const answer = runExplain<string, string>(
     planned,
-    means,
+    deps,
     { gone: signals.gone.signal, stop: signals.stop.signal },
     (one, found) => ({ kind: 'preview', slice: one, found }) as unknown as PreviewTask,
   );
@@ -70,7 +70,7 @@ async function problemOf(answer: Promise<unknown>): Promise<Problem> {
 function isTurnFree({ admission, clock }: ReturnType<typeof house>): boolean {
   const ask = { shard: 'probe', units: 1, deadlineAtMs: Infinity, nowMs: clock.nowMs() };
   const decision = admission.turns.take(ask, () => undefined);
-  if (decision.state !== 'refused') decision.hold.release(clock.nowMs());
+  if (decision.state !== 'refused') decision.permit.release(clock.nowMs());
   return decision.state === 'held';
 }
 
@@ -96,7 +96,7 @@ describe('a preview', () => {
         const ask = { shard: 'two', units: 1, deadlineAtMs: Infinity, nowMs: all.clock.nowMs() };
         const decision = all.admission.turns.take(ask, () => {
           order.push('the other shard');
-          queueMicrotask(() => decision.state !== 'refused' && decision.hold.release(all.clock.nowMs()));
+          queueMicrotask(() => decision.state !== 'refused' && decision.permit.release(all.clock.nowMs()));
         });
         expect(decision.state).toBe('waiting');
         return slice('a');

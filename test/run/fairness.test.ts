@@ -36,11 +36,11 @@ class Bench {
       done += 1;
       return slice(done, { done: done === slices }) as Answer as WorkerReply<T>;
     };
-    const means = { pool: { run }, turns: this.admission.turns, metrics: this.metrics, clock: { nowMs: () => 0 } };
+    const deps = { pool: { run }, turns: this.admission.turns, metrics: this.metrics, clock: { nowMs: () => 0 } };
     const gone = new AbortController();
     this.gone.push(gone);
     const { signal } = gone;
-    const ran = runScan(scan, means, new Receiver(), { gone: signal, stop: signal });
+    const ran = runScan(scan, deps, new Receiver(), { gone: signal, stop: signal });
     this.scans.push(ran);
     return ran;
   }

@@ -4,7 +4,7 @@ import { createAdmission } from '../../src/admission/admission.js';
 import { INTERNAL_FAULT } from '../../src/core/error-codes.js';
 import { PageMemory } from '../../src/core/page-memory.js';
 import { runScan } from '../../src/run/scan-run.js';
-import type { ScanMeans } from '../../src/run/slice-driver.js';
+import type { ScanDeps } from '../../src/run/slice-driver.js';
 import type { SliceTask } from '../../src/scan/task.js';
 import { plannedScan, quietMetrics, Receiver } from '../support/scan/scan-stage.js';
 
@@ -12,7 +12,7 @@ it("a lost worker's page buffers stay held until its thread has stopped", async 
   const pageMemory = new PageMemory();
   let stopThread!: () => void;
   const silent = new Promise<void>((resolve) => (stopThread = resolve));
-  const pool: ScanMeans['pool'] = {
+  const pool: ScanDeps['pool'] = {
     async run(task, _compileMs, onLost) {
       pageMemory.take((task as SliceTask).pageHolder!, 1);
       onLost!(silent);
@@ -27,10 +27,10 @@ it("a lost worker's page buffers stay held until its thread has stopped", async 
     workers: 1,
   });
   const scan = plannedScan({ framed: false, progressMs: 1, deadlineAtMs: 1, shard: 'default' });
-  const means = { pool, turns, pageMemory, metrics: quietMetrics(), clock: { nowMs: () => 0 } };
+  const deps = { pool, turns, pageMemory, metrics: quietMetrics(), clock: { nowMs: () => 0 } };
   const sink = Object.assign(new Receiver(), { borrowPage: () => undefined });
   const { signal } = new AbortController();
-  await expect(runScan(scan, means, sink, { gone: signal, stop: signal })).rejects.toMatchObject({ code: 'backend' });
+  await expect(runScan(scan, deps, sink, { gone: signal, stop: signal })).rejects.toMatchObject({ code: 'backend' });
   expect(pageMemory.heldCount).toBe(1);
   stopThread();
   await silent;

@@ -4,18 +4,18 @@
  */
 import { describe, expect, it } from 'vitest';
 import { LogReading } from '../../src/kafka/client/log-reading.js';
-import { BROKER_FIRST_PIECE_BYTES } from '../../src/core/limits/broker-limits.js';
+import { BROKER_FIRST_CHUNK_BYTES } from '../../src/core/limits/broker-limits.js';
 import { ScanProgress } from '../../src/scan/progress.js';
 import { CONTROL_CELLS, type ScanState } from '../../src/scan/task.js';
 import { inlineSource } from '../../src/source/inline.js';
-import type { LogPiece } from '../../src/source/log-chunk.js';
+import type { LogChunk } from '../../src/source/log-chunk.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { FakeLog } from '../support/scan/fake-log.js';
 import { newRunner, planOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const runner = newRunner({
-  openSegment: (_segment, _index, { piece }) => inlineSource(piece?.bytes ?? new Uint8Array(0)),
+  openSegment: (_segment, _index, { chunk }) => inlineSource(chunk?.bytes ?? new Uint8Array(0)),
 });
 const { signal } = new AbortController();
 const EVERYTHING = '{"v":1,"evaluator_version":1,"expr":{"not":{"present":"none"}},"codec":"json"}';
@@ -43,7 +43,7 @@ async function read(log: FakeLog, request: object, recordsMax = WIDE_BOUNDS.reco
   const progress = new ScanProgress(plan.spec.filters.map(({ id }) => id));
   const offsets: Record<string, number[]> = {};
   let state: ScanState | null = null;
-  let piece: LogPiece | undefined;
+  let chunk: LogChunk | undefined;
   scans += 1;
   for (;;) {
     const reply = runner.run({
@@ -52,7 +52,7 @@ async function read(log: FakeLog, request: object, recordsMax = WIDE_BOUNDS.reco
       spec: shared,
       control: new SharedArrayBuffer(4 * CONTROL_CELLS),
       inline: [],
-      piece,
+      chunk,
       state,
       bounds: { ...WIDE_BOUNDS, recordsMax },
       deadlineAtMs: Infinity,
@@ -66,7 +66,7 @@ async function read(log: FakeLog, request: object, recordsMax = WIDE_BOUNDS.reco
     state = reply.ok.state;
     progress.apply(state);
     if (done) return { offsets, filters: progress.all() };
-    if (wanted !== undefined) piece = await reading.next(wanted, signal);
+    if (wanted !== undefined) chunk = await reading.next(wanted, signal);
   }
 }
 
@@ -116,7 +116,7 @@ describe('a log in pieces', () => {
     const log = new FakeLog();
     for (let batch = 0; batch < 400; batch += 1) log.append([`{"a":"${'x'.repeat(10_000)}"}`], batch);
     await read(log, { count: 1 });
-    expect(log.asked).toEqual([{ from: 0, bytesMax: BROKER_FIRST_PIECE_BYTES }]);
+    expect(log.asked).toEqual([{ from: 0, bytesMax: BROKER_FIRST_CHUNK_BYTES }]);
     log.asked.length = 0;
     await read(log, { max_examined: 40, count: 100 });
     const most = log.asked.reduce((sum, { bytesMax }) => sum + bytesMax, 0);

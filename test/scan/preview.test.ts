@@ -23,7 +23,15 @@ import { problemFrom } from '../support/refused.js';
 import { CAPS, newRunner, scan, SteppingClock, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { judge, PARTITION_ID, type Partition, randomPartition, walk } from '../support/scan/scan-model.js';
 import { Seeded } from '../support/random/seeded.js';
-import { diff, expectSchema, preview, RANGE_INPUT, type Runs, tryDiff, tryPreview } from '../support/scan/explain-harness.js';
+import {
+  diff,
+  expectSchema,
+  preview,
+  RANGE_INPUT,
+  type Runs,
+  tryDiff,
+  tryPreview,
+} from '../support/scan/explain-harness.js';
 
 const SEED = fuzzSeed(20_261_201);
 const LIMITS = { maxPayloadBytes: 1024 * 1024, maxDepth: 64 };

@@ -34,7 +34,7 @@ const PAYLOAD_ENDS: usize = FRAMES_AT + <usize>FRAME_ROWS * 24;
  * True if the payload contains no active needle. Its bitmaps must be the current ones. Needles have no byte with a
  * short escape such as `\n`, so only `\u` can hide them.
  */
-export function isBarren(start: usize, end: usize): bool {
+export function lacksNeedles(start: usize, end: usize): bool {
   const count = <usize>load<u32>(NEEDLES_AT);
   if (count == 0 || end - start > <usize>load<u32>(NEEDLES_AT, 8)) return false;
   if (hasBackslash && occurs(NEEDLES_AT + ROWS, start, end)) return false;

@@ -42,11 +42,12 @@ export function judgeRows(first: usize, count: usize, slots: usize, cells: usize
   next = ROW_IMAGE_AT;
   const conditions = <usize>readWord();
   for (let at: usize = 0; at < conditions; at++) next = testCondition(next, ROW_BOUNDS_AT + (at << 4));
-  const bands = <usize>readWord();
-  for (let band: usize = 0; band < bands; band++) judgeBand(valid, ROW_ANSWERS_AT + (band << 8));
+  const filterGroups = <usize>readWord();
+  for (let filterGroup: usize = 0; filterGroup < filterGroups; filterGroup++)
+    judgeFilterGroup(valid, ROW_ANSWERS_AT + (filterGroup << 8));
 }
 
-function judgeBand(valid: u32, answers: usize): void {
+function judgeFilterGroup(valid: u32, answers: usize): void {
   for (let at: usize = 0; at < 256; at += 16) v128.store(answers + at, i32x4.splat(0));
   const filters = readWord();
   for (let filter = 0; filter < filters; filter++) {

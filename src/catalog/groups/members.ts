@@ -8,7 +8,12 @@
  *   for that long on its own steady clock. So replicas need not agree on the time, and a restart only extends a lease.
  */
 import { randomUUID } from 'node:crypto';
-import { HEARTBEAT_MS_MAX, HEARTBEATS_PER_LEASE, MEMBERS_MAX, MEMBERS_WATCHED } from '../../core/limits/catalog-limits.js';
+import {
+  HEARTBEAT_MS_MAX,
+  HEARTBEATS_PER_LEASE,
+  MEMBERS_MAX,
+  MEMBERS_TRACKED,
+} from '../../core/limits/catalog-limits.js';
 import type { Clock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
@@ -32,7 +37,7 @@ const SAVE_MEMBER = `INSERT INTO group_members (identity, member, sequence, stam
 /** One replica's view of the leases. */
 export class Leases {
   readonly #clock: Clock;
-  readonly #seen = new RecentlyUsed<{ readonly stamp: string; readonly atMs: number }>(MEMBERS_WATCHED, Infinity);
+  readonly #seen = new RecentlyUsed<{ readonly stamp: string; readonly atMs: number }>(MEMBERS_TRACKED, Infinity);
 
   constructor(clock: Clock) {
     this.#clock = clock;

@@ -72,8 +72,8 @@ async function languageOf(file: string | undefined, options: ConvertArguments): 
   if (from === undefined || (where !== undefined && (file !== undefined || from !== EXPRESSION_DIALECT)))
     refuse('invalid_request', 'Give either an expression as --where, or a file and its language as --from.');
   const { dialectNamed } = await import('../../filter/dialect/dialects.js');
-  const { planBeside } = await import('../../scan/plan/plan-options.js');
-  planBeside(dialectNamed(from), { ...(document && { document }), ...(netCompat && { net_compat: netCompat }) }, '');
+  const { planOptions } = await import('../../scan/plan/plan-options.js');
+  planOptions(dialectNamed(from), { ...(document && { document }), ...(netCompat && { net_compat: netCompat }) }, '');
   return from;
 }
 

@@ -12,7 +12,7 @@ import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../c
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
 import { filterPairOf, type PairArguments } from '../filter-options.js';
 import { rangeCommand, type RangeArguments, rangeLine, rangeOf, troubleOf } from './range.js';
-import { schemaMeansOf } from '../schemas-option.js';
+import { schemaDepsOf } from '../schemas-option.js';
 import { storeOf } from '../input/segment-argument.js';
 import { aligned, figure, offsetsText, percent } from '../terminal-text.js';
 
@@ -47,7 +47,7 @@ export async function runDiff(file: string, options: DiffArguments, output: Comm
     ...rangeOf(file, options),
   };
   const { withLocalEngine } = await import('../local-engine.js');
-  const reply = await withLocalEngine({ stores: storeOf(file), ...schemaMeansOf(options) }, ({ runner, clock }) => {
+  const reply = await withLocalEngine({ stores: storeOf(file), ...schemaDepsOf(options) }, ({ runner, clock }) => {
     const asker = { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli' };
     return runner.diff(request, asker, new AbortController().signal);
   }).catch((thrown: unknown) => rethrowWithHints(thrown, file, options));

@@ -14,7 +14,7 @@ import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
 import { filterOf } from '../filter-options.js';
 import { funnelLines } from './funnel-text.js';
 import { rangeLine, rangeOf, type RangeArguments, rangeCommand, troubleOf } from './range.js';
-import { schemaMeansOf } from '../schemas-option.js';
+import { schemaDepsOf } from '../schemas-option.js';
 import { storeOf } from '../input/segment-argument.js';
 import { cut, figure, shown, withDetail } from '../terminal-text.js';
 
@@ -65,7 +65,7 @@ export async function runPreview(file: string, options: PreviewArguments, output
     ...shownOf(options),
   };
   const { withLocalEngine } = await import('../local-engine.js');
-  const reply = await withLocalEngine({ stores: storeOf(file), ...schemaMeansOf(options) }, ({ runner, clock }) => {
+  const reply = await withLocalEngine({ stores: storeOf(file), ...schemaDepsOf(options) }, ({ runner, clock }) => {
     const asker = { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli' };
     return runner.preview(request, asker, new AbortController().signal);
   }).catch((thrown: unknown) => rethrowWithHints(thrown, file, options));

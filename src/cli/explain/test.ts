@@ -10,7 +10,7 @@ import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../c
 import { explanationLines } from './explanation-text.js';
 import { type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
 import { type RecordArguments, recordOf, recordOptions } from './record-options.js';
-import { schemaMeansOf } from '../schemas-option.js';
+import { schemaDepsOf } from '../schemas-option.js';
 import { withDetail } from '../terminal-text.js';
 
 const EXIT_SELECTED = 0;
@@ -39,7 +39,7 @@ export async function runTest(
 ): Promise<number> {
   const request = { ...filterOf(file, options), record: wireText(recordOf(options)) };
   const { withLocalEngine } = await import('../local-engine.js');
-  const reply = await withLocalEngine(schemaMeansOf(options), ({ runner, clock }) =>
+  const reply = await withLocalEngine(schemaDepsOf(options), ({ runner, clock }) =>
     runner.test(request, 'cli', clock.nowMs(), new AbortController().signal),
   );
   return printTest(reply, options, output);

@@ -9,7 +9,7 @@ import { caretLines } from '../../core/text-place.js';
 import type { ValidateReply } from '../../wire/filter-request.js';
 import { type CommandOutput, guarded, problemLines, readText, STANDARD_OUTPUT } from '../command-output.js';
 import { type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
-import { schemaMeansOf } from '../schemas-option.js';
+import { schemaDepsOf } from '../schemas-option.js';
 
 const EXIT_ACCEPTED = 0;
 const EXIT_REFUSED = 1;
@@ -49,7 +49,7 @@ export async function runValidate(
     ...(outputSchema === undefined ? {} : { output_schema: readText(outputSchema) }),
   };
   const { withLocalEngine } = await import('../local-engine.js');
-  return withLocalEngine(schemaMeansOf(options), async ({ runner, clock }) => {
+  return withLocalEngine(schemaDepsOf(options), async ({ runner, clock }) => {
     try {
       const reply = await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
       for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply, request.filter_text))

@@ -12,7 +12,7 @@ import { planFilterText } from '../../scan/plan/plan-filter.js';
 import type { FilterTextSpec, SchemaSpec } from '../../scan/plan/spec.js';
 import type { GivenFilter } from '../filter-options.js';
 import type { Found } from './grep-search.js';
-import type { CompilingEngine, LocalMeans } from '../local-engine.js';
+import type { CompilingEngine, LocalDeps } from '../local-engine.js';
 
 export class Payloads {
   readonly filter: LoweredFilter;
@@ -20,7 +20,7 @@ export class Payloads {
   private readonly decoders: PayloadDecoders;
 
   /** Refuses an expression that doesn't compile. */
-  static async of(engine: CompilingEngine, given: GivenFilter, schemas: LocalMeans['schemas']): Promise<Payloads> {
+  static async of(engine: CompilingEngine, given: GivenFilter, schemas: LocalDeps['schemas']): Promise<Payloads> {
     const { regex, clock, payloadBytesMax, fetched } = engine;
     const compiler = new ScanCompiler(rustRegexEngine(regex), clock, false, undefined, schemas, payloadBytesMax);
     const filter = planFilterText(given, '');
@@ -29,7 +29,7 @@ export class Payloads {
   }
 
   private constructor(compiler: ScanCompiler, filter: FilterTextSpec, fetched: readonly SchemaSpec[]) {
-    const seen = compiler.shelf.seenBy(fetched);
+    const seen = compiler.schemaCache.seenBy(fetched);
     this.filter = compiler.compileText(filter, seen).lowered;
     this.decoders = sharedDecoders(seen)(this.filter);
     this.limits = compiler.limits;

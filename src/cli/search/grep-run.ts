@@ -19,7 +19,7 @@ import { type Input, InputList, type Place } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
 import { troubleText } from '../input/trouble.js';
 import { withLocalEngine } from '../local-engine.js';
-import { schemaMeansOf } from '../schemas-option.js';
+import { schemaDepsOf } from '../schemas-option.js';
 import { figure } from '../terminal-text.js';
 import { otherTextKind } from './text-kind.js';
 import { untilOf } from './until-option.js';
@@ -46,7 +46,7 @@ export async function runGrep(where: string, files: readonly string[], options: 
   const { inputs, stores, brokers, namesInputs } = new InputList(files);
   const largest = inputs.reduce((bytes, input) => Math.max(bytes, input.kind === 'file' ? input.bytes : 0), 0);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, 1 + Math.floor(largest / BYTES_PER_THREAD));
-  const means = schemaMeansOf(options);
+  const means = schemaDepsOf(options);
   return withLocalEngine({ stores, brokers, ...means, workers }, async (engine) => {
     const payloads = await Payloads.of(engine, filter, means.schemas);
     const run: Run = {

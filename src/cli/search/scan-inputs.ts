@@ -10,7 +10,7 @@ import { PageSink } from './scan-pages.js';
 import { NdjsonPrinter, TablePrinter } from './scan-print.js';
 import { ProgressLine } from './scan-progress.js';
 import { IGNORES_FRAMES, readToTheEnd, sendRequest } from './scan-requests.js';
-import { type SchemasArgument, schemaMeansOf } from '../schemas-option.js';
+import { type SchemasArgument, schemaDepsOf } from '../schemas-option.js';
 import type { SegmentArguments } from '../input/segment-argument.js';
 import { shown } from '../terminal-text.js';
 import { otherTextKind } from './text-kind.js';
@@ -26,7 +26,7 @@ export interface InputsScan {
 export async function scanInputs(files: readonly string[], scan: InputsScan, output: CommandOutput): Promise<number> {
   const { options, limit } = scan;
   const { inputs, stores, brokers, namesInputs } = new InputList(files);
-  return withLocalEngine({ stores, brokers, ...schemaMeansOf(options) }, async (engine) => {
+  return withLocalEngine({ stores, brokers, ...schemaDepsOf(options) }, async (engine) => {
     // A scan of nothing refuses a bad filter at once, even if no input has a record.
     const nothing = scan.requestAt({ source: { stream: 'file', topic: 'file' }, partition_id: 0, segments: [] });
     await sendRequest(

@@ -19,13 +19,13 @@ import { hintsFor, rethrowWithHints } from '../input/file-hints.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
 import type { Place } from '../input/list.js';
 import { lineSpans } from './line-spans.js';
-import type { LocalMeans } from '../local-engine.js';
+import type { LocalDeps } from '../local-engine.js';
 import { PageSink } from './scan-pages.js';
 import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './scan-print.js';
 import { ProgressLine } from './scan-progress.js';
 import { BUDGETS, EVERYTHING, readToTheEnd } from './scan-requests.js';
 import { readSpans } from './scan-spans.js';
-import { schemaMeansOf } from '../schemas-option.js';
+import { schemaDepsOf } from '../schemas-option.js';
 import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../input/segment-argument.js';
 import { compressionOf, headOfFile } from '../input/segment-format.js';
 import { type UntilArgument, untilOf, untilOption } from './until-option.js';
@@ -85,7 +85,7 @@ export async function runScanCommand(
   const progress = new ProgressLine(process.stderr);
   const sink = new PageSink(limit, options.count === true ? undefined : printer, progress);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
-  const means = { ...sources, ...schemaMeansOf(options) };
+  const means = { ...sources, ...schemaDepsOf(options) };
   await read(file, request, means, threads, sink).catch((thrown: unknown) =>
     broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
   );
@@ -134,7 +134,7 @@ function threadsOf(option: string | undefined): number {
 async function read(
   file: string,
   request: ScanRequest,
-  means: LocalMeans,
+  means: LocalDeps,
   threadsMax: number,
   sink: PageSink,
 ): Promise<void> {

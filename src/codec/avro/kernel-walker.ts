@@ -63,18 +63,18 @@ export class AvroKernelWalker extends KernelWalker {
     return length;
   }
 
-  protected layWindow(tape: ValueTape, slot: number): void {
+  protected writeWindowTape(tape: ValueTape, slot: number): void {
     const { kernel, slots } = this;
     const { exports } = kernel;
     if (kernel.avroOwner !== this) this.walkWindow(this.start, this.end);
     const start = slots.starts[slot]!;
     const end = slots.ends[slot]!;
     const type = slots.low[slot]! | 0;
-    const count = tape === kernel.tape && !tape.hasGrown ? exports.layAvro(start, end, type, tape.count) : 0;
+    const count = tape === kernel.tape && !tape.hasGrown ? exports.writeAvroTape(start, end, type, tape.count) : 0;
     if (count > 0) tape.count = count;
     else {
       exports.beginAvroValue(start, end, type);
-      (this.parts ??= new TapeParts(kernel, exports.layAvroPart)).lay(tape);
+      (this.parts ??= new TapeParts(kernel, exports.writeAvroTapePart)).writeTape(tape);
     }
   }
 

@@ -14,7 +14,7 @@ import { AVRO_PLAN_WORDS_MAX } from '../../core/limits/limits.js';
 import { NONE, type PathTrie } from '../path-trie.js';
 import * as op from './instructions.js';
 import type { AvroArray, AvroMap, AvroRecord, AvroSchema, AvroTuple, AvroType, AvroUnion } from './schema.js';
-import { SchemaSurvey } from './survey.js';
+import { SchemaFacts } from './schema-facts.js';
 import { TypeTable } from './type-table.js';
 
 const ROOT = 0;
@@ -56,7 +56,7 @@ class Planner {
   private readonly maxDepth: number;
   private readonly encoder = new TextEncoder();
   /** The survey of the current schema. */
-  private survey = new SchemaSurvey({ kind: 'null' });
+  private survey = new SchemaFacts({ kind: 'null' });
   private isDepthBound = false;
   /** Programs of records by node of the path tree. */
   private programs = new Map<AvroRecord, Map<number, Waiting>>();
@@ -77,7 +77,7 @@ class Planner {
 
   /** Writes the program for one schema and returns its address. */
   program(root: AvroType): number {
-    this.survey = new SchemaSurvey(root);
+    this.survey = new SchemaFacts(root);
     this.isDepthBound = this.survey.height > this.maxDepth;
     this.programs = new Map();
     this.waiting = [];

@@ -51,16 +51,16 @@ export class CborKernelWalker extends KernelWalker {
     return this.kernel.exports.unescapeCbor(start);
   }
 
-  protected layWindow(tape: ValueTape, slot: number): void {
+  protected writeWindowTape(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     const { exports } = kernel;
     const start = this.slots.starts[slot]!;
     const isLenient = Number(this.isLenient);
-    const count = tape === kernel.tape && !tape.hasGrown ? exports.layCbor(start, tape.count, isLenient) : 0;
+    const count = tape === kernel.tape && !tape.hasGrown ? exports.writeCborTape(start, tape.count, isLenient) : 0;
     if (count > 0) tape.count = count;
     else {
       exports.beginCborValue(start, isLenient);
-      (this.parts ??= new TapeParts(kernel, exports.layCborPart)).lay(tape);
+      (this.parts ??= new TapeParts(kernel, exports.writeCborTapePart)).writeTape(tape);
     }
   }
 

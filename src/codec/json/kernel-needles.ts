@@ -10,11 +10,11 @@
  */
 import type { Kernel } from '../../core/kernel.js';
 import { NO_REASON } from '../../core/record/verdict.js';
-import type { NeedleGate } from '../walker.js';
+import type { NeedleSearch } from '../walker.js';
 import { needleTable, NEEDLES_MAX, seek } from './needle-table.js';
 
 /** Most needles in the gate. Each costs a search, and four cost half as much as extracting the values. */
-const GATE_NEEDLES_MAX = 4;
+const SEARCHED_NEEDLES_MAX = 4;
 /** The number of payloads in a sample, and the number walked between samples. */
 const SAMPLES = 64;
 const WALKS_PER_SAMPLE = 16 * 1024;
@@ -29,20 +29,20 @@ export class KernelNeedles {
   private readonly table: Uint8Array;
   /** The legs of each reader. Empty if the gate is never on. */
   private readonly choices: readonly (readonly Leg[])[];
-  private readonly barren: number;
+  private readonly lacksNeedlesReason: number;
   /** The needles found in each payload of the current sample. */
   private readonly samples = new Int32Array(SAMPLES);
   private sampled = 0;
   /** Payloads walked since the last sample, and since the last review. */
   private walksSinceSample = 0;
   private walks = 0;
-  private barrenWalks = 0;
+  private walksWithoutNeedles = 0;
   private isOn = false;
 
   /** `gate` is null for a program that has none. */
-  constructor(kernel: Kernel, gate: NeedleGate | null) {
+  constructor(kernel: Kernel, gate: NeedleSearch | null) {
     this.kernel = kernel;
-    this.barren = kernel.exports.BARREN.value;
+    this.lacksNeedlesReason = kernel.exports.LACKS_NEEDLES.value;
     const numbered = numberedLegs(gate?.choices ?? []);
     this.choices = numbered?.choices ?? [];
     this.table = needleTable(numbered?.needles ?? [], gate?.payloadBytesMax ?? 0);
@@ -70,7 +70,7 @@ export class KernelNeedles {
     const { exports, frames } = this.kernel;
     for (let row = first; row < first + count && this.sampled < SAMPLES; row++) {
       const reason = frames.payloadReasons[row]!;
-      const isValid = reason === NO_REASON || reason === this.barren;
+      const isValid = reason === NO_REASON || reason === this.lacksNeedlesReason;
       if (isValid) this.samples[this.sampled++] = exports.findNeedles(row);
     }
     if (this.sampled < SAMPLES) return;
@@ -87,7 +87,7 @@ export class KernelNeedles {
       for (let at = 1; at < legs.length; at++) if (this.share(legs[at]!) < this.share(rarest)) rarest = legs[at]!;
       chosen |= rarest;
     }
-    const isWorthIt = bitCount(chosen) <= GATE_NEEDLES_MAX && this.share(chosen) * 2 <= SAMPLES;
+    const isWorthIt = bitCount(chosen) <= SEARCHED_NEEDLES_MAX && this.share(chosen) * 2 <= SAMPLES;
     this.turn(isWorthIt ? chosen : 0);
   }
 
@@ -100,19 +100,20 @@ export class KernelNeedles {
 
   private judge(first: number, count: number): void {
     const { payloadReasons } = this.kernel.frames;
-    for (let row = first; row < first + count; row++) if (payloadReasons[row] === this.barren) this.barrenWalks += 1;
+    for (let row = first; row < first + count; row++)
+      if (payloadReasons[row] === this.lacksNeedlesReason) this.walksWithoutNeedles += 1;
     this.walks += count;
     if (this.walks < WALKS_PER_VERDICT) return;
-    if (this.barrenWalks * 2 < this.walks) this.turn(0);
+    if (this.walksWithoutNeedles * 2 < this.walks) this.turn(0);
     this.walks = 0;
-    this.barrenWalks = 0;
+    this.walksWithoutNeedles = 0;
   }
 
   /** Sets the gate's needles. 0 turns the gate off. */
   private turn(needles: Leg): void {
     this.isOn = needles !== 0;
     this.walks = 0;
-    this.barrenWalks = 0;
+    this.walksWithoutNeedles = 0;
     seek(this.table, needles);
     this.load();
   }
@@ -122,7 +123,7 @@ export class KernelNeedles {
  * Numbers the distinct needles and turns legs into bit sets. Returns null if a reader has no leg that fits the table.
  */
 function numberedLegs(
-  choices: NeedleGate['choices'],
+  choices: NeedleSearch['choices'],
 ): { readonly needles: readonly Uint8Array[]; readonly choices: readonly (readonly Leg[])[] } | null {
   const needles: Uint8Array[] = [];
   const numbers = new Map<string, number>();
@@ -134,7 +135,7 @@ function numberedLegs(
       const leg = legs[at] ?? [];
       const keys = leg.map((needle) => needle.join());
       const unknown = new Set(keys.filter((key) => !numbers.has(key)));
-      const fits = leg.length <= GATE_NEEDLES_MAX && numbers.size + unknown.size <= NEEDLES_MAX;
+      const fits = leg.length <= SEARCHED_NEEDLES_MAX && numbers.size + unknown.size <= NEEDLES_MAX;
       if (leg.length === 0 || !fits) continue;
       for (const [index, key] of keys.entries()) {
         if (!numbers.has(key)) numbers.set(key, needles.push(leg[index]!) - 1);

@@ -16,7 +16,7 @@ import { pathImage } from '../kernel-paths.js';
 import { KernelWalker } from '../kernel-walker.js';
 import { PathTrie } from '../path-trie.js';
 import { TapeParts } from '../tape-parts.js';
-import type { DecoderLimits, NeedleGate, RowJudge } from '../walker.js';
+import type { DecoderLimits, NeedleSearch, RowJudge } from '../walker.js';
 import { decodeJson } from './decode.js';
 import { KernelNeedles } from './kernel-needles.js';
 
@@ -34,7 +34,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   private readonly frames: FrameTable;
   private readonly image: Uint8Array;
   private readonly needles: KernelNeedles;
-  private readonly barren: number;
+  private readonly lacksNeedlesReason: number;
   /** Where the kernel unescapes strings. */
   private readonly text: Uint8Array;
   /** Made for the first value that needs it. */
@@ -49,7 +49,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   /** How many rows to walk next time. */
   private ahead = 1;
 
-  constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, gate: NeedleGate | null = null) {
+  constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, gate: NeedleSearch | null = null) {
     const { exports, buffer } = kernel;
     const count = paths.length;
     const rowsThatFit = Math.floor(exports.PATH_SLOTS_BYTES.value / (SLOT_BYTES * Math.max(count, 1)));
@@ -61,7 +61,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     this.frames = kernel.frames;
     this.image = image;
     this.needles = new KernelNeedles(kernel, gate);
-    this.barren = exports.BARREN.value;
+    this.lacksNeedlesReason = exports.LACKS_NEEDLES.value;
     this.text = new Uint8Array(buffer, exports.JSON_TEXT_AT.value, exports.JSON_TEXT_BYTES.value);
     this.rowImage = new Int32Array(buffer, exports.ROW_IMAGE_AT.value, exports.ROW_IMAGE_BYTES.value / 4);
     this.rowAnswers = new Int32Array(buffer, exports.ROW_ANSWERS_AT.value, exports.ROW_ANSWERS_BYTES.value / 4);
@@ -83,8 +83,8 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     if (this.kernel.pathOwner !== this) this.load(this.image);
     const { frames } = this;
     const reason = frames.isPayload(start, end) ? this.walkRow(frames.row) : this.walkAlone(start, end);
-    this.isBarren = reason === this.barren;
-    return this.isBarren ? NO_REASON : (reason as Reason);
+    this.lacksNeedles = reason === this.lacksNeedlesReason;
+    return this.lacksNeedles ? NO_REASON : (reason as Reason);
   }
 
   protected unescapeWindow(start: number, end: number): number {
@@ -92,11 +92,11 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     return this.kernel.exports.unescapeJson(start, end);
   }
 
-  protected layWindow(tape: ValueTape, slot: number): void {
+  protected writeWindowTape(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     const { starts, ends, base } = this.slots;
     const start = starts[base + slot]!;
-    const count = tape === kernel.tape && !tape.hasGrown ? kernel.exports.layJson(start, tape.count) : 0;
+    const count = tape === kernel.tape && !tape.hasGrown ? kernel.exports.writeJsonTape(start, tape.count) : 0;
     if (count > 0) {
       tape.count = count;
       return;
@@ -104,7 +104,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     // Each value takes a byte, and each but the outermost is followed by a comma or a bracket.
     tape.reserve(Math.ceil((ends[base + slot]! - start) / 2));
     kernel.exports.beginJsonValue(start);
-    (this.parts ??= new TapeParts(kernel, kernel.exports.layJsonPart)).lay(tape);
+    (this.parts ??= new TapeParts(kernel, kernel.exports.writeJsonTapePart)).writeTape(tape);
   }
 
   protected disown(): void {

@@ -63,7 +63,7 @@ export class ProtobufKernelWalker extends KernelWalker {
     return length;
   }
 
-  protected layWindow(tape: ValueTape, slot: number): void {
+  protected writeWindowTape(tape: ValueTape, slot: number): void {
     const { kernel } = this;
     // The walk leaves its notes in the image.
     if (kernel.protobufOwner !== this) this.walkWindow(this.start, this.end);
@@ -74,13 +74,13 @@ export class ProtobufKernelWalker extends KernelWalker {
     }
     const place = this.image!.places[this.schema]![slot]!;
     if (tape === kernel.tape && !tape.hasGrown) {
-      const count = kernel.exports.layProtobuf(place, this.turn, tape.count);
+      const count = kernel.exports.writeProtobufTape(place, this.turn, tape.count);
       tape.count = count < 0 ? ~count : count;
       if (count >= 0) return;
     } else {
       kernel.exports.beginProtobufValue(place, this.turn);
     }
-    (this.parts ??= new TapeParts(kernel, kernel.exports.layProtobufPart)).lay(tape);
+    (this.parts ??= new TapeParts(kernel, kernel.exports.writeProtobufTapePart)).writeTape(tape);
   }
 
   protected disown(): void {

@@ -9,21 +9,21 @@ const MIB = 1024 * 1024;
  * Bytes fetched from a partition at a time, which takes a broker about 3 ms. A slice reads 1 MiB by default, so one
  * piece lasts several slices. All running scans together hold at most `scans_total` pieces, 256 MiB by default.
  */
-export const BROKER_PIECE_BYTES = 4 * MIB;
+export const BROKER_CHUNK_BYTES = 4 * MIB;
 
 /**
- * The size of a scan's first piece. Each further piece is four times larger, up to BROKER_PIECE_BYTES. Most scans
+ * The size of a scan's first piece. Each further piece is four times larger, up to BROKER_CHUNK_BYTES. Most scans
  * follow the end of a log and want only a few records; a long scan reaches full size after 1.3 MiB.
  */
-export const BROKER_FIRST_PIECE_BYTES = 64 * 1024;
-export const BROKER_PIECE_GROWTH = 4;
+export const BROKER_FIRST_CHUNK_BYTES = 64 * 1024;
+export const BROKER_CHUNK_GROWTH = 4;
 
 /**
  * Largest reply that a broker may announce. It sends the first batch whole, however few bytes were asked for, and a
  * batch that is larger than BATCH_BYTES_MAX couldn't be unpacked anyway. Metadata of a topic with 100,000 partitions
  * has 6 MB.
  */
-export const BROKER_REPLY_BYTES_MAX = BATCH_BYTES_MAX + BROKER_PIECE_BYTES;
+export const BROKER_REPLY_BYTES_MAX = BATCH_BYTES_MAX + BROKER_CHUNK_BYTES;
 
 /** The timeout for connecting, including TLS and login, in ms. */
 export const BROKER_CONNECT_MS_MAX = 5_000;

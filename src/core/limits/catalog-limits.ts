@@ -72,7 +72,7 @@ export const HEARTBEATS_PER_LEASE = 8;
 export const HEARTBEAT_MS_MAX = 1000;
 
 /** The members whose leases a replica times. That is more than a catalog can take heartbeats from. */
-export const MEMBERS_WATCHED = 65_536;
+export const MEMBERS_TRACKED = 65_536;
 
 /** How long a list of a topic's partitions is reused, and for how many topics: one for each group of a full catalog. */
 export const TOPIC_LISTING_MS = 1000;

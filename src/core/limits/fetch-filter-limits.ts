@@ -4,21 +4,21 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /** After this time a fetch is answered with what was judged so far. Clients give up on a request after 30 s or more. */
-export const TRIM_MS_MAX = 2000;
+export const FETCH_FILTER_MS_MAX = 2000;
 
 /** One task takes no more partitions, or fetched bytes, than this. A turn rarely gets further. */
-export const TRIM_JOBS_MAX = 64;
-export const TRIM_TASK_BYTES = 4 * MIB;
+export const FETCH_FILTER_JOBS_MAX = 64;
+export const FETCH_TASK_BYTES = 4 * MIB;
 
 /** Fewer bytes aren't compressed. The call would cost more than the few bytes that it saves. */
 export const PACKED_BYTES_MIN = 256;
 
 /** A smaller result is copied between threads, which is then cheaper than to transfer it. */
-export const TRIM_TRANSFER_BYTES_MIN = 16 * KIB;
+export const FETCH_TRANSFER_BYTES_MIN = 16 * KIB;
 
 /** How many planned filters are kept, and their bytes. One that was forgotten is planned again. */
-export const TRIM_FILTERS_MAX = 4096;
-export const TRIM_FILTERS_BYTES_MAX = 32 * MIB;
+export const FETCH_FILTERS_MAX = 4096;
+export const FETCH_FILTERS_BYTES_MAX = 32 * MIB;
 
 /** The most filters in one pass, and the bytes of their texts and schemas. Each new one compiles them all again. */
 export const SHARED_FILTERS_MAX = 64;
@@ -57,11 +57,11 @@ export const SLOW_PASSES_MAX = 3;
 export const SHARING_PAUSE_MS = 60_000;
 
 /** How many fetches may ask for a turn at once. The other half of ADMISSION_QUEUE_MAX is left to other tasks. */
-export const TRIM_TURNS_MAX = 128;
+export const FETCH_FILTER_TURNS_MAX = 128;
 
 /**
  * Clients retry for ever, so a filter that keeps losing its worker on a partition must rest, or it would keep one worker
  * busy. The rest begins with the second loss in a row, and doubles with each one.
  */
-export const TRIM_REST_MS_MIN = 4000;
-export const TRIM_REST_MS_MAX = 60_000;
+export const FETCH_FILTER_REST_MS_MIN = 4000;
+export const FETCH_FILTER_REST_MS_MAX = 60_000;

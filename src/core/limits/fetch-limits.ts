@@ -10,13 +10,13 @@ export const FETCH_REQUEST_ITEMS_MAX = 65_536;
 export const FETCH_REPLY_ITEMS_MAX = 1_048_576;
 
 /** How long a partition that can't be served is left out. Each new try costs a lookup and a read at the broker. */
-export const HOLD_MS = 1000;
+export const PAUSE_MS = 1000;
 
 /** The held partitions and recent warnings that are remembered. One that is forgotten is only tried or logged early. */
-export const HOLDS_KEPT = 65_536;
+export const PAUSES_KEPT = 65_536;
 
 /** The characters in their names. Clients choose those, and one can have 32 KiB. */
-export const HOLD_NAME_CHARS_KEPT = 8 * 1024 * 1024;
+export const PAUSE_NAME_CHARS_KEPT = 8 * 1024 * 1024;
 
 /** How often the log repeats why a client gets no records. The client asks again about twice a second. */
 export const WARNING_REPEAT_MS = 60_000;
@@ -46,7 +46,7 @@ export const SHARE_FAULTS_MAX = 2000;
 export const FILTERED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The records that are kept to find out when a share group's filter runs again: 1 MiB for each of 32 groups. */
-export const SHARE_PROBE_BYTES_KEPT = 32 * 1024 * 1024;
+export const SHARE_CHECK_BYTES_KEPT = 32 * 1024 * 1024;
 
 /** Kafka's own limit. The name is part of the key of each of the topic's partitions. */
 export const TOPIC_NAME_CHARS_MAX = 249;

@@ -179,7 +179,7 @@ export const WINDOW_BYTES = 1 * MIB;
  * (512 KiB) when they are scanned: reading a frame of 787 bytes takes 26 ns with 64 KiB and 30 ns with 256 KiB, not
  * counting the copy. Copying past the last record wastes only a few µs.
  */
-export const INLINE_PIECE_BYTES = 64 * KIB;
+export const INLINE_CHUNK_BYTES = 64 * KIB;
 
 /**
  * The first read of a stored segment is this many times the size of the smallest frame

@@ -65,7 +65,7 @@ const DOUBLE_LITERAL_UNITS = 60;
 const DECIMAL_UNITS = 60;
 const INSTANT_UNITS = 90;
 /** Laying an array or object on the tape. This happens once for all filters that need it. */
-const LAY_UNITS = 300;
+const TAPE_UNITS = 300;
 /** The assumed length of an array. A condition on elements is paid for once per element. */
 const ELEMENTS_EXPECTED = 4;
 /** Each path segment inside a value on the tape. */
@@ -178,7 +178,7 @@ function leafUnits(leaf: Leaf): number {
     case 'text':
       return textUnits(leaf);
     case 'some':
-      return LAY_UNITS + ELEMENTS_EXPECTED * (leaf.where === null ? 0 : elementUnits(leaf.where));
+      return TAPE_UNITS + ELEMENTS_EXPECTED * (leaf.where === null ? 0 : elementUnits(leaf.where));
     case 'constant':
       return 0;
     case 'expression':
@@ -188,12 +188,12 @@ function leafUnits(leaf: Leaf): number {
 
 /** A term is priced like the leaf that does similar work. */
 function termUnits(term: Term): number {
-  if (term.term === 'quantify') return termUnits(term.of) + LAY_UNITS + ELEMENTS_EXPECTED * termUnits(term.where);
+  if (term.term === 'quantify') return termUnits(term.of) + TAPE_UNITS + ELEMENTS_EXPECTED * termUnits(term.where);
   const own: Partial<Record<Term['term'], number>> = {
     matches: REGEX_UNITS,
     json: VALIDATE_UNITS,
     convert: DECIMAL_UNITS,
-    in: LAY_UNITS,
+    in: TAPE_UNITS,
   };
   return operandsOf(term).reduce(
     (units, operand) => units + termUnits(operand),
@@ -267,7 +267,7 @@ function literalUnits(literal: Literal): number {
       return DOUBLE_LITERAL_UNITS;
     case 'array':
     case 'object':
-      return LAY_UNITS;
+      return TAPE_UNITS;
     default:
       return TEXT_LITERAL_UNITS;
   }

@@ -11,10 +11,10 @@ import type { KnownSchemas } from './known-schemas.js';
 
 /**
  * Settings that a request gives beside a filter because its language can't express them
- * (docs/contract/scan-protocol.md §1). They have been checked against the dialect's {@link BesideRules}. `schemaRefs`
+ * (docs/contract/scan-protocol.md §1). They have been checked against the dialect's {@link OptionRules}. `schemaRefs`
  * is in ascending order.
  */
-export interface BesideFilter {
+export interface FilterOptions {
   readonly codec: CodecName;
   readonly schemaRefs: readonly number[];
   /** The id of the Avro schema through which the filter sees every payload. */
@@ -39,10 +39,10 @@ export interface BesideFilter {
  * Prefix of a refusal's `field` if it names a setting beside the filter, as in `../input_schema`. Such a refusal has no
  * position, because it is not about the filter's text.
  */
-export const BESIDE_FIELD = '../';
+export const OPTION_FIELD = '../';
 
 /** The settings that a language accepts beside its filters, and their defaults. */
-export interface BesideRules {
+export interface OptionRules {
   /** The codecs that the language can read. The first is the default. */
   readonly codecs: readonly CodecName[];
   /** The default fault policy. */
@@ -62,7 +62,7 @@ export interface Dialect {
   /** Bounds on its filters, for `GET /v1/capabilities`: snake_case names with the unit last. */
   readonly limits: Readonly<Record<string, number>>;
   /** Null if the codec and policies are part of the filter itself. Such a filter may name any codec. */
-  readonly beside: BesideRules | null;
+  readonly beside: OptionRules | null;
   /** True if filters are not JSON, so that a request can give them only as `filter_text`. */
   readonly isPlainText?: boolean;
   readonly compile: CompileFilter;
@@ -78,8 +78,8 @@ export interface CompileOptions {
   readonly seeksMistakes?: boolean;
   /** Refuse unknown members instead of reporting them. */
   readonly strict: boolean;
-  /** Only for languages with {@link BesideRules}. If omitted, the defaults of those rules apply. */
-  readonly beside?: BesideFilter;
+  /** Only for languages with {@link OptionRules}. If omitted, the defaults of those rules apply. */
+  readonly beside?: FilterOptions;
   /** Used to check that each `regex` pattern compiles. Wrap it in a cache to keep the compiled patterns. */
   readonly regex: RegexEngine;
   /** The writer schemas to check ids, paths and literals against. If omitted, these checks are skipped. */
@@ -132,4 +132,4 @@ export interface ConvertedFilter {
 export type ConvertFilter = (text: string, options: ConvertOptions) => ConvertedFilter;
 
 /** How to read the filter that is converted. */
-export type ConvertOptions = Pick<BesideFilter, 'netCompat' | 'document'> & Pick<CompileOptions, 'regex'>;
+export type ConvertOptions = Pick<FilterOptions, 'netCompat' | 'document'> & Pick<CompileOptions, 'regex'>;

@@ -2,10 +2,10 @@
  * Defaults for the settings that a request gives beside a filter, such as its codec and policies
  * (docs/contract/scan-protocol.md §1).
  */
-import type { BesideFilter, BesideRules } from './compiled-filter.js';
+import type { FilterOptions, OptionRules } from './compiled-filter.js';
 
 /** Returns the default settings of a language with these rules. */
-export function besideDefaults({ codecs, faultPolicy }: BesideRules): BesideFilter {
+export function optionDefaults({ codecs, faultPolicy }: OptionRules): FilterOptions {
   return {
     codec: codecs[0]!,
     schemaRefs: [],

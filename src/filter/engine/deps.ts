@@ -3,7 +3,7 @@
  * only through interfaces.
  */
 import type { SchemaFamily } from '../../codec/value.js';
-import type { DecoderLimits, NeedleGate, PayloadWalker, PrefixReader, SchemaWalker } from '../../codec/walker.js';
+import type { DecoderLimits, NeedleSearch, PayloadWalker, PrefixReader, SchemaWalker } from '../../codec/walker.js';
 import type { PlainCodec } from '../../core/codecs.js';
 import type { Path } from '../../core/record/path.js';
 import type { Slots } from '../../core/record/slots.js';
@@ -38,7 +38,7 @@ export interface FamilySchema {
  * Appends a validated header block to the tape as the object `{"headers": {…}}` (docs/contract/iii-filter.md §1). The
  * key `headers` has the kind SLOT_STRING_ESCAPED.
  */
-export type LayHeaders = (tape: ValueTape, bytes: Uint8Array, start: number, end: number) => void;
+export type WriteHeadersTape = (tape: ValueTape, bytes: Uint8Array, start: number, end: number) => void;
 
 export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   readonly regex: RegexEngine;
@@ -49,7 +49,12 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
    * Creates a walker for a codec without schemas. Called once per codec and depth limit. The paths are distinct and
    * sorted by `comparePaths`. The walker may ignore the gate.
    */
-  makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits, gate?: NeedleGate | null): PayloadWalker;
+  makeWalker(
+    codec: PlainCodec,
+    paths: readonly Path[],
+    limits: DecoderLimits,
+    gate?: NeedleSearch | null,
+  ): PayloadWalker;
   /** Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. */
   makeSchemaWalker(
     codec: SchemaFamily,
@@ -61,7 +66,7 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   makePrefixReader(codec: SchemaFamily, schemas: ReadonlyMap<number, Schema>): PrefixReader<Schema>;
   /** Returns a schema that reads the payloads of `writer` as `reader` sees them. */
   resolveSchema(writer: Schema, reader: Schema): Schema;
-  readonly layHeaders: LayHeaders;
+  readonly writeHeadersTape: WriteHeadersTape;
   /** Returns where the key begins in the header block of a record with MARK_KEY_LAST. It ends with the block. */
   readonly recordKeyStart: (bytes: Uint8Array, start: number, end: number) => number;
   /** Called once; the keys are distinct. */

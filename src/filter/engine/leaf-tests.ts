@@ -2,7 +2,7 @@
  * Compiles presence tests, coerced comparisons and text matches into closures over slots
  * (docs/contract/laser-filter.md §3). Plain comparisons are in `compare-tests.ts`.
  *
- * A test returns a truth, or else FAULTED or BARREN, which every parent node returns at once. As much as possible is
+ * A test returns a truth, or else FAULTED or LACKS_NEEDLES, which every parent node returns at once. As much as possible is
  * prepared at compile time, and a test allocates nothing.
  */
 import {
@@ -24,10 +24,10 @@ import { ABOVE, BELOW, opCode, type Order, truthOfOrder } from '../compare.js';
 import type { CoerceLeaf, ConstantLeaf, PresenceLeaf, TextLeaf, TimestampFormat, Undecided } from '../ir.js';
 import type { RegexEngine } from '../text/regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
-import { type BARREN, FAULTED, type SlotSource, type Texts } from './record.js';
+import { type LACKS_NEEDLES, FAULTED, type SlotSource, type Texts } from './record.js';
 
-/** FAULTED and BARREN are not truths: they end the evaluation of the filter. */
-export type TestResult = Truth | typeof FAULTED | typeof BARREN;
+/** FAULTED and LACKS_NEEDLES are not truths: they end the evaluation of the filter. */
+export type TestResult = Truth | typeof FAULTED | typeof LACKS_NEEDLES;
 
 /** Evaluates one node of a filter on the current record. */
 export type Test = () => TestResult;

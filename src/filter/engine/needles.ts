@@ -17,7 +17,7 @@
  * Needles contain no character that has a short JSON escape, apart from the quotes around the text. A needle therefore
  * appears in the payload byte for byte unless `\u` escapes are used. The search has to allow for those.
  */
-import type { NeedleGate, Needles } from '../../codec/walker.js';
+import type { NeedleSearch, Needles } from '../../codec/walker.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
 import { forEachLeaf, type Leaf, type LoweredFilter, type Predicate, readsPayload } from '../ir.js';
 import type { Term } from '../term.js';
@@ -25,7 +25,7 @@ import { mayMatchUndecided } from './equality.js';
 import { expressionMayFault } from './expression/term-faults.js';
 
 /** Returns the gate for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
-export function needleGateOf(filters: readonly LoweredFilter[]): NeedleGate | null {
+export function needleSearchOf(filters: readonly LoweredFilter[]): NeedleSearch | null {
   const choices = filters.filter(({ root }) => readsPayload(root)).map(legsOf);
   if (choices.length === 0 || choices.some((legs) => legs.length === 0)) return null;
   return { payloadBytesMax: REGEX_SUBJECT_BYTES_FLOOR, choices };

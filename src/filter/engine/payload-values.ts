@@ -34,7 +34,7 @@ export function walkBy<Walker extends PayloadWalker>(walker: Walker): Walk<Walke
  * memory, so any walk can spoil what the one before it left. Therefore the last walker that succeeded holds the values,
  * and walks again if another one fails after it. A record costs at most two walks per walker.
  *
- * Invariant: after the first success on a record, `slots`, `texts` and `lay` work until the next record begins.
+ * Invariant: after the first success on a record, `slots`, `texts` and `writeTape` work until the next record begins.
  */
 export class PayloadValues {
   readonly slots: Slots;
@@ -73,11 +73,11 @@ export class PayloadValues {
   }
 
   /** Appends the value in `slot` to the tape. Appends nothing if it is missing. */
-  lay(slot: number): void {
+  writeTape(slot: number): void {
     const { slots, tape } = this;
     const index = slots.base + slot;
     const kind = slots.kinds[index];
-    if (kind === SLOT_ARRAY || kind === SLOT_OBJECT) this.holder.walker.lay(tape, this.record.bytes, slot);
+    if (kind === SLOT_ARRAY || kind === SLOT_OBJECT) this.holder.walker.writeTape(tape, this.record.bytes, slot);
     else if (kind !== SLOT_MISSING) tape.addScalar(slots, index);
   }
 

@@ -6,13 +6,13 @@
  * record is readable: they may allow other schema ids, sizes or depths, or ignore headers. Each such group gets its own
  * `SlotSource`. Only a reader schema, or rules and limits that a walker has to check itself, can cost another walk.
  */
-import type { NeedleGate } from '../../codec/walker.js';
+import type { NeedleSearch } from '../../codec/walker.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
 import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
 import { NO_REASON, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { forEachLeaf, limitsFor, type LoweredFilter, readsLeniently, sourcesOf } from '../ir.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
-import { needleGateOf } from './needles.js';
+import { needleSearchOf } from './needles.js';
 import { type CodecReadings, PayloadValues, type Walk, walkBy } from './payload-values.js';
 import { NO_NEEDLES, type ProgramRecord, type Reading, SlotSource } from './record.js';
 import { schemaReadings } from './schema-readings.js';
@@ -75,13 +75,13 @@ function plainReadings<Schema extends FamilySchema>(
   const least = Math.min(...depths);
   const areAllLenient = readers.every(readsLeniently);
   const walks = new Map<string, Walk>();
-  const walkOf = (maxDepth: number, isLenient: boolean, gate: NeedleGate | null = null): Walk => {
+  const walkOf = (maxDepth: number, isLenient: boolean, gate: NeedleSearch | null = null): Walk => {
     const key = `${maxDepth} ${isLenient}`;
     const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...(isLenient && { isLenient }) };
     if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits, gate)));
     return walks.get(key)!;
   };
-  const first = walkOf(least, areAllLenient, isGated ? needleGateOf(readers) : null);
+  const first = walkOf(least, areAllLenient, isGated ? needleSearchOf(readers) : null);
   const values = new PayloadValues(record, deps.tape, first.walker);
   const readingOf = (reader: LoweredFilter): Reading => {
     const { maxPayloadBytes, maxDepth } = limitsFor(reader, deps.limits);
@@ -91,7 +91,7 @@ function plainReadings<Schema extends FamilySchema>(
       if (record.payloadEnd - record.payloadStart > maxPayloadBytes) return TOO_LARGE;
       const reason = values.read(first);
       if (reason === TOO_DEEP || (hasOtherRules && reason !== NO_REASON)) return values.read(own);
-      return reason === NO_REASON && first.walker.isBarren ? NO_NEEDLES : reason;
+      return reason === NO_REASON && first.walker.lacksNeedles ? NO_NEEDLES : reason;
     };
   };
   return (reader) => ({ values, reading: readingOf(reader) });

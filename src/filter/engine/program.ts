@@ -46,8 +46,8 @@ import { expressionTest, type ProgramParts } from './expression/expression-test.
 import { coerceTest, constantTest, presenceTest, type Test, type TestResult, textTest } from './leaf-tests.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex, type PlaceOf } from './prefilter.js';
-import type { ProgramPlaces } from './probe.js';
-import { BARREN, FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
+import type { ProgramPlaces } from './value-reader.js';
+import { LACKS_NEEDLES, FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { rowImage } from './row-image.js';
 import { NOT_JUDGED, RowSelector } from './row-selector.js';
 import { needsTape, TapeTests } from './tape-tests.js';
@@ -273,7 +273,7 @@ class RunnableFilter {
     switch (truth) {
       case MATCH:
         return outcome(SELECTED, NO_REASON);
-      case BARREN:
+      case LACKS_NEEDLES:
         return outcome(REJECTED, NO_REASON);
       case FAULTED:
         return this.faultOutcome(record.fault);

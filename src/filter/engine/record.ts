@@ -191,7 +191,7 @@ export class Texts {
 /** The record can't be evaluated. The reason is in `record.fault`. */
 export const FAULTED = 3;
 /** The payload is valid, but has none of the needles (see `needles.ts`), so the filter can't match. */
-export const BARREN = 4;
+export const LACKS_NEEDLES = 4;
 
 /** The `agdx.ct` code of each codec (docs/contract/laser-filter.md §4). */
 const CONTENT_TYPE_CODES = new Map([...CONTENT_TYPE_NAMES].map(([code, name]) => [name, code]));
@@ -217,7 +217,7 @@ export class SlotSource {
   private readonly read: Reading | null;
   /** The `agdx.ct` code that records are expected to have, or −1 if the content type is ignored. */
   private readonly contentType: number;
-  private isBarren = false;
+  private lacksNeedles = false;
 
   /** `read` is null for headers. `codec` is null if the content type is ignored. */
   constructor(slots: Slots, texts: Texts, read: Reading | null, codec: PayloadCodec | null) {
@@ -250,14 +250,14 @@ export class SlotSource {
     }
     const isForeign = contentType >= 0 && record.contentType >= 0 && record.contentType !== contentType;
     const result = isForeign ? FOREIGN_CODEC : this.read!();
-    this.isBarren = result === NO_NEEDLES;
+    this.lacksNeedles = result === NO_NEEDLES;
     this.isReady = result === NO_REASON;
     record.fault = result === NO_NEEDLES ? NO_REASON : result;
     return this.isReady;
   }
 
   /** Returns the result of a test after `load` has returned false. */
-  whyNotLoaded(): typeof FAULTED | typeof BARREN {
-    return this.isBarren ? BARREN : FAULTED;
+  whyNotLoaded(): typeof FAULTED | typeof LACKS_NEEDLES {
+    return this.lacksNeedles ? LACKS_NEEDLES : FAULTED;
   }
 }

@@ -31,14 +31,14 @@ const NODE_OPEN = 4;
 const NODE_MAY_FAULT = 5;
 
 /** One bit of a word for each. */
-const BAND_FILTERS = 32;
+const GROUP_FILTERS = 32;
 
 /** On a valid payload, leaves of these kinds and sources fault only in a regex. Any other leaf is assumed to. */
 const KNOWN_LEAVES: ReadonlySet<string> = new Set(['compare', 'coerce', 'presence', 'text', 'some', 'constant']);
 const KNOWN_SOURCES: ReadonlySet<string> = new Set(['payload', 'within', 'element']);
 
 /** Up to 32 filters that agree on whether a payload can be read. Bit `i` of the kernel's answers is `filters[i]`. */
-export interface Band {
+export interface FilterGroup {
   readonly source: SlotSource;
   readonly heedsHeaders: boolean;
   readonly filters: number[];
@@ -47,7 +47,7 @@ export interface Band {
 export interface RowImage {
   readonly judge: RowJudge;
   readonly words: Int32Array;
-  readonly bands: readonly Band[];
+  readonly filterGroups: readonly FilterGroup[];
 }
 
 /** Returns null if too few filters would gain. */
@@ -66,10 +66,10 @@ export function rowImage(
   for (const [index, filter] of readers.filter((_, at) => !isToldApart[at]).slice(0, ROW_FILTERS_MAX)) {
     writer.add(index, filter, payloadOf(filter));
   }
-  const { bands } = writer;
-  return bands.flatMap((band) => band.filters).length < ROW_FILTERS_MIN
+  const { filterGroups } = writer;
+  return filterGroups.flatMap((filterGroup) => filterGroup.filters).length < ROW_FILTERS_MIN
     ? null
-    : { judge, words: writer.words(), bands };
+    : { judge, words: writer.words(), filterGroups };
 }
 
 /** For each filter's equalities: whether one is on a path that the filters compare with many values. */
@@ -98,7 +98,7 @@ function mayFault(predicate: Predicate): boolean {
 }
 
 class ImageWriter {
-  readonly bands: Band[] = [];
+  readonly filterGroups: FilterGroup[] = [];
   /** The words of each filter, by its index in the program. */
   private readonly trees = new Map<number, readonly number[]>();
   private readonly conditions: (readonly number[])[] = [];
@@ -120,15 +120,18 @@ class ImageWriter {
     this.wordsLeft -= size;
     this.trees.set(index, tree);
     const { source } = payload;
-    const band = this.bands.find((one) => one.source === source && one.filters.length < BAND_FILTERS);
-    if (band === undefined) this.bands.push({ source, heedsHeaders, filters: [index] });
-    else band.filters.push(index);
+    const filterGroup = this.filterGroups.find((one) => one.source === source && one.filters.length < GROUP_FILTERS);
+    if (filterGroup === undefined) this.filterGroups.push({ source, heedsHeaders, filters: [index] });
+    else filterGroup.filters.push(index);
   }
 
   words(): Int32Array {
     const { conditions, trees } = this;
-    const bands = this.bands.map(({ filters }) => [filters.length, ...filters.flatMap((index) => trees.get(index)!)]);
-    return Int32Array.from([conditions.length, ...conditions.flat(), bands.length, ...bands.flat()]);
+    const filterGroups = this.filterGroups.map(({ filters }) => [
+      filters.length,
+      ...filters.flatMap((index) => trees.get(index)!),
+    ]);
+    return Int32Array.from([conditions.length, ...conditions.flat(), filterGroups.length, ...filterGroups.flat()]);
   }
 
   private nodeWords(node: Predicate, payload: Payload): number[] {

@@ -8,14 +8,14 @@
 import type { RowJudge } from '../../codec/walker.js';
 import type { EqualityIndex } from './prefilter.js';
 import type { ProgramRecord } from './record.js';
-import type { Band, RowImage } from './row-image.js';
+import type { FilterGroup, RowImage } from './row-image.js';
 
 /** The kernel has no answers for the record. */
 export const NOT_JUDGED = -1;
 
 /** A band's answers: for each row the filters that may deliver it, then for each row those that select it. */
 const ROWS = 32;
-const BAND_WORDS = 2 * ROWS;
+const GROUP_WORDS = 2 * ROWS;
 
 export class RowSelector {
   /** False if some filter has to be evaluated on every record. */
@@ -23,7 +23,7 @@ export class RowSelector {
   private readonly record: ProgramRecord;
   private readonly judge: RowJudge;
   private readonly words: Int32Array;
-  private readonly bands: readonly Band[];
+  private readonly filterGroups: readonly FilterGroup[];
   /** The index of the filters that are in no band, if there are any. */
   private readonly others: EqualityIndex | null;
   /** For each filter: 32 × its band + its bit, or −1. */
@@ -36,19 +36,19 @@ export class RowSelector {
   /** The program has `count` filters. `indexOf` builds an index of some of them. */
   constructor(
     record: ProgramRecord,
-    { judge, words, bands }: RowImage,
+    { judge, words, filterGroups }: RowImage,
     count: number,
     indexOf: (members: readonly number[]) => EqualityIndex,
   ) {
     this.record = record;
     this.judge = judge;
     this.words = words;
-    this.bands = bands;
-    this.active = new Int32Array(bands.length);
-    this.selecting = new Int32Array(bands.length);
+    this.filterGroups = filterGroups;
+    this.active = new Int32Array(filterGroups.length);
+    this.selecting = new Int32Array(filterGroups.length);
     this.places = new Int32Array(count).fill(-1);
-    for (const [band, { filters }] of bands.entries()) {
-      for (const [bit, filter] of filters.entries()) this.places[filter] = 32 * band + bit;
+    for (const [filterGroup, { filters }] of filterGroups.entries()) {
+      for (const [bit, filter] of filters.entries()) this.places[filter] = 32 * filterGroup + bit;
     }
     const others = [...this.places.keys()].filter((filter) => this.places[filter]! < 0);
     this.others = others.length === 0 ? null : indexOf(others);
@@ -64,16 +64,16 @@ export class RowSelector {
 
   /** Like `Program.select`, but may return NOT_JUDGED. */
   select(candidates: Int32Array): number {
-    const { bands, active, selecting, judge, others } = this;
+    const { filterGroups, active, selecting, judge, others } = this;
     const row = this.loadPayload() ? judge.judgeRows(this.words) : NOT_JUDGED;
     if (row < 0) return NOT_JUDGED;
     const { rowAnswers } = judge;
     let count = 0;
-    for (let band = 0; band < bands.length; band++) {
-      const { filters } = bands[band]!;
-      const at = band * BAND_WORDS + row;
-      selecting[band] = rowAnswers[at + ROWS]! & active[band]!;
-      for (let left = rowAnswers[at]! & active[band]!; left !== 0; left &= left - 1) {
+    for (let filterGroup = 0; filterGroup < filterGroups.length; filterGroup++) {
+      const { filters } = filterGroups[filterGroup]!;
+      const at = filterGroup * GROUP_WORDS + row;
+      selecting[filterGroup] = rowAnswers[at + ROWS]! & active[filterGroup]!;
+      for (let left = rowAnswers[at]! & active[filterGroup]!; left !== 0; left &= left - 1) {
         candidates[count++] = filters[31 - Math.clz32(left & -left)]!;
       }
     }
@@ -94,12 +94,12 @@ export class RowSelector {
 
   /** Returns true if some band is active, and the payload was walked and is readable for all that are. */
   private loadPayload(): boolean {
-    const { record, bands, active } = this;
+    const { record, filterGroups, active } = this;
     if (record.isPayloadNull) return false;
     let isLoaded = false;
-    for (let band = 0; band < bands.length; band++) {
-      if (active[band] === 0) continue;
-      const { source, heedsHeaders } = bands[band]!;
+    for (let filterGroup = 0; filterGroup < filterGroups.length; filterGroup++) {
+      if (active[filterGroup] === 0) continue;
+      const { source, heedsHeaders } = filterGroups[filterGroup]!;
       isLoaded = (!heedsHeaders || record.isContentTypeJudged()) && (source.isReady || source.load());
       if (!isLoaded) return false;
     }

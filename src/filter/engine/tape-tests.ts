@@ -48,19 +48,19 @@ export function needsTape(leaf: Leaf): boolean {
 }
 
 /** A value that is laid on the tape on its first use in a record. */
-class LaidValue {
+class TapedValue {
   private readonly record: ProgramRecord;
   private readonly tape: ValueTape;
-  private readonly lay: () => void;
+  private readonly writeTape: () => void;
   /** Its cell, and the tape epoch in which that cell is valid. */
   private cell = NOWHERE;
   private epoch = NO_EPOCH;
 
-  /** `lay` appends the value to the tape, or nothing if it is missing. */
-  constructor(record: ProgramRecord, tape: ValueTape, lay: () => void) {
+  /** `writeTape` appends the value to the tape, or nothing if it is missing. */
+  constructor(record: ProgramRecord, tape: ValueTape, writeTape: () => void) {
     this.record = record;
     this.tape = tape;
-    this.lay = lay;
+    this.writeTape = writeTape;
   }
 
   /** Returns the value's cell, or NOWHERE. With `keepsCells`, the cells that were found before stay valid. */
@@ -70,7 +70,7 @@ class LaidValue {
     if (this.epoch === tape.epoch) return this.cell;
     if (!keepsCells) tape.makeRoom(record.payloadEnd - record.payloadStart);
     const cell = tape.count;
-    this.lay();
+    this.writeTape();
     this.cell = tape.count > cell ? cell : NOWHERE;
     this.epoch = tape.epoch;
     return this.cell;
@@ -81,21 +81,21 @@ class LaidValue {
 export class TapeTests {
   private readonly tape: ValueTape;
   /** The record's headers as the object `{"headers": {…}}`. */
-  private readonly headers: LaidValue;
-  /** The payload values that leaves need, by `laidKey`. */
-  private readonly laid = new Map<string, LaidValue>();
+  private readonly headers: TapedValue;
+  /** The payload values that leaves need, by `tapedKey`. */
+  private readonly laid = new Map<string, TapedValue>();
   private readonly payloadOf: (filter: LoweredFilter) => Payload;
 
   constructor(
     filters: readonly LoweredFilter[],
     payloadOf: (filter: LoweredFilter) => Payload,
     record: ProgramRecord,
-    { tape, layHeaders }: Pick<ProgramDeps, 'tape' | 'layHeaders'>,
+    { tape, writeHeadersTape }: Pick<ProgramDeps, 'tape' | 'writeHeadersTape'>,
   ) {
     this.tape = tape;
     this.payloadOf = payloadOf;
-    this.headers = new LaidValue(record, tape, () =>
-      layHeaders(tape, record.bytes, record.headersStart, record.headersEnd),
+    this.headers = new TapedValue(record, tape, () =>
+      writeHeadersTape(tape, record.bytes, record.headersStart, record.headersEnd),
     );
     for (const filter of filters) {
       forEachLeaf(filter.root, (leaf) => {
@@ -104,7 +104,7 @@ export class TapeTests {
           if (!('path' in source)) continue;
           const { values, slots } = payloadOf(filter);
           const slot = slots.get(pathKey(source.path))!;
-          this.laid.set(laidKey(filter, source.path), new LaidValue(record, tape, () => values.lay(slot)));
+          this.laid.set(tapedKey(filter, source.path), new TapedValue(record, tape, () => values.writeTape(slot)));
         }
       });
     }
@@ -127,7 +127,7 @@ export class TapeTests {
     };
   }
 
-  /** Returns what finds the cell of an expression's input, as `LaidValue.find` does. Its slot must not be missing. */
+  /** Returns what finds the cell of an expression's input, as `TapedValue.find` does. Its slot must not be missing. */
   finder(filter: LoweredFilter, input: ValueSource): (keepsCells: boolean) => number {
     const { texts } = this.payloadOf(filter).source;
     const [value, steps] = this.placeOf(filter, input);
@@ -135,12 +135,12 @@ export class TapeTests {
   }
 
   /** Returns the outermost laid value that contains the source, and the steps from there. */
-  private placeOf(filter: LoweredFilter, source: ValueSource): readonly [LaidValue, readonly PreparedStep[]] {
+  private placeOf(filter: LoweredFilter, source: ValueSource): readonly [TapedValue, readonly PreparedStep[]] {
     if (source.from === 'metadata') return [this.headers, stepsOf(source.steps)];
     if (source.from === 'payload' || source.from === 'within') {
       const { path } = source;
       for (let length = 0; length <= path.length; length++) {
-        const value = this.laid.get(laidKey(filter, path.slice(0, length)));
+        const value = this.laid.get(tapedKey(filter, path.slice(0, length)));
         if (value === undefined) continue;
         // A step with an index would also take a key. But the leaves that have indexes here check their slot first.
         const steps = path
@@ -212,7 +212,7 @@ export class TapeTests {
   }
 }
 
-function laidKey(filter: LoweredFilter, path: Path): string {
+function tapedKey(filter: LoweredFilter, path: Path): string {
   return `${valuesKey(filter)} ${pathKey(path)}`;
 }
 

@@ -1,7 +1,7 @@
 /** The routes that show, build and delete columns (docs/columns.md). */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { refuseClientGone } from '../../run/acquire.js';
-import type { ScanOrder } from '../../run/run-request.js';
+import type { RunRequest } from '../../run/run-request.js';
 import { checked } from '../../wire/check.js';
 import { IndexBuildRequestSchema, type IndexBuilt } from '../../wire/column-index.js';
 import type { AppOptions } from '../app-options.js';
@@ -47,7 +47,7 @@ async function build(request: FastifyRequest, { runner, index }: AppOptions): Pr
   const mayRead = scanAccess(trace, scan);
   const slot = (await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone)) ?? refuseClientGone();
   try {
-    const order: ScanOrder = {
+    const order: RunRequest = {
       slot,
       request: scan,
       requestId: trace.requestId,

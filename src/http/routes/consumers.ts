@@ -79,7 +79,7 @@ async function skip(request: FastifyRequest, options: AppOptions): Promise<objec
   const { partition_id, offset, isolation = 'committed', ...named } = checked(SkipRequestSchema, request.body);
   const { trace } = request;
   const group = groupOf(request);
-  await options.groupWatch?.saved();
+  await options.groupMonitor?.saved();
   const isNew = await catalogOf(options).progress.skipInListener(group, { partition_id, offset }, () =>
     authorize(request),
   );

@@ -5,7 +5,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
-import { GroupSurvey, type SurveyOptions } from '../../run/groups/group-lag.js';
+import { LagMeasurement, type LagOptions } from '../../run/groups/group-lag.js';
 import type { GroupList, GroupStatus } from '../../wire/group-status.js';
 import type { AppOptions } from '../app-options.js';
 import { catalogOf } from './catalog-change.js';
@@ -29,11 +29,11 @@ export function registerStatusRoute(app: FastifyInstance, options: AppOptions): 
   });
 }
 
-export function surveyOf(
+export function lagMeasurementOf(
   { runner, clock, config }: AppOptions,
-  more: Pick<SurveyOptions, 'gone' | 'groupMsMax' | 'checkAccess'>,
-): GroupSurvey {
-  const defaultPlace: SurveyOptions['defaultPlace'] = (stream) => {
+  more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'checkAccess'>,
+): LagMeasurement {
+  const defaultPlace: LagOptions['defaultPlace'] = (stream) => {
     try {
       return logOf({}, stream, config);
     } catch (thrown) {
@@ -41,7 +41,7 @@ export function surveyOf(
       return refuse('not_found', "The group's log is not known until it reads from a store or a broker.");
     }
   };
-  return new GroupSurvey({ runner: runner(), clock, defaultPlace, ...more });
+  return new LagMeasurement({ runner: runner(), clock, defaultPlace, ...more });
 }
 
 async function listGroups(request: FastifyRequest, options: AppOptions): Promise<GroupList> {
@@ -50,12 +50,12 @@ async function listGroups(request: FastifyRequest, options: AppOptions): Promise
   const { progress } = catalogOf(options);
   const query = queryOf(request, ['page_size', 'before_id', ...NAMES]);
   const { page_size, before_id } = pageOf(query);
-  const survey = surveyOf(options, {
+  const survey = lagMeasurementOf(options, {
     gone,
     groupMsMax: STATUS_LIST_MS,
     checkAccess: (scan) => scanAccess(trace, scan),
   });
-  await options.groupWatch?.saved();
+  await options.groupMonitor?.saved();
   const groups: GroupStatus[] = [];
   let lastId: number | undefined;
   for await (const { group, identity } of progress.groups(before_id)) {

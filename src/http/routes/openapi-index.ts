@@ -1,5 +1,10 @@
 /** The part of `/openapi.json` that describes `/v1/index`. */
-import { IndexBuildRequestSchema, IndexBuiltSchema, IndexSizeSchema, IndexStatusSchema } from '../../wire/column-index.js';
+import {
+  IndexBuildRequestSchema,
+  IndexBuiltSchema,
+  IndexSizeSchema,
+  IndexStatusSchema,
+} from '../../wire/column-index.js';
 import { SCAN_EXAMPLE } from './openapi-examples.js';
 import { type NamedSchema, objectReply, post, PROBLEMS, tagged } from '../openapi.js';
 

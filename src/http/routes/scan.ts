@@ -15,7 +15,7 @@ import { checked } from '../../wire/check.js';
 import { ScanRequestSchema } from '../../wire/scan-request.js';
 import { Accept, acceptsAnyScanReply, scanReplyForm, type ScanReplyForm } from '../accept.js';
 import type { AppOptions } from '../app-options.js';
-import { cutWhenNotTaken, FrameStream, PageKeeper } from '../frame-stream.js';
+import { cutWhenNotTaken, FrameStream, PageSink } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { scanRouteSchemas } from '../openapi.js';
 import { notAcceptable } from '../problem-reply.js';
@@ -50,7 +50,7 @@ async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOp
   try {
     const { form, prepared } = await prepare(request, slot, options);
     if (form.framed) return await stream(request, reply, form, prepared, options);
-    const keeper = new PageKeeper(reply.raw);
+    const keeper = new PageSink(reply.raw);
     trace.outcome = await options.runner().scan(prepared, keeper, trace.gone).catch(reported(prepared));
     if (keeper.body === undefined) return reply.hijack();
     cutWhenNotTaken(reply.raw, options.config.http.replyTimeoutMs, () => trace.cut());
@@ -68,7 +68,7 @@ async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOp
 async function prepare(
   request: FastifyRequest,
   slot: ScanSlot,
-  { runner, groupWatch }: AppOptions,
+  { runner, groupMonitor }: AppOptions,
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
   const { trace } = request;
   const body = checked(ScanRequestSchema, request.body);
@@ -93,11 +93,11 @@ async function prepare(
     trace.gone,
   );
   const prepared = await preparing.catch((thrown: unknown) => {
-    groupWatch?.refused(body, thrown);
+    groupMonitor?.refused(body, thrown);
     throw thrown;
   });
   request.body = undefined;
-  return { form, prepared: groupWatch?.watched(body, prepared) ?? prepared };
+  return { form, prepared: groupMonitor?.watched(body, prepared) ?? prepared };
 }
 
 async function stream(

@@ -4,7 +4,12 @@
  */
 import type { FastifyInstance } from 'fastify';
 import { CODEC_NAMES } from '../../core/codecs.js';
-import { DEPTH_MAX, FILTERS_PER_SCAN_MAX, REGEX_SUBJECT_BYTES_FLOOR, SEGMENTS_PER_SCAN_MAX } from '../../core/limits/limits.js';
+import {
+  DEPTH_MAX,
+  FILTERS_PER_SCAN_MAX,
+  REGEX_SUBJECT_BYTES_FLOOR,
+  SEGMENTS_PER_SCAN_MAX,
+} from '../../core/limits/limits.js';
 import { refuse } from '../../core/error-codes.js';
 import { EVALUATOR_VERSION, type Capabilities } from '../../wire/capabilities.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';

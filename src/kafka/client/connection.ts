@@ -11,7 +11,11 @@ import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContextOptions } from 'node:tls';
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
-import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX, BROKER_REPLY_BYTES_MAX } from '../../core/limits/broker-limits.js';
+import {
+  BROKER_ANSWER_MS_MAX,
+  BROKER_CONNECT_MS_MAX,
+  BROKER_REPLY_BYTES_MAX,
+} from '../../core/limits/broker-limits.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { BrokerFault } from './broker-fault.js';
 import { login } from './login.js';

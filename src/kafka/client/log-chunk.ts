@@ -1,11 +1,11 @@
 /** Turns a Fetch reply into a piece for a scan: the complete batches, the log's bounds and the aborted transactions. */
-import type { LogPiece } from '../../source/log-chunk.js';
+import type { LogChunk } from '../../source/log-chunk.js';
 import { BrokerFault } from './broker-fault.js';
 import { FetchedBatches } from './fetched-batches.js';
 import type { Fetched } from '../protocol/requests.js';
 
 /** Builds the piece for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
-export function pieceOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogPiece {
+export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {
   const { records, logStart, highWatermark, lastStableOffset } = fetched;
   const { bytes, isBroken, lastOffset, aborted } = new FetchedBatches(records, fetched.aborted);
   if (isBroken) throw new BrokerFault('sent a batch with an invalid length');
@@ -22,7 +22,7 @@ export function pieceOf(fetched: Fetched, fromOffset: number, isCommitted: boole
 }
 
 /** True if some batch of the piece that begins below `end` has a visible record. */
-export function hasRecordsBelow({ bytes, aborted, logStart }: LogPiece, end: number): boolean {
+export function hasRecordsBelow({ bytes, aborted, logStart }: LogChunk, end: number): boolean {
   const batches = new FetchedBatches(bytes, aborted);
   for (let at = 0; at < bytes.length && batches.firstOffsetOf(at) < end; at = batches.endOf(at)) {
     if (batches.lastOffsetOf(at) >= logStart && batches.hasRecords(at)) return true;

@@ -2,10 +2,10 @@
  * Reads a broker's partition for one scan. It finds the start and then fetches pieces on demand.
  *
  * Invariants: the first reply fixes the end of the log, so a busy producer can't keep a scan going forever. Pieces
- * start at BROKER_FIRST_PIECE_BYTES and grow, but exceed what the scan can use by at most one batch.
+ * start at BROKER_FIRST_CHUNK_BYTES and grow, but exceed what the scan can use by at most one batch.
  */
-import { BROKER_FIRST_PIECE_BYTES, BROKER_PIECE_BYTES, BROKER_PIECE_GROWTH } from '../../core/limits/broker-limits.js';
-import type { LogPiece, PieceWanted } from '../../source/log-chunk.js';
+import { BROKER_FIRST_CHUNK_BYTES, BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH } from '../../core/limits/broker-limits.js';
+import type { LogChunk, ChunkWanted } from '../../source/log-chunk.js';
 import { hasRecordsBelow } from './log-chunk.js';
 import type { PartitionLog } from './partition-log.js';
 
@@ -17,7 +17,7 @@ type Log = Pick<PartitionLog, 'start' | 'end' | 'offsetAt' | 'read'>;
 
 export class LogReading {
   private readonly log: Log;
-  private bytesMax = BROKER_FIRST_PIECE_BYTES;
+  private bytesMax = BROKER_FIRST_CHUNK_BYTES;
   private end = Infinity;
 
   constructor(log: Log) {
@@ -25,18 +25,18 @@ export class LogReading {
   }
 
   /** Fetches the next piece, which is empty past the end of the log. Refuses like `PartitionLog.read`. */
-  async next(wanted: PieceWanted, signal: AbortSignal): Promise<LogPiece> {
+  async next(wanted: ChunkWanted, signal: AbortSignal): Promise<LogChunk> {
     const from = await this.place(wanted, signal);
     if (from >= this.end) return nothing(from, this.end);
-    const bytesMax = Math.min(this.bytesMax, Math.max(BROKER_FIRST_PIECE_BYTES, Math.ceil(wanted.bytesMax)));
-    const piece = await this.log.read(from, bytesMax, signal);
-    this.bytesMax = Math.min(this.bytesMax * BROKER_PIECE_GROWTH, BROKER_PIECE_BYTES);
+    const bytesMax = Math.min(this.bytesMax, Math.max(BROKER_FIRST_CHUNK_BYTES, Math.ceil(wanted.bytesMax)));
+    const chunk = await this.log.read(from, bytesMax, signal);
+    this.bytesMax = Math.min(this.bytesMax * BROKER_CHUNK_GROWTH, BROKER_CHUNK_BYTES);
     // A new leader may report a lower end for a while. Records that were already read stay valid.
-    if (this.end === Infinity || piece.bytes.length === 0) this.end = Math.min(this.end, piece.end);
-    return { ...piece, end: this.end };
+    if (this.end === Infinity || chunk.bytes.length === 0) this.end = Math.min(this.end, chunk.end);
+    return { ...chunk, end: this.end };
   }
 
-  private async place({ offset, timestamp, isLast }: PieceWanted, signal: AbortSignal): Promise<number> {
+  private async place({ offset, timestamp, isLast }: ChunkWanted, signal: AbortSignal): Promise<number> {
     if (isLast === true) return this.placeOfLast(signal);
     if (timestamp === undefined) return offset;
     // The end is asked for first, so that a record which arrives between the two answers isn't skipped.
@@ -53,10 +53,10 @@ export class LogReading {
     for (let distance = 1; below > start; distance *= LOOK_BACK_GROWTH) {
       const from = Math.max(end - distance, start);
       for (let at = from; at < below;) {
-        const piece = await this.log.read(at, BROKER_FIRST_PIECE_BYTES, signal);
-        if (hasRecordsBelow(piece, below)) return from;
-        if (piece.nextOffset <= at) break;
-        at = piece.nextOffset;
+        const chunk = await this.log.read(at, BROKER_FIRST_CHUNK_BYTES, signal);
+        if (hasRecordsBelow(chunk, below)) return from;
+        if (chunk.nextOffset <= at) break;
+        at = chunk.nextOffset;
       }
       below = from;
     }
@@ -64,6 +64,6 @@ export class LogReading {
   }
 }
 
-function nothing(from: number, end: number): LogPiece {
+function nothing(from: number, end: number): LogChunk {
   return { bytes: new Uint8Array(new SharedArrayBuffer(0)), nextOffset: from, logStart: 0, end, aborted: [] };
 }

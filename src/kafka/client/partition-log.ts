@@ -6,10 +6,10 @@
  */
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
-import type { LogPiece } from '../../source/log-chunk.js';
+import type { LogChunk } from '../../source/log-chunk.js';
 import { BrokerFault } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { pieceOf } from './log-chunk.js';
+import { chunkOf } from './log-chunk.js';
 import {
   FETCH,
   FETCH_BY_NAME,
@@ -73,9 +73,9 @@ export class PartitionLog {
    * Fetches batches from `fromOffset`, or from the log's start if that is higher. Returns up to `bytesMax`, but at
    * least one batch. Refuses with `source_changed` if the log ends before `fromOffset`.
    */
-  async read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogPiece> {
-    const piece = await this.asked(signal, (leader) => this.fetch(leader, fromOffset, bytesMax));
-    if (piece !== undefined) return piece;
+  async read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
+    const chunk = await this.asked(signal, (leader) => this.fetch(leader, fromOffset, bytesMax));
+    if (chunk !== undefined) return chunk;
     const start = await this.start(signal);
     if (fromOffset < start) return this.read(start, bytesMax, signal);
     const end = await this.end(signal);
@@ -86,7 +86,7 @@ export class PartitionLog {
   }
 
   /** Undefined if the log doesn't hold that offset. */
-  private async fetch(leader: BrokerAddress, fromOffset: number, bytesMax: number): Promise<LogPiece | undefined> {
+  private async fetch(leader: BrokerAddress, fromOffset: number, bytesMax: number): Promise<LogChunk | undefined> {
     const { cluster, name, topicId } = this;
     const ask = { ...name, topicId, fromOffset, bytesMax };
     const api = topicId === '' ? FETCH_BY_NAME : FETCH;
@@ -96,12 +96,12 @@ export class PartitionLog {
       throw new BrokerFault(`holds records back for ${fetched.throttleMs} ms, because Winnow's quota is used up`);
     }
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
-    const piece = pieceOf(fetched, fromOffset, name.isCommitted);
-    if (piece.bytes.length > 0 || fromOffset >= piece.end) return piece;
+    const chunk = chunkOf(fetched, fromOffset, name.isCommitted);
+    if (chunk.bytes.length > 0 || fromOffset >= chunk.end) return chunk;
     // An empty reply doesn't prove that those offsets are empty, and must not be mistaken for the end of the log.
     const localStart = await this.listOffsets(leader, LOCAL_START);
     if (fromOffset < localStart) throw new BrokerFault("doesn't get the records from its remote storage in time");
-    throw new BrokerFault(`sends nothing from offset ${fromOffset} on, although its log goes up to ${piece.end - 1}`);
+    throw new BrokerFault(`sends nothing from offset ${fromOffset} on, although its log goes up to ${chunk.end - 1}`);
   }
 
   private async listOffsets(leader: BrokerAddress, time: number, name: PartitionName = this.name): Promise<number> {

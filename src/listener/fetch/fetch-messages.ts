@@ -11,7 +11,7 @@
  */
 import { BrokenReply, MessageReader } from '../../kafka/protocol/message-reader.js';
 import { FETCH_REPLY_ITEMS_MAX, FETCH_REQUEST_ITEMS_MAX } from '../../core/limits/fetch-limits.js';
-import type { TrimOrder } from '../filtering/filter-request.js';
+import type { FetchFilterRequest } from '../filtering/filter-request.js';
 import { type Encoding, type Endpoint, FieldReader, FieldWriter, NO_BYTES, type PartitionName } from './fields.js';
 
 const CONSUMER_ID = -1;
@@ -43,7 +43,7 @@ export interface FetchedPartition extends PartitionName {
   readonly error: number;
   /** The high watermark, the last stable offset and the log's start. */
   readonly marks: Buffer;
-  readonly aborted: NonNullable<TrimOrder['aborted']>;
+  readonly aborted: NonNullable<FetchFilterRequest['aborted']>;
   readonly preferredReplica: number;
   readonly records: Uint8Array;
   readonly tags: Buffer;

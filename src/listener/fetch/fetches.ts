@@ -11,12 +11,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BrokenReply } from '../../kafka/protocol/message-reader.js';
 import type { Problem } from '../../core/error-codes.js';
-import { FILTERED_BYTES_MAX, HOLD_MS, HOLD_NAME_CHARS_KEPT, HOLDS_KEPT } from '../../core/limits/fetch-limits.js';
+import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import type { TrimmedRecords, TrimOrder } from '../filtering/filter-request.js';
+import type { FilteredRecords, FetchFilterRequest } from '../filtering/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { stopOf } from '../filtering/group-stops.js';
-import type { Obstacles } from '../filtering/warnings.js';
+import type { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import type { Filtered, KnownReader, Selections } from '../filtering/selections.js';
 import {
@@ -52,16 +52,16 @@ interface Reading {
 export class Fetches {
   readonly #options: FilteringOptions;
   readonly #selections: Selections;
-  readonly #obstacles: Obstacles;
+  readonly #obstacles: Warnings;
   /** By reader, then by partition and offset: when the hold ends. A client that seeks elsewhere is served at once. */
-  readonly #holds = new RecentlyUsed<Map<string, number>>(HOLDS_KEPT, HOLD_NAME_CHARS_KEPT);
+  readonly #holds = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
   /** By connection. */
   readonly #turns = new WeakMap<FetchCall['gone'], PartitionTurns>();
 
-  constructor(options: FilteringOptions, selections: Selections, obstacles: Obstacles) {
+  constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
     this.#options = options;
     this.#selections = selections;
-    this.#obstacles = obstacles;
+    this.#obstacles = warnings;
   }
 
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
@@ -74,7 +74,7 @@ export class Fetches {
     const reader = call.reader();
     const isKnown = reader.is === 'group' || reader.is === 'named';
     const { wanted, left } = isKnown ? this.#sort({ call, reader, request }) : leaveAll(request, reader.is, version);
-    const waitMs = left.length > 0 ? Math.min(request.waitMs, HOLD_MS) : request.waitMs;
+    const waitMs = left.length > 0 ? Math.min(request.waitMs, PAUSE_MS) : request.waitMs;
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
     const body = writeFetchRequest({ ...request, waitMs, partitions: this.#turnsOf(call).toAsk(wanted) }, version);
     const reply = readFetchReply(await timed.forward(body), version);
@@ -107,7 +107,7 @@ export class Fetches {
   /** Returns what the client gets in place of each fetched partition. */
   async #serve(reading: Reading, sent: readonly Piece[]): Promise<Map<FetchedPartition, FetchedPartition>> {
     const { call, reader, request } = reading;
-    const { trimmer, metrics } = this.#options;
+    const { fetchFilter, metrics } = this.#options;
     const turns = this.#turnsOf(call);
     const pieces = turns.toServe(new Map(sent.map((piece) => [keyOf(piece.wanted), piece])));
     const selections = await this.#selections.ofFetched(
@@ -119,7 +119,7 @@ export class Fetches {
       const selection = selections.get(piece.wanted.topicName)!;
       return selection.is === 'filtered' ? [orderOf(piece, selection, request, bytesFetched)] : [];
     });
-    const results = (orders.length === 0 ? [] : await trimmer.trim(orders, call.gone)).values();
+    const results = (orders.length === 0 ? [] : await fetchFilter.trim(orders, call.gone)).values();
     const served = new Map<FetchedPartition, FetchedPartition>();
     let bytesServed = 0;
     const add = ({ wanted, fetched }: Piece, partition: FetchedPartition): boolean => {
@@ -148,8 +148,8 @@ export class Fetches {
     return served;
   }
 
-  #note({ call, reader }: Reading, wanted: Wanted, { stops }: Filtered, trimmed: TrimmedRecords): void {
-    this.#options.metrics.fetches.recordTrim(stops?.reader.group, wanted.index, trimmed);
+  #note({ call, reader }: Reading, wanted: Wanted, { stops }: Filtered, trimmed: FilteredRecords): void {
+    this.#options.metrics.fetches.recordFiltered(stops?.reader.group, wanted.index, trimmed);
     stops?.noteProgress(wanted.index, trimmed.lastOffset);
     const stop = stopOf(trimmed);
     if (stop === undefined) return;
@@ -174,7 +174,7 @@ export class Fetches {
     const name = JSON.stringify(reader);
     const key = holdKey(wanted, offset);
     const holds = this.#holds.get(name) ?? new Map<string, number>();
-    holds.set(key, this.#options.clock.nowMs() + HOLD_MS);
+    holds.set(key, this.#options.clock.nowMs() + PAUSE_MS);
     this.#holds.set(name, holds, name.length + holds.size * key.length);
   }
 
@@ -209,7 +209,7 @@ function orderOf(
   { order, stops }: Filtered,
   request: FetchRequest,
   bytesFetched: number,
-): TrimOrder {
+): FetchFilterRequest {
   // Records can grow when they lose their compression. Each partition gets the share that it had in the broker's reply.
   const share = Math.floor(Math.min(request.bytesMax, FILTERED_BYTES_MAX) * (fetched.records.length / bytesFetched));
   return {

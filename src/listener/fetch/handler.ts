@@ -1,6 +1,6 @@
 /** Puts messages, policies and the trimmer together into the one function that connections call for a fetch. */
 import type { FetchHandler } from '../exchange.js';
-import { Obstacles } from '../filtering/warnings.js';
+import { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import { Selections } from '../filtering/selections.js';
 import { Fetches } from './fetches.js';
@@ -8,11 +8,11 @@ import { ShareFetches } from './share-fetches.js';
 import { TimedCall } from './timed-call.js';
 
 export function createFetchHandler(options: FilteringOptions): FetchHandler {
-  const obstacles = new Obstacles(options);
+  const warnings = new Warnings(options);
   const selections = new Selections(options);
   const kinds = {
-    Fetch: new Fetches(options, selections, obstacles),
-    ShareFetch: new ShareFetches(options, selections, obstacles),
+    Fetch: new Fetches(options, selections, warnings),
+    ShareFetch: new ShareFetches(options, selections, warnings),
   };
   return async (call) => {
     const timed = new TimedCall(call, options.clock);

@@ -10,12 +10,12 @@
  */
 import { BrokenReply } from '../../kafka/protocol/message-reader.js';
 import { FETCH_REQUEST_ITEMS_MAX, FILTERED_BYTES_MAX, SHARE_FAULTS_MAX } from '../../core/limits/fetch-limits.js';
-import type { TrimOrder } from '../filtering/filter-request.js';
+import type { FetchFilterRequest } from '../filtering/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { type Stop, stopOf } from '../filtering/group-stops.js';
-import type { Obstacles } from '../filtering/warnings.js';
+import type { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
-import { Probes } from '../filtering/filter-checks.js';
+import { FilterChecks } from '../filtering/filter-checks.js';
 import type { Filtered, KnownReader, Selection, Selections } from '../filtering/selections.js';
 import { advertise, keyOf, NO_BYTES, type PartitionName } from './fields.js';
 import { KAFKA_ERRORS } from './kafka-errors.js';
@@ -50,16 +50,16 @@ interface Selected {
 export class ShareFetches {
   readonly #options: FilteringOptions;
   readonly #selections: Selections;
-  readonly #obstacles: Obstacles;
-  readonly #probes: Probes;
+  readonly #obstacles: Warnings;
+  readonly #probes: FilterChecks;
   /** By connection. A broker also ends a session with its connection. */
   readonly #sessions = new WeakMap<FetchCall['gone'], Session>();
 
-  constructor(options: FilteringOptions, selections: Selections, obstacles: Obstacles) {
+  constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
     this.#options = options;
     this.#selections = selections;
-    this.#obstacles = obstacles;
-    this.#probes = new Probes(options);
+    this.#obstacles = warnings;
+    this.#probes = new FilterChecks(options);
   }
 
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
@@ -164,15 +164,15 @@ export class ShareFetches {
     bytesMax: number,
   ): Promise<AcquiredPartition> {
     const { call, reader } = reading;
-    const { trimmer, metrics } = this.#options;
+    const { fetchFilter, metrics } = this.#options;
     const { index: partition, records } = fetched;
     const { stops } = selection;
     let acquired = fetched.acquired.toSorted((a, b) => a.first - b.first);
     for (let faults = 0; acquired.length > 0; faults++) {
       const from = acquired[0]!.first;
       const skips = stops?.skipsIn(partition);
-      const order: TrimOrder = { ...selection.order, partition, records, from, acquired, skips, bytesMax };
-      const trimmed = (await trimmer.trim([order], call.gone))[0]!;
+      const order: FetchFilterRequest = { ...selection.order, partition, records, from, acquired, skips, bytesMax };
+      const trimmed = (await fetchFilter.trim([order], call.gone))[0]!;
       if ('problem' in trimmed) {
         if (!call.gone.aborted) this.#probes.keep(order, trimmed.problem);
         this.#obstacles.problem(call, reader, order.topic, trimmed.problem);
@@ -181,7 +181,7 @@ export class ShareFetches {
       const stop = stopOf(trimmed);
       if (stop !== undefined && faults === 0) this.#stop(reading, selection, partition, stop);
       if (trimmed.fault === undefined || faults === SHARE_FAULTS_MAX) {
-        metrics.fetches.recordTrim(stops?.reader.group, partition, trimmed);
+        metrics.fetches.recordFiltered(stops?.reader.group, partition, trimmed);
         return { ...fetched, records: trimmed.records, acquired: within(acquired, from, trimmed.lastOffset) };
       }
       const { offset } = trimmed.fault;

@@ -1,7 +1,7 @@
 /** The waits of one fetch: for the broker, and in place of it. The rest of its time is what the listener adds. */
 import { setTimeout } from 'node:timers/promises';
 import type { Clock } from '../../core/clock.js';
-import { HOLD_MS } from '../../core/limits/fetch-limits.js';
+import { PAUSE_MS } from '../../core/limits/fetch-limits.js';
 import type { FetchCall } from '../exchange.js';
 
 export class TimedCall {
@@ -26,7 +26,7 @@ export class TimedCall {
 
   /** A broker answers a fetch without partitions at once. Without this wait the client would spin. */
   async idle(waitMs: number): Promise<void> {
-    const leftMs = Math.min(waitMs, HOLD_MS) - (this.#clock.nowMs() - this.#startedAtMs);
+    const leftMs = Math.min(waitMs, PAUSE_MS) - (this.#clock.nowMs() - this.#startedAtMs);
     // The timer rejects only if the client is gone.
     if (leftMs > 0)
       await this.#timed(setTimeout(leftMs, undefined, { signal: this.#call.gone }).catch(() => undefined));

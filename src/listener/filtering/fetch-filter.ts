@@ -7,39 +7,49 @@
  * - The partitions of a fetch travel in one task, and take turns to come first in it.
  * - An order gets a worker's problem only after it has failed in a task of its own.
  */
-import { FairGate, type Hold } from '../../admission/fair-semaphore.js';
+import { FairSemaphore, type Permit } from '../../admission/fair-semaphore.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
-import { TRIM_JOBS_MAX, TRIM_MS_MAX, TRIM_TASK_BYTES, TRIM_TURNS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import {
+  FETCH_FILTER_JOBS_MAX,
+  FETCH_FILTER_MS_MAX,
+  FETCH_TASK_BYTES,
+  FETCH_FILTER_TURNS_MAX,
+} from '../../core/limits/fetch-filter-limits.js';
 import { CONTROL_CELLS, type WorkerReply } from '../../scan/task.js';
-import type { TrimReply } from '../../scan/fetch/fetch-task.js';
-import { enterGate, refuseAtGate, refuseClientGone } from '../../run/acquire.js';
+import type { FetchTaskReply } from '../../scan/fetch/fetch-task.js';
+import { acquire, refusePermit, refuseClientGone } from '../../run/acquire.js';
 import type { RunnerOptions } from '../../run/runner.js';
-import { TrimFilters } from './planned-filters.js';
-import { TrimLosses } from './worker-losses.js';
-import type { Trimmed, TrimOrder, Trims } from './filter-request.js';
-import { TrimRun } from './filter-run.js';
-import { type LedPass, TrimSharing } from './shared-passes.js';
+import { PlannedFilters } from './planned-filters.js';
+import { WorkerLosses } from './worker-losses.js';
+import type { Filtered, FetchFilterRequest, FiltersFetches } from './filter-request.js';
+import { FilterRun } from './filter-run.js';
+import { type LedPass, SharedPasses } from './shared-passes.js';
 
-export type TrimmerOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds' | 'caps' | 'fetched'>;
+export type FetchFilterOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds' | 'caps' | 'fetched'>;
 
 const SHARD = 'kafka listener';
 const ANY = Number.MAX_SAFE_INTEGER / 2;
 
-export class Trimmer implements Trims {
-  private readonly options: TrimmerOptions;
-  private readonly filters: TrimFilters;
-  private readonly sharing: TrimSharing;
-  private readonly losses = new TrimLosses();
+export class FetchFilter implements FiltersFetches {
+  private readonly options: FetchFilterOptions;
+  private readonly filters: PlannedFilters;
+  private readonly sharing: SharedPasses;
+  private readonly losses = new WorkerLosses();
   /** Fetches wait here rather than fill the queues that scans need. The listener bounds how many there are. */
-  private readonly line = new FairGate({ units: TRIM_TURNS_MAX, queue: ANY, holdersPerShard: ANY, queuePerShard: 0 });
+  private readonly line = new FairSemaphore({
+    units: FETCH_FILTER_TURNS_MAX,
+    queue: ANY,
+    holdersPerShard: ANY,
+    queuePerShard: 0,
+  });
   /** Control cells that no task is using. */
   private readonly controls: SharedArrayBuffer[] = [];
 
-  constructor(options: TrimmerOptions) {
+  constructor(options: FetchFilterOptions) {
     this.options = options;
-    this.filters = new TrimFilters(options.caps, options.fetched);
-    this.sharing = new TrimSharing(this.filters, options.clock);
+    this.filters = new PlannedFilters(options.caps, options.fetched);
+    this.sharing = new SharedPasses(this.filters, options.clock);
   }
 
   /** The memory of the passes that wait for more readers. */
@@ -47,29 +57,29 @@ export class Trimmer implements Trims {
     return this.sharing.bytes;
   }
 
-  async trim(orders: readonly TrimOrder[], gone: AbortSignal): Promise<Trimmed[]> {
-    const endsAtMs = this.options.clock.nowMs() + TRIM_MS_MAX;
-    const begun: (TrimRun | Trimmed)[] = [];
+  async trim(orders: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]> {
+    const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
+    const begun: (FilterRun | Filtered)[] = [];
     for (const order of orders) {
       try {
         const filter = this.filters.find(order.entry) ?? (await this.filters.plan(order.entry, endsAtMs, gone));
-        begun.push(new TrimRun(order, filter));
+        begun.push(new FilterRun(order, filter));
       } catch (thrown) {
         begun.push({ problem: problemOf(thrown) });
       }
     }
-    const open = new Set(begun.filter((run) => run instanceof TrimRun));
+    const open = new Set(begun.filter((run) => run instanceof FilterRun));
     for (const run of open) this.losses.apply(run, this.options.clock.nowMs());
     try {
       await this.drive(open, endsAtMs, gone);
     } catch (thrown) {
       for (const run of open) run.fail(problemOf(thrown));
     }
-    return begun.map((run) => (run instanceof TrimRun ? run.result() : run));
+    return begun.map((run) => (run instanceof FilterRun ? run.result() : run));
   }
 
   /** Goes on until `open` is empty. Throws a `Refusal` if it gets no turn. */
-  private async drive(open: Set<TrimRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
+  private async drive(open: Set<FilterRun>, endsAtMs: number, gone: AbortSignal): Promise<void> {
     const { admission, clock } = this.options;
     while (open.size > 0) {
       const { leaders, awaited } = this.sort(open, endsAtMs);
@@ -77,21 +87,22 @@ export class Trimmer implements Trims {
         await awaited?.ended;
         continue;
       }
-      const holds: Hold[] = [];
+      const holds: Permit[] = [];
       try {
-        for (const gate of [this.line, admission.tasks, admission.turns]) holds.push(await this.enter(gate, gone));
+        for (const semaphore of [this.line, admission.tasks, admission.turns])
+          holds.push(await this.enter(semaphore, gone));
         // Other fetches may have done the work during the wait.
         await this.runTurn(this.sort(open, endsAtMs).leaders, open);
       } finally {
-        for (const hold of holds) hold.release(clock.nowMs());
+        for (const permit of holds) permit.release(clock.nowMs());
       }
     }
   }
 
   /** Removes the runs that are done. Returns those that need a pass, and a pass that some other run waits for. */
-  private sort(open: Set<TrimRun>, endsAtMs: number): { leaders: TrimRun[]; awaited: LedPass | undefined } {
+  private sort(open: Set<FilterRun>, endsAtMs: number): { leaders: FilterRun[]; awaited: LedPass | undefined } {
     const isLate = this.options.clock.nowMs() >= endsAtMs;
-    const leaders: TrimRun[] = [];
+    const leaders: FilterRun[] = [];
     let awaited: LedPass | undefined;
     for (const run of open) {
       const coming = this.sharing.follow(run);
@@ -103,7 +114,7 @@ export class Trimmer implements Trims {
     return { leaders, awaited };
   }
 
-  private async runTurn(leaders: readonly TrimRun[], open: Set<TrimRun>): Promise<void> {
+  private async runTurn(leaders: readonly FilterRun[], open: Set<FilterRun>): Promise<void> {
     if (leaders.length === 0) return;
     let announce!: () => void;
     const ended = new Promise<void>((resolve) => (announce = resolve));
@@ -130,12 +141,12 @@ export class Trimmer implements Trims {
     }
   }
 
-  private async runTask(passes: readonly LedPass[]): Promise<WorkerReply<TrimReply>> {
+  private async runTask(passes: readonly LedPass[]): Promise<WorkerReply<FetchTaskReply>> {
     const { pool, bounds } = this.options;
     const control = this.controls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
     // A long compilation ends the turn, so there is only one.
     const compileMs = Math.max(...passes.map(({ program }) => program.compileMs));
-    const reply = await pool.run<TrimReply>(
+    const reply = await pool.run<FetchTaskReply>(
       { kind: 'trim', jobs: passes.map(({ job }) => job), control, bounds },
       compileMs,
     );
@@ -144,21 +155,21 @@ export class Trimmer implements Trims {
     return reply;
   }
 
-  private async enter(gate: FairGate, gone: AbortSignal): Promise<Hold> {
+  private async enter(semaphore: FairSemaphore, gone: AbortSignal): Promise<Permit> {
     const { clock } = this.options;
     const ask = { shard: SHARD, units: 1, deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT };
-    const entry = (await enterGate(gate, ask, clock, gone)) ?? refuseClientGone();
-    return 'hold' in entry ? entry.hold : refuseAtGate(entry.refusal);
+    const entry = (await acquire(semaphore, ask, clock, gone)) ?? refuseClientGone();
+    return 'permit' in entry ? entry.permit : refusePermit(entry.refusal);
   }
 }
 
 /** Returns the first run, and as many of the next as may join it. */
-function forOneTask(runs: readonly TrimRun[]): readonly TrimRun[] {
+function forOneTask(runs: readonly FilterRun[]): readonly FilterRun[] {
   if (runs[0]!.isAlone) return runs.slice(0, 1);
-  const taken: TrimRun[] = [];
+  const taken: FilterRun[] = [];
   let bytes = 0;
   for (const run of runs) {
-    if (run.isAlone || taken.length === TRIM_JOBS_MAX || bytes >= TRIM_TASK_BYTES) break;
+    if (run.isAlone || taken.length === FETCH_FILTER_JOBS_MAX || bytes >= FETCH_TASK_BYTES) break;
     taken.push(run);
     bytes += run.bytesLeft;
   }

@@ -2,10 +2,10 @@
 import type { AbortedFrom } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { OffsetRange, TrimEnd } from '../../scan/fetch/fetch-task.js';
+import type { OffsetRange, FetchPassEnd } from '../../scan/fetch/fetch-task.js';
 
 /** The fetched records of one partition, to be trimmed for one reader. */
-export interface TrimOrder {
+export interface FetchFilterRequest {
   readonly stream: string;
   readonly topic: string;
   readonly partition: number;
@@ -26,7 +26,7 @@ export interface TrimOrder {
   readonly keepsCodec: boolean;
 }
 
-export interface TrimCounts {
+export interface FilterCounts {
   readonly examined: number;
   /** Delivered records, with those that the policy `pass` let through. */
   readonly matched: number;
@@ -38,19 +38,19 @@ export interface TrimCounts {
   readonly bytesExamined: number;
 }
 
-export interface TrimmedRecords extends TrimEnd {
+export interface FilteredRecords extends FetchPassEnd {
   /** Whole batches. The caller owns them. */
   readonly records: Uint8Array;
   /** Every wanted offset up to this one was judged or has no record. It is `from − 1` if there was no progress. */
   readonly lastOffset: number;
-  readonly counts: TrimCounts;
+  readonly counts: FilterCounts;
 }
 
 /** A problem means that nothing was judged: the filter can't run, no worker had time, or the client is gone. */
-export type Trimmed = TrimmedRecords | { readonly problem: Problem };
+export type Filtered = FilteredRecords | { readonly problem: Problem };
 
 /** The runtime has one, as `runtime.trimmer`. */
-export interface Trims {
+export interface FiltersFetches {
   /** Returns one result for each order. It never rejects, and no worker reads the orders' bytes after it resolves. */
-  trim(orders: readonly TrimOrder[], gone: AbortSignal): Promise<Trimmed[]>;
+  trim(orders: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]>;
 }

@@ -11,23 +11,23 @@ import {
   STEP_LAST_OFFSET,
   STEP_MATCHED,
   STEP_UNEVALUATED,
-  type TrimEnd,
-  type TrimJob,
-  type TrimResult,
+  type FetchPassEnd,
+  type FetchJob,
+  type FetchJobResult,
 } from '../../scan/fetch/fetch-task.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
-import type { TrimFilter, TrimProgram } from './planned-filters.js';
-import type { Trimmed, TrimOrder } from './filter-request.js';
+import type { PlannedFilter, FetchProgram } from './planned-filters.js';
+import type { Filtered, FetchFilterRequest } from './filter-request.js';
 
-export class TrimRun {
-  readonly order: TrimOrder;
-  readonly filter: TrimFilter;
+export class FilterRun {
+  readonly order: FetchFilterRequest;
+  readonly filter: PlannedFilter;
   readonly batches: FetchedBatches;
   /** The next offset to judge, and the position of the first batch that doesn't end before it. */
   next: number;
   at = 0;
   /** Null while there is more to do. */
-  end: TrimEnd | null = null;
+  end: FetchPassEnd | null = null;
   /** Set after a failure that may have been another's. It then gets tasks of its own. */
   isAlone = false;
   private problem: Problem | undefined;
@@ -38,7 +38,7 @@ export class TrimRun {
   private readonly parts: Uint8Array[] = [];
   private readonly counts = { examined: 0, matched: 0, unevaluated: 0, dropped: 0, bytesExamined: 0 };
 
-  constructor(order: TrimOrder, filter: TrimFilter) {
+  constructor(order: FetchFilterRequest, filter: PlannedFilter) {
     const { records, aborted = [] } = order;
     const shared = records.buffer instanceof SharedArrayBuffer ? records : new Uint8Array(sharedCopyOf(records));
     this.order = order;
@@ -63,7 +63,7 @@ export class TrimRun {
   }
 
   /** Returns the job for the batches that are left. */
-  job({ scanKey, spec }: TrimProgram, filters: readonly number[]): TrimJob {
+  job({ scanKey, spec }: FetchProgram, filters: readonly number[]): FetchJob {
     const { acquired, keepsCodec } = this.order;
     const { bytes, aborted } = this.batches;
     const { next: from, skips, room } = this;
@@ -73,7 +73,7 @@ export class TrimRun {
   }
 
   /** Takes the result of its own job. */
-  take(result: TrimResult, end: TrimEnd | null): void {
+  take(result: FetchJobResult, end: FetchPassEnd | null): void {
     const { steps } = result;
     for (let step = 0; step < steps.length; step += STEP_CELLS) {
       this.count(steps, step, this.at + steps[step + STEP_FETCHED_AT]!);
@@ -87,7 +87,7 @@ export class TrimRun {
    * Takes steps of a pass over `judged` that began at `from`. Each must start at the next offset, fit, and come from a
    * batch that the broker sent to this reader too, byte for byte.
    */
-  takeShared({ steps, bytes }: TrimResult, from: number, judged: FetchedBatches): void {
+  takeShared({ steps, bytes }: FetchJobResult, from: number, judged: FetchedBatches): void {
     let step = 0;
     let start = 0;
     let offset = from;
@@ -113,7 +113,7 @@ export class TrimRun {
     if (!this.hasMoved) this.problem = problem;
   }
 
-  result(): Trimmed {
+  result(): Filtered {
     const { problem, parts, counts } = this;
     if (problem !== undefined) return { problem };
     const lastOffset = this.next - 1;

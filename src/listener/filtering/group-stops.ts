@@ -3,8 +3,8 @@
  * a restart and reach every replica.
  */
 import type { ListenerStops, NotedReader } from '../../catalog/catalog.js';
-import { HOLD_MS, STOPS_AGE_MS_MAX } from '../../core/limits/fetch-limits.js';
-import type { TrimmedRecords } from './filter-request.js';
+import { PAUSE_MS, STOPS_AGE_MS_MAX } from '../../core/limits/fetch-limits.js';
+import type { FilteredRecords } from './filter-request.js';
 import type { FilteringOptions } from './options.js';
 
 export interface Stop {
@@ -14,7 +14,7 @@ export interface Stop {
   readonly damage?: string;
 }
 
-export function stopOf({ fault, damage, lastOffset }: TrimmedRecords): Stop | undefined {
+export function stopOf({ fault, damage, lastOffset }: FilteredRecords): Stop | undefined {
   return fault ?? (damage === undefined ? undefined : { offset: lastOffset + 1, reason: 'source_corrupt', damage });
 }
 
@@ -35,7 +35,7 @@ export class GroupStops {
   async refresh(): Promise<void> {
     const { clock, policies } = this.#options;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#readAtMs < (this.#stuck.size > 0 ? HOLD_MS : STOPS_AGE_MS_MAX)) return;
+    if (nowMs - this.#readAtMs < (this.#stuck.size > 0 ? PAUSE_MS : STOPS_AGE_MS_MAX)) return;
     const { stuck, skips } = await policies.listenerStops(this.reader.group);
     this.#readAtMs = nowMs;
     this.#skips = skips;
@@ -55,7 +55,7 @@ export class GroupStops {
 
   noteStop(partition_id: number, stop: Stop): void {
     this.#stuck.set(partition_id, stop);
-    this.#options.groupWatch.takeFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
+    this.#options.groupMonitor.takeFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
   }
 
   /** Ends a fault at or before `lastOffset`. For example, the group's offsets were reset in Kafka. */
@@ -63,6 +63,6 @@ export class GroupStops {
     const stop = this.#stuck.get(partition_id);
     if (stop === undefined || stop.offset > lastOffset) return;
     this.#stuck.delete(partition_id);
-    this.#options.groupWatch.takeFault({ ...this.reader, passed: { partition_id, offset: stop.offset } });
+    this.#options.groupMonitor.takeFault({ ...this.reader, passed: { partition_id, offset: stop.offset } });
   }
 }

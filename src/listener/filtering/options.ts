@@ -2,16 +2,16 @@
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { Clock } from '../../core/clock.js';
 import type { Metrics } from '../../metrics/metrics.js';
-import type { GroupWatch } from '../../run/groups/group-monitor.js';
+import type { GroupMonitor } from '../../run/groups/group-monitor.js';
 import type { Policies } from '../../run/groups/policies.js';
-import type { Trims } from './filter-request.js';
+import type { FiltersFetches } from './filter-request.js';
 
 export interface FilteringOptions {
   readonly settings: Pick<ListenerSettings, 'stream' | 'compression' | 'requiresFilter'>;
   /** The listener needs a catalog, because only that can say that a group has no filter. */
   readonly policies: Policies;
-  readonly groupWatch: GroupWatch;
-  readonly trimmer: Trims;
+  readonly groupMonitor: GroupMonitor;
+  readonly fetchFilter: FiltersFetches;
   readonly metrics: Metrics;
   readonly clock: Clock;
   readonly log: { warn(fields: object, message: string): void };

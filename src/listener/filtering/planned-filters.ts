@@ -1,6 +1,6 @@
 /** Plans the filters of fetches as a scan would, but only once, because a consumer fetches many times a second. */
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { TRIM_FILTERS_BYTES_MAX, TRIM_FILTERS_MAX } from '../../core/limits/fetch-filter-limits.js';
+import { FETCH_FILTERS_BYTES_MAX, FETCH_FILTERS_MAX } from '../../core/limits/fetch-filter-limits.js';
 import { planResolvedFilter, type ResolvedEntry, type SavedDefinition } from '../../scan/plan/plan-resolved.js';
 import type { Budgets, FilterEntrySpec, ScanSpec, SchemaSpec } from '../../scan/plan/spec.js';
 import { packed } from '../../wire/msgpack.js';
@@ -9,17 +9,17 @@ import type { FetchedSchemas } from '../../run/fetched-schemas.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
 
 /** Filters in the form that workers compile and cache. */
-export interface TrimProgram {
+export interface FetchProgram {
   readonly scanKey: string;
   readonly spec: SharedArrayBuffer;
   readonly compileMs: number;
 }
 
 /** Groups with the same definition have the same object. */
-export interface TrimFilter {
+export interface PlannedFilter {
   readonly entry: FilterEntrySpec;
   readonly schemas: readonly SchemaSpec[];
-  readonly alone: TrimProgram;
+  readonly alone: FetchProgram;
   /** Set if it failed alone. It is then planned anew, because a schema that was missing may be there now. */
   hasFailed: boolean;
 }
@@ -41,8 +41,8 @@ const NO_SCAN = {
 
 let programs = 0;
 
-export class TrimFilters {
-  private readonly known = new RecentlyUsed<TrimFilter>(TRIM_FILTERS_MAX, TRIM_FILTERS_BYTES_MAX);
+export class PlannedFilters {
+  private readonly known = new RecentlyUsed<PlannedFilter>(FETCH_FILTERS_MAX, FETCH_FILTERS_BYTES_MAX);
   private readonly keys = new WeakMap<SavedDefinition, string>();
   private readonly budgets: Budgets;
   private readonly fetched: Pick<FetchedSchemas, 'complete'> | undefined;
@@ -53,13 +53,13 @@ export class TrimFilters {
   }
 
   /** Returns the filter if it is planned already. */
-  find(resolved: ResolvedEntry): TrimFilter | undefined {
+  find(resolved: ResolvedEntry): PlannedFilter | undefined {
     const filter = this.known.get(this.keyOf(resolved));
     return filter?.hasFailed === false ? filter : undefined;
   }
 
   /** Throws a `Refusal` if this version can't run the filter, or if the registry doesn't give its schemas in time. */
-  async plan(resolved: ResolvedEntry, deadlineAtMs: number, gone: AbortSignal): Promise<TrimFilter> {
+  async plan(resolved: ResolvedEntry, deadlineAtMs: number, gone: AbortSignal): Promise<PlannedFilter> {
     const planned = planResolvedFilter({ id: '', group: '' }, resolved, '');
     const entry: FilterEntrySpec = { ...planned, id: '', start: { at: 'first', pointer: '' } };
     const schemas = (await this.fetched?.complete([], [entry], { deadlineAtMs, signals: [gone] })) ?? [];
@@ -73,7 +73,7 @@ export class TrimFilters {
     return filter;
   }
 
-  program(members: readonly Pick<TrimFilter, 'entry' | 'schemas'>[]): TrimProgram {
+  program(members: readonly Pick<PlannedFilter, 'entry' | 'schemas'>[]): FetchProgram {
     const byId = new Map(members.flatMap(({ schemas }) => schemas.map((schema) => [schema.id, schema] as const)));
     const filters = members.map(({ entry }) => entry);
     const spec: ScanSpec = { ...NO_SCAN, budgets: this.budgets, filters, schemas: [...byId.values()] };

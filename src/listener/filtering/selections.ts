@@ -7,7 +7,7 @@
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import type { TrimOrder } from './filter-request.js';
+import type { FetchFilterRequest } from './filter-request.js';
 import type { Reader } from '../exchange.js';
 import { GroupStops } from './group-stops.js';
 import type { FilteringOptions } from './options.js';
@@ -17,7 +17,7 @@ export type KnownReader = Extract<Reader, { is: 'group' | 'named' }>;
 export interface Filtered {
   readonly is: 'filtered';
   /** What the orders for all partitions of the topic share. */
-  readonly order: Pick<TrimOrder, 'stream' | 'topic' | 'entry' | 'keepsCodec'>;
+  readonly order: Pick<FetchFilterRequest, 'stream' | 'topic' | 'entry' | 'keepsCodec'>;
   /** Absent for a client without a group. */
   readonly stops?: GroupStops;
 }
@@ -68,7 +68,7 @@ export class Selections {
     const {
       settings: { stream, compression, requiresFilter },
       policies,
-      groupWatch,
+      groupMonitor,
     } = this.#options;
     const shared = { stream, topic, keepsCodec: compression === 'keep' };
     if (reader.is === 'named') {
@@ -81,7 +81,7 @@ export class Selections {
     if (found === undefined) return unfiltered;
     const { entry, generation } = found;
     const noted = { group, generation, policy: entry.policy.group };
-    if (isFetched) groupWatch.takeListenerRead(noted);
+    if (isFetched) groupMonitor.takeListenerRead(noted);
     if (entry.definition === null) return unfiltered;
     const key = JSON.stringify([group, generation, entry.policy]);
     const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);

@@ -5,7 +5,7 @@
  * ride along. Their results wait here with a copy of the fetched batches.
  *
  * Invariant: names and offsets only suggest where to look. A reader takes a result only for a batch that the broker
- * sent to it too (`TrimRun.takeShared`). So a wrong guess costs time, but never changes what is delivered.
+ * sent to it too (`FilterRun.takeShared`). So a wrong guess costs time, but never changes what is delivered.
  */
 import type { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import type { Clock } from '../../core/clock.js';
@@ -24,19 +24,19 @@ import {
   STEP_CELLS,
   STEP_FETCHED_AT,
   STEP_LAST_OFFSET,
-  type TrimJob,
-  type TrimPassReply,
-  type TrimResult,
+  type FetchJob,
+  type FetchPassReply,
+  type FetchJobResult,
 } from '../../scan/fetch/fetch-task.js';
-import { TrimCompany } from './shared-program.js';
-import type { TrimFilter, TrimFilters, TrimProgram } from './planned-filters.js';
-import type { TrimRun } from './filter-run.js';
+import { SharedProgram } from './shared-program.js';
+import type { PlannedFilter, PlannedFilters, FetchProgram } from './planned-filters.js';
+import type { FilterRun } from './filter-run.js';
 
 /** A group's id. Clients without a group are told apart only by their filter. */
-type ReaderId = number | TrimFilter;
+type ReaderId = number | PlannedFilter;
 
 interface Reader {
-  readonly filter: TrimFilter;
+  readonly filter: PlannedFilter;
   readonly next: number;
   readonly seenAtMs: number;
 }
@@ -50,48 +50,48 @@ interface Partition {
 
 /** A pass that a worker is running. */
 export interface LedPass {
-  readonly leader: TrimRun;
-  readonly job: TrimJob;
-  readonly program: TrimProgram;
+  readonly leader: FilterRun;
+  readonly job: FetchJob;
+  readonly program: FetchProgram;
   /** The leader's comes first. */
-  readonly filters: readonly TrimFilter[];
-  readonly riders: Set<ReaderId>;
+  readonly filters: readonly PlannedFilter[];
+  readonly followers: Set<ReaderId>;
   readonly partition: Partition;
   readonly ended: Promise<void>;
 }
 
-/** A finished pass. `riders` are those that haven't got past it yet. */
-interface KeptPass extends Pick<LedPass, 'filters' | 'riders' | 'partition'> {
+/** A finished pass. `followers` are those that haven't got past it yet. */
+interface KeptPass extends Pick<LedPass, 'filters' | 'followers' | 'partition'> {
   readonly from: number;
-  readonly results: readonly TrimResult[];
+  readonly results: readonly FetchJobResult[];
   readonly judged: FetchedBatches;
   readonly bytes: number;
 }
 
-export class TrimSharing {
+export class SharedPasses {
   /** The size of the kept passes. */
   bytes = 0;
-  private readonly filters: TrimFilters;
+  private readonly filters: PlannedFilters;
   private readonly clock: Clock;
-  private readonly companies = new RecentlyUsed<TrimCompany>(SHARED_TOPICS_MAX, Infinity);
+  private readonly companies = new RecentlyUsed<SharedProgram>(SHARED_TOPICS_MAX, Infinity);
   private readonly partitions = new RecentlyUsed<Partition>(SHARED_PARTITIONS_MAX, Infinity);
   /** Oldest first. */
   private readonly kept = new Set<KeptPass>();
 
-  constructor(filters: TrimFilters, clock: Clock) {
+  constructor(filters: PlannedFilters, clock: Clock) {
     this.filters = filters;
     this.clock = clock;
   }
 
   /** Gives the run what is kept for it, and notes where it is. Returns a running pass that will bring more. */
-  follow(run: TrimRun): LedPass | undefined {
+  follow(run: FilterRun): LedPass | undefined {
     if (run.order.acquired !== undefined) return undefined;
     const partition = this.partitionOf(run);
     const id = readerOf(run);
     for (const pass of partition.kept) {
       const result = run.end === null ? resultAt(pass, run.filter, run.next) : undefined;
       if (result !== undefined) run.takeShared(result, pass.from, pass.judged);
-      if (run.next > pass.judged.lastOffset && pass.riders.delete(id) && pass.riders.size === 0) this.drop(pass);
+      if (run.next > pass.judged.lastOffset && pass.followers.delete(id) && pass.followers.size === 0) this.drop(pass);
     }
     const { readers, running } = partition;
     readers.delete(id);
@@ -99,49 +99,49 @@ export class TrimSharing {
       readers.set(id, { filter: run.filter, next: run.next, seenAtMs: this.clock.nowMs() });
     if (readers.size > SHARED_READERS_MAX) readers.delete(readers.keys().next().value!);
     if (run.end !== null || run.isAlone) return undefined;
-    for (const pass of running) if (pass.riders.has(id) && brings(pass, run.filter, run.next)) return pass;
+    for (const pass of running) if (pass.followers.has(id) && brings(pass, run.filter, run.next)) return pass;
     return undefined;
   }
 
   /** Plans the run's next pass. The caller must call `finish` before `ended` resolves. */
-  lead(leader: TrimRun, ended: Promise<void>): LedPass {
+  lead(leader: FilterRun, ended: Promise<void>): LedPass {
     const partition = this.partitionOf(leader);
     const nowMs = this.clock.nowMs();
     const filters = [leader.filter];
-    const riders = new Set<ReaderId>();
+    const followers = new Set<ReaderId>();
     for (const [id, { filter }] of expectedAfter(leader, partition, nowMs)) {
-      const company = this.companyOf(leader);
+      const sharedProgram = this.sharedProgramOf(leader);
       if (!filters.includes(filter)) {
-        if (!company.admit(leader.filter, nowMs) || !company.admit(filter, nowMs)) continue;
+        if (!sharedProgram.admit(leader.filter, nowMs) || !sharedProgram.admit(filter, nowMs)) continue;
         filters.push(filter);
       }
-      riders.add(id);
+      followers.add(id);
     }
     const { program, numbers } =
       filters.length === 1
         ? { program: leader.filter.alone, numbers: [0] }
-        : this.companyOf(leader).programFor(filters);
-    const pass = { leader, job: leader.job(program, numbers), program, filters, riders, partition, ended };
+        : this.sharedProgramOf(leader).programFor(filters);
+    const pass = { leader, job: leader.job(program, numbers), program, filters, followers, partition, ended };
     partition.running.add(pass);
     return pass;
   }
 
   /** Ends a pass, before its leader takes the result. `reply` is undefined if the turn didn't get to it. */
-  finish(pass: LedPass, reply: TrimPassReply | { readonly problem: unknown } | undefined): void {
+  finish(pass: LedPass, reply: FetchPassReply | { readonly problem: unknown } | undefined): void {
     const { leader, filters, partition } = pass;
     partition.running.delete(pass);
     if (reply === undefined) return;
-    const company = this.companyOf(leader);
+    const sharedProgram = this.sharedProgramOf(leader);
     if ('problem' in reply) {
-      if (filters.length > 1) company.pause(this.clock.nowMs());
-      else company.distrust(leader.filter);
+      if (filters.length > 1) sharedProgram.pause(this.clock.nowMs());
+      else sharedProgram.distrust(leader.filter);
       return;
     }
-    company.notePass(filters, reply.isSlow);
-    if (pass.riders.size > 0) this.keep(pass, reply.results);
+    sharedProgram.notePass(filters, reply.isSlow);
+    if (pass.followers.size > 0) this.keep(pass, reply.results);
   }
 
-  private keep({ leader, job, filters, riders, partition }: LedPass, results: readonly TrimResult[]): void {
+  private keep({ leader, job, filters, followers, partition }: LedPass, results: readonly FetchJobResult[]): void {
     const lastAt = Math.max(...results.map((result) => ofLastStep(result, STEP_FETCHED_AT)));
     if (lastAt < 0) return;
     const judged = leader.batches.copy(leader.at, leader.batches.endOf(leader.at + lastAt));
@@ -149,7 +149,7 @@ export class TrimSharing {
       (sum, result) => sum + result.bytes.length + result.steps.byteLength + SHARED_RESULT_BYTES,
       judged.bytes.length,
     );
-    const pass = { from: job.from, filters, riders, partition, results, judged, bytes };
+    const pass = { from: job.from, filters, followers, partition, results, judged, bytes };
     partition.kept.add(pass);
     this.kept.add(pass);
     this.bytes += bytes;
@@ -163,18 +163,18 @@ export class TrimSharing {
     this.bytes -= pass.bytes;
   }
 
-  private companyOf({ order }: TrimRun): TrimCompany {
-    return found(this.companies, `${order.stream} ${order.topic}`, () => new TrimCompany(this.filters));
+  private sharedProgramOf({ order }: FilterRun): SharedProgram {
+    return found(this.companies, `${order.stream} ${order.topic}`, () => new SharedProgram(this.filters));
   }
 
-  private partitionOf({ order }: TrimRun): Partition {
+  private partitionOf({ order }: FilterRun): Partition {
     const key = `${order.keepsCodec} ${order.partition} ${order.stream} ${order.topic}`;
     return found(this.partitions, key, () => ({ readers: new Map(), running: new Set(), kept: new Set() }));
   }
 }
 
 /** Returns the readers that will probably ask for the leader's batches, and that no other pass serves. */
-function expectedAfter(leader: TrimRun, partition: Partition, nowMs: number): [ReaderId, Reader][] {
+function expectedAfter(leader: FilterRun, partition: Partition, nowMs: number): [ReaderId, Reader][] {
   const { order, batches, at, next: from } = leader;
   // With skips or acquired ranges, even the same filter would keep other records.
   if (partition.readers.size < 2 || leader.isAlone || order.acquired !== undefined || leader.skips.length > 0)
@@ -188,28 +188,28 @@ function expectedAfter(leader: TrimRun, partition: Partition, nowMs: number): [R
   });
 }
 
-function isServed({ kept, running }: Partition, filter: TrimFilter, offset: number): boolean {
+function isServed({ kept, running }: Partition, filter: PlannedFilter, offset: number): boolean {
   for (const pass of running) if (brings(pass, filter, offset)) return true;
   for (const pass of kept) if (resultAt(pass, filter, offset) !== undefined) return true;
   return false;
 }
 
-function brings({ job, leader, filters }: LedPass, filter: TrimFilter, offset: number): boolean {
+function brings({ job, leader, filters }: LedPass, filter: PlannedFilter, offset: number): boolean {
   return job.from <= offset && offset <= leader.batches.lastOffset && filters.includes(filter);
 }
 
 /** Returns the filter's result, if it covers the offset. */
-function resultAt(pass: KeptPass, filter: TrimFilter, offset: number): TrimResult | undefined {
+function resultAt(pass: KeptPass, filter: PlannedFilter, offset: number): FetchJobResult | undefined {
   if (offset < pass.from || offset > pass.judged.lastOffset) return undefined;
   const result = pass.results[pass.filters.indexOf(filter)];
   return result !== undefined && offset <= ofLastStep(result, STEP_LAST_OFFSET) ? result : undefined;
 }
 
-function ofLastStep({ steps }: TrimResult, cell: number): number {
+function ofLastStep({ steps }: FetchJobResult, cell: number): number {
   return steps.at(cell - STEP_CELLS) ?? -1;
 }
 
-function readerOf({ order, filter }: TrimRun): ReaderId {
+function readerOf({ order, filter }: FilterRun): ReaderId {
   return order.entry.policy.group?.group_id ?? filter;
 }
 

@@ -10,23 +10,23 @@ import {
   SHARING_PAUSE_MS,
   SLOW_PASSES_MAX,
 } from '../../core/limits/fetch-filter-limits.js';
-import type { TrimFilter, TrimFilters, TrimProgram } from './planned-filters.js';
+import type { PlannedFilter, PlannedFilters, FetchProgram } from './planned-filters.js';
 
-export class TrimCompany {
-  private readonly filters: TrimFilters;
+export class SharedProgram {
+  private readonly filters: PlannedFilters;
   /** How many more slow passes a filter may share. */
-  private readonly trust = new WeakMap<TrimFilter, number>();
+  private readonly trust = new WeakMap<PlannedFilter, number>();
   /** The filters of the program, in its order, and when each was last wanted. */
-  private readonly members = new Map<TrimFilter, number>();
-  private program: TrimProgram | undefined;
+  private readonly members = new Map<PlannedFilter, number>();
+  private program: FetchProgram | undefined;
   private pausedUntilMs = -Infinity;
 
-  constructor(filters: TrimFilters) {
+  constructor(filters: PlannedFilters) {
     this.filters = filters;
   }
 
   /** Returns true if the filter may share a pass, and makes it a member then. */
-  admit(filter: TrimFilter, nowMs: number): boolean {
+  admit(filter: PlannedFilter, nowMs: number): boolean {
     if (nowMs < this.pausedUntilMs || filter.hasFailed || this.trustIn(filter) <= 0) return false;
     if (!this.members.has(filter)) {
       if (!this.makeRoom(filter, nowMs)) return false;
@@ -37,14 +37,14 @@ export class TrimCompany {
   }
 
   /** Returns the program, and the numbers that these members have in it. */
-  programFor(filters: readonly TrimFilter[]): { readonly program: TrimProgram; readonly numbers: number[] } {
+  programFor(filters: readonly PlannedFilter[]): { readonly program: FetchProgram; readonly numbers: number[] } {
     const members = [...this.members.keys()];
     this.program ??= this.filters.program(members);
     return { program: this.program, numbers: filters.map((filter) => members.indexOf(filter)) };
   }
 
   /** After some slow passes, each of their filters runs alone again. That shows whose fault it was. */
-  notePass(filters: readonly TrimFilter[], isSlow: boolean): void {
+  notePass(filters: readonly PlannedFilter[], isSlow: boolean): void {
     for (const filter of filters) {
       const trust = this.trustIn(filter) + (isSlow ? -1 : 1);
       const isProven = filters.length === 1 && !isSlow;
@@ -53,7 +53,7 @@ export class TrimCompany {
   }
 
   /** The filter failed alone. */
-  distrust(filter: TrimFilter): void {
+  distrust(filter: PlannedFilter): void {
     this.trust.delete(filter);
   }
 
@@ -63,12 +63,12 @@ export class TrimCompany {
     this.members.clear();
   }
 
-  private trustIn(filter: TrimFilter): number {
+  private trustIn(filter: PlannedFilter): number {
     return this.trust.get(filter) ?? 0;
   }
 
   /** Removes the members that nobody wants any more. Returns true if the filter fits then. */
-  private makeRoom(filter: TrimFilter, nowMs: number): boolean {
+  private makeRoom(filter: PlannedFilter, nowMs: number): boolean {
     let bytes = filter.alone.spec.byteLength;
     for (const [member, wantedAtMs] of this.members) {
       if (member.hasFailed || nowMs - wantedAtMs > SHARING_PAUSE_MS) {

@@ -1,6 +1,6 @@
 /** Counts and logs why a client gets no records. Kafka's replies have no room for the reason. */
 import type { Problem } from '../../core/error-codes.js';
-import { HOLD_NAME_CHARS_KEPT, HOLDS_KEPT, WARNING_REPEAT_MS } from '../../core/limits/fetch-limits.js';
+import { PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT, WARNING_REPEAT_MS } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { WithheldReason } from '../../metrics/table.js';
 import type { FetchCall, Reader } from '../exchange.js';
@@ -8,9 +8,9 @@ import type { Stop } from './group-stops.js';
 import type { FilteringOptions } from './options.js';
 import type { KnownReader } from './selections.js';
 
-export class Obstacles {
+export class Warnings {
   readonly #options: FilteringOptions;
-  readonly #dueAtMs = new RecentlyUsed<number>(HOLDS_KEPT, HOLD_NAME_CHARS_KEPT);
+  readonly #dueAtMs = new RecentlyUsed<number>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
 
   constructor(options: FilteringOptions) {
     this.#options = options;

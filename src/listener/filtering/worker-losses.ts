@@ -1,8 +1,12 @@
-/** Remembers which filter lost a worker on which partition, and makes it rest if that repeats (TRIM_REST_MS_MIN). */
+/** Remembers which filter lost a worker on which partition, and makes it rest if that repeats (FETCH_FILTER_REST_MS_MIN). */
 import type { Problem } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { TRIM_FILTERS_MAX, TRIM_REST_MS_MAX, TRIM_REST_MS_MIN } from '../../core/limits/fetch-filter-limits.js';
-import type { TrimRun } from './filter-run.js';
+import {
+  FETCH_FILTERS_MAX,
+  FETCH_FILTER_REST_MS_MAX,
+  FETCH_FILTER_REST_MS_MIN,
+} from '../../core/limits/fetch-filter-limits.js';
+import type { FilterRun } from './filter-run.js';
 
 interface Loss {
   readonly offset: number;
@@ -11,29 +15,32 @@ interface Loss {
   readonly restMs: number;
 }
 
-export class TrimLosses {
-  private readonly losses = new RecentlyUsed<Loss>(TRIM_FILTERS_MAX, Infinity);
+export class WorkerLosses {
+  private readonly losses = new RecentlyUsed<Loss>(FETCH_FILTERS_MAX, Infinity);
 
-  note(run: TrimRun, problem: Problem, nowMs: number): void {
+  note(run: FilterRun, problem: Problem, nowMs: number): void {
     const before = this.lossAt(run);
-    const restMs = before === undefined ? 0 : Math.min(Math.max(2 * before.restMs, TRIM_REST_MS_MIN), TRIM_REST_MS_MAX);
+    const restMs =
+      before === undefined
+        ? 0
+        : Math.min(Math.max(2 * before.restMs, FETCH_FILTER_REST_MS_MIN), FETCH_FILTER_REST_MS_MAX);
     this.losses.set(keyOf(run), { offset: run.next, problem, atMs: nowMs, restMs }, 0);
   }
 
   /** A run that starts where a worker was lost goes alone. During the rest it fails at once. */
-  apply(run: TrimRun, nowMs: number): void {
+  apply(run: FilterRun, nowMs: number): void {
     const loss = this.lossAt(run);
     if (loss === undefined) return;
     run.isAlone = true;
     if (nowMs < loss.atMs + loss.restMs) run.fail(loss.problem);
   }
 
-  private lossAt(run: TrimRun): Loss | undefined {
+  private lossAt(run: FilterRun): Loss | undefined {
     const loss = this.losses.size === 0 ? undefined : this.losses.get(keyOf(run));
     return loss?.offset === run.next ? loss : undefined;
   }
 }
 
-function keyOf({ filter, order }: TrimRun): string {
+function keyOf({ filter, order }: FilterRun): string {
   return `${filter.alone.scanKey} ${order.partition} ${order.stream} ${order.topic}`;
 }

@@ -23,7 +23,7 @@ const SHARD = 'group-status';
 const NO_GROUP = { group_id: 0, policy_generation: 0 };
 const UNFILTERED: ResolvedEntry = { policy: { group: NO_GROUP }, definition: null };
 
-export interface SurveyOptions {
+export interface LagOptions {
   readonly runner: Runner;
   readonly clock: Clock;
   readonly gone: AbortSignal;
@@ -42,12 +42,12 @@ interface Range {
 
 type Figures = Pick<PartitionStatus, 'end_offset' | 'lag' | 'estimated_matches_left' | 'problem'>;
 
-export class GroupSurvey {
-  readonly #options: SurveyOptions;
+export class LagMeasurement {
+  readonly #options: LagOptions;
   readonly #topics = new Map<string, Promise<readonly number[]>>();
   readonly #ranges = new Map<string, Promise<Range>>();
 
-  constructor(options: SurveyOptions) {
+  constructor(options: LagOptions) {
     this.#options = options;
   }
 

@@ -13,7 +13,7 @@ import type { PageOut } from '../../scan/task.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { PreparedScan } from '../run-request.js';
 
-export interface GroupWatchOptions {
+export interface GroupMonitorOptions {
   readonly progress: GroupProgress;
   readonly clock: Clock;
   onEvent(event: FaultEvent): void;
@@ -21,15 +21,15 @@ export interface GroupWatchOptions {
   onFault(fault: unknown): void;
 }
 
-export class GroupWatch {
-  readonly #options: GroupWatchOptions;
+export class GroupMonitor {
+  readonly #options: GroupMonitorOptions;
   /** When each note is news again. */
   readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
   readonly #queue: ReadNote[] = [];
   #timer: NodeJS.Timeout | undefined;
   #saving: Promise<void> | undefined;
 
-  constructor(options: GroupWatchOptions) {
+  constructor(options: GroupMonitorOptions) {
     this.#options = options;
   }
 

@@ -11,7 +11,7 @@ import { CANDIDATES_NEAR_BYTES, CANDIDATES_READ_BYTES_MAX } from './limits.js';
 import { startMark } from '../../source/cursor-place.js';
 import { CURSOR_FRAME } from '../../source/cursor-status.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
-import type { SiftedBlock } from './worker-columns.js';
+import type { PrunedBlock } from './worker-columns.js';
 
 /** The bytes after a frame that a reader may need to see: the end of a line. */
 const LINE_END_BYTES = 2;
@@ -29,7 +29,7 @@ export class BlockJumps {
   private readonly from = startMark();
   private readonly to = startMark();
 
-  constructor({ rows, candidates }: SiftedBlock, cursor: FrameCursor) {
+  constructor({ rows, candidates }: PrunedBlock, cursor: FrameCursor) {
     const { count, positions, offsets } = rows;
     this.rows = rows;
     this.candidates = candidates;

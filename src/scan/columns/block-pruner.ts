@@ -52,7 +52,7 @@ export function compileConditions<Schema extends FamilySchema>(
 }
 
 /** Returns the candidates, or undefined if the block lacks a column. `program` is from `compileConditions`. */
-export function sift(block: Block, plan: ColumnPlan, program: OpenProgram, clock: Clock): RowSet | undefined {
+export function prune(block: Block, plan: ColumnPlan, program: OpenProgram, clock: Clock): RowSet | undefined {
   const kept = plan.columns.map(({ name }) => block.columns.find((column) => column.name === name));
   if (!kept.every((column) => column !== undefined)) return undefined;
   const columns = kept.map(({ codes, values, valueLengths }) => ({
@@ -61,7 +61,7 @@ export function sift(block: Block, plan: ColumnPlan, program: OpenProgram, clock
     values: new Uint8Array(values.buffer, values.byteOffset, values.length),
     starts: startsOf(valueLengths),
   }));
-  return new Sieve(block.frameLengths.count, columns, plan, program, clock).run();
+  return new BlockPruner(block.frameLengths.count, columns, plan, program, clock).run();
 }
 
 interface OpenColumn {
@@ -85,7 +85,7 @@ interface Answers extends Truths {
 
 const UNASKED = 255;
 
-class Sieve {
+class BlockPruner {
   private readonly everyRow: RowSet;
   private readonly candidates: RowSet;
   private readonly answers: (Answers | undefined)[] = [];

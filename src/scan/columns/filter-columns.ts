@@ -1,6 +1,6 @@
 /** What a set of filters needs to use and make columns. Each part is compiled when it is first needed. */
 import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
-import type { ProgramPlaces } from '../../filter/engine/probe.js';
+import type { ProgramPlaces } from '../../filter/engine/value-reader.js';
 import { compileProgram, type OpenProgram } from '../../filter/engine/program.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import { type ColumnPlan, planColumns } from './plan.js';

@@ -43,5 +43,5 @@ export const CANDIDATES_NEAR_BYTES = 8 * KIB;
 export const CANDIDATES_READ_BYTES_MAX = 256 * KIB;
 
 /** What a worker keeps of the blocks that it has tested, at 20 bytes per record. The next page needs them again. */
-export const SIFTED_BLOCKS_MAX = 1024;
-export const SIFTED_BYTES_MAX = 16 * MIB;
+export const PRUNED_BLOCKS_MAX = 1024;
+export const PRUNED_BYTES_MAX = 16 * MIB;

@@ -7,7 +7,7 @@
 import { BLOCK_COLUMNS_MAX, BY_PRODUCT_COLUMNS_MAX, COLUMN_CONDITIONS_MAX } from './limits.js';
 import { domainDigest } from '../../core/digest.js';
 import { CONTENT_TYPE_KEY } from '../../core/record/header-value.js';
-import type { ProbedSource } from '../../filter/engine/probe.js';
+import type { ProbedSource } from '../../filter/engine/value-reader.js';
 import { needsTape } from '../../filter/engine/tape-tests.js';
 import {
   type EvaluationLimits,

@@ -1,6 +1,6 @@
 /** Collects the rows of one block from a program, record by record. */
 import { BLOCK_COLUMNS_MAX, BLOCK_FRAME_BYTES_MAX, BLOCK_ROWS_MAX } from './limits.js';
-import { BROKEN_HEADERS, type ProgramPlaces, ValueProbe } from '../../filter/engine/probe.js';
+import { BROKEN_HEADERS, type ProgramPlaces, ValueReader } from '../../filter/engine/value-reader.js';
 import { NO_NEEDLES } from '../../filter/engine/record.js';
 import type { Frame } from '../../segment/frame.js';
 import { type Block, CODE_BROKEN_HEADERS, encodeBlock } from './block.js';
@@ -12,7 +12,7 @@ import { type Detail, ValueWriter } from './value-bytes.js';
 interface RecordedColumn {
   readonly name: string;
   readonly detail: Detail;
-  readonly probe: ValueProbe;
+  readonly probe: ValueReader;
   readonly dictionary: Dictionary;
   readonly codes: IntegerList;
 }
@@ -37,7 +37,7 @@ export class BlockRecorder {
   constructor(plan: ColumnPlan, places: ProgramPlaces, valuesMax: number = BLOCK_ROWS_MAX) {
     this.valuesMax = valuesMax;
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
-      const probe = new ValueProbe(places, filter, source);
+      const probe = new ValueReader(places, filter, source);
       return { name, detail, probe, dictionary: new Dictionary(), codes: new IntegerList() };
     });
   }

@@ -109,10 +109,10 @@ export class SegmentBlocks {
     const index = Math.floor(cursor.nextPosition / worker.spanBytes);
     const name = { segmentKey: segment.segmentKey, index };
     this.end = Math.min((index + 1) * worker.spanBytes, this.length);
-    const sifted = worker.sift(name, filters);
-    if (sifted !== undefined) {
+    const pruned = worker.prune(name, filters);
+    if (pruned !== undefined) {
       report.used.push(name);
-      this.jumps = new BlockJumps(sifted, cursor);
+      this.jumps = new BlockJumps(pruned, cursor);
     } else if (isCrossing || this.isFromStart) {
       const plan = filters.plan()!;
       report.wanted.push({

@@ -26,7 +26,7 @@ import {
 } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../core/record/verdict.js';
-import type { ValueProbe } from '../../filter/engine/probe.js';
+import type { ValueReader } from '../../filter/engine/value-reader.js';
 import type { Texts } from '../../filter/engine/record.js';
 
 const SMALL_INTEGER = 12;
@@ -44,7 +44,7 @@ export class ValueWriter {
   private readonly view = new DataView(this.bytes.buffer);
 
   /** `reason` is what `probe.read` returned. */
-  write(probe: ValueProbe, reason: Reason, detail: Detail): void {
+  write(probe: ValueReader, reason: Reason, detail: Detail): void {
     this.length = 0;
     if (reason !== NO_REASON) return this.byte(FAULT_TAG + reason);
     const { kind } = probe;
@@ -55,7 +55,7 @@ export class ValueWriter {
       this.length = COLUMN_VALUE_BYTES_MAX + 1;
       return;
     }
-    if (detail === 'whole') return this.cell(probe.tape, probe.lay(), probe.texts);
+    if (detail === 'whole') return this.cell(probe.tape, probe.writeTape(), probe.texts);
     this.byte(kind);
     this.byte(END);
   }
@@ -115,7 +115,7 @@ export class ValueWriter {
 /** A walker whose payloads are encoded values. Its one slot is the whole value. */
 export class KeptValues implements PayloadWalker {
   readonly slots = new Slots(1);
-  readonly isBarren = false;
+  readonly lacksNeedles = false;
   readonly unescaped = new Uint8Array(0);
   private bytes: Uint8Array = this.unescaped;
   private view: DataView = new DataView(this.bytes.buffer);
@@ -137,12 +137,12 @@ export class KeptValues implements PayloadWalker {
     return 0;
   }
 
-  lay(tape: ValueTape): void {
-    this.layValue(tape, this.start);
+  writeTape(tape: ValueTape): void {
+    this.writeTapeValue(tape, this.start);
   }
 
   /** Appends the value at `start` to the tape, and returns where it ends. */
-  private layValue(tape: ValueTape, start: number): number {
+  private writeTapeValue(tape: ValueTape, start: number): number {
     const { bytes } = this;
     const cell = tape.add();
     const kind = bytes[start];
@@ -152,7 +152,7 @@ export class KeptValues implements PayloadWalker {
       const child = tape.count;
       const keyStart = at + 2;
       const valueStart = kind === SLOT_OBJECT ? keyStart + bytes[at + 1]! : at;
-      at = this.layValue(tape, valueStart);
+      at = this.writeTapeValue(tape, valueStart);
       tape.keyKinds[child] = SLOT_STRING;
       tape.keyStarts[child] = keyStart;
       tape.keyEnds[child] = valueStart;

@@ -8,9 +8,9 @@ import { type Block, BLOCK_FORMAT, type BlockRows, decodeBlock, rowsOf } from '.
 import type { BlockName, BlockReader, MadeBlock } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
 import type { BlockRecorder } from './recorder.js';
-import { type RowSet, sift } from './block-pruner.js';
+import { type RowSet, prune } from './block-pruner.js';
 import type { Clock, WallClock } from '../../core/clock.js';
-import { BLOCK_SPAN_BYTES, FILE_SETTLED_MS, SIFTED_BLOCKS_MAX, SIFTED_BYTES_MAX } from './limits.js';
+import { BLOCK_SPAN_BYTES, FILE_SETTLED_MS, PRUNED_BLOCKS_MAX, PRUNED_BYTES_MAX } from './limits.js';
 import { domainDigest } from '../../core/digest.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { VERSION } from '../../core/version.js';
@@ -32,7 +32,7 @@ export interface ColumnDeps {
 /** A segment that may have columns. */
 export type KeyedSegment = Pick<MadeBlock, 'segment' | 'segmentKey' | 'fileVersion'>;
 
-export interface SiftedBlock {
+export interface PrunedBlock {
   readonly rows: BlockRows;
   readonly candidates: RowSet;
 }
@@ -50,12 +50,12 @@ export class WorkerColumns {
   /** It outlives a slice, in case the next one comes to this worker too. */
   byProduct: ByProduct | null = null;
   /** Pairs of a segment and filters whose by-product was given up. The segment's other blocks would fare no better. */
-  readonly costly = new RecentlyUsed<true>(SIFTED_BLOCKS_MAX, SIFTED_BLOCKS_MAX);
+  readonly costly = new RecentlyUsed<true>(PRUNED_BLOCKS_MAX, PRUNED_BLOCKS_MAX);
   private readonly deps: ColumnDeps;
   private readonly clock: Clock;
   private readonly batchBytesMax: number;
-  private readonly sifted = new RecentlyUsed<SiftedBlock>(SIFTED_BLOCKS_MAX, SIFTED_BYTES_MAX);
-  private readonly distrusted = new RecentlyUsed<true>(SIFTED_BLOCKS_MAX, SIFTED_BLOCKS_MAX);
+  private readonly pruned = new RecentlyUsed<PrunedBlock>(PRUNED_BLOCKS_MAX, PRUNED_BYTES_MAX);
+  private readonly distrusted = new RecentlyUsed<true>(PRUNED_BLOCKS_MAX, PRUNED_BLOCKS_MAX);
 
   constructor(deps: ColumnDeps, clock: Clock, batchBytesMax: number) {
     this.deps = deps;
@@ -97,16 +97,16 @@ export class WorkerColumns {
   }
 
   /** Returns the block with its candidates, or undefined if it or one of its columns doesn't exist. */
-  sift(name: BlockName, filters: FilterColumns): SiftedBlock | undefined {
+  prune(name: BlockName, filters: FilterColumns): PrunedBlock | undefined {
     const key = `${name.segmentKey} ${name.index} ${filters.key} ${this.deps.blocks.epoch}`;
-    const known = this.sifted.get(key);
+    const known = this.pruned.get(key);
     if (known !== undefined) return known;
     const block = this.stored(name);
-    const candidates = block && sift(block, filters.plan()!, filters.conditions(), this.clock);
+    const candidates = block && prune(block, filters.plan()!, filters.conditions(), this.clock);
     if (block === undefined || candidates === undefined) return undefined;
     const rows = rowsOf(block);
     const parts = [rows.offsets, rows.positions, rows.frameStarts, candidates];
-    this.sifted.set(
+    this.pruned.set(
       key,
       { rows, candidates },
       parts.reduce((sum, { byteLength }) => sum + byteLength, 0),

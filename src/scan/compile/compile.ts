@@ -14,10 +14,15 @@ import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
-import { FILTER_TEXTS_CACHED_MAX, PATTERNS_PER_SCAN_MAX, PAYLOAD_BYTES_MAX, SCANS_CACHED_MAX } from '../../core/limits/limits.js';
+import {
+  FILTER_TEXTS_CACHED_MAX,
+  PATTERNS_PER_SCAN_MAX,
+  PAYLOAD_BYTES_MAX,
+  SCANS_CACHED_MAX,
+} from '../../core/limits/limits.js';
 import { PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX } from '../../core/limits/page-limits.js';
 import { ValueTape } from '../../core/record/value-tape.js';
-import { BESIDE_FIELD, type CompiledFilter, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
+import { OPTION_FIELD, type CompiledFilter, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { compileFilter, dialectNamed } from '../../filter/dialect/dialects.js';
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter, schemaIdsOf } from '../../filter/ir.js';
 import { compileProgram, type Program } from '../../filter/engine/program.js';
@@ -26,11 +31,11 @@ import type { RegexEngine } from '../../filter/text/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
 import { decodeMsgpack } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
-import { checkBesideSchemas } from './option-schemas.js';
+import { checkOptionSchemas } from './option-schemas.js';
 import { PatternCache, patternKey } from './pattern-cache.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { SchemaShelf, type SeenSchemas } from './schema-cache.js';
+import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 import type { FilterEntrySpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
 import type { FilterPolicy, SliceCounters } from '../task.js';
@@ -79,7 +84,7 @@ export class ScanCompiler {
   private readonly isIndexed: boolean;
   private readonly kernel: Kernel | undefined;
   /** The writer schemas of this worker. */
-  readonly shelf: SchemaShelf;
+  readonly schemaCache: SchemaCache;
   /** The limits of every scan (docs/contract/laser-filter.md §4). The depth limit is the filter's own. */
   readonly limits: EvaluationLimits;
 
@@ -96,7 +101,7 @@ export class ScanCompiler {
     maxPayloadBytes: number = PAYLOAD_BYTES_MAX,
   ) {
     this.limits = { maxPayloadBytes };
-    this.shelf = new SchemaShelf(registered);
+    this.schemaCache = new SchemaCache(registered);
     this.patterns = new PatternCache(regex);
     this.clock = clock;
     this.isIndexed = isIndexed;
@@ -134,7 +139,7 @@ export class ScanCompiler {
     let ofSchemas: readonly FilterWarning[] = [];
     let compiled: CompiledFilter;
     try {
-      if (beside !== undefined) ofSchemas = checkBesideSchemas(beside, known);
+      if (beside !== undefined) ofSchemas = checkOptionSchemas(beside, known);
       compiled = compileFilter(filter.dialect, filter.text, {
         strict: filter.strict,
         regex: this.patterns,
@@ -159,7 +164,7 @@ export class ScanCompiler {
   }
 
   private compileScan(spec: ScanSpec, counters: SliceCounters): CompiledScan {
-    const schemas = this.shelf.seenBy(spec.schemas);
+    const schemas = this.schemaCache.seenBy(spec.schemas);
     const description = descriptionOf(spec, schemas);
     const prepared = this.prepared.get(description);
     const key = prepared?.key ?? filterSetKey(spec, schemas);
@@ -237,14 +242,14 @@ function checkDigest(filter: FilterTextSpec, { digest }: RunnableFilter): void {
     'conflict',
     `The filter's digest is ${digest}, but \`expect_digest\` is ${filter.expectDigest}. Check the filter, or update \`expect_digest\`.`,
     {
-      field: besidePointer(filter, 'expect_digest'),
+      field: optionPointer(filter, 'expect_digest'),
       given: filter.expectDigest,
     },
   );
 }
 
 /** Returns the pointer to a sibling of the filter: `/filters/0/filter` and `codec` give `/filters/0/codec`. */
-function besidePointer({ pointer }: FilterTextSpec, name: string): string {
+function optionPointer({ pointer }: FilterTextSpec, name: string): string {
   return pointer.replace(/\/[^/]*$/, `/${name}`);
 }
 
@@ -326,8 +331,8 @@ function inRequest(problem: Problem, filter: FilterTextSpec): Problem {
   if (filter.savedOptions !== undefined) return savedProblem(filter, problem.code);
   const { field = '', position, errors, ...rest } = problem;
   const inner = errors === undefined ? {} : { errors: errors.map((error) => inRequest(error, filter)) };
-  if (field.startsWith(BESIDE_FIELD)) {
-    return { ...rest, ...inner, field: besidePointer(filter, field.slice(BESIDE_FIELD.length)) };
+  if (field.startsWith(OPTION_FIELD)) {
+    return { ...rest, ...inner, field: optionPointer(filter, field.slice(OPTION_FIELD.length)) };
   }
   if (!filter.asText) return { ...rest, ...inner, field: filter.pointer + field };
   return {

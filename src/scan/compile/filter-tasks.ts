@@ -6,7 +6,14 @@
  */
 import { DEPTH_CEILING } from '../../core/limits/limits.js';
 import { TRUTH_NAMES } from '../../core/record/truth.js';
-import { NO_REASON, type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../core/record/verdict.js';
+import {
+  NO_REASON,
+  type Outcome,
+  REASON_NAMES,
+  reasonOf,
+  VERDICT_NAMES,
+  verdictOf,
+} from '../../core/record/verdict.js';
 import { type EvaluatedRecord, Evaluator, type Reading } from '../../filter/oracle/evaluate.js';
 import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
@@ -21,7 +28,7 @@ import { readTestRecord } from './test-record.js';
 export function validateFilter(compiler: ScanCompiler, task: ValidateTask): ValidateReply {
   const { digest, canonical, warnings, summary, lowered } = compiler.compileText(
     task.filter,
-    compiler.shelf.seenBy(task.schemas),
+    compiler.schemaCache.seenBy(task.schemas),
     true,
   );
   const { class: costClass, score, indexable } = summary.cost;
@@ -50,14 +57,14 @@ function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning
 
 /** Returns the form in which a filter is saved. Throws a `Refusal` if it doesn't compile or a schema is missing. */
 export function defineFilter(compiler: ScanCompiler, { filter, schemas }: DefineTask): DefinedFilter {
-  const seen = compiler.shelf.seenBy(schemas);
+  const seen = compiler.schemaCache.seenBy(schemas);
   const { lowered, canonical, digest } = compiler.compileText(filter, seen);
   return { canonical, digest, options: optionsOf(filter, lowered, seen) };
 }
 
 /** Evaluates a filter on one record and explains the verdict. Throws a `Refusal` for a bad schema, filter or record. */
 export function testFilter(compiler: ScanCompiler, task: TestTask): TestReply {
-  const schemas = compiler.shelf.seenBy(task.schemas);
+  const schemas = compiler.schemaCache.seenBy(task.schemas);
   const { lowered, digest } = compiler.compileText(task.filter, schemas);
   const record = readTestRecord(task.record);
   const { max_payload_bytes: maxPayloadBytes = Infinity, max_depth: maxDepth } = task.limits ?? {};

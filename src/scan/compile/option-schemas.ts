@@ -5,7 +5,7 @@
  */
 import { resolveSchema } from '../../codec/codecs.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { BESIDE_FIELD, type BesideFilter, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
+import { OPTION_FIELD, type FilterOptions, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import type { KnownSchemas } from '../../filter/dialect/known-schemas.js';
 import { schemasOfIds } from '../../filter/dialect/schema-ids.js';
 import { schemaIdsOf } from '../../filter/ir.js';
@@ -13,13 +13,13 @@ import type { SeenSchemas } from './schema-cache.js';
 
 type Schemas = Pick<SeenSchemas, 'find'> & Pick<KnownSchemas, 'mayLack'>;
 
-const READER_FIELD = `${BESIDE_FIELD}reader_schema`;
+const READER_FIELD = `${OPTION_FIELD}reader_schema`;
 
 /** Refusals point at the id. Warnings point at the filter as a whole. */
-export function checkBesideSchemas(beside: BesideFilter, known: Schemas): readonly FilterWarning[] {
+export function checkOptionSchemas(beside: FilterOptions, known: Schemas): readonly FilterWarning[] {
   const { codec, schemaRefs, readerSchema } = beside;
   const fieldOf = (index: number): string =>
-    index < schemaRefs.length ? `${BESIDE_FIELD}schema_refs/${index}` : READER_FIELD;
+    index < schemaRefs.length ? `${OPTION_FIELD}schema_refs/${index}` : READER_FIELD;
   const { warnings } = schemasOfIds([...new Set(schemaIdsOf(beside))], codec, known, {
     refuse: (index, detail, more) => refuse('invalid_request', detail, { ...more, field: fieldOf(index) }),
     pointerOf: () => '',

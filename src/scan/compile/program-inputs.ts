@@ -24,7 +24,7 @@ export function programInputs(
     limits,
     tape,
     ...walkerMakers(kernel),
-    layHeaders: (...block) => headers.lay(...block),
+    writeHeadersTape: (...block) => headers.writeTape(...block),
     recordKeyStart,
     makeHeaders: (keys) => headerReader(keys, kernel),
   };

@@ -55,7 +55,7 @@ interface Registered extends IdentifiedSchema {
   compiled?: ShelvedSchema;
 }
 
-export class SchemaShelf {
+export class SchemaCache {
   private readonly registered: ReadonlyMap<number, Registered>;
   private readonly brought = new RecentlyUsed<ShelvedSchema>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
 

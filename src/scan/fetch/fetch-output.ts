@@ -2,28 +2,28 @@
 import { type Outcome, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../core/record/verdict.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import type { Frame } from '../../segment/frame.js';
-import { TrimmedBatches } from '../../segment/kafka/filtered-batches.js';
+import { FilteredBatches } from '../../segment/kafka/filtered-batches.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import { policyFor } from '../fault-policy.js';
-import type { TrimEnd, TrimJob, TrimResult } from './fetch-task.js';
+import type { FetchPassEnd, FetchJob, FetchJobResult } from './fetch-task.js';
 
 /** Where a pass is. All its outputs share this, so a rejected record costs them nothing. */
-export interface TrimPlace {
+export interface FetchPlace {
   readonly cursor: FrameCursor;
   readonly fetched: DataView;
   /** The records that were judged before the current one. */
   examined: number;
 }
 
-type Terms = Pick<TrimJob, 'from' | 'skips' | 'room' | 'isFirst' | 'keepsCodec'>;
+type Terms = Pick<FetchJob, 'from' | 'skips' | 'room' | 'isFirst' | 'keepsCodec'>;
 
-export class TrimOutput {
+export class FetchOutput {
   /** Null while the filter runs. */
-  end: TrimEnd | null = null;
+  end: FetchPassEnd | null = null;
   private readonly filter: LoweredFilter;
-  private readonly place: TrimPlace;
+  private readonly place: FetchPlace;
   private readonly terms: Terms;
-  private readonly batches: TrimmedBatches;
+  private readonly batches: FilteredBatches;
   private readonly steps: number[] = [];
   /** Where the last step ended. */
   private lastOffset: number;
@@ -34,11 +34,11 @@ export class TrimOutput {
   private unevaluated = 0;
   private dropped = 0;
 
-  constructor(filter: LoweredFilter, place: TrimPlace, terms: Terms) {
+  constructor(filter: LoweredFilter, place: FetchPlace, terms: Terms) {
     this.filter = filter;
     this.place = place;
     this.terms = terms;
-    this.batches = new TrimmedBatches(place.fetched, terms.keepsCodec);
+    this.batches = new FilteredBatches(place.fetched, terms.keepsCodec);
     this.lastOffset = terms.from - 1;
   }
 
@@ -54,7 +54,7 @@ export class TrimOutput {
   }
 
   /** Ends before the current record. */
-  stop(end: TrimEnd): void {
+  stop(end: FetchPassEnd): void {
     this.step(this.place.cursor.frame.offset - 1);
     this.end = end;
   }
@@ -72,7 +72,7 @@ export class TrimOutput {
     this.matched = this.unevaluated = this.dropped = 0;
   }
 
-  result(): TrimResult {
+  result(): FetchJobResult {
     return { bytes: this.batches.copy(), steps: new Float64Array(this.steps) };
   }
 

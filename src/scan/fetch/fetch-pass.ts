@@ -17,12 +17,12 @@ import type { CompiledScan } from '../compile/compile.js';
 import { CHECK_GO_ON, SliceControl } from '../control.js';
 import { noCounters } from '../counters.js';
 import { problemFrom, type SliceRunner } from '../slice.js';
-import type { TrimTask } from '../task.js';
-import { TrimOutput, type TrimPlace } from './fetch-output.js';
-import type { TrimEnd, TrimJob, TrimReply } from './fetch-task.js';
+import type { FetchTask } from '../task.js';
+import { FetchOutput, type FetchPlace } from './fetch-output.js';
+import type { FetchPassEnd, FetchJob, FetchTaskReply } from './fetch-task.js';
 
 /** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
-export function trimTurn({ compiler, cursor, deps }: SliceRunner, task: TrimTask): TrimReply {
+export function runFetchTask({ compiler, cursor, deps }: SliceRunner, task: FetchTask): FetchTaskReply {
   const { clock, isAwaited } = deps;
   const control = new SliceControl({
     control: task.control,
@@ -32,13 +32,13 @@ export function trimTurn({ compiler, cursor, deps }: SliceRunner, task: TrimTask
     mayGoOn: () => isAwaited?.() === false,
   });
   const overdueAtMs = clock.nowMs() + 2 * task.bounds.timeMaxMs;
-  const passes: TrimReply['passes'][number][] = [];
+  const passes: FetchTaskReply['passes'][number][] = [];
   for (const job of task.jobs) {
     try {
       const scan = compiler.compiled(job.scanKey, job.spec, noCounters());
       const startedAtMs = clock.nowMs();
       const bytesBefore = control.bytes;
-      const pass = new TrimPass(job, scan, cursor, control, () => clock.nowMs() > overdueAtMs);
+      const pass = new FetchPass(job, scan, cursor, control, () => clock.nowMs() > overdueAtMs);
       const end = pass.run();
       const results = pass.outputs.map((output) => output.result());
       const work = results.reduce((sum, { bytes }) => sum + bytes.length, control.bytes - bytesBefore);
@@ -54,15 +54,15 @@ export function trimTurn({ compiler, cursor, deps }: SliceRunner, task: TrimTask
   return { passes };
 }
 
-class TrimPass implements TrimPlace {
+class FetchPass implements FetchPlace {
   readonly cursor: FrameCursor;
   readonly fetched: DataView;
   examined = 0;
   /** In the order of the job's filters. */
-  readonly outputs: readonly TrimOutput[];
-  private readonly leader: TrimOutput;
-  private readonly byFilter: TrimOutput[] = [];
-  private readonly job: TrimJob;
+  readonly outputs: readonly FetchOutput[];
+  private readonly leader: FetchOutput;
+  private readonly byFilter: FetchOutput[] = [];
+  private readonly job: FetchJob;
   private readonly program: Program;
   private readonly control: SliceControl;
   private readonly isOverdue: () => boolean;
@@ -71,7 +71,7 @@ class TrimPass implements TrimPlace {
   /** True while no filter is a candidate for the records being read. */
   private isQuiet = false;
 
-  constructor(job: TrimJob, scan: CompiledScan, cursor: FrameCursor, control: SliceControl, isOverdue: () => boolean) {
+  constructor(job: FetchJob, scan: CompiledScan, cursor: FrameCursor, control: SliceControl, isOverdue: () => boolean) {
     const { records, filters, from, keepsCodec } = job;
     this.cursor = cursor;
     this.fetched = new DataView(records.buffer, records.byteOffset, records.length);
@@ -83,16 +83,16 @@ class TrimPass implements TrimPlace {
     for (let filter = 0; filter < scan.program.count; filter += 1) scan.program.setActive(filter, false);
     this.outputs = filters.map((filter, index) => {
       scan.program.setActive(filter, true);
-      return (this.byFilter[filter] = new TrimOutput(scan.entries[filter]!.lowered, this, index === 0 ? job : riding));
+      return (this.byFilter[filter] = new FetchOutput(scan.entries[filter]!.lowered, this, index === 0 ? job : riding));
     });
     this.leader = this.outputs[0]!;
   }
 
   /** Returns the leader's end, or null if the turn is over. It always gets past one record or batch, or ends. */
-  run(): TrimEnd | null {
+  run(): FetchPassEnd | null {
     const { cursor, control, leader } = this;
     this.open();
-    let end: TrimEnd | null = null;
+    let end: FetchPassEnd | null = null;
     do {
       if (this.isQuiet && this.skipRejected()) continue;
       const status = cursor.next();

@@ -9,7 +9,7 @@ export interface OffsetRange {
 }
 
 /** One pass over the batches of one partition. */
-export interface TrimJob {
+export interface FetchJob {
   /** The filters to compile, as in a slice. */
   readonly scanKey: string;
   readonly spec: SharedArrayBuffer;
@@ -34,7 +34,7 @@ export interface TrimJob {
  */
 export const STEP_FETCHED_AT = 0;
 export const STEP_LAST_OFFSET = 1;
-/** Where its batch ends in `TrimResult.bytes`. A step without matches has none. */
+/** Where its batch ends in `FetchJobResult.bytes`. A step without matches has none. */
 export const STEP_BYTES_END = 2;
 /** The offset of its last kept record, or −1. */
 export const STEP_LAST_KEPT = 3;
@@ -45,29 +45,29 @@ export const STEP_DROPPED = 7;
 export const STEP_CELLS = 8;
 
 /** What one filter made of a job. */
-export interface TrimResult {
+export interface FetchJobResult {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly steps: Float64Array<ArrayBuffer>;
 }
 
 /** Why a filter goes no further. With neither member, it has no batches or no room left. */
-export interface TrimEnd {
+export interface FetchPassEnd {
   /** The record that stopped the filter. `reason` is one of `REASON_NAMES`. */
   readonly fault?: { readonly offset: number; readonly reason: string };
   /** Why the next bytes can't be read, for example `checksum`. */
   readonly damage?: string;
 }
 
-export interface TrimPassReply {
-  /** In the order of `TrimJob.filters`. */
-  readonly results: readonly TrimResult[];
+export interface FetchPassReply {
+  /** In the order of `FetchJob.filters`. */
+  readonly results: readonly FetchJobResult[];
   /** The leader's end, or null if the turn was over first. */
-  readonly end: TrimEnd | null;
+  readonly end: FetchPassEnd | null;
   /** See SLOW_PASS_MS. */
   readonly isSlow: boolean;
 }
 
-export interface TrimReply {
+export interface FetchTaskReply {
   /** One for each job that the turn got to. That is at least the first. */
-  readonly passes: readonly (TrimPassReply | { readonly problem: Problem })[];
+  readonly passes: readonly (FetchPassReply | { readonly problem: Problem })[];
 }

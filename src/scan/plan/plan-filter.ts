@@ -12,7 +12,7 @@ import { DEFAULT_DIALECT, dialectNamed } from '../../filter/dialect/dialects.js'
 import { schemaIdsOf } from '../../filter/ir.js';
 import type { TestRequest, ValidateRequest } from '../../wire/filter-request.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
-import { type BesideMembers, besideMembers, planBeside } from './plan-options.js';
+import { type OptionMembers, optionMembers, planOptions } from './plan-options.js';
 import { planSchemas } from './plan-schemas.js';
 import type { FilterTextSpec } from './spec.js';
 import type { DefineTask, TestTask, ValidateTask } from '../task.js';
@@ -20,12 +20,12 @@ import type { DefineTask, TestTask, ValidateTask } from '../task.js';
 /** A filter with the schemas that it refers to. */
 export type DefineRequest = FilterMembers & Pick<ValidateRequest, 'schemas'>;
 
-type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> & BesideMembers;
+type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> & OptionMembers;
 
 /** Plans the filter of the entry at `field`, which is empty for `validate` and `test`. Throws a `Refusal`. */
 export function planFilterText(entry: FilterMembers, field: string): FilterTextSpec {
   const dialect = dialectNamed(entry.dialect ?? DEFAULT_DIALECT, `${field}/dialect`);
-  const beside = planBeside(dialect, entry, field);
+  const beside = planOptions(dialect, entry, field);
   if ((entry.filter === undefined) === (entry.filter_text === undefined)) {
     refuse(
       'invalid_request',
@@ -68,10 +68,10 @@ export function planDefine(request: DefineRequest): DefineTask {
 }
 
 /** Returns a planned filter's options as a request would write them, with all defaults spelled out. */
-export function besideWritten({ dialect, beside }: FilterTextSpec): Readonly<Record<string, unknown>> {
+export function writtenOptions({ dialect, beside }: FilterTextSpec): Readonly<Record<string, unknown>> {
   if (beside === undefined) return {};
-  const known = besideMembers(dialectNamed(dialect));
-  const members: BesideMembers = {
+  const known = optionMembers(dialectNamed(dialect));
+  const members: OptionMembers = {
     codec: beside.codec,
     ...(beside.schemaRefs.length === 0 ? {} : { schema_refs: [...beside.schemaRefs] }),
     ...(beside.readerSchema === undefined ? {} : { reader_schema: beside.readerSchema }),

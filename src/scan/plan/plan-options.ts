@@ -8,8 +8,8 @@
 import { type CodecName, CODECS } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_BYTES_MAX } from '../../core/limits/limits.js';
-import { besideDefaults } from '../../filter/dialect/filter-options.js';
-import type { BesideFilter, BesideRules, Dialect } from '../../filter/dialect/compiled-filter.js';
+import { optionDefaults } from '../../filter/dialect/filter-options.js';
+import type { FilterOptions, OptionRules, Dialect } from '../../filter/dialect/compiled-filter.js';
 import type { ValidateRequest } from '../../wire/filter-request.js';
 
 /** Options that every dialect has, either inside its filters or next to them. */
@@ -19,10 +19,10 @@ const COMMON_MEMBERS = ['codec', 'schema_refs', 'fault_policy', 'foreign_policy'
 const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema', 'portable', 'reader_schema'] as const;
 
 /** The members of an entry, or of a `validate` request, that may appear next to a filter. */
-export type BesideMembers = Pick<ValidateRequest, (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number]>;
+export type OptionMembers = Pick<ValidateRequest, (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number]>;
 
 /** Returns the members that a dialect allows next to its filters. */
-export function besideMembers({ beside }: Dialect): readonly (keyof BesideMembers)[] {
+export function optionMembers({ beside }: Dialect): readonly (keyof OptionMembers)[] {
   if (beside === null) return [];
   const members = [...COMMON_MEMBERS, ...beside.members];
   return beside.codecs.includes('avro') ? [...members, 'reader_schema'] : members;
@@ -32,9 +32,9 @@ export function besideMembers({ beside }: Dialect): readonly (keyof BesideMember
  * Returns the options of the entry at `field`, or undefined if its dialect keeps them all inside the filter. Throws
  * `invalid_request` pointing at a wrong member.
  */
-export function planBeside(dialect: Dialect, entry: BesideMembers, field: string): BesideFilter | undefined {
+export function planOptions(dialect: Dialect, entry: OptionMembers, field: string): FilterOptions | undefined {
   const { name: language, beside: rules } = dialect;
-  const known = besideMembers(dialect);
+  const known = optionMembers(dialect);
   for (const name of [...COMMON_MEMBERS, ...OWN_MEMBERS]) {
     if (entry[name] === undefined || known.includes(name)) continue;
     const isInside = (COMMON_MEMBERS as readonly string[]).includes(name);
@@ -44,7 +44,7 @@ export function planBeside(dialect: Dialect, entry: BesideMembers, field: string
     refuse('invalid_request', detail, { field: `${field}/${name}` });
   }
   if (rules === null) return undefined;
-  const byDefault = besideDefaults(rules);
+  const byDefault = optionDefaults(rules);
   const codec = planCodec(language, rules, entry.codec ?? byDefault.codec, field);
   if (entry.reader_schema !== undefined && codec !== 'avro') {
     refuse('invalid_request', `Only codec avro takes a reader schema, but the filter reads ${codec}.`, {
@@ -70,7 +70,7 @@ export function planBeside(dialect: Dialect, entry: BesideMembers, field: string
   };
 }
 
-function planCodec(language: string, { codecs }: BesideRules, wanted: CodecName, field: string): CodecName {
+function planCodec(language: string, { codecs }: OptionRules, wanted: CodecName, field: string): CodecName {
   if (codecs.includes(wanted)) return wanted;
   const known = codecs.length === 1 ? codecs[0]! : `one of ${codecs.join(', ')}`;
   return refuse('invalid_request', `Dialect ${language} doesn't support codec ${wanted}. Use ${known}.`, {

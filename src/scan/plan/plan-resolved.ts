@@ -11,7 +11,12 @@ import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { DIALECTS } from '../../filter/dialect/dialects.js';
 import { checked } from '../../wire/check.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
-import { type FilterEntryInput, SavedMembersSchema, type ScanRequest, type StartInput } from '../../wire/scan-request.js';
+import {
+  type FilterEntryInput,
+  SavedMembersSchema,
+  type ScanRequest,
+  type StartInput,
+} from '../../wire/scan-request.js';
 import { planFilterText } from './plan-filter.js';
 import type { ReaderPlace } from '../../core/same-log.js';
 import type { FilterEntrySpec } from './spec.js';

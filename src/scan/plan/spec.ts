@@ -3,7 +3,7 @@ import type { SchemaSource } from '../../codec/schema-source.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import type { OpenedBefore } from '../../source/segment-source.js';
-import type { BesideFilter } from '../../filter/dialect/compiled-filter.js';
+import type { FilterOptions } from '../../filter/dialect/compiled-filter.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
 import type { LogState } from '../../core/same-log.js';
 
@@ -48,7 +48,7 @@ export interface FilterEntrySpec {
   /** JSON text of the filter document. */
   readonly text: string;
   /** The options given next to the filter. Absent if the dialect keeps them inside. */
-  readonly beside?: BesideFilter;
+  readonly beside?: FilterOptions;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */
   readonly pointer: string;
   /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */

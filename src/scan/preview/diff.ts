@@ -18,20 +18,20 @@ import type { DiffReply } from '../../wire/preview.js';
 import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { isDelivered, progressMembers, stopsAt } from './preview.js';
-import type { SliceRunner, SliceWatch } from '../slice.js';
+import type { SliceRunner, SliceExplainer } from '../slice.js';
 import type { DiffFound, DiffSliceReply, DiffTask, ScanState, WorkerReply } from '../task.js';
-import { WatchedProgram } from './explaining-program.js';
+import { ExplainingProgram } from './explaining-program.js';
 
 /** Runs one slice of a diff. Never throws. */
 export function diffSlice(runner: SliceRunner, task: DiffTask): WorkerReply<DiffSliceReply> {
-  const watch = new DiffWatch(runner, task);
-  const reply = runner.run(task.slice, watch);
+  const explainer = new DiffExplainer(runner, task);
+  const reply = runner.run(task.slice, explainer);
   if ('problem' in reply) return reply;
   const { state, done, counters } = reply.ok;
-  return { ok: { state, counters, found: watch.found, ...(done ? { answer: watch.answer(state) } : {}) } };
+  return { ok: { state, counters, found: explainer.found, ...(done ? { answer: explainer.answer(state) } : {}) } };
 }
 
-class DiffWatch implements SliceWatch {
+class DiffExplainer implements SliceExplainer {
   readonly found: DiffFound;
   private readonly runner: SliceRunner;
   private readonly task: DiffTask;
@@ -73,7 +73,7 @@ class DiffWatch implements SliceWatch {
   }
 }
 
-class DiffProgram extends WatchedProgram {
+class DiffProgram extends ExplainingProgram {
   private readonly a: Evaluator;
   private readonly b: Evaluator;
   private readonly cursor: FrameCursor;

@@ -11,7 +11,7 @@ import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../segment
 import { recordKeyStart } from '../../segment/kafka/stored-record.js';
 
 /** Returns the record with its payload and header block at these half-open ranges. See `Program.begin`. */
-export function watchedRecord(
+export function explainedRecord(
   maxPayloadBytes: number,
   bytes: Uint8Array,
   payloadStart: number,

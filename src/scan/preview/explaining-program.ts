@@ -6,9 +6,9 @@ import type { Outcome } from '../../core/record/verdict.js';
 import type { EvaluatedRecord } from '../../filter/oracle/evaluate.js';
 import type { Program } from '../../filter/engine/program.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
-import { watchedRecord } from './explained-record.js';
+import { explainedRecord } from './explained-record.js';
 
-export abstract class WatchedProgram implements Program {
+export abstract class ExplainingProgram implements Program {
   readonly count = 1;
   /** The one filter. */
   readonly candidates = new Int32Array(1);
@@ -27,7 +27,7 @@ export abstract class WatchedProgram implements Program {
   abstract evaluate(): Outcome;
 
   begin(...range: Parameters<Program['begin']>): void {
-    this.record = watchedRecord(this.limits.maxPayloadBytes, ...range);
+    this.record = explainedRecord(this.limits.maxPayloadBytes, ...range);
   }
 
   setActive(_filter: number, isActive: boolean): void {

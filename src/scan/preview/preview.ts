@@ -21,7 +21,7 @@ import { explanationOf, verdictMembers } from '../compile/filter-tasks.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { fieldsOf, hintsOf, stillUnseen } from './preview-fields.js';
 import { ScanProgress } from '../progress.js';
-import type { SliceRunner, SliceWatch } from '../slice.js';
+import type { SliceRunner, SliceExplainer } from '../slice.js';
 import type { ScanSpec } from '../plan/spec.js';
 import type {
   FilterProgress,
@@ -32,19 +32,19 @@ import type {
   UnseenField,
   WorkerReply,
 } from '../task.js';
-import { WatchedProgram } from './explaining-program.js';
+import { ExplainingProgram } from './explaining-program.js';
 import { copyOf } from './explained-record.js';
 
 /** Runs one slice of a preview. Never throws. */
 export function previewSlice(runner: SliceRunner, task: PreviewTask): WorkerReply<PreviewSliceReply> {
-  const watch = new PreviewWatch(runner, task);
-  const reply = runner.run(task.slice, watch);
+  const explainer = new PreviewExplainer(runner, task);
+  const reply = runner.run(task.slice, explainer);
   if ('problem' in reply) return reply;
   const { state, done, counters } = reply.ok;
-  return { ok: { state, counters, found: watch.found, ...(done ? { answer: watch.answer(state) } : {}) } };
+  return { ok: { state, counters, found: explainer.found, ...(done ? { answer: explainer.answer(state) } : {}) } };
 }
 
-class PreviewWatch implements SliceWatch {
+class PreviewExplainer implements SliceExplainer {
   private readonly runner: SliceRunner;
   private readonly task: PreviewTask;
   private judge!: PreviewProgram;
@@ -122,7 +122,7 @@ const CLASS_UNEVALUATED = 1;
 const CLASS_FAULT = 2;
 const CLASS_REJECTED = 3;
 
-class PreviewProgram extends WatchedProgram {
+class PreviewProgram extends ExplainingProgram {
   readonly funnel: Funnel;
   readonly records: PreviewRecord[][];
   unseen: UnseenField[];

@@ -35,7 +35,7 @@ const NO_BATCH = -1;
 const NOTHING = new Uint8Array(0);
 const NO_VIEW = new DataView(NOTHING.buffer);
 
-export class TrimmedBatches {
+export class FilteredBatches {
   /** The bytes written so far. The open batch isn't compressed yet. */
   length = 0;
   readonly #fetched: DataView;

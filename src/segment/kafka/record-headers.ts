@@ -2,7 +2,7 @@
  * Converts a plain frame's header block back into Kafka headers, reversing `stored-record.ts`. Each header is key
  * length, key, value length (−1 for null) and value. The record's own key is returned separately.
  */
-import { copyPiece } from '../copy-chunk.js';
+import { copyChunk } from '../copy-chunk.js';
 import { HEADER_KIND_CODES } from '../header-encode.js';
 import { readU32 } from '../little-endian.js';
 import { isNullHeader } from '../plain-frame.js';
@@ -61,9 +61,9 @@ export class RecordHeaders {
     for (let from = this.#start; from < this.end;) {
       from = this.#readEntry(from);
       to = writeVarint(into, to, this.#keyLength);
-      to = copyPiece(this.#frames, this.#keyAt, this.#keyLength, into, to);
+      to = copyChunk(this.#frames, this.#keyAt, this.#keyLength, into, to);
       to = writeVarint(into, to, this.#valueLength);
-      if (this.#number === '') to = copyPiece(this.#frames, this.#valueAt, this.#valueLength, into, to);
+      if (this.#number === '') to = copyChunk(this.#frames, this.#valueAt, this.#valueLength, into, to);
       else for (const digit of this.#number) into[to++] = digit.charCodeAt(0);
     }
     return to;

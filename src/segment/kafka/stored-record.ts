@@ -9,7 +9,7 @@
  */
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { isUtf8 } from '../../core/utf8.js';
-import { copyPiece } from '../copy-chunk.js';
+import { copyChunk } from '../copy-chunk.js';
 import { TEXT_KEY_KIND } from '../header-block.js';
 import { readU32, writeU32 } from '../little-endian.js';
 import {
@@ -79,7 +79,7 @@ export class PlainFrameWriter {
     this.#at = at + PLAIN_HEADER_BYTES;
     this.#marks = 0;
     if (record.valueBytes < 0) this.#marks |= MARK_NULL_PAYLOAD;
-    else this.#at = copyPiece(record.bytes, record.valueStart, record.valueBytes, into, this.#at);
+    else this.#at = copyChunk(record.bytes, record.valueStart, record.valueBytes, into, this.#at);
     const payloadEnd = this.#at;
     this.#writeHeaders(record);
     into.fill(0, at, at + PLAIN_HEADER_BYTES);
@@ -132,7 +132,7 @@ export class PlainFrameWriter {
     this.#into[this.#at] = length < 0 ? NULL_HEADER_KIND : kind;
     writeU32(this.#into, this.#at + 1, Math.max(length, 0));
     this.#at += FIELD_PREFIX_BYTES;
-    this.#at = copyPiece(bytes, start, length, this.#into, this.#at);
+    this.#at = copyChunk(bytes, start, length, this.#into, this.#at);
   }
 
   #writeNumber(value: number): void {

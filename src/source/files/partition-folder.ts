@@ -41,7 +41,7 @@ export interface OpenStore extends StoreRoot {
 }
 
 /** The input of a listing: the wanted records, the progress of earlier turns, and when to stop. */
-export interface ListingOrder {
+export interface ListingRequest {
   readonly wanted: WantedRecords;
   readonly seen: PartitionSeen;
   readonly isOver: () => boolean;
@@ -56,7 +56,7 @@ export interface ListingOrder {
 export function listPartitionFolder(
   store: OpenStore,
   partition: PartitionName,
-  { wanted, seen, isOver, cursor }: ListingOrder,
+  { wanted, seen, isOver, cursor }: ListingRequest,
   field: string,
 ): PartitionListing {
   const layout = attempt(field, () => layoutOf(store, partition));

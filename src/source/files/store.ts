@@ -8,7 +8,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { STORE_PATH_BYTES_MAX } from '../../core/limits/limits.js';
 import type { StoreRoot } from '../../core/store-root.js';
 import type { PartitionListing, PartitionName, TopicName } from './listed-partition.js';
-import { listPartitionFolder, type ListingOrder, listTopicFolder } from './partition-folder.js';
+import { listPartitionFolder, type ListingRequest, listTopicFolder } from './partition-folder.js';
 import type { OpenedBefore, SegmentSource } from '../segment-source.js';
 import { openUnder, realRootOf, type StoredSource } from './stored-file.js';
 
@@ -51,7 +51,7 @@ export class Stores {
    * Lists a partition. `field` points to the store in the request. Refuses an unknown store with `not_found`, and
    * otherwise like {@link listPartitionFolder}.
    */
-  list(store: string, partition: PartitionName, order: ListingOrder, field: string): PartitionListing {
+  list(store: string, partition: PartitionName, order: ListingRequest, field: string): PartitionListing {
     const root = this.#rootOf(store, field);
     return listPartitionFolder(
       { ...root, name: store, folder: realRootOf(root.folder, field) },

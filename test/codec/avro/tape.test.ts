@@ -68,10 +68,10 @@ describe('a walker of several schemas', () => {
     tape.beginFor(walker, 0);
     expect(walker.walk(bytes, 0, 4)).toBe(NO_REASON);
     walker.chooseSchema(1);
-    walker.lay(tape, bytes, 0);
+    walker.writeTape(tape, bytes, 0);
     const next = tape.count;
     expect(walker.walk(bytes, 4, bytes.length)).toBe(NO_REASON);
-    walker.lay(tape, bytes, 0);
+    walker.writeTape(tape, bytes, 0);
     expect(valueOfTape(tape, 0, bytes, walker)).toEqual([1n, 2n]);
     expect(valueOfTape(tape, next, bytes, walker)).toEqual(new Map([['k', 'x']]));
   });
@@ -96,8 +96,8 @@ describe('memory', () => {
           const end = start + valid[at]!.length;
           walker.walk(bytes, start, end);
           tape.clear();
-          walker.lay(tape, bytes, 0);
-          walker.lay(tape, bytes, 1);
+          walker.writeTape(tape, bytes, 0);
+          walker.writeTape(tape, bytes, 1);
           cells += tape.count;
           start = end;
         }

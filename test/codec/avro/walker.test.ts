@@ -216,7 +216,7 @@ describe('elements', () => {
     expect(walker.slots.kinds[0]).toBe(SLOT_ARRAY);
     const { tape } = kernel;
     tape.clear();
-    walker.lay(tape, bytes, 0);
+    walker.writeTape(tape, bytes, 0);
     const seen = [];
     for (let cell = 1; cell < tape.count; cell = tape.past[cell]!) {
       const kind = tape.slots.kinds[cell];
@@ -322,7 +322,7 @@ describe('a walker', () => {
       for (let round = 0; round < 20_000; round++) {
         if (walker.walk(bytes, 0, bytes.length) !== NO_REASON) throw new Error('a fault');
         kernel.tape.clear();
-        walker.lay(kernel.tape, bytes, 2);
+        walker.writeTape(kernel.tape, bytes, 2);
         walker.unescape(bytes, slots.starts[3]!, slots.ends[3]!);
         walker.walk(bytes, 0, bytes.length - 1);
       }

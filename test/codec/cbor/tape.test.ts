@@ -75,7 +75,7 @@ describe('memory of the kernel', () => {
           start = end;
           if (walker.slots.kinds[0]! < SLOT_ARRAY) continue;
           tape.clear();
-          walker.lay(tape, bytes, 0);
+          walker.writeTape(tape, bytes, 0);
           cells += tape.count;
         }
       }

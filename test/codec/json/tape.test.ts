@@ -62,13 +62,13 @@ describe('a value on a tape', () => {
 });
 
 /** Lays the root of `text`, which stands alone in the stage, from the cell on that the engine's tape has come to. */
-function lay({ stage, tape, makeWalker, moveTo }: WalkerEngine, text: string): PayloadWalker {
+function writeTape({ stage, tape, makeWalker, moveTo }: WalkerEngine, text: string): PayloadWalker {
   const payload = utf8.encode(text);
   moveTo?.(-1);
   stage.set(payload);
   const walker = makeWalker([[]], LIMITS);
   expect(walker.walk(stage, 0, payload.length)).toBe(NO_REASON);
-  walker.lay(tape, stage, 0);
+  walker.writeTape(tape, stage, 0);
   return walker;
 }
 
@@ -81,7 +81,7 @@ describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
     const { past } = tape;
     const laid = [`[${'1,'.repeat(40_000)}2]`, '[1e-300,{"a":1}]', `[${'3,'.repeat(40_000)}4]`].map((text) => {
       const cell = tape.count;
-      const walker = lay(engine, text);
+      const walker = writeTape(engine, text);
       return { cell, values: () => valueOfTape(tape, cell, stage, walker) as unknown[] };
     });
     expect(laid.map(({ cell }) => cell)).toEqual([0, 40_002, 40_006]);
@@ -91,7 +91,7 @@ describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
     expect(tape.past).not.toBe(past);
     // Once a record was small again, the tape goes back to where it was, and the kernel can lay there.
     tape.beginFor(engine, 3);
-    lay(engine, '[1]');
+    writeTape(engine, '[1]');
     tape.beginFor(engine, 4);
     expect(tape.past).toBe(past);
   });
@@ -139,7 +139,7 @@ describe('cells that the kernel writes', () => {
 
   it('stand in written order, each container before what is in it', () => {
     tape.clear();
-    const walker = lay(engine, ' {"a" : [1, [], {"b\\n": "x"}], "a": "\\n", "é":{}} ');
+    const walker = writeTape(engine, ' {"a" : [1, [], {"b\\n": "x"}], "a": "\\n", "é":{}} ');
     expect(tape.count).toBe(8);
     expect([...tape.past.subarray(0, 8)]).toEqual([8, 6, 3, 4, 6, 6, 7, 8]);
     expect(valueOfTape(tape, 1, stage, walker)).toEqual([1n, [], new Map([['b\n', 'x']])]);
@@ -163,11 +163,11 @@ describe('cells that the kernel writes', () => {
       return `{"id":${at}.25,"é":"t\\n","w":1844674407370955161${at % 6},"h":9007199254740993e${at}}`;
     });
     tape.clear();
-    const walker = lay(engine, `[${items.join()}]`);
+    const walker = writeTape(engine, `[${items.join()}]`);
     const growth = heapGrowth(() => {
       for (let round = 0; round < 1000; round++) {
         tape.clear();
-        walker.lay(tape, stage, 0);
+        walker.writeTape(tape, stage, 0);
       }
     });
     expect(tape.count).toBe(251);

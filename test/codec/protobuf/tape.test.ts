@@ -26,7 +26,7 @@ const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(' ',
 function laid(walker: CopyingWalker, bytes: Uint8Array): ValueTape {
   const tape = new ValueTape();
   expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
-  walker.lay(tape, bytes, 0);
+  walker.writeTape(tape, bytes, 0);
   return tape;
 }
 
@@ -86,7 +86,7 @@ describe('a value on a tape', () => {
       const tape = kernelTape();
       const first = tape.past.length - left;
       tape.count = first;
-      walker.lay(tape, bytes, 0);
+      walker.writeTape(tape, bytes, 0);
       const value = valueOfTape(tape, first, bytes, walker);
       expect({ ok: true, value }).toEqual(protobufDecoder(schema)(bytes, LIMITS));
     }
@@ -127,7 +127,7 @@ describe('defaults', () => {
     const bytes = bytesOf('0a00 1005');
     const tape = laid(walker, bytes);
     const first = tape.count;
-    walker.lay(tape, bytes, 0);
+    walker.writeTape(tape, bytes, 0);
     expect(tape.count - first).toBeLessThan(10);
     const value = valueOfTape(tape, 0, bytes, walker) as Map<string, unknown>;
     expect(value.size).toBe(501);
@@ -135,7 +135,7 @@ describe('defaults', () => {
     expect(valueOfTape(tape, first, bytes, walker)).toEqual(value);
     expect(valueOfTape(laid(walker, bytes), 0, bytes, walker)).toEqual(value);
     tape.clear();
-    walker.lay(tape, bytes, 0);
+    walker.writeTape(tape, bytes, 0);
     expect(tape.count).toBe(first);
     expect(valueOfTape(tape, 0, bytes, walker)).toEqual(value);
   });
@@ -159,7 +159,7 @@ describe('memory', () => {
           const end = start + valid[at]!.length;
           walker.walk(bytes, start, end);
           tape.clear();
-          for (let slot = 0; slot < 3; slot++) walker.lay(tape, bytes, slot);
+          for (let slot = 0; slot < 3; slot++) walker.writeTape(tape, bytes, slot);
           cells += tape.count;
           start = end;
         }

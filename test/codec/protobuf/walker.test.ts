@@ -43,7 +43,7 @@ function kinds(walker: CopyingWalker, hex: string): number[] {
 
 function laid(walker: CopyingWalker, bytes: Uint8Array, slot: number): unknown {
   const tape = kernelTape();
-  walker.lay(tape, bytes, slot);
+  walker.writeTape(tape, bytes, slot);
   return valueOfTape(tape, 0, bytes, walker);
 }
 
@@ -212,7 +212,7 @@ describe('memory', () => {
           const end = ends[index]!;
           if (walker.walk(bytes, end - payloads[index]!.length, end) !== NO_REASON) continue;
           tape.clear();
-          walker.lay(tape, bytes, 1);
+          walker.writeTape(tape, bytes, 1);
         }
       }
     });

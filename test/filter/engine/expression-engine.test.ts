@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { planColumns } from '../../../src/scan/columns/plan.js';
 import { equalitiesOf } from '../../../src/filter/engine/equality.js';
-import { needleGateOf } from '../../../src/filter/engine/needles.js';
+import { needleSearchOf } from '../../../src/filter/engine/needles.js';
 import { IS_MISMATCH, Operand } from '../../../src/filter/engine/expression/operand.js';
 import { arithmetic, CONVERSIONS } from '../../../src/filter/engine/expression/term-operations.js';
 import { TextRoom } from '../../../src/filter/engine/expression/term-texts.js';
@@ -15,7 +15,13 @@ import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { compareFilters, valueOf } from '../../support/filter/language-differential.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { shown } from '../../support/filter/program.js';
-import { EDGE_DURATIONS, EDGE_NUMBERS, EDGE_TEXTS, EDGE_TIMES, edgeJson } from '../../support/random/random-expressions.js';
+import {
+  EDGE_DURATIONS,
+  EDGE_NUMBERS,
+  EDGE_TEXTS,
+  EDGE_TIMES,
+  edgeJson,
+} from '../../support/random/random-expressions.js';
 import { breakJson } from '../../support/random/random-json.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { bareRecords } from '../../support/codec/staged-batch.js';
@@ -137,7 +143,7 @@ describe('shortcuts', () => {
     ['items.exists(i, record.key == "k")', undefined],
     ['mode == "safe" && a.all(x, a.all(y, x == y))', undefined],
   ])('%s has the needles %j', (text, needles) => {
-    const gate = needleGateOf([loweredIn('cel', text)]);
+    const gate = needleSearchOf([loweredIn('cel', text)]);
     expect(gate?.choices.flat(2).map((needle) => Buffer.from(needle).toString())).toEqual(needles);
   });
 

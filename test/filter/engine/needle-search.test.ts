@@ -31,7 +31,7 @@ function record(payload: string | Uint8Array, headerBlock: Uint8Array = new Uint
 }
 
 /** What a filter whose gate is on says of a record, and whether that took finding values. */
-function judge(filter: ReturnType<typeof lowered>, one: GatedRecord): { verdict: string; isBarren: boolean } {
+function judge(filter: ReturnType<typeof lowered>, one: GatedRecord): { verdict: string; lacksNeedles: boolean } {
   const gated = new GatedProgram([filter], kernel, true, DEFAULT_LIMITS);
   gated.pass(WARM, () => gated.program.evaluate(0));
   const before = gated.barren;
@@ -40,7 +40,7 @@ function judge(filter: ReturnType<typeof lowered>, one: GatedRecord): { verdict:
     const { verdict: name, reason } = shown(gated.program.evaluate(0));
     verdict = reason === null ? name : `${name} ${reason}`;
   });
-  return { verdict, isBarren: gated.barren > before };
+  return { verdict, lacksNeedles: gated.barren > before };
 }
 
 describe('the gate on random filters and records', () => {
@@ -58,7 +58,7 @@ describe('a payload without the text that a filter needs', () => {
 
   it.each(['{"a":"nominal"}', '{"a":"safer"}', '{"a":"un safe"}', '{"a":"say \\"safe!"}', '{}', '[]', '{"b":1.5e3}'])(
     '%s is rejected without finding values',
-    (payload) => expect(judge(filter, record(payload))).toEqual({ verdict: 'rejected', isBarren: true }),
+    (payload) => expect(judge(filter, record(payload))).toEqual({ verdict: 'rejected', lacksNeedles: true }),
   );
 
   it.each([
@@ -72,7 +72,7 @@ describe('a payload without the text that a filter needs', () => {
     ['{"a":"\\u0073af"}', 'rejected'],
     ['{"a":"safe","a":"x"}', 'rejected'],
   ])('is none where it stands or may be hidden by an escape: %s', (payload, verdict) => {
-    expect(judge(filter, record(payload))).toEqual({ verdict, isBarren: false });
+    expect(judge(filter, record(payload))).toEqual({ verdict, lacksNeedles: false });
   });
 
   it.each([
@@ -83,7 +83,7 @@ describe('a payload without the text that a filter needs', () => {
     ['nested too deep', `${'['.repeat(65)}${']'.repeat(65)}`, 'fault too_deep'],
     ['too large', `{"a":"${'x'.repeat(DEFAULT_LIMITS.maxPayloadBytes)}"}`.slice(0, 1 << 20), 'fault malformed'],
   ])('stays a fault where it is %s', (_, payload, verdict) => {
-    expect(judge(filter, record(payload))).toEqual({ verdict, isBarren: false });
+    expect(judge(filter, record(payload))).toEqual({ verdict, lacksNeedles: false });
   });
 
   it('stays foreign where its content type says so, and a fault where its header block is malformed', () => {
@@ -96,14 +96,14 @@ describe('a payload without the text that a filter needs', () => {
 
   it('is still looked into where a mismatch could deliver it', () => {
     const lenient = lowered(eq('a', 'safe'), { mismatch_policy: 'pass' });
-    expect(judge(lenient, record('{"a":1}'))).toEqual({ verdict: 'fault type_mismatch', isBarren: false });
+    expect(judge(lenient, record('{"a":1}'))).toEqual({ verdict: 'fault type_mismatch', lacksNeedles: false });
   });
 
   it('is still looked into where a regex may find its text too long', () => {
     const bounded = lowered({ all: [{ text: { field: 's', kind: 'regex', pattern: 'x|z{1024}' } }, eq('a', 'safe')] });
     const long = 'x'.repeat(REGEX_SUBJECT_BYTES_FLOOR + 1);
-    expect(judge(bounded, record(`{"s":"${long}"}`))).toEqual({ verdict: 'fault too_large', isBarren: false });
-    expect(judge(bounded, record('{"s":"x"}'))).toEqual({ verdict: 'rejected', isBarren: true });
+    expect(judge(bounded, record(`{"s":"${long}"}`))).toEqual({ verdict: 'fault too_large', lacksNeedles: false });
+    expect(judge(bounded, record('{"s":"x"}'))).toEqual({ verdict: 'rejected', lacksNeedles: true });
   });
 });
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
-import { needleGateOf } from '../../../src/filter/engine/needles.js';
+import { needleSearchOf } from '../../../src/filter/engine/needles.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 
 const text = (value: string) => ({ kind: 'string', value });
@@ -18,7 +18,7 @@ function lowered(expr: unknown, more: Record<string, unknown> = {}): LoweredFilt
 
 /** The legs of each filter, needles as text; null where there is no gate. */
 function legsOf(...filters: readonly LoweredFilter[]): string[][][] | null {
-  const gate = needleGateOf(filters);
+  const gate = needleSearchOf(filters);
   const written = (needle: Uint8Array) => Buffer.from(needle).toString();
   return gate && gate.choices.map((legs) => legs.map((needles) => needles.map(written)));
 }

@@ -35,12 +35,12 @@ function inRows(inputs: ProgramDeps): ProgramDeps {
       const { slots, turn } = rowsOver(walker.slots);
       return {
         slots,
-        isBarren: false,
+        lacksNeedles: false,
         get unescaped() {
           return walker.unescaped;
         },
         unescape: (...range) => walker.unescape(...range),
-        lay: (...wanted) => walker.lay(...wanted),
+        writeTape: (...wanted) => walker.writeTape(...wanted),
         walk(...range) {
           const reason = walker.walk(...range);
           turn();

@@ -70,7 +70,7 @@ describe('the work for one record', () => {
     const cells = new TextEncoder().encode(`[${'[0],'.repeat(MEMBERS)}1]`);
     const walker = new Adapter([[]], DEFAULT_LIMITS, [decodeJson]);
     walker.walk(cells, 0, cells.length);
-    walker.lay(tape, cells, 0);
+    walker.writeTape(tape, cells, 0);
     let hops = 0;
     const past = new Proxy(tape.past, { get: (cellsPast, cell) => ((hops += 1), Reflect.get(cellsPast, cell)) });
     const counted = Object.assign(tape, { past });
@@ -81,7 +81,7 @@ describe('the work for one record', () => {
   });
 
   it('lays an array once for all that search it or the arrays in it, and lays nothing else for `contains`', () => {
-    const lay = vi.spyOn(Adapter.prototype, 'lay');
+    const writeTape = vi.spyOn(Adapter.prototype, 'writeTape');
     const contains = (field: string, value: unknown) =>
       [
         'laser',
@@ -98,20 +98,20 @@ describe('the work for one record', () => {
       contains('object', { kind: 'string', value: 'y' }),
     ]);
     expect(verdicts).toEqual([...Array(5).fill('selected'), ...Array(3).fill('rejected')]);
-    expect(lay).toHaveBeenCalledTimes(1);
+    expect(writeTape).toHaveBeenCalledTimes(1);
   });
 
   it('tells the tape how large the payload is, so that it keeps a cell for each byte', () => {
     const makeRoom = vi.spyOn(ValueTape.prototype, 'makeRoom');
-    const lay = vi.spyOn(Adapter.prototype, 'lay');
+    const writeTape = vi.spyOn(Adapter.prototype, 'writeTape');
     const filters = ['a', 'b', 'a', 'b'].map((key) => ['iii', { [`input.${key}`]: { $any: { $eq: 2 } } }] as const);
     expect(verdictsOn('{"a":[0,1],"b":[1,2]}', filters)).toEqual(['rejected', 'selected', 'rejected', 'selected']);
     expect(makeRoom.mock.calls).toEqual([[21], [21]]);
-    expect(lay).toHaveBeenCalledTimes(2);
+    expect(writeTape).toHaveBeenCalledTimes(2);
   });
 
   it('lays no value twice where the paths of filters lie within each other', () => {
-    const lay = vi.spyOn(Adapter.prototype, 'lay');
+    const writeTape = vi.spyOn(Adapter.prototype, 'writeTape');
     const paths = Array.from({ length: 12 }, (_, i) => '.a'.repeat(i + 1));
     const payload = `${'{"a":'.repeat(12)}[1,{"b":2}]${'}'.repeat(12)}`;
     const verdicts = verdictsOn(payload, [
@@ -121,6 +121,6 @@ describe('the work for one record', () => {
       ['net', { path: `${paths.at(-1)!.slice(1)}.1`, value: { b: 2 } }],
     ]);
     expect(verdicts).toEqual(['rejected', 'selected', 'selected', 'selected']);
-    expect(lay).toHaveBeenCalledTimes(1);
+    expect(writeTape).toHaveBeenCalledTimes(1);
   });
 });

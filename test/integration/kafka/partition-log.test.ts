@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { partitionCount, PartitionLog } from '../../../src/kafka/client/partition-log.js';
 import { METADATA, writeMetadata } from '../../../src/kafka/protocol/requests.js';
-import { BROKER_PIECE_BYTES } from '../../../src/core/limits/broker-limits.js';
+import { BROKER_CHUNK_BYTES } from '../../../src/core/limits/broker-limits.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
@@ -56,7 +56,7 @@ describe('a partition', () => {
       expect(await log.highWatermark(signal)).toBe(5);
       expect(await log.offsetAt(4, signal)).toBe(3);
       // The record of now is in another segment than those of 1970, and a reply never holds two.
-      expect(await log.read(2, BROKER_PIECE_BYTES, signal)).toMatchObject({ logStart: start, end, nextOffset: 4 });
+      expect(await log.read(2, BROKER_CHUNK_BYTES, signal)).toMatchObject({ logStart: start, end, nextOffset: 4 });
     }
   });
 
@@ -69,13 +69,13 @@ describe('a partition', () => {
     }
     // The broker writes a transaction's marker after it has answered.
     await expect.poll(async () => (await open(topic)).end(signal), { timeout: 30_000 }).toBe(9);
-    const { aborted, nextOffset } = await (await open(topic)).read(0, BROKER_PIECE_BYTES, signal);
+    const { aborted, nextOffset } = await (await open(topic)).read(0, BROKER_CHUNK_BYTES, signal);
     expect(nextOffset).toBe(9);
     expect(aborted).toMatchObject([
       { firstOffset: 0, lastOffset: 2 },
       { firstOffset: 6, lastOffset: 8 },
     ]);
-    expect((await (await open(topic, false)).read(0, BROKER_PIECE_BYTES, signal)).aborted).toEqual([]);
+    expect((await (await open(topic, false)).read(0, BROKER_CHUNK_BYTES, signal)).aborted).toEqual([]);
   });
 
   it('is read in pieces of whole batches', async () => {
@@ -84,16 +84,16 @@ describe('a partition', () => {
     const records = Array.from({ length: 1_000 }, (_, index) => ({ value: `${index} `.repeat(2_000) }));
     for (let round = 0; round < 2; round += 1) await client.produce({ topic, records });
     const log = await open(topic);
-    let [offset, bytes, pieces] = [0, 0, 0];
+    let [offset, bytes, chunks] = [0, 0, 0];
     for (;;) {
-      const piece = await log.read(offset, BROKER_PIECE_BYTES, signal);
-      if (piece.nextOffset === offset) break;
-      bytes += piece.bytes.length;
-      offset = piece.nextOffset;
-      pieces += 1;
+      const chunk = await log.read(offset, BROKER_CHUNK_BYTES, signal);
+      if (chunk.nextOffset === offset) break;
+      bytes += chunk.bytes.length;
+      offset = chunk.nextOffset;
+      chunks += 1;
     }
     expect(offset).toBe(2_000);
-    expect(pieces).toBeGreaterThan(2);
+    expect(chunks).toBeGreaterThan(2);
     expect(bytes).toBeGreaterThan(10_000_000);
   });
 
@@ -102,17 +102,17 @@ describe('a partition', () => {
     await client.createTopic(topic);
     const log = await open(topic);
     await client.produce({ topic, records: [{ value: 'old' }] });
-    expect((await log.read(0, BROKER_PIECE_BYTES, signal)).nextOffset).toBe(1);
+    expect((await log.read(0, BROKER_CHUNK_BYTES, signal)).nextOffset).toBe(1);
     await client.deleteTopic(topic);
     await client.createTopic(topic);
     await client.produce({ topic, records: [{ value: 'new' }] });
-    await expect(log.read(0, BROKER_PIECE_BYTES, signal)).rejects.toMatchObject({ code: 'source_changed' });
+    await expect(log.read(0, BROKER_CHUNK_BYTES, signal)).rejects.toMatchObject({ code: 'source_changed' });
   });
 
   it('is refused beyond its end, and where there is none', async () => {
     const topic = 'short';
     await client.createTopic(topic);
-    await expect((await open(topic)).read(7, BROKER_PIECE_BYTES, signal)).rejects.toMatchObject({
+    await expect((await open(topic)).read(7, BROKER_CHUNK_BYTES, signal)).rejects.toMatchObject({
       code: 'source_changed',
       message: 'Partition 0 of topic short ends at offset 0, before offset 7. Start at an earlier offset.',
     });

@@ -11,7 +11,12 @@ import { cel, type FilterDefinition, Winnow } from '../../../src/client/client.j
 import { type Consumer, Driver, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
 import { KafkaClient, type KafkaRecordToSend, type ProduceRequest } from '../../support/kafka/kafka-broker-client.js';
-import { freePorts, type KafkaBroker, type KafkaBrokerOptions, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import {
+  freePorts,
+  type KafkaBroker,
+  type KafkaBrokerOptions,
+  startKafkaBroker,
+} from '../../support/kafka/kafka-broker.js';
 
 export const FILTER = cel`level == "alarm"`;
 

@@ -179,7 +179,7 @@ describe('a reply', () => {
 
   it('has a limit even if the client asks for 2 GiB', async () => {
     const stage = await FetchStage.open();
-    const trim = vi.spyOn(stage.trims.trimmer, 'trim');
+    const trim = vi.spyOn(stage.trims.fetchFilter, 'trim');
     const Topics = [{ ...TOPIC, Partitions: [{ PartitionMaxBytes: 2 ** 31 - 1 }] }];
     await stage.fetch([], { Topics, MaxBytes: 2 ** 31 - 1 });
     expect(trim.mock.lastCall![0][0]!.bytesMax).toBe(64 * 2 ** 20);

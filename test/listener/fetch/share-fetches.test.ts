@@ -85,8 +85,8 @@ it('withholds all that follows too many faults', async () => {
 
 it('spends one delivery on a filter that fails for long', async () => {
   const { stage, broker, fetch } = await share('.x');
-  const { trimmer } = stage.trims;
-  const failing = vi.spyOn(trimmer, 'trim').mockResolvedValue([{ problem: { code: 'unavailable', detail: '' } }]);
+  const { fetchFilter } = stage.trims;
+  const failing = vi.spyOn(fetchFilter, 'trim').mockResolvedValue([{ problem: { code: 'unavailable', detail: '' } }]);
   for (let epoch = 0; epoch < 6; epoch++) {
     expect(await fetch(epoch)).toMatchObject({ acquired: [] });
     stage.endHolds();

@@ -1,11 +1,11 @@
 /** The handler of fetches with a real catalog and trimmer, a clock that tests set, and a broker that is a function. */
 import { onTestFinished } from 'vitest';
 import type { Definition as Saved, FaultEvent } from '../../../src/catalog/catalog.js';
-import { HOLD_MS } from '../../../src/core/limits/fetch-limits.js';
+import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
 import type { FetchCall, FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { createFetchHandler } from '../../../src/listener/fetch/handler.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
-import { GroupWatch } from '../../../src/run/groups/group-monitor.js';
+import { GroupMonitor } from '../../../src/run/groups/group-monitor.js';
 import { Policies } from '../../../src/run/groups/policies.js';
 import { type CatalogScene, GROUP, openScene } from '../../support/catalog/catalog-scene.js';
 import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka/kafka-writer.js';
@@ -58,13 +58,13 @@ export class FetchStage {
   requiresFilter = false;
   readonly #gone = new AbortController().signal;
   readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
-  readonly #watch: GroupWatch;
+  readonly #watch: GroupMonitor;
   #handle!: FetchHandler;
 
   private constructor(scene: CatalogScene) {
     this.scene = scene;
     const onEvent = (event: FaultEvent) => this.events.push(event);
-    this.#watch = new GroupWatch({ progress: scene.catalog.progress, clock: this.#clock, onEvent, onFault() {} });
+    this.#watch = new GroupMonitor({ progress: scene.catalog.progress, clock: this.#clock, onEvent, onFault() {} });
     this.#watch.start();
     trims.onTask = () => false;
     this.restart();
@@ -93,14 +93,14 @@ export class FetchStage {
         onFault() {},
         ...timeouts,
       }),
-      groupWatch: this.#watch,
-      trimmer: trims.trimmer,
+      groupMonitor: this.#watch,
+      fetchFilter: trims.fetchFilter,
       log: { warn: (fields) => this.warnings.push(fields) },
     });
   }
 
   endHolds(): void {
-    this.#clock.ms += HOLD_MS;
+    this.#clock.ms += PAUSE_MS;
   }
 
   skip(offset: number): Promise<boolean | undefined> {

@@ -2,9 +2,14 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { refuse } from '../../../src/core/error-codes.js';
-import { SHARED_BYTES_MAX, SHARING_PAUSE_MS, TRIM_MS_MAX, TRIM_REST_MS_MIN } from '../../../src/core/limits/fetch-filter-limits.js';
+import {
+  SHARED_BYTES_MAX,
+  SHARING_PAUSE_MS,
+  FETCH_FILTER_MS_MAX,
+  FETCH_FILTER_REST_MS_MIN,
+} from '../../../src/core/limits/fetch-filter-limits.js';
 import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
-import { enterGate } from '../../../src/run/acquire.js';
+import { acquire } from '../../../src/run/acquire.js';
 import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
 import { planSchemas } from '../../../src/scan/plan/plan-schemas.js';
 import { kafkaBatch, type KafkaBatchInput, kafkaMessage, sealBatch } from '../../support/kafka/kafka-writer.js';
@@ -109,13 +114,13 @@ describe('turns', () => {
     const fetches = Array.from({ length: 400 }, (_, partition) => stage.trim({ entry, records, partition }));
     await fetches[0];
     const before = stage.tasks.length;
-    const turn = await enterGate(
+    const turn = await acquire(
       stage.admission.turns,
       { shard: 'a', units: 1, deadlineAtMs: Infinity },
       stage.clock,
       STAYS,
     );
-    expect(turn).toHaveProperty('hold');
+    expect(turn).toHaveProperty('permit');
     expect(stage.tasks.length - before).toBeLessThanOrEqual(2);
     await Promise.all(fetches);
   });
@@ -123,7 +128,7 @@ describe('turns', () => {
   test('a late fetch is answered with some progress in every partition', async () => {
     const stage = inPairs();
     const entry = stage.group('n == 1');
-    stage.onTask = () => void (stage.clock.ms += TRIM_MS_MAX);
+    stage.onTask = () => void (stage.clock.ms += FETCH_FILTER_MS_MAX);
     const all = await stage.trimAll({ entry, records }, { entry, records, partition: 1 });
     expect(all).toMatchObject([{ lastOffset: 1 }, { lastOffset: 1 }]);
   });
@@ -132,7 +137,7 @@ describe('turns', () => {
     const stage = inPairs();
     const gone = new AbortController();
     stage.onTask = () => gone.abort();
-    await stage.trimmer.trim([orderOf({ entry: stage.group('n == 1'), records })], gone.signal);
+    await stage.fetchFilter.trim([orderOf({ entry: stage.group('n == 1'), records })], gone.signal);
     expect(stage.tasks).toHaveLength(1);
   });
 
@@ -146,7 +151,7 @@ describe('turns', () => {
       expect(await fetch()).toMatchObject([{ problem: LOST }, { lastOffset: 9 }]);
     expect(losses).toBe(3);
     stage.onTask = () => false;
-    stage.clock.ms += TRIM_REST_MS_MIN;
+    stage.clock.ms += FETCH_FILTER_REST_MS_MIN;
     expect(await fetch()).toMatchObject([{ lastOffset: 9 }, { lastOffset: 9 }]);
   });
 });
@@ -186,7 +191,7 @@ describe('sharing', () => {
   test('groups that fetch at once need one pass, and equal filters run once', async () => {
     const { stage, read, passes } = await atTheEnd('n == 1', 'n == 2', 'n == 2');
     expect(await Promise.all([0, 1, 2].map((group) => read(group, 1, [batch(1, '120')])))).toEqual([[1], [2], [2]]);
-    expect([passes(), stage.trimmer.keptBytes]).toEqual([[2], 0]);
+    expect([passes(), stage.fetchFilter.keptBytes]).toEqual([[2], 0]);
   });
 
   test('each batch is read once if fetches come apart and are cut differently', async () => {
@@ -198,7 +203,7 @@ describe('sharing', () => {
     expect(await read(1, 1, log.slice(0, 1))).toEqual([2]);
     expect(await read(1, 3, log.slice(1))).toEqual([4, 6, 8]);
     expect(await read(0, 7, log.slice(3))).toEqual([7]);
-    expect([passes(), stage.trimmer.keptBytes]).toEqual([[2, 2, 2], 0]);
+    expect([passes(), stage.fetchFilter.keptBytes]).toEqual([[2, 2, 2], 0]);
   });
 
   test("a reader gets nothing from other bytes, even with the same header and in the leader's reused memory", async () => {
@@ -292,7 +297,7 @@ describe('sharing', () => {
       await stage.trim({ entry: absent, partition, records: batch(0, '0') });
       await stage.trim({ entry, partition, from: 1, records });
     }
-    expect(stage.trimmer.keptBytes).toBeGreaterThan(SHARED_BYTES_MAX / 2);
-    expect(stage.trimmer.keptBytes).toBeLessThanOrEqual(SHARED_BYTES_MAX);
+    expect(stage.fetchFilter.keptBytes).toBeGreaterThan(SHARED_BYTES_MAX / 2);
+    expect(stage.fetchFilter.keptBytes).toBeLessThanOrEqual(SHARED_BYTES_MAX);
   });
 });

@@ -17,7 +17,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ColumnStage, replyOf } from '../../support/scan/column-stage.js';
 import { FUZZ_SUITE, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
-import { type Feed, FEEDS, type Layout, LAYOUTS, microsecondsAt, randomRecords } from '../../support/random/random-logs.js';
+import {
+  type Feed,
+  FEEDS,
+  type Layout,
+  LAYOUTS,
+  microsecondsAt,
+  randomRecords,
+} from '../../support/random/random-logs.js';
 import { WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
 import { requestOf } from '../../support/scan/scan-requests.js';
 import { Seeded } from '../../support/random/seeded.js';

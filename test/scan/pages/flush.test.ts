@@ -7,7 +7,14 @@ import { OPEN_PAGES_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { request } from '../../support/scan/number-scans.js';
-import { newRunner, planOf, runPlan, type ScanOptions, scanned, type ScanResult } from '../../support/scan/scan-harness.js';
+import {
+  newRunner,
+  planOf,
+  runPlan,
+  type ScanOptions,
+  scanned,
+  type ScanResult,
+} from '../../support/scan/scan-harness.js';
 
 const EVERY_RECORD =
   '{"v":1,"evaluator_version":1,"expr":{"header":{"key":"h","op":"eq","value":{"kind":"int","value":1}}},"codec":"headers_only"}';

@@ -5,7 +5,14 @@ import { selectivityFilter } from '../../../bench/datasets/orbit-filters.js';
 import { segmentBytes } from '../../../bench/datasets/write.js';
 import { isShared, PageMemory } from '../../../src/core/page-memory.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
-import { newRunner, planOf, runPlan, type ScanOptions, type ScanResult, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
+import {
+  newRunner,
+  planOf,
+  runPlan,
+  type ScanOptions,
+  type ScanResult,
+  WIDE_BOUNDS,
+} from '../../support/scan/scan-harness.js';
 
 const HOLDER = 1;
 const OTHER = 2;

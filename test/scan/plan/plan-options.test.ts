@@ -1,11 +1,11 @@
 /** What may stand beside a filter, by the rules of its language (docs/contract/scan-protocol.md §1 "A filter entry"). */
 import { describe, expect, test } from 'vitest';
 import { SCHEMA_BYTES_MAX } from '../../../src/core/limits/limits.js';
-import type { BesideRules, Dialect } from '../../../src/filter/dialect/compiled-filter.js';
-import { type BesideMembers, besideMembers, planBeside } from '../../../src/scan/plan/plan-options.js';
+import type { OptionRules, Dialect } from '../../../src/filter/dialect/compiled-filter.js';
+import { type OptionMembers, optionMembers, planOptions } from '../../../src/scan/plan/plan-options.js';
 import { problemFrom } from '../../support/refused.js';
 
-function dialectWith(beside: BesideRules | null): Dialect {
+function dialectWith(beside: OptionRules | null): Dialect {
   const compile = () => {
     throw new Error('nothing is compiled while planning');
   };
@@ -22,19 +22,19 @@ const RICH = dialectWith({
 
 describe('what stands beside a filter', () => {
   test('is nothing where the language keeps everything inside', () => {
-    expect(planBeside(INSIDE, {}, '/a')).toBeUndefined();
-    expect(besideMembers(INSIDE)).toEqual([]);
+    expect(planOptions(INSIDE, {}, '/a')).toBeUndefined();
+    expect(optionMembers(INSIDE)).toEqual([]);
   });
 
   test('is by default the first codec, the fault policy of the language, and reject', () => {
     const common = { schemaRefs: [], foreignPolicy: 'reject', mismatchPolicy: 'reject' };
     const own = { netCompat: false, document: 'payload' };
-    expect(planBeside(PLAIN, {}, '')).toEqual({ codec: 'json', faultPolicy: 'drop', ...common, ...own });
-    expect(planBeside(RICH, {}, '')).toEqual({ codec: 'cbor', faultPolicy: 'stop', ...common, ...own });
+    expect(planOptions(PLAIN, {}, '')).toEqual({ codec: 'json', faultPolicy: 'drop', ...common, ...own });
+    expect(planOptions(RICH, {}, '')).toEqual({ codec: 'cbor', faultPolicy: 'stop', ...common, ...own });
   });
 
   test('is what the entry says', () => {
-    const entry: BesideMembers = {
+    const entry: OptionMembers = {
       codec: 'avro',
       schema_refs: [0, 7, 4_294_967_295],
       fault_policy: 'pass',
@@ -44,7 +44,7 @@ describe('what stands beside a filter', () => {
       input_schema: '{"type":"object"}',
       output_schema: 'true',
     };
-    expect(planBeside(RICH, entry, '')).toEqual({
+    expect(planOptions(RICH, entry, '')).toEqual({
       codec: 'avro',
       schemaRefs: [0, 7, 4_294_967_295],
       faultPolicy: 'pass',
@@ -55,11 +55,11 @@ describe('what stands beside a filter', () => {
       inputSchema: '{"type":"object"}',
       outputSchema: 'true',
     });
-    expect(planBeside(PLAIN, { net_compat: true }, '')).toMatchObject({ netCompat: true });
+    expect(planOptions(PLAIN, { net_compat: true }, '')).toMatchObject({ netCompat: true });
   });
 
   const long = `"${'x'.repeat(SCHEMA_BYTES_MAX)}"`;
-  const cases: [Dialect, BesideMembers, string, string][] = [
+  const cases: [Dialect, OptionMembers, string, string][] = [
     [INSIDE, { codec: 'json' }, 'codec', 'belongs inside the filter'],
     [INSIDE, { schema_refs: [] }, 'schema_refs', 'belongs inside the filter'],
     [INSIDE, { fault_policy: 'stop' }, 'fault_policy', 'belongs inside the filter'],
@@ -80,7 +80,7 @@ describe('what stands beside a filter', () => {
     [RICH, { input_schema: long }, 'input_schema', `the limit is ${SCHEMA_BYTES_MAX}`],
   ];
   test.each(cases)('case %# is refused at its pointer', (dialect, entry, member, detail) => {
-    const problem = problemFrom(() => planBeside(dialect, entry, '/filters/3'));
+    const problem = problemFrom(() => planOptions(dialect, entry, '/filters/3'));
     expect(problem).toMatchObject({ code: 'invalid_request', field: `/filters/3/${member}` });
     expect(problem.detail).toContain(detail);
   });

@@ -12,7 +12,12 @@ import { kafkaReader } from '../../../src/segment/kafka/reader.js';
 import { Stores } from '../../../src/source/files/store.js';
 import type { Page } from '../../../src/wire/page.js';
 import { drainBatches } from '../../support/segment/batch-drain.js';
-import { asRecorded, expectedOf, KAFKA_PARTITIONS, type RecordedKafkaPartition } from '../../support/kafka/kafka-fixtures.js';
+import {
+  asRecorded,
+  expectedOf,
+  KAFKA_PARTITIONS,
+  type RecordedKafkaPartition,
+} from '../../support/kafka/kafka-fixtures.js';
 import { layOut } from '../../support/kafka/kafka-stores.js';
 import { newKernel } from '../../support/kernel.js';
 import { listed } from '../../support/segment/listed-partition.js';

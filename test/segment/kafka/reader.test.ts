@@ -13,7 +13,12 @@ import {
 } from '../../../src/segment/plain-frame.js';
 import type { BatchDrainOptions } from '../../support/segment/batch-drain.js';
 import { drainKafka } from '../../support/kafka/kafka-drain.js';
-import { kafkaBatch, kafkaMessage, type KafkaBatchInput, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
+import {
+  kafkaBatch,
+  kafkaMessage,
+  type KafkaBatchInput,
+  type KafkaRecordInput,
+} from '../../support/kafka/kafka-writer.js';
 
 const SEALED = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true };
 const THREE = [{ value: 'a' }, { value: 'b' }, { value: 'c' }];

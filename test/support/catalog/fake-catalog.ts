@@ -19,7 +19,7 @@ import { SliceRunner } from '../../../src/scan/slice.js';
 import { newRunner } from '../scan/scan-harness.js';
 import { filterText } from '../scan/scan-requests.js';
 import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
-import { besideWritten, planDefine } from '../../../src/scan/plan/plan-filter.js';
+import { writtenOptions, planDefine } from '../../../src/scan/plan/plan-filter.js';
 
 let compiler: SliceRunner | undefined;
 
@@ -34,7 +34,7 @@ export function revisionOf(more: Partial<Revision> = {}, entry: object = { filte
     filter_text: canonical,
     digest,
     options,
-    beside: besideWritten(task.filter),
+    beside: writtenOptions(task.filter),
     created_at_micros: 1,
     enabled: true,
     ...more,

@@ -24,7 +24,7 @@ export const kernel = newKernel();
 let turn = 0;
 
 class StagedWalker implements SchemaWalker {
-  readonly isBarren = false;
+  readonly lacksNeedles = false;
   readonly slots: Slots;
   private readonly walker: SchemaWalker;
 
@@ -45,8 +45,8 @@ class StagedWalker implements SchemaWalker {
     return this.walker.unescape(kernel.window, start, end);
   }
 
-  lay(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
-    this.walker.lay(tape, kernel.window, slot);
+  writeTape(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
+    this.walker.writeTape(tape, kernel.window, slot);
   }
 
   walk(bytes: Uint8Array, start: number, end: number): Reason {

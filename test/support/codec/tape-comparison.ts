@@ -24,7 +24,7 @@ export function compareLaid(
     const kind = walker.slots.kinds[walker.slots.base + slot];
     if (kind !== SLOT_ARRAY && kind !== SLOT_OBJECT) continue;
     laid.set(path, tape.count);
-    walker.lay(tape, bytes, slot);
+    walker.writeTape(tape, bytes, slot);
   }
   for (const [path, cell] of laid) {
     const wanted = valueAt(value, path);

@@ -88,7 +88,7 @@ export function wholeValue(walker: PayloadWalker, slot: number, bytes: Uint8Arra
   const { slots } = walker;
   if (slots.kinds[slots.base + slot]! < SLOT_ARRAY) return slotValue(walker, slots, slot, bytes);
   const tape = emptyTape();
-  walker.lay(tape, bytes, slot);
+  walker.writeTape(tape, bytes, slot);
   return valueOfTape(tape, 0, bytes, walker);
 }
 

@@ -7,11 +7,11 @@ import { decodeJson } from '../../../src/codec/json/decode.js';
 import type { Value } from '../../../src/codec/value.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { type Outcome, REASON_NAMES, reasonOf, VERDICT_NAMES, verdictOf } from '../../../src/core/record/verdict.js';
-import type { BesideFilter } from '../../../src/filter/dialect/compiled-filter.js';
+import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
 import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
 import type { EvaluationLimits, LoweredFilter } from '../../../src/filter/ir.js';
 import { compileProgram, type Program } from '../../../src/filter/engine/program.js';
-import { watchedRecord } from '../../../src/scan/preview/explained-record.js';
+import { explainedRecord } from '../../../src/scan/preview/explained-record.js';
 import { loweredIn } from './languages.js';
 import { shown } from './program.js';
 import { breakCbor, encodeCbor } from '../random/random-cbor.js';
@@ -100,7 +100,7 @@ export function compareFilters(
 }
 
 function writtenIn(dialect: string, codec: 'json' | 'cbor', random: Seeded): Written {
-  const beside: Partial<BesideFilter> = { faultPolicy: random.pick(['stop', 'pass', 'drop']) };
+  const beside: Partial<FilterOptions> = { faultPolicy: random.pick(['stop', 'pass', 'drop']) };
   if (dialect === 'laser') {
     const text = randomFilter(random);
     return { dialect, text, filter: loweredIn(dialect, text) };
@@ -139,7 +139,7 @@ function outcomesOf(
   });
   return records.map(({ payload, headerBlock, marks, entry }) => {
     const bytes = Buffer.concat([payload, headerBlock]);
-    const record = watchedRecord(Infinity, bytes, 0, payload.length, payload.length, bytes.length, marks, entry);
+    const record = explainedRecord(Infinity, bytes, 0, payload.length, payload.length, bytes.length, marks, entry);
     return oracles.map((oracle) => oracle.evaluate(record, limits));
   });
 }

@@ -85,7 +85,7 @@ export class GatedProgram {
       const end = frames.payloadEnds[row]!;
       this.program.begin(window, frames.payloadStarts[row]!, end, end, frames.frameEnds[row]!);
       take(row);
-      if (this.walker?.isBarren === true) this.barren += 1;
+      if (this.walker?.lacksNeedles === true) this.barren += 1;
     }
   }
 }

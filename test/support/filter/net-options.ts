@@ -1,7 +1,7 @@
 /** Options under which tests compile filters of the `net` language: strict mode unless they say otherwise. */
-import { besideDefaults } from '../../../src/filter/dialect/filter-options.js';
-import type { BesideFilter, CompileOptions } from '../../../src/filter/dialect/compiled-filter.js';
-import { NET_BESIDE } from '../../../src/filter/dialect/net/compile.js';
+import { optionDefaults } from '../../../src/filter/dialect/filter-options.js';
+import type { FilterOptions, CompileOptions } from '../../../src/filter/dialect/compiled-filter.js';
+import { NET_OPTIONS } from '../../../src/filter/dialect/net/compile.js';
 import type { RegexEngine } from '../../../src/filter/text/regex.js';
 
 /** The language has no patterns; whoever asks for one is wrong. */
@@ -12,13 +12,13 @@ const noPatterns: RegexEngine = {
 };
 
 export function netOptions(
-  beside: Partial<BesideFilter> = {},
+  beside: Partial<FilterOptions> = {},
   options: Partial<Omit<CompileOptions, 'beside'>> = {},
 ): CompileOptions {
   return {
     strict: false,
     regex: noPatterns,
-    beside: { ...besideDefaults(NET_BESIDE), ...beside },
+    beside: { ...optionDefaults(NET_OPTIONS), ...beside },
     ...options,
   };
 }

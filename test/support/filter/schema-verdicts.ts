@@ -1,7 +1,7 @@
 /** Judges Avro and Protobuf records with the oracle and every engine, and fails unless they all agree. */
 import type { SchemaSource } from '../../../src/codec/schema-source.js';
 import type { Outcome } from '../../../src/core/record/verdict.js';
-import type { BesideFilter } from '../../../src/filter/dialect/compiled-filter.js';
+import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.js';
 import { compileProgram } from '../../../src/filter/engine/program.js';
 import type { EvaluationLimits, LoweredFilter } from '../../../src/filter/ir.js';
 import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
@@ -23,7 +23,7 @@ export function avroSource(schema: unknown): SchemaSource {
 }
 
 /** Returns a filter that selects payloads whose whole value is `value`. */
-export function equalTo(value: unknown, beside: Partial<BesideFilter>): LoweredFilter {
+export function equalTo(value: unknown, beside: Partial<FilterOptions>): LoweredFilter {
   return loweredIn('iii', JSON.stringify({ input: { $eq: value } }), { codec: 'avro', document: 'input', ...beside });
 }
 

@@ -1,25 +1,25 @@
 /** A trimmer whose workers run in this thread, and saved filters for it. */
 import { createAdmission } from '../../../src/admission/admission.js';
 import { definitionOf } from '../../../src/run/definition.js';
-import type { Trimmed, TrimmedRecords, TrimOrder } from '../../../src/listener/filtering/filter-request.js';
-import { Trimmer, type TrimmerOptions } from '../../../src/listener/filtering/fetch-filter.js';
+import type { Filtered, FilteredRecords, FetchFilterRequest } from '../../../src/listener/filtering/filter-request.js';
+import { FetchFilter, type FetchFilterOptions } from '../../../src/listener/filtering/fetch-filter.js';
 import { defineFilter } from '../../../src/scan/compile/filter-tasks.js';
 import { type DefineRequest, planDefine } from '../../../src/scan/plan/plan-filter.js';
 import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
-import type { TrimTask, WorkerReply, WorkerTask } from '../../../src/scan/task.js';
-import { trimTurn } from '../../../src/scan/fetch/fetch-pass.js';
+import type { FetchTask, WorkerReply, WorkerTask } from '../../../src/scan/task.js';
+import { runFetchTask } from '../../../src/scan/fetch/fetch-pass.js';
 import { CAPS, newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
 
 export const STAYS: AbortSignal = new AbortController().signal;
 export const LOST = { code: 'backend', detail: 'The worker was lost.' } as const;
 
-export type Asked = Partial<TrimOrder> & Pick<TrimOrder, 'entry' | 'records'>;
+export type Asked = Partial<FetchFilterRequest> & Pick<FetchFilterRequest, 'entry' | 'records'>;
 
-export function orderOf(asked: Asked): TrimOrder {
+export function orderOf(asked: Asked): FetchFilterRequest {
   return { stream: 's', topic: 't', partition: 0, from: 0, bytesMax: 2 ** 30, keepsCodec: false, ...asked };
 }
 
-export function recordsOf(trimmed: Trimmed | undefined): TrimmedRecords {
+export function recordsOf(trimmed: Filtered | undefined): FilteredRecords {
   if (trimmed === undefined || 'problem' in trimmed) throw new Error(`not trimmed: ${JSON.stringify(trimmed)}`);
   return trimmed;
 }
@@ -33,17 +33,17 @@ export class TrimStage {
     inlineBytesMax: 1,
     workers: 2,
   });
-  readonly trimmer: Trimmer;
-  readonly tasks: TrimTask[] = [];
+  readonly fetchFilter: FetchFilter;
+  readonly tasks: FetchTask[] = [];
   /** Called before each task. If it returns true, the worker is lost. */
-  onTask: (task: TrimTask) => boolean | void = () => false;
+  onTask: (task: FetchTask) => boolean | void = () => false;
   private readonly runners = [newRunner({ clock: this.clock }), newRunner({ clock: this.clock, kernel: undefined })];
   private groups = 0;
 
-  constructor(options: Partial<TrimmerOptions> = {}) {
+  constructor(options: Partial<FetchFilterOptions> = {}) {
     const { admission, clock } = this;
-    const pool = { run: <T>(task: WorkerTask) => this.run(task as TrimTask) as Promise<WorkerReply<T>> };
-    this.trimmer = new Trimmer({ pool, admission, clock, bounds: WIDE_BOUNDS, caps: CAPS, ...options });
+    const pool = { run: <T>(task: WorkerTask) => this.run(task as FetchTask) as Promise<WorkerReply<T>> };
+    this.fetchFilter = new FetchFilter({ pool, admission, clock, bounds: WIDE_BOUNDS, caps: CAPS, ...options });
   }
 
   /** A new group with this filter. A text is a CEL expression. */
@@ -56,17 +56,17 @@ export class TrimStage {
     };
   }
 
-  trimAll(...asked: Asked[]): Promise<Trimmed[]> {
-    return this.trimmer.trim(asked.map(orderOf), STAYS);
+  trimAll(...asked: Asked[]): Promise<Filtered[]> {
+    return this.fetchFilter.trim(asked.map(orderOf), STAYS);
   }
 
-  async trim(asked: Asked): Promise<TrimmedRecords> {
+  async trim(asked: Asked): Promise<FilteredRecords> {
     return recordsOf((await this.trimAll(asked))[0]);
   }
 
-  private async run(task: TrimTask): Promise<WorkerReply<unknown>> {
+  private async run(task: FetchTask): Promise<WorkerReply<unknown>> {
     const runner = this.runners[this.tasks.push(task) % 2]!;
     await new Promise(setImmediate);
-    return this.onTask(task) === true ? { problem: LOST } : { ok: trimTurn(runner, task) };
+    return this.onTask(task) === true ? { problem: LOST } : { ok: runFetchTask(runner, task) };
   }
 }

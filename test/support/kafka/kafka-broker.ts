@@ -111,7 +111,15 @@ export function kafkaFolder(version: KafkaVersion): string {
 }
 
 export function fetchKafkaCommand(version: KafkaVersion): string[] {
-  return ['mvn', '-q', '-B', '-f', 'test/integration/kafka/pom.xml', 'dependency:copy-dependencies', `-Dkafka.version=${version}`];
+  return [
+    'mvn',
+    '-q',
+    '-B',
+    '-f',
+    'test/integration/kafka/pom.xml',
+    'dependency:copy-dependencies',
+    `-Dkafka.version=${version}`,
+  ];
 }
 
 /** Returns the folder with the jars of a version. Throws if they have not been fetched. */

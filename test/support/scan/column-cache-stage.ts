@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '../../../src/config/load.js';
-import { Keeper } from '../../../src/column-cache/column-cache.js';
+import { ColumnCache } from '../../../src/column-cache/column-cache.js';
 import { columnDepsOf } from '../../../src/column-cache/worker-view.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
 import type { ScanSpec } from '../../../src/scan/plan/spec.js';
@@ -25,10 +25,10 @@ export function specOf(path: string, store = 'data'): ScanSpec {
 export function keeperWith(env: Record<string, string> = {}, root: string = newFolder()) {
   const config = loadConfig('', { WINNOW_STORES_DATA: root, ...env });
   const warnings: string[] = [];
-  const keeper = new Keeper({ config, metrics, warn: (_, message) => warnings.push(message) });
-  const view = () => columnDepsOf(keeper.setup!, config.stores);
+  const cache = new ColumnCache({ config, metrics, warn: (_, message) => warnings.push(message) });
+  const view = () => columnDepsOf(cache.setup!, config.stores);
   return {
-    keeper,
+    cache,
     root,
     warnings,
     view,
@@ -37,7 +37,7 @@ export function keeperWith(env: Record<string, string> = {}, root: string = newF
       if (!existsSync(join(root, path))) writeUnder(root, path, 'records');
       const fileVersion = fileStateOf(statSync(join(root, path), { bigint: true })).version;
       const made = { ...blockName(path, index), segment: 0, records: 1, bytes: new Uint8Array(length), fileVersion };
-      return keeper.keep(made, { stream: 's', topic: 't', store: 'data', path }, 'request', Infinity);
+      return cache.keep(made, { stream: 's', topic: 't', store: 'data', path }, 'request', Infinity);
     },
   };
 }

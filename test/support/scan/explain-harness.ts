@@ -12,7 +12,7 @@ import {
   CONTROL_CELLS,
   type SliceBounds,
   type SliceTask,
-  type WatchReply,
+  type ExplainReply,
   type WorkerReply,
 } from '../../../src/scan/task.js';
 import { checked } from '../../../src/wire/check.js';
@@ -45,7 +45,7 @@ let keys = 0;
 function watched<Found, Answer>(
   plan: ScanPlan,
   { runners = [newRunner()], bounds = WIDE_BOUNDS, cancelBefore = () => false }: Runs,
-  run: (runner: SliceRunner, slice: SliceTask, found: Found | null) => WorkerReply<WatchReply<Found, Answer>>,
+  run: (runner: SliceRunner, slice: SliceTask, found: Found | null) => WorkerReply<ExplainReply<Found, Answer>>,
 ): { readonly answer: Answer; readonly slices: number } | { readonly problem: Problem } {
   keys += 1;
   const common = {
@@ -57,7 +57,7 @@ function watched<Found, Answer>(
     bounds,
     deadlineAtMs: plan.deadlineAtMs,
   } as const;
-  let before: WatchReply<Found, Answer> | null = null;
+  let before: ExplainReply<Found, Answer> | null = null;
   for (let slice = 0; ; slice += 1) {
     if (cancelBefore(slice)) Atomics.store(new Int32Array(common.control), 0, 1);
     const runner = runners[slice % runners.length]!;

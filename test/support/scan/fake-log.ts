@@ -2,9 +2,9 @@
  * An in-memory Kafka partition that answers like a broker. It returns one or more whole batches, starting with the one
  * that contains the offset, and the aborted transactions that overlap them.
  */
-import { pieceOf } from '../../../src/kafka/client/log-chunk.js';
+import { chunkOf } from '../../../src/kafka/client/log-chunk.js';
 import type { PartitionLog } from '../../../src/kafka/client/partition-log.js';
-import type { LogPiece } from '../../../src/source/log-chunk.js';
+import type { LogChunk } from '../../../src/source/log-chunk.js';
 import { kafkaBatch, type KafkaRecordInput } from '../kafka/kafka-writer.js';
 import type { Seeded } from '../random/seeded.js';
 
@@ -89,7 +89,7 @@ export class FakeLog implements Pick<PartitionLog, 'start' | 'end' | 'offsetAt' 
     return Promise.resolve(this.visible.find(({ timestamp }) => timestamp >= timeMs)?.offset ?? -1);
   }
 
-  read(from: number, bytesMax: number): Promise<LogPiece> {
+  read(from: number, bytesMax: number): Promise<LogChunk> {
     this.asked.push({ from, bytesMax });
     const parts: Uint8Array[] = [];
     let bytes = 0;
@@ -105,8 +105,8 @@ export class FakeLog implements Pick<PartitionLog, 'start' | 'end' | 'offsetAt' 
     records.set(Buffer.concat(parts));
     const aborted = this.aborted.filter(({ firstOffset, lastOffset }) => lastOffset >= from && firstOffset <= last);
     const ends = { logStart: 0, highWatermark: this.next, lastStableOffset: this.next };
-    const piece = pieceOf({ error: 0, ...ends, aborted, records }, from, true);
-    return Promise.resolve(bytes === 0 ? { ...piece, nextOffset: this.next } : piece);
+    const chunk = chunkOf({ error: 0, ...ends, aborted, records }, from, true);
+    return Promise.resolve(bytes === 0 ? { ...chunk, nextOffset: this.next } : chunk);
   }
 
   private store(records: readonly KafkaRecordInput[], attributes: number): void {

@@ -1,9 +1,9 @@
 /** Runs the loop of one scan without threads. The test answers its slices, and a receiver records its frames. */
 import { createAdmission } from '../../../src/admission/admission.js';
-import type { Hold } from '../../../src/admission/fair-semaphore.js';
+import type { Permit } from '../../../src/admission/fair-semaphore.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
 import { runScan } from '../../../src/run/scan-run.js';
-import type { PlannedScan, ScanMeans } from '../../../src/run/slice-driver.js';
+import type { PlannedScan, ScanDeps } from '../../../src/run/slice-driver.js';
 import type { ScanSink } from '../../../src/run/sink.js';
 import type { ScanSpec } from '../../../src/scan/plan/spec.js';
 import type { SliceReply, SliceTask, WorkerReply } from '../../../src/scan/task.js';
@@ -178,17 +178,17 @@ export function stage(
   const caps = { scansPerShard: 1, scansTotal: 1, queuePerShard: 0, inlineBytesMax: 1, workers: 1 };
   const { turns } = createAdmission(caps);
   const scan = plannedScan({ framed: true, progressMs: 1_000, deadlineAtMs: 1e9, shard: 'default', ...more });
-  let occupied: Hold | undefined;
+  let occupied: Permit | undefined;
   const self: Stage = {
     receiver: new Receiver(),
     tasks: [],
     gone: new AbortController(),
     stop: new AbortController(),
     nowMs: 0,
-    run: () => runScan(scan, means, self.receiver, { gone: self.gone.signal, stop: self.stop.signal }),
+    run: () => runScan(scan, deps, self.receiver, { gone: self.gone.signal, stop: self.stop.signal }),
     occupyTurn() {
       const decision = turns.take({ shard: 'x', units: 1, nowMs: 0, deadlineAtMs: Infinity }, () => undefined);
-      if (decision.state !== 'refused') occupied = decision.hold;
+      if (decision.state !== 'refused') occupied = decision.permit;
     },
     freeTurn: () => void occupied?.release(0),
     looksForProgress: (count) =>
@@ -200,7 +200,7 @@ export function stage(
         };
       }),
   };
-  const means: ScanMeans = {
+  const deps: ScanDeps = {
     pool: {
       run: async <T>(task: unknown) => {
         self.tasks.push(task as SliceTask);

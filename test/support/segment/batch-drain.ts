@@ -63,7 +63,7 @@ export function drainBatches(
     const left = bytes.length - at;
     // A copy, so that nothing outside the bytes at hand can be seen, and nothing of them later.
     const held = Math.min(needed, left);
-    const piece = pieceOf(bytes.subarray(at, at + held), kernel);
+    const piece = chunkOf(bytes.subarray(at, at + held), kernel);
     const status = reader.read(piece, 0, held, left, batch);
     if (status === FRAME_NEEDS_BYTES) {
       if (batch.needed <= held) throw new Error(`${batch.needed} bytes asked for where ${held} are`);
@@ -103,7 +103,7 @@ export function drainBatches(
 }
 
 /** A copy of the bytes, with others behind them. */
-function pieceOf(bytes: Uint8Array, kernel: Kernel | undefined): Uint8Array {
+function chunkOf(bytes: Uint8Array, kernel: Kernel | undefined): Uint8Array {
   if (kernel === undefined || bytes.length > kernel.packed.length) return Uint8Array.from(bytes);
   kernel.packed.fill(0xee, bytes.length, bytes.length + 64);
   kernel.packed.set(bytes);

@@ -52,21 +52,21 @@ const LEVEL_BYTES: usize = 12;
 /** An entry like those of the type table, for a slot with RAW_BYTES. */
 const RAW_TYPE: usize = memory.data<i32>([FIXED, 0]);
 
-// Where `layCells` goes on: the next byte, the level above the innermost open container, and the outermost value's type
+// Where `writeCells` goes on: the next byte, the level above the innermost open container, and the outermost value's type
 // until it has been opened.
 let p: usize = 0;
 let top: usize = 0;
 let rootType: usize = 0;
 
 /** Writes the value of a slot to the tape, from cell `first`. Returns the next free cell, or 0 if there is none. */
-export function layAvro(start: usize, end: usize, type: i32, first: i32): i32 {
+export function writeAvroTape(start: usize, end: usize, type: i32, first: i32): i32 {
   beginAvroValue(start, end, type);
   const cells = openTape();
-  const next = layCells(first, cells);
+  const next = writeCells(first, cells);
   return next < cells ? next : 0;
 }
 
-/** Chooses a value for `layAvroPart`, by the range and the low word of its slot. */
+/** Chooses a value for `writeAvroTapePart`, by the range and the low word of its slot. */
 export function beginAvroValue(start: usize, end: usize, type: i32): void {
   p = WINDOW_AT + start;
   top = LEVELS;
@@ -75,17 +75,17 @@ export function beginAvroValue(start: usize, end: usize, type: i32): void {
 }
 
 /** Writes the value's next part, for cell `base` of the host's tape. Returns its number of cells, or 0 after the last. */
-export function layAvroPart(base: i32): i32 {
-  return layCells(0, openPart(base));
+export function writeAvroTapePart(base: i32): i32 {
+  return writeCells(0, openPart(base));
 }
 
 /** Fills cells from `first` on, until the value is complete or `cells` is reached. Returns the next free cell. */
-function layCells(first: i32, cells: i32): i32 {
+function writeCells(first: i32, cells: i32): i32 {
   let cell = first;
   while (cell != cells && (top != LEVELS || rootType != 0)) {
     const type = top == LEVELS ? rootType : enterChild(cell, top - LEVEL_BYTES);
     rootType = 0;
-    if (type != 0) layValue(cell, type);
+    if (type != 0) writeTapeValue(cell, type);
     else {
       putKind(cell, SLOT_INTEGER);
       putNumber(cell, <f64>load<u8>(p++));
@@ -145,7 +145,7 @@ function enterChild(cell: i32, level: usize): usize {
 }
 
 /** Fills `cell` with the next value. A container is only opened. */
-function layValue(cell: i32, declared: usize): void {
+function writeTapeValue(cell: i32, declared: usize): void {
   const type =
     load<i32>(declared) == UNION ? typeAt(load<i32>(declared + ((<usize>inline.always(readInt())) << 2), 4)) : declared;
   const code = load<i32>(type);

@@ -42,20 +42,20 @@ const LEVEL_BYTES: usize = 12;
 /** Validated items end before this. */
 const END: usize = WINDOW_AT + WINDOW_BYTES;
 
-// Where `layCells` goes on.
+// Where `writeCells` goes on.
 let nextAt: usize = 0;
 let nextLevel: usize = 0;
 let isValueLenient = false;
 
 /** Writes the value at `start` of the window to the tape, from cell `first`. Returns the next free cell, or 0 if none. */
-export function layCbor(start: usize, first: i32, isLenient: bool): i32 {
+export function writeCborTape(start: usize, first: i32, isLenient: bool): i32 {
   beginCborValue(start, isLenient);
   const cells = openTape();
-  const next = layCells(first, cells);
+  const next = writeCells(first, cells);
   return next < cells ? next : 0;
 }
 
-/** Chooses the value at `start` of the window for `layCborPart`. */
+/** Chooses the value at `start` of the window for `writeCborTapePart`. */
 export function beginCborValue(start: usize, isLenient: bool): void {
   isValueLenient = isLenient;
   nextAt = WINDOW_AT + start;
@@ -64,12 +64,12 @@ export function beginCborValue(start: usize, isLenient: bool): void {
 }
 
 /** Writes the value's next part, for cell `base` of the host's tape. Returns its number of cells, or 0 after the last. */
-export function layCborPart(base: i32): i32 {
-  return layCells(0, openPart(base));
+export function writeCborTapePart(base: i32): i32 {
+  return writeCells(0, openPart(base));
 }
 
 /** Fills cells from `first` on, until the value is complete or `cells` is reached. Returns the next free cell. */
-function layCells(first: i32, cells: i32): i32 {
+function writeCells(first: i32, cells: i32): i32 {
   // PERF: each call becomes a copy of the loop, and the strict one has none of the lenient branches.
   return isValueLenient ? inline.always(fill(first, cells, true)) : inline.always(fill(first, cells, false));
 }

@@ -31,7 +31,7 @@ const ARRAY_OPEN: u32 = 0x5b;
 /** For each level: 2 × the open container's cell, plus 1 if its parent is an object. */
 const OPEN: usize = memory.data(128 * 4, 4);
 
-// Where `layCells` goes on. The address is 0 once the value is complete.
+// Where `writeCells` goes on. The address is 0 once the value is complete.
 let nextAt: usize = 0;
 let nextLevel: usize = 0;
 let nextInObject: bool = false;
@@ -40,13 +40,13 @@ let nextInObject: bool = false;
  * Writes the container at `start` of the window to the tape, from cell `first`. Returns the next free cell, or 0 if the
  * tape is full; the cells from `first` on are then undefined.
  */
-export function layJson(start: usize, first: i32): i32 {
+export function writeJsonTape(start: usize, first: i32): i32 {
   beginJsonValue(start);
-  const count = layCells(TAPE_AT, <usize>TAPE_CELLS, first, 0);
+  const count = writeCells(TAPE_AT, <usize>TAPE_CELLS, first, 0);
   return nextAt == 0 ? count : 0;
 }
 
-/** Chooses the container at `start` of the window for `layJsonPart`. */
+/** Chooses the container at `start` of the window for `writeJsonTapePart`. */
 export function beginJsonValue(start: usize): void {
   nextAt = WINDOW_AT + start;
   nextLevel = 0;
@@ -57,13 +57,13 @@ export function beginJsonValue(start: usize): void {
  * Writes the value's next cells to PART, for the host to copy to its tape at cell `base`. Returns how many, or 0
  * after the last. PART_ENDS gets a count, and the cell and `past` of each container of an earlier part that ends here.
  */
-export function layJsonPart(base: i32): i32 {
+export function writeJsonTapePart(base: i32): i32 {
   store<i32>(PART_ENDS_AT, 0);
-  return nextAt == 0 ? 0 : layCells(PART_AT, <usize>PART_CELLS, 0, base);
+  return nextAt == 0 ? 0 : writeCells(PART_AT, <usize>PART_CELLS, 0, base);
 }
 
 /** Fills the `cells` cells at `table` from `first` on, and returns the next free one. Cell 0 is `base` on the tape. */
-function layCells(table: usize, cells: usize, first: i32, base: i32): i32 {
+function writeCells(table: usize, cells: usize, first: i32, base: i32): i32 {
   openCells(table, cells);
   // The tape's own columns follow the slot columns.
   const pasts = table + cells * 25;

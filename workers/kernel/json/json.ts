@@ -5,7 +5,7 @@
 import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';
 import { findValues, hasComma } from './json-values';
-import { isBarren } from '../needles';
+import { lacksNeedles } from '../needles';
 import { depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
 
 // Reasons: `src/core/record/verdict.ts`.
@@ -15,7 +15,7 @@ const TOO_LARGE: u8 = 7;
 const TOO_DEEP: u8 = 8;
 
 /** Returned instead of a reason: the payload is valid but contains no needle, so its slots were not filled. */
-export const BARREN: i32 = 253;
+export const LACKS_NEEDLES: i32 = 253;
 
 // Columns of the frame table: `src/core/kernel.ts`.
 const PAYLOAD_STARTS: usize = FRAMES_AT + <usize>FRAME_ROWS * 20;
@@ -42,7 +42,7 @@ function walkOne(start: usize, end: usize, row: usize): u8 {
   if (root == end) return MALFORMED;
   if ((load<u8>(root) & 0xdf) != 0x5b) return walkScalar(root, end, row) ? NO_REASON : faultOf(root, end);
   if (!mapPayload(root, end, depthMax())) return faultOf(root, end);
-  if (isBarren(start, end)) return <u8>BARREN;
+  if (lacksNeedles(start, end)) return <u8>LACKS_NEEDLES;
   fillRow(root, row);
   return NO_REASON;
 }

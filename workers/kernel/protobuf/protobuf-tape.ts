@@ -39,15 +39,15 @@ let full: i32 = 0;
 
 /**
  * Writes the value at `place` to the kernel's tape, from cell `first`. Returns the next free cell, or its complement if
- * `layProtobufPart` must write the rest. `tapeTurn` must be a new positive number whenever earlier cells are gone.
+ * `writeProtobufTapePart` must write the rest. `tapeTurn` must be a new positive number whenever earlier cells are gone.
  */
-export function layProtobuf(place: usize, tapeTurn: f64, first: i32): i32 {
+export function writeProtobufTape(place: usize, tapeTurn: f64, first: i32): i32 {
   beginProtobufValue(place, tapeTurn);
-  layCells(first, openTape());
+  writeCells(first, openTape());
   return top == NO_GROUPS ? cell : ~cell;
 }
 
-/** Like `layProtobuf`, but leaves all of the value to `layProtobufPart`. */
+/** Like `writeProtobufTape`, but leaves all of the value to `writeProtobufTapePart`. */
 export function beginProtobufValue(place: usize, tapeTurn: f64): void {
   const value = changetype<Place>(place);
   turn = tapeTurn;
@@ -55,12 +55,12 @@ export function beginProtobufValue(place: usize, tapeTurn: f64): void {
 }
 
 /** Writes the value's next part, which goes to cell `base` of a tape. Returns its cells, or 0 after the last. */
-export function layProtobufPart(base: i32): i32 {
-  layCells(0, openPart(base));
+export function writeProtobufTapePart(base: i32): i32 {
+  writeCells(0, openPart(base));
   return cell;
 }
 
-function layCells(first: i32, cells: i32): void {
+function writeCells(first: i32, cells: i32): void {
   cell = first;
   full = cells - 1;
   while (top != NO_GROUPS && hasRoom()) {
@@ -73,37 +73,37 @@ function layCells(first: i32, cells: i32): void {
 function takeStep(step: u32, field: Field, first: usize, last: usize): void {
   switch (step) {
     case MEMBER:
-      return layMember(field, first, last);
+      return writeMember(field, first, last);
     case ELEMENTS:
-      return layElement(field, first, last);
+      return writeElement(field, first, last);
     case ENTRIES:
-      return layEntry(field, first, last);
+      return writeEntry(field, first, last);
     case PACKED_ELEMENTS:
-      return layPacked(field, first, last);
+      return writePacked(field, first, last);
     case RAW_BYTES:
-      return layBytes(field, first, last);
+      return writeBytesCell(field, first, last);
     case DEFAULTS:
       if (first + 4 < last) push(DEFAULTS, field, first + 4, last);
-      return layMember(load<Field>(first), 0, 0);
+      return writeMember(load<Field>(first), 0, 0);
     default:
       endContainer(<i32>first, cell);
   }
 }
 
-function layMember(field: Field, first: usize, last: usize): void {
+function writeMember(field: Field, first: usize, last: usize): void {
   putMemberKey(cell, SLOT_STRING_ESCAPED, field.nameStart, field.nameEnd);
-  if (field.shape == SINGULAR) return layValue(field, first, last);
+  if (field.shape == SINGULAR) return writeTapeValue(field, first, last);
   open(field.shape == MAP ? SLOT_OBJECT : SLOT_ARRAY, field);
   if (first != 0) push(field.shape == MAP ? ENTRIES : ELEMENTS, field, first, last);
 }
 
-function layElement(list: Field, first: usize, last: usize): void {
+function writeElement(list: Field, first: usize, last: usize): void {
   if (first != last) push(ELEMENTS, list, nextOf(first, last), last);
-  if ((first & PACKED) == 0) layValue(list, first, first);
+  if ((first & PACKED) == 0) writeTapeValue(list, first, first);
   else pushContents(PACKED_ELEMENTS, list, first & ~PACKED);
 }
 
-function layEntry(map: Field, first: usize, last: usize): void {
+function writeEntry(map: Field, first: usize, last: usize): void {
   if (first != last) push(ENTRIES, map, nextOf(first, last), last);
   readEntry(map.message, first);
   const type = map.message.key.type;
@@ -114,24 +114,24 @@ function layEntry(map: Field, first: usize, last: usize): void {
     const start = afterVarint(entryKey) - WINDOW_AT;
     putMemberKey(cell, SLOT_STRING, start, start + <usize>lengthAt(entryKey));
   }
-  layValue(map.message.value, valueFirst, valueLast);
+  writeTapeValue(map.message.value, valueFirst, valueLast);
 }
 
-function layPacked(list: Field, start: usize, end: usize): void {
+function writePacked(list: Field, start: usize, end: usize): void {
   const type = list.type;
   let p = start;
   for (; p < end && hasRoom(); p = inline.always(elementEnd(type, p))) inline.always(capture(list, p, addCell()));
   if (p < end) push(PACKED_ELEMENTS, list, p, end);
 }
 
-function layBytes(field: Field, start: usize, end: usize): void {
+function writeBytesCell(field: Field, start: usize, end: usize): void {
   let p = start;
   for (; p < end && hasRoom(); p++) inline.always(putSmall(addCell(), <f64>load<u8>(p)));
   if (p < end) push(RAW_BYTES, field, p, end);
 }
 
 /** Writes a single value of the field's type, or begins to. */
-function layValue(field: Field, first: usize, last: usize): void {
+function writeTapeValue(field: Field, first: usize, last: usize): void {
   if (field.type == MESSAGE) {
     open(SLOT_OBJECT, field);
     top = gather(field.message, first, last, top);

@@ -9,8 +9,8 @@ import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js
 import { byteOffset, type RefuseAt, refuseIn } from '../../../core/text-place.js';
 import { summarize } from '../../advice/summary.js';
 import type { LoweredFilter, Span } from '../../ir.js';
-import { besideDefaults } from '../filter-options.js';
-import type { BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
+import { optionDefaults } from '../filter-options.js';
+import type { OptionRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { canonicalText } from './canonical.js';
 import { checkCel } from './check.js';
 import { checkSchemas } from './check-schemas.js';
@@ -24,7 +24,7 @@ import { findMistakes, warningsOf } from './warn.js';
 const DIGEST_DOMAIN = 'winnow.cel-filter.v1';
 
 /** The settings that a request may give beside an expression (docs/contract/scan-protocol.md §1). */
-export const CEL_BESIDE: BesideRules = { codecs: CODEC_NAMES, faultPolicy: 'stop', members: [] };
+export const CEL_OPTIONS: OptionRules = { codecs: CODEC_NAMES, faultPolicy: 'stop', members: [] };
 
 /**
  * Throws an `invalid_request` refusal with `position` (UTF-8 bytes into `text`), plus `limit` and `given` if a limit
@@ -32,7 +32,7 @@ export const CEL_BESIDE: BesideRules = { codecs: CODEC_NAMES, faultPolicy: 'stop
  */
 export function compileCel(text: string, options: CompileOptions): CompiledFilter {
   const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy } =
-    options.beside ?? besideDefaults(CEL_BESIDE);
+    options.beside ?? optionDefaults(CEL_OPTIONS);
   const refuseAt: RefuseAt = (index, detail, more) => refuseIn(text)(index, detail, { field: '', ...more });
   const tree = parseCel(text, refuseAt);
   checkCel(tree, codec === 'headers_only', refuseAt);

@@ -4,8 +4,8 @@
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { LoweredFilter } from '../../ir.js';
-import { besideDefaults } from '../filter-options.js';
-import type { BesideRules, CompileFilter, ConvertFilter, ConvertOptions } from '../compiled-filter.js';
+import { optionDefaults } from '../filter-options.js';
+import type { OptionRules, CompileFilter, ConvertFilter, ConvertOptions } from '../compiled-filter.js';
 import { compileIii } from '../iii/compile.js';
 import { laserText } from '../laser/build.js';
 import { compileLaser } from '../laser/compile.js';
@@ -44,10 +44,10 @@ function fromCel(compile: CompileFilter, write: (text: string) => string, notes:
 }
 
 /** The conversion to an expression, for the language with this compiler and these settings. */
-export function toCel(compile: CompileFilter, rules: BesideRules | null): ConvertFilter {
+export function toCel(compile: CompileFilter, rules: OptionRules | null): ConvertFilter {
   return (text, options) => {
     const { regex, netCompat, document } = options;
-    const beside = rules === null ? {} : { beside: { ...besideDefaults(rules), netCompat, document } };
+    const beside = rules === null ? {} : { beside: { ...optionDefaults(rules), netCompat, document } };
     const { lowered, warnings } = compile(text, { strict: false, regex, ...beside });
     if (lowered.mismatchPolicy === 'pass') {
       const detail = '`mismatch_policy: pass` has no exact form in CEL, where other records count as mismatches.';

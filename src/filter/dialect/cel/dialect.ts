@@ -7,7 +7,7 @@ import {
   REGEX_PROGRAM_BYTES_MAX,
 } from '../../../core/limits/limits.js';
 import type { Dialect } from '../compiled-filter.js';
-import { CEL_BESIDE, compileCel } from './compile.js';
+import { CEL_OPTIONS, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';
 
 export const cel: Dialect = {
@@ -21,7 +21,7 @@ export const cel: Dialect = {
     compiled_patterns_max: COMPILED_PATTERNS_MAX,
     regex_program_bytes_max: REGEX_PROGRAM_BYTES_MAX,
   },
-  beside: CEL_BESIDE,
+  beside: CEL_OPTIONS,
   isPlainText: true,
   compile: compileCel,
   conversions: FROM_CEL,

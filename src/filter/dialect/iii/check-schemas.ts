@@ -10,7 +10,7 @@ import { refuse, Refusal } from '../../../core/error-codes.js';
 import { readJson } from '../../../core/json/exact-json.js';
 import type { JsonNode } from '../../../core/json/json-node.js';
 import { SCHEMA_BYTES_MAX } from '../../../core/limits/limits.js';
-import { BESIDE_FIELD, type BesideFilter, type FilterWarning } from '../compiled-filter.js';
+import { OPTION_FIELD, type FilterOptions, type FilterWarning } from '../compiled-filter.js';
 import { type FilterReader, nameOfKind, shown, type Spot } from '../filter-reader.js';
 import { nearKey } from '../nearest-word.js';
 import { ANY_ELEMENT, JsonSchema, type SchemaPlace } from './json-schema.js';
@@ -30,7 +30,7 @@ export type RootSchemas = ReadonlyMap<Root, Described>;
  * Reads the schemas given beside a filter. Refuses one that is invalid JSON, is not an object or a boolean, or exceeds
  * a limit. The refusal's `field` names the schema.
  */
-export function readRootSchemas({ inputSchema, outputSchema }: BesideFilter): RootSchemas {
+export function readRootSchemas({ inputSchema, outputSchema }: FilterOptions): RootSchemas {
   const schemas = new Map<Root, Described>();
   if (inputSchema !== undefined) schemas.set('input', readSchema('input_schema', inputSchema));
   if (outputSchema !== undefined) schemas.set('output', readSchema('output_schema', outputSchema));
@@ -38,7 +38,7 @@ export function readRootSchemas({ inputSchema, outputSchema }: BesideFilter): Ro
 }
 
 function readSchema(name: string, text: string): Described {
-  const field = BESIDE_FIELD + name;
+  const field = OPTION_FIELD + name;
   const given = Buffer.byteLength(text);
   if (given > SCHEMA_BYTES_MAX) {
     const detail = `\`${name}\` may have at most ${SCHEMA_BYTES_MAX} bytes; this one has ${given}.`;

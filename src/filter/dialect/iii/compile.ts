@@ -6,8 +6,8 @@ import { PAYLOAD_CODECS } from '../../../core/codecs.js';
 import { Refusal } from '../../../core/error-codes.js';
 import { readJson } from '../../../core/json/exact-json.js';
 import { III_LIMITS } from '../../../core/limits/limits.js';
-import { besideDefaults } from '../filter-options.js';
-import type { BesideFilter, BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
+import { optionDefaults } from '../filter-options.js';
+import type { FilterOptions, OptionRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { FilterReader } from '../filter-reader.js';
 import { summarize } from '../../advice/summary.js';
 import { compactText, iiiDigest, normalForm } from './canonical.js';
@@ -19,7 +19,7 @@ import { validateIii } from './validate.js';
 import { warnIii, warnOfSmallerPayloads } from './warn.js';
 
 /** The settings that a request may give beside an `iii` filter (docs/contract/scan-protocol.md §1). */
-export const III_BESIDE: BesideRules = {
+export const III_OPTIONS: OptionRules = {
   codecs: PAYLOAD_CODECS,
   faultPolicy: 'stop',
   members: ['document', 'input_schema', 'output_schema', 'portable'],
@@ -32,7 +32,7 @@ export const III_BESIDE: BesideRules = {
  * bytes into `text`), plus `limit` and `given` if a limit was exceeded.
  */
 export function compileIii(text: string, options: CompileOptions): CompiledFilter {
-  const beside = options.beside ?? besideDefaults(III_BESIDE);
+  const beside = options.beside ?? optionDefaults(III_OPTIONS);
   const schemas = readRootSchemas(beside);
   try {
     return compileText(text, options, beside, schemas);
@@ -45,7 +45,7 @@ export function compileIii(text: string, options: CompileOptions): CompiledFilte
 function compileText(
   text: string,
   { strict, seeksMistakes = false, regex }: CompileOptions,
-  beside: BesideFilter,
+  beside: FilterOptions,
   schemas: RootSchemas,
 ): CompiledFilter {
   const reader = new FilterReader(readJson(text), strict);

@@ -14,7 +14,7 @@
  */
 import { DEPTH_MAX } from '../../../core/limits/limits.js';
 import { MATCH, NO_MATCH, type Truth } from '../../../core/record/truth.js';
-import type { BesideFilter } from '../compiled-filter.js';
+import type { FilterOptions } from '../compiled-filter.js';
 import { payloadBytesMaxOf } from '../../advice/cost.js';
 import type { CompareOp, ValueLeaf, LoweredFilter, Predicate, Undecided, ValueSource } from '../../ir.js';
 import { payloadSource } from '../steps.js';
@@ -36,7 +36,7 @@ const PAYLOAD: ValueSource = { from: 'payload', path: [] };
 const THE_ELEMENT: ValueSource = { from: 'element', steps: [], written: ELEMENT };
 
 /** The runnable form of a validated filter in normal form. */
-export function lowerIii(filter: IiiFilter, digest: string, beside: BesideFilter): LoweredFilter {
+export function lowerIii(filter: IiiFilter, digest: string, beside: FilterOptions): LoweredFilter {
   const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy, document } = beside;
   const root = new Lowering(document).filter(filter, PAYLOAD);
   return {
@@ -64,9 +64,9 @@ export function operatorLeaf(operator: IiiOperator): ValueLeaf | undefined {
 }
 
 class Lowering {
-  private readonly document: BesideFilter['document'];
+  private readonly document: FilterOptions['document'];
 
-  constructor(document: BesideFilter['document']) {
+  constructor(document: FilterOptions['document']) {
     this.document = document;
   }
 

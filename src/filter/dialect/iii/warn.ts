@@ -7,7 +7,7 @@
  */
 import type { JsonDocument } from '../../../core/json/exact-json.js';
 import { PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
-import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
+import type { FilterOptions, FilterWarning } from '../compiled-filter.js';
 import type { ValueLeaf, LoweredFilter } from '../../ir.js';
 import { exclusionOf } from '../../advice/leaf-overlap.js';
 import type { RegexEngine } from '../../text/regex.js';
@@ -19,7 +19,7 @@ import type { IiiClause, IiiFilter, IiiOperator, IiiPath } from './tree.js';
 export function warnIii(
   json: JsonDocument,
   filter: IiiFilter,
-  { document, mismatchPolicy }: BesideFilter,
+  { document, mismatchPolicy }: FilterOptions,
   regex: RegexEngine,
 ): readonly FilterWarning[] {
   const walk = new WarningWalk(json, document, regex);
@@ -43,10 +43,10 @@ export function warnOfSmallerPayloads({ payloadBytesMax }: LoweredFilter): reado
 class WarningWalk {
   readonly warnings: FilterWarning[] = [];
   private readonly json: JsonDocument;
-  private readonly document: BesideFilter['document'];
+  private readonly document: FilterOptions['document'];
   private readonly regex: RegexEngine;
 
-  constructor(json: JsonDocument, document: BesideFilter['document'], regex: RegexEngine) {
+  constructor(json: JsonDocument, document: FilterOptions['document'], regex: RegexEngine) {
     this.json = json;
     this.document = document;
     this.regex = regex;

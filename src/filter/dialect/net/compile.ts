@@ -11,8 +11,8 @@
 import { domainDigest } from '../../../core/digest.js';
 import { readJson } from '../../../core/json/exact-json.js';
 import { NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits/limits.js';
-import { besideDefaults } from '../filter-options.js';
-import type { BesideRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
+import { optionDefaults } from '../filter-options.js';
+import type { OptionRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { FilterReader } from '../filter-reader.js';
 import { summarize } from '../../advice/summary.js';
 import { netText } from './canonical.js';
@@ -29,7 +29,7 @@ const DIGEST_DOMAIN = 'winnow.net-filter.v1';
  * The settings that a request may give beside a `net` filter (docs/contract/scan-protocol.md §1). The default policy is
  * `drop` because the Net bus drops events that don't parse.
  */
-export const NET_BESIDE: BesideRules = { codecs: ['json'], faultPolicy: 'drop', members: ['net_compat'] };
+export const NET_OPTIONS: OptionRules = { codecs: ['json'], faultPolicy: 'drop', members: ['net_compat'] };
 
 /** A validated filter, and its reader for later refusals that point into the text. */
 export interface ReadNet {
@@ -61,7 +61,7 @@ export function readNet(text: string, strict: boolean, netCompat: boolean): Read
 
 /** Compiles the JSON text of a `net` filter. Throws what {@link readNet} throws. */
 export function compileNet(text: string, options: CompileOptions): CompiledFilter {
-  const beside = options.beside ?? besideDefaults(NET_BESIDE);
+  const beside = options.beside ?? optionDefaults(NET_OPTIONS);
   const { filter, canonical } = readNet(text, options.strict, beside.netCompat);
   const digest = domainDigest(DIGEST_DOMAIN, canonical);
   const lowered = lowerNet(filter, digest, beside);

@@ -5,7 +5,7 @@
 import { NET_FILTERS_MAX, NET_TEXT_BYTES_MAX, NET_TEXT_DEPTH_MAX } from '../../../core/limits/limits.js';
 import { toCel } from '../cel/conversions.js';
 import type { Dialect } from '../compiled-filter.js';
-import { compileNet, NET_BESIDE } from './compile.js';
+import { compileNet, NET_OPTIONS } from './compile.js';
 import { netToLaser } from './to-laser.js';
 
 /** The bus filter language: two-valued, equality only. */
@@ -18,7 +18,7 @@ export const net: Dialect = {
     filter_objects_max: NET_FILTERS_MAX,
     text_depth_max: NET_TEXT_DEPTH_MAX,
   },
-  beside: NET_BESIDE,
+  beside: NET_OPTIONS,
   compile: compileNet,
-  conversions: { laser: netToLaser, cel: toCel(compileNet, NET_BESIDE) },
+  conversions: { laser: netToLaser, cel: toCel(compileNet, NET_OPTIONS) },
 };

@@ -10,7 +10,7 @@
  */
 import { DEPTH_CEILING, PATH_INDEX_MAX, PAYLOAD_BYTES_CEILING } from '../../../core/limits/limits.js';
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
-import type { BesideFilter } from '../compiled-filter.js';
+import type { FilterOptions } from '../compiled-filter.js';
 import type { Literal, LoweredFilter, Predicate, Step, Undecided } from '../../ir.js';
 import { payloadSource } from '../steps.js';
 import type { NetNode } from './tree.js';
@@ -19,7 +19,7 @@ const DIFFERS: Undecided = { missing: NO_MATCH, nullValue: NO_MATCH, incomparabl
 const EQUALS_NULL: Undecided = { ...DIFFERS, nullValue: MATCH };
 
 /** Lowers a validated filter. It reads no headers, so only the fault policy has any effect. */
-export function lowerNet(filter: NetNode, digest: string, beside: BesideFilter): LoweredFilter {
+export function lowerNet(filter: NetNode, digest: string, beside: FilterOptions): LoweredFilter {
   return {
     digest,
     codec: beside.codec,

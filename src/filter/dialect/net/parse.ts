@@ -88,7 +88,7 @@ function readFilter(document: JsonDocument, spot: Spot): NetNode | Misfit {
     if (!keys.has(form) && !(form === 'path' && keys.has('value'))) continue;
     const inside: IgnoredForm[] = [];
     const body = readForm(document, form, spot, keys, inside);
-    if (!isMisfit(body)) return { ...body, spot, ignoredForms: [...ignoredBeside(form, keys, misfits), ...inside] };
+    if (!isMisfit(body)) return { ...body, spot, ignoredForms: [...ignoredOptions(form, keys, misfits), ...inside] };
     misfits.set(form, body);
   }
   const [highest] = misfits.values();
@@ -227,7 +227,7 @@ function nothingBegun(spot: Spot, keys: GivenKeys): Misfit {
 }
 
 /** Returns the keys of an object that the chosen form doesn't use, in written order. */
-function ignoredBeside(form: Form, keys: GivenKeys, misfits: ReadonlyMap<string, Misfit>): IgnoredForm[] {
+function ignoredOptions(form: Form, keys: GivenKeys, misfits: ReadonlyMap<string, Misfit>): IgnoredForm[] {
   const ignoredForms: IgnoredForm[] = [];
   for (const [name, { key, isRepeated }] of keys) {
     if (name === form || (form === 'path' && name === 'value')) continue;

@@ -21,7 +21,7 @@
 import { Refusal } from '../../../core/error-codes.js';
 import { DEPTH_CEILING, DEPTH_MAX, FILTER_NODES_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits/limits.js';
 import type { Path } from '../../../core/record/path.js';
-import type { BesideFilter, ConvertedFilter } from '../compiled-filter.js';
+import type { FilterOptions, ConvertedFilter } from '../compiled-filter.js';
 import * as laser from '../laser/build.js';
 import type { LaserNode, ValueLiteral } from '../laser/build.js';
 import { compileLaser } from '../laser/compile.js';
@@ -55,7 +55,7 @@ const NO_PATTERNS: RegexEngine = {
 };
 
 /** Converts the text of a `net` filter; the fault policy is the default of `net`, `drop`. */
-export function netToLaser(text: string, { netCompat }: Pick<BesideFilter, 'netCompat'>): ConvertedFilter {
+export function netToLaser(text: string, { netCompat }: Pick<FilterOptions, 'netCompat'>): ConvertedFilter {
   const { reader, filter } = readNet(text, false, netCompat);
   const conversion = new Conversion(reader);
   const expr = conversion.matching(filter, true);

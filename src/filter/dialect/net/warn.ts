@@ -6,7 +6,7 @@
  * warnings is bounded, and they never change what the filter selects.
  */
 import { FILTER_WARNINGS_MAX } from '../../../core/limits/limits.js';
-import type { BesideFilter, FilterWarning } from '../compiled-filter.js';
+import type { FilterOptions, FilterWarning } from '../compiled-filter.js';
 import type { NetNode } from './tree.js';
 
 /** Lists what `net_compat` ignored, in tree order. If there is too much, the last warning counts the rest. */
@@ -28,7 +28,7 @@ export function warnOfIgnored(filter: NetNode): readonly FilterWarning[] {
 }
 
 /** Warns about things that both modes accept but that are probably mistakes. */
-export function warnNet(filter: NetNode, beside: BesideFilter): readonly FilterWarning[] {
+export function warnNet(filter: NetNode, beside: FilterOptions): readonly FilterWarning[] {
   const warnings: FilterWarning[] = [];
   const policies = { foreign_policy: beside.foreignPolicy, mismatch_policy: beside.mismatchPolicy };
   for (const [name, policy] of Object.entries(policies)) {

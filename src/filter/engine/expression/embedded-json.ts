@@ -50,7 +50,7 @@ export class EmbeddedJson {
   }
 
   /** Appends the text's value to the tape and returns null, or returns why it has none. */
-  lay(text: Operand): Operand | null {
+  writeTape(text: Operand): Operand | null {
     this.at = this.room.copy(text.bytes, text.start, text.end, this.scratch).start;
     this.end = this.room.used;
     if (this.element(0) && this.at === this.end) return null;

@@ -83,7 +83,7 @@ export class TermRun {
   json(text: Operand, out: Operand): Operand {
     if (!this.spend(JSON_BYTE_WORK * (text.end - text.start))) return IS_TOO_LARGE;
     const cell = this.embedded.tape.count;
-    return this.parser.lay(text) ?? this.embedded.value(cell, out);
+    return this.parser.writeTape(text) ?? this.embedded.value(cell, out);
   }
 
   equals(left: Operand, right: Operand): boolean {

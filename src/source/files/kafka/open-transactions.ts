@@ -7,7 +7,11 @@
  * the last one ended.
  */
 import { refuse } from '../../../core/error-codes.js';
-import { OPEN_TRANSACTIONS_MAX, PRODUCER_SNAPSHOT_BYTES_MAX, SNAPSHOTS_TRIED } from '../../../core/limits/read-limits.js';
+import {
+  OPEN_TRANSACTIONS_MAX,
+  PRODUCER_SNAPSHOT_BYTES_MAX,
+  SNAPSHOTS_TRIED,
+} from '../../../core/limits/read-limits.js';
 import { readOpenTransactions } from '../../../segment/kafka/side-files.js';
 import type { TransactionsSeen } from '../listed-partition.js';
 import { fileNameOf, offsetsNamed } from '../segment-name.js';

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { CEL_LIMITS } from '../../../../src/core/limits/expression-limits.js';
-import { besideDefaults } from '../../../../src/filter/dialect/filter-options.js';
-import { CEL_BESIDE, compileCel } from '../../../../src/filter/dialect/cel/compile.js';
+import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js';
+import { CEL_OPTIONS, compileCel } from '../../../../src/filter/dialect/cel/compile.js';
 import { regexesOf } from '../../../../src/filter/text/pattern-bound.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
@@ -52,7 +52,7 @@ describe('a refusal', () => {
   });
 
   it('points at a payload field if the codec reads only headers', () => {
-    const beside = { ...besideDefaults(CEL_BESIDE), codec: 'headers_only' } as const;
+    const beside = { ...optionDefaults(CEL_OPTIONS), codec: 'headers_only' } as const;
     const options = { strict: true, regex: cachedRegexEngine, beside };
     expect(problemFrom(() => compileCel('headers.a && b', options)).position).toBe(13);
   });

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { NO_REASON, reasonOf, SELECTED, TYPE_MISMATCH, verdictOf } from '../../../../src/core/record/verdict.js';
-import { besideDefaults } from '../../../../src/filter/dialect/filter-options.js';
-import type { BesideFilter, ConvertedFilter } from '../../../../src/filter/dialect/compiled-filter.js';
+import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js';
+import type { FilterOptions, ConvertedFilter } from '../../../../src/filter/dialect/compiled-filter.js';
 import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
 import { dialectNamed } from '../../../../src/filter/dialect/dialects.js';
 import { type EvaluatedRecord, Evaluator } from '../../../../src/filter/oracle/evaluate.js';
@@ -14,7 +14,7 @@ import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine
 import { decodersOf, NO_SOURCES } from '../../../support/filter/schemas.js';
 import { Seeded } from '../../../support/random/seeded.js';
 
-const document: BesideFilter['document'] = 'input';
+const document: FilterOptions['document'] = 'input';
 
 function converted(from: string, to: string, text: string): ConvertedFilter {
   return conversionBetween(from, to)(text, { netCompat: false, document, regex });
@@ -26,7 +26,7 @@ function selection(dialect: string, text: string): boolean[] {
   const { lowered } = compile(text, {
     strict: true,
     regex,
-    ...(rules && { beside: { ...besideDefaults(rules), document } }),
+    ...(rules && { beside: { ...optionDefaults(rules), document } }),
   });
   const evaluator = new Evaluator(lowered, decodersOf(lowered, NO_SOURCES), regex);
   return RECORDS.map(({ record }) => {

@@ -2,9 +2,9 @@
 import { domainDigest } from '../../../../src/core/digest.js';
 import { readJson } from '../../../../src/core/json/exact-json.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../src/core/limits/limits.js';
-import { besideDefaults } from '../../../../src/filter/dialect/filter-options.js';
+import { optionDefaults } from '../../../../src/filter/dialect/filter-options.js';
 import type {
-  BesideRules,
+  OptionRules,
   CompiledFilter,
   CompileOptions,
   Dialect,
@@ -13,11 +13,11 @@ import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { parsePath } from '../../../../src/filter/paths.js';
 import { summarize } from '../../../../src/filter/advice/summary.js';
 
-const BESIDE: BesideRules = { codecs: ['json', 'cbor'], faultPolicy: 'drop', members: [] };
+const BESIDE: OptionRules = { codecs: ['json', 'cbor'], faultPolicy: 'drop', members: [] };
 
 export const has: Dialect = { name: 'has', code: 99, versions: [1], limits: {}, beside: BESIDE, compile };
 
-function compile(text: string, { strict, beside = besideDefaults(BESIDE) }: CompileOptions): CompiledFilter {
+function compile(text: string, { strict, beside = optionDefaults(BESIDE) }: CompileOptions): CompiledFilter {
   // Parse and validate: refusals point into the text.
   const reader = new FilterReader(readJson(text), strict);
   const whole = { json: reader.document.root, pointer: '' };

@@ -14,7 +14,12 @@ import { referenceMatches } from '../../../support/filter/iii-reference.js';
 import { iiiBeside } from '../../../support/filter/iii-options.js';
 import { corpus } from '../../../support/jsonl.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
-import { III_NUMBERS, III_TEXTS, randomIiiDocument, randomIiiFilter } from '../../../support/random/random-iii-filter.js';
+import {
+  III_NUMBERS,
+  III_TEXTS,
+  randomIiiDocument,
+  randomIiiFilter,
+} from '../../../support/random/random-iii-filter.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { decodersOf, NO_SOURCES } from '../../../support/filter/schemas.js';
 import { Seeded } from '../../../support/random/seeded.js';

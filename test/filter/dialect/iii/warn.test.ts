@@ -1,6 +1,6 @@
 /** What is legal but probably not meant: each reason once where it applies, and silence where it does not. */
 import { describe, expect, it } from 'vitest';
-import type { BesideFilter } from '../../../../src/filter/dialect/compiled-filter.js';
+import type { FilterOptions } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { referenceMatches } from '../../../support/filter/iii-reference.js';
 import { iiiBeside } from '../../../support/filter/iii-options.js';
@@ -8,7 +8,7 @@ import { randomIiiDocument, randomIiiFilter } from '../../../support/random/rand
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { Seeded } from '../../../support/random/seeded.js';
 
-function warned(text: string, more: Partial<BesideFilter> = {}): string[] {
+function warned(text: string, more: Partial<FilterOptions> = {}): string[] {
   const options = { strict: true, regex: cachedRegexEngine, seeksMistakes: true, beside: iiiBeside(more) };
   return compileIii(text, options).warnings.map(({ pointer, reason }) => `${reason} ${pointer}`);
 }

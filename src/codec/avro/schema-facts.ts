@@ -7,7 +7,7 @@
  */
 import type { AvroRecord, AvroType } from './schema.js';
 
-export class SchemaSurvey {
+export class SchemaFacts {
   /** How many levels a datum can have below its root. Infinite for a recursive schema. */
   readonly height: number;
   /** Undefined while the record is being visited. A reference to it during that time is recursive. */

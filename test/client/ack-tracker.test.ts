@@ -2,88 +2,88 @@
  * The reader's bookkeeping against a model that keeps every offset and its state, over random pages and finish orders.
  */
 import { describe, expect, it } from 'vitest';
-import { AckLedger } from '../../src/client/ack-ledger.js';
+import { AckTracker } from '../../src/client/ack-tracker.js';
 import { Seeded } from '../support/random/seeded.js';
 
 describe('the ledger of acknowledgments', () => {
   it('knows nothing before anything is finished', () => {
-    const ledger = new AckLedger();
-    expect(ledger.done).toBeUndefined();
-    ledger.add([500, 503], 510);
-    expect(ledger.done).toBeUndefined();
-    ledger.finish(503);
-    expect(ledger.done).toBeUndefined();
+    const acks = new AckTracker();
+    expect(acks.done).toBeUndefined();
+    acks.add([500, 503], 510);
+    expect(acks.done).toBeUndefined();
+    acks.finish(503);
+    expect(acks.done).toBeUndefined();
   });
 
   it('gives the log identity of the page that holds the done offset', () => {
-    const ledger = new AckLedger();
-    ledger.add([3, 7], 10, 'first');
-    ledger.add([11, 12], 20, 'second');
-    ledger.add([], 30, 'third');
-    ledger.finishThrough(7);
-    expect([ledger.done, ledger.logIdentity]).toEqual([10, 'first']);
-    ledger.finishThrough(12);
-    expect([ledger.done, ledger.logIdentity]).toEqual([30, 'third']);
+    const acks = new AckTracker();
+    acks.add([3, 7], 10, 'first');
+    acks.add([11, 12], 20, 'second');
+    acks.add([], 30, 'third');
+    acks.finishThrough(7);
+    expect([acks.done, acks.logIdentity]).toEqual([10, 'first']);
+    acks.finishThrough(12);
+    expect([acks.done, acks.logIdentity]).toEqual([30, 'third']);
   });
 
   it('reaches to right below the first unfinished record, skipped ranges included', () => {
-    const ledger = new AckLedger();
-    ledger.add([3, 7], 10);
-    ledger.finish(3);
-    expect(ledger.done).toBe(6);
-    ledger.finish(7);
-    expect(ledger.done).toBe(10);
-    ledger.add([14], 20);
-    expect(ledger.done).toBe(13);
+    const acks = new AckTracker();
+    acks.add([3, 7], 10);
+    acks.finish(3);
+    expect(acks.done).toBe(6);
+    acks.finish(7);
+    expect(acks.done).toBe(10);
+    acks.add([14], 20);
+    expect(acks.done).toBe(13);
   });
 
   it('stores the range of a page without records, but not past an unfinished record', () => {
-    const ledger = new AckLedger();
-    ledger.add([], 99);
-    expect(ledger.done).toBe(99);
-    ledger.add([100], 150);
-    ledger.add([], 200);
-    expect([ledger.done, ledger.openPages]).toEqual([99, 1]);
-    ledger.finish(100);
-    expect([ledger.done, ledger.openPages]).toEqual([200, 0]);
+    const acks = new AckTracker();
+    acks.add([], 99);
+    expect(acks.done).toBe(99);
+    acks.add([100], 150);
+    acks.add([], 200);
+    expect([acks.done, acks.openPages]).toEqual([99, 1]);
+    acks.finish(100);
+    expect([acks.done, acks.openPages]).toEqual([200, 0]);
   });
 
   it('completes the prefix in the middle of a page, over earlier pages too', () => {
-    const ledger = new AckLedger();
-    ledger.add([1, 2], 4);
-    ledger.add([5, 8, 9], 9);
-    ledger.finishThrough(8);
-    expect([ledger.done, ledger.openPages]).toEqual([8, 1]);
-    ledger.finishThrough(7);
-    expect(ledger.done).toBe(8);
+    const acks = new AckTracker();
+    acks.add([1, 2], 4);
+    acks.add([5, 8, 9], 9);
+    acks.finishThrough(8);
+    expect([acks.done, acks.openPages]).toEqual([8, 1]);
+    acks.finishThrough(7);
+    expect(acks.done).toBe(8);
   });
 
   it('takes a record twice, and one that it never had, for nothing new', () => {
-    const ledger = new AckLedger();
-    ledger.add([1, 5], 5);
-    for (const offset of [1, 1, 3, 99]) ledger.finish(offset);
-    expect(ledger.done).toBe(4);
+    const acks = new AckTracker();
+    acks.add([1, 5], 5);
+    for (const offset of [1, 1, 3, 99]) acks.finish(offset);
+    expect(acks.done).toBe(4);
   });
 
   it('refuses a page out of order and stays as it was', () => {
-    const ledger = new AckLedger();
-    ledger.add([1, 5], 6);
+    const acks = new AckTracker();
+    acks.add([1, 5], 6);
     for (const [offsets, end] of [
       [[6], 8],
       [[8, 8], 9],
       [[9], 8],
       [[], 6],
     ] as const) {
-      expect(() => ledger.add(offsets, end)).toThrow(RangeError);
+      expect(() => acks.add(offsets, end)).toThrow(RangeError);
     }
-    ledger.finishThrough(6);
-    expect([ledger.done, ledger.openPages]).toEqual([6, 0]);
+    acks.finishThrough(6);
+    expect([acks.done, acks.openPages]).toEqual([6, 0]);
   });
 
   it('agrees with a model that keeps every offset', () => {
     for (let seed = 0; seed < 150; seed++) {
       const random = new Seeded(seed);
-      const ledger = new AckLedger();
+      const acks = new AckTracker();
       const began = random.below(50);
       let next = began;
       const returned: number[] = [];
@@ -95,7 +95,7 @@ describe('the ledger of acknowledgments', () => {
           const looked = 1 + random.below(12);
           const offsets = Array.from({ length: looked }, (_, i) => next + i).filter(() => random.chance(0.3));
           next += looked;
-          ledger.add(offsets, next - 1);
+          acks.add(offsets, next - 1);
           if (offsets.length === 0 && returned.length === 0) wasTouched = true;
           returned.push(...offsets);
           for (const offset of offsets) open.add(offset);
@@ -103,14 +103,14 @@ describe('the ledger of acknowledgments', () => {
           const offset = random.pick([...open]);
           const isThrough = choice > 0.95;
           for (const one of open) if (one === offset || (isThrough && one < offset)) open.delete(one);
-          if (isThrough) ledger.finishThrough(offset);
-          else ledger.finish(offset);
+          if (isThrough) acks.finishThrough(offset);
+          else acks.finish(offset);
         }
         const first = Math.min(...open);
         if (returned.length > 0 && first > returned[0]!) wasTouched = true;
         const wanted = open.size === 0 ? next - 1 : first - 1;
-        expect(ledger.done, `seed ${seed}`).toBe(wasTouched ? wanted : undefined);
-        expect(ledger.openPages).toBeLessThanOrEqual(returned.filter((offset) => offset >= first).length + 1);
+        expect(acks.done, `seed ${seed}`).toBe(wasTouched ? wanted : undefined);
+        expect(acks.openPages).toBeLessThanOrEqual(returned.filter((offset) => offset >= first).length + 1);
       }
     }
   });

@@ -21,7 +21,7 @@ interface OpenPage {
   logIdentity: string | undefined;
 }
 
-export class AckLedger {
+export class AckTracker {
   private readonly pages: OpenPage[] = [];
   private doneOffset: number | undefined;
   private doneIdentity: string | undefined;

@@ -5,7 +5,7 @@ import type { ValueTape } from '../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../core/record/verdict.js';
 import type { LoweredFilter, ValueSource } from '../ir.js';
 import type { Payload } from './payloads.js';
-import { BARREN, NO_NEEDLES, type SlotSource, type Texts } from './record.js';
+import { LACKS_NEEDLES, NO_NEEDLES, type SlotSource, type Texts } from './record.js';
 
 /** The headers that the value depends on are malformed. */
 export const BROKEN_HEADERS = -2;
@@ -21,7 +21,7 @@ export interface ProgramPlaces {
 /** A header, a path of the payload, or null for only whether the payload can be read. */
 export type ProbedSource = (ValueSource & { readonly from: 'header' | 'payload' }) | null;
 
-export class ValueProbe {
+export class ValueReader {
   readonly tape: ValueTape;
   readonly slots: Slots;
   readonly texts: Texts;
@@ -55,7 +55,7 @@ export class ValueProbe {
     if (this.needsAllHeaders ? !record.hasHeaders() : this.needsContentType && !record.isContentTypeJudged())
       return BROKEN_HEADERS;
     if (source.isReady || source.load()) return NO_REASON;
-    return source.whyNotLoaded() === BARREN ? NO_NEEDLES : record.fault;
+    return source.whyNotLoaded() === LACKS_NEEDLES ? NO_NEEDLES : record.fault;
   }
 
   /** The value's index in `slots`. */
@@ -72,11 +72,11 @@ export class ValueProbe {
   }
 
   /** Lays an array or object of the payload on the tape, and returns its cell. */
-  lay(): number {
+  writeTape(): number {
     const { record } = this.source;
     this.tape.beginFor(record, record.serial);
     this.tape.clear();
-    this.payload!.values.lay(this.slot);
+    this.payload!.values.writeTape(this.slot);
     return 0;
   }
 }
