@@ -1,38 +1,46 @@
 /**
- * The steps of `npm run build` that follow `tsc`: compile the WebAssembly, then make `dist/bundle` for the package.
+ * The steps of `npm run build` that follow the stripping of types: compile the kernel, and make `dist/bundle` for the
+ * package. The kernel's compiler takes longest, so the other steps run beside it.
  *
- * With `--debug` the WebAssembly keeps its function names, which a profile needs.
+ *   --bench       also compiles the WebAssembly that only benchmarks use
+ *   --debug       keeps function names in the WebAssembly, which a profile needs
+ *   --no-bundle   builds only the command; `prepare.js` passes it if the bundler can't be loaded
  */
 import { chmodSync, copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { copyDeclarations } from './declarations.js';
+import { writeDeclarations } from './declarations.js';
 import { writeNotices } from './notices.js';
 import { BUNDLE, COMPILED, ROOT } from './paths.js';
 import { compileWasm } from './wasm.js';
 
-const { values } = parseArgs({ options: { debug: { type: 'boolean' }, 'no-bundle': { type: 'boolean' } } });
-const options = ['--config', 'workers/kernel/asconfig.json', ...(values.debug === true ? ['--debug'] : [])];
+const FLAG = { type: 'boolean', default: false } as const;
+const { values: flags } = parseArgs({ options: { bench: FLAG, debug: FLAG, 'no-bundle': FLAG } });
+const options = ['--config', 'workers/kernel/asconfig.json', ...(flags.debug ? ['--debug'] : [])];
 
-await compileWasm(ROOT, {
+chmodSync(join(COMPILED, 'src/cli/main.js'), 0o755);
+rmSync(BUNDLE, { recursive: true, force: true });
+
+const kernel = compileWasm(ROOT, {
   entry: 'workers/kernel/index.ts',
   inputs: ['workers/kernel'],
   output: 'dist/workers/kernel.wasm',
   options,
 });
-await compileWasm(ROOT, {
-  entry: 'bench/limits/byte-passes.ts',
-  inputs: ['bench/limits', 'workers/kernel'],
-  output: 'dist/bench/limits.wasm',
-  options: [...options, '--importMemory'],
-});
+await Promise.all([kernel, flags.bench && compileBenchmarks(), flags['no-bundle'] || makeBundle()]);
 
-chmodSync(join(COMPILED, 'src/cli/main.js'), 0o755);
-rmSync(BUNDLE, { recursive: true, force: true });
-// `prepare.js` passes `--no-bundle` if the bundler can't be loaded.
-if (values['no-bundle'] !== true) {
+function compileBenchmarks(): Promise<boolean> {
+  return compileWasm(ROOT, {
+    entry: 'bench/limits/byte-passes.ts',
+    inputs: ['bench/limits', 'workers/kernel'],
+    output: 'dist/bench/limits.wasm',
+    options: [...options, '--importMemory'],
+  });
+}
+
+async function makeBundle(): Promise<void> {
   const { writeBundle } = await import('./bundle.js');
-  writeNotices(await writeBundle());
+  const [sources] = await Promise.all([writeBundle(), writeDeclarations(), kernel]);
+  writeNotices(sources);
   copyFileSync(join(COMPILED, 'workers/kernel.wasm'), join(BUNDLE, 'kernel.wasm'));
-  copyDeclarations(['src/client/client.d.ts', 'src/guard/guard.d.ts']);
 }

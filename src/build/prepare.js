@@ -1,8 +1,8 @@
 /**
  * npm's `prepare` script. It builds after an install in a checkout, before `npm pack`, and during an install from git.
  *
- * `--omit=dev` leaves out the compiler, and `--omit=optional` the native part of the bundler. An install in a checkout
- * still succeeds then, but making a package fails, because that package could not run.
+ * `--omit=dev` leaves out the compiler, and `--omit=optional` the native parts of TypeScript 7 and the bundler. An
+ * install in a checkout still succeeds then, but making a package fails, because that package could not run.
  *
  * This file is JavaScript because it runs before anything is compiled.
  */
@@ -30,7 +30,9 @@ if (hasCompiler && hasBundler) {
   process.exitCode = 1;
 } else if (hasCompiler) {
   console.error('winnow: the bundler is not installed, so only the command is built, and it will start more slowly.');
-  run('npm run build -- --no-bundle');
+  run(
+    'node node_modules/typescript/bin/tsc -p src/build/tsconfig.code.json && node dist/src/build/main.js --no-bundle',
+  );
 } else {
   console.error('winnow: the compiler is not installed, so nothing was built. To build, run "npm ci" without --omit.');
 }

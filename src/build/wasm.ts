@@ -1,7 +1,7 @@
 /**
  * Compiles AssemblyScript to WebAssembly, unless the output is up to date.
  *
- * The kernel takes about 20 seconds to compile, and both `npm ci` and `npm test` build. So a digest of the sources, the
+ * The kernel takes over ten seconds to compile, and both `npm ci` and `npm test` build. So a digest of the sources, the
  * options, the compiler's version and the output itself is stored beside the output and compared on the next build.
  */
 import { execFile } from 'node:child_process';

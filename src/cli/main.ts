@@ -3,22 +3,15 @@
  * The entry point of the `winnow` command. It turns on Node's compile cache and loads `program.ts`.
  *
  * The program comes from the bundle (`src/build/bundle.ts`), which starts several times faster than the hundreds of
- * files it is made from. In a checkout where `tsc` has run since the last bundle was made, the compiled files are loaded
- * instead, so the command never runs old code.
+ * files it is made from. A checkout that was built without the bundler loads those files instead.
  */
 import type * as Program from './program.js';
 
 // An `import` of a built-in module also loads all its lazy parts, for example the streams of `node:fs`.
-const { statSync } = process.getBuiltinModule('node:fs');
+const { existsSync } = process.getBuiltinModule('node:fs');
 const modules = process.getBuiltinModule('node:module');
 
 const BUNDLE = '../../bundle/program.cjs';
-const COMPILER_STATE = '../../.tsbuildinfo';
-
-/** Returns when a file was last written, or -1 if it doesn't exist. */
-function writtenAtMs(path: string): number {
-  return statSync(new URL(path, import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? -1;
-}
 
 /**
  * Keeps compiled code between starts, on Node 22.8 and later. The cache is in the user's own folder, because Node's
@@ -35,8 +28,7 @@ function enableCompileCache(): void {
 }
 
 enableCompileCache();
-const isBundleCurrent = writtenAtMs(BUNDLE) >= writtenAtMs(COMPILER_STATE);
-const { runProgram }: typeof Program = isBundleCurrent
+const { runProgram }: typeof Program = existsSync(new URL(BUNDLE, import.meta.url))
   ? modules.createRequire(import.meta.url)(BUNDLE)
   : await import('./program.js');
 await runProgram();

@@ -1,5 +1,5 @@
 /** The build skips work that is done, and never leaves old code in use. */
-import { cpSync, mkdirSync, utimesSync } from 'node:fs';
+import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { compileWasm } from '../../src/build/wasm.js';
@@ -22,18 +22,15 @@ it('compiles WebAssembly again only if a source, an option or the output has cha
   expect(await compile('--debug')).toBe(true);
 });
 
-it('runs the bundle unless tsc has run since it was made', async () => {
+it('runs the bundle, or the compiled files if there is none', async () => {
   const main = 'dist/src/cli/main.js';
   const printed = async (): Promise<string> => (await succeeds(project.run(process.execPath, [main]))).out;
   cpSync(join(ROOT, main), project.path(main));
   project.write('dist/src/cli/program.js', "export const runProgram = () => console.log('compiled');");
-  project.write('dist/.tsbuildinfo', '');
   expect(await printed()).toBe('compiled\n');
   mkdirSync(project.path('dist/bundle'));
   project.write('dist/bundle/program.cjs', "exports.runProgram = () => console.log('bundled');");
   expect(await printed()).toBe('bundled\n');
-  utimesSync(project.path('dist/bundle/program.cjs'), 1, 1);
-  expect(await printed()).toBe('compiled\n');
 });
 
 it.each([
