@@ -10,7 +10,7 @@ import { type Admission, createAdmission } from './admission/admission.js';
 import { clustersOf } from './kafka/client/cluster.js';
 import type { RegisteredSchema } from './registry/schema-folder.js';
 import type { IdentifiedSchema } from './codec/schema-source.js';
-import type { Config } from './config/config.js';
+import { budgetCaps, type Config } from './config/load.js';
 import type { RegistrySettings } from './config/registry-url.js';
 import { PROCESS_CLOCK } from './core/clock.js';
 import { PageMemory } from './core/page-memory.js';
@@ -29,7 +29,7 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
   'metrics' | 'policies' | 'loopDelay' | 'onSlice'
 > {
-  readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'payloadBytesMax' | 'stores' | 'brokers'>;
+  readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'stores' | 'brokers'>;
   /** How many tasks run at once. */
   readonly workers: number;
   readonly modules: WorkerModules;
@@ -72,15 +72,15 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     stores: config.stores,
     schemas: schemas.map(({ id, hash, source }) => ({ id, hash, source })),
     continuationKeys,
-    payloadBytesMax: config.payloadBytesMax,
-    batchBytesMax: config.slice.batchBytesMax,
+    payloadBytesMax: config.limits.max_payload_bytes,
+    batchBytesMax: config.limits.batch_bytes_max,
     modules,
     turns: turns.cells,
     columns,
   };
   // Workers compile user input, so they refuse to start without this flag.
   v8.setFlagsFromString('--disallow-code-generation-from-strings');
-  const pool = await startPool({ workers, setup, killAfterMs: config.slice.killAfterMs }, warmUpTask(PROCESS_CLOCK));
+  const pool = await startPool({ workers, setup, killAfterMs: config.slice.kill_after }, warmUpTask(PROCESS_CLOCK));
   const close = async (): Promise<void> => {
     registry?.close();
     await pool.close();
@@ -92,13 +92,15 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     await close();
     throw thrown;
   }
-  const deps = { pool, admission, fetched, clock: PROCESS_CLOCK, bounds: config.slice, caps: config.limits };
+  const { records_max: recordsMax, bytes_max: bytesMax, time_max: timeMaxMs } = config.slice;
+  const bounds = { recordsMax, bytesMax, timeMaxMs };
+  const deps = { pool, admission, fetched, clock: PROCESS_CLOCK, bounds, caps: budgetCaps(config) };
   const runner = new Runner({
     ...runnerOptions,
     ...deps,
     brokers,
     pageMemory,
-    inlineBytesMax: config.admission.inlineBytesMax,
+    inlineBytesMax: config.admission.inline_bytes_max,
   });
   return { runner, fetchFilter: new FetchFilter(deps), admission, pool, fetched, close };
 }

@@ -7,7 +7,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { Config } from './config/config.js';
+import type { Config } from './config/load.js';
 import { CODEC_NAMES } from './core/codecs.js';
 import { LoopDelayGuard } from './admission/loop-delay.js';
 import type { Catalog } from './catalog/catalog.js';
@@ -93,7 +93,9 @@ const LOOP_DELAY_PERIOD_MS = 20;
  */
 export async function startService(config: Config, options: ServiceOptions): Promise<Service> {
   if (options.catalog !== undefined) return startWithCatalog(config, options);
-  const catalog = await openCatalog({ ...config.catalog, warn: (message) => options.log.warn({}, message) });
+  const { file, url, outcomes_cached, ...limits } = config.catalog;
+  const warn = (message: string): void => options.log.warn({}, message);
+  const catalog = await openCatalog({ file, url, outcomes_cached, limits, warn });
   if (catalog === undefined) return startWithCatalog(config, options);
   try {
     const service = await startWithCatalog(config, { ...options, catalog });
@@ -150,7 +152,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     metrics,
     columns: cache.setup,
     onSlice: (...slice) => index.noteSlice(...slice),
-    loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loopDelayMsMax),
+    loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loop_delay_max),
     ...(policies === undefined ? {} : { policies }),
     startPool: (poolOptions, warmUp) =>
       ScanPool.start(

@@ -86,7 +86,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   http: ['wire', 'run', 'column-cache', 'catalog', 'registry', 'admission', 'metrics', 'config'],
   client: ['wire', 'filter'],
   guard: ['wire', 'segment', 'codec', 'filter', 'scan'],
-  build: [],
+  build: ['config'],
   workers: ['wire', 'segment', 'codec', 'filter', 'source', 'scan', 'column-cache'],
 };
 
@@ -167,6 +167,7 @@ const FILTER_SHARED = /\/(ir|paths|compare|text\/[a-z0-9-]+|(coerce|term)(-[a-z]
 
 /** The files that nothing imports: programs, exports, declarations, and what is loaded by its URL. */
 const ENTRY_POINTS = [
+  'src/build/generate.ts',
   'src/build/main.ts',
   'src/cli/main.ts',
   'src/client/client.ts',

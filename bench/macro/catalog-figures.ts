@@ -52,8 +52,8 @@ async function figuresOf(store: string, place: CatalogPlace, scale: number, roun
     const changes = new Changes(catalog);
     const groups = await changes.bindGroups(Math.max(CALLERS, Math.round(1000 * scale)));
     const times = Math.max(CALLERS, Math.round(2000 * scale));
-    const resolved = async (ageMaxMs: number): Promise<number[]> => {
-      const policies = policiesOf(catalog, ageMaxMs);
+    const resolved = async (age_max: number): Promise<number[]> => {
+      const policies = policiesOf(catalog, age_max);
       const resolve = async (index: number): Promise<void> => {
         await policies.resolve(readOf(groups[index % groups.length]!));
       };
@@ -141,12 +141,12 @@ class Changes {
   }
 }
 
-function policiesOf(catalog: Catalog, ageMaxMs: number): Policies {
+function policiesOf(catalog: Catalog, age_max: number): Policies {
   return new Policies({
     catalog,
     clock: { nowMs: () => performance.now() },
     metrics: { recordCatalogRead: () => undefined, recordPolicy: () => undefined },
-    cache: { entriesMax: 1024, ageMaxMs, unboundAgeMaxMs: 0 },
+    cache: { cached: 1024, age_max, unbound_age_max: 0 },
     onFault(fault) {
       throw fault;
     },

@@ -10,17 +10,17 @@ import { FairSemaphore } from './fair-semaphore.js';
 
 /** From the configuration's `admission` section and the pool's size. */
 export interface AdmissionCaps {
-  readonly scansPerShard: number;
-  readonly scansTotal: number;
-  readonly queuePerShard: number;
-  readonly inlineBytesMax: number;
+  readonly scans_per_shard: number;
+  readonly scans_total: number;
+  readonly queue_per_shard: number;
+  readonly inline_bytes_max: number;
   /** Slices that run at once: one per worker. */
   readonly workers: number;
 }
 
 /** The gates are independent. A scan that is refused at one must release its holds on the others. */
 export interface Admission {
-  /** Units: scans. A full shard is refused at once unless `queuePerShard` lets it wait. */
+  /** Units: scans. A full shard is refused at once unless `queue_per_shard` lets it wait. */
   readonly slots: FairSemaphore;
   /** Units: bytes of inline segments. */
   readonly inlineBytes: FairSemaphore;
@@ -35,16 +35,16 @@ export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: 
   const anyShard = { holdersPerShard: Number.MAX_SAFE_INTEGER / 2, queuePerShard: 0 };
   return {
     slots: new FairSemaphore({
-      units: caps.scansTotal,
-      holdersPerShard: caps.scansPerShard,
-      queuePerShard: caps.queuePerShard,
+      units: caps.scans_total,
+      holdersPerShard: caps.scans_per_shard,
+      queuePerShard: caps.queue_per_shard,
       queue: ADMISSION_QUEUE_MAX,
     }),
-    inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inlineBytesMax, queue: ADMISSION_QUEUE_MAX }),
+    inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inline_bytes_max, queue: ADMISSION_QUEUE_MAX }),
     tasks: new FairSemaphore({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),
     // The queue fits every running scan and every task, so it is never full.
     turns: new FairSemaphore(
-      { ...anyShard, units: caps.workers, queue: caps.scansTotal + ADMISSION_QUEUE_MAX },
+      { ...anyShard, units: caps.workers, queue: caps.scans_total + ADMISSION_QUEUE_MAX },
       onTurnsAwaited,
     ),
   };

@@ -42,7 +42,7 @@ export interface LocalDeps {
 }
 
 /** No other user waits for a command's workers, so a slice ends only in time to show progress. */
-const LONG_SLICES = { recordsMax: 2 ** 20, bytesMax: 2 ** 26, timeMaxMs: 100 };
+const LONG_SLICES = { records_max: 2 ** 20, bytes_max: 2 ** 26, time_max: 100 };
 
 /**
  * Starts the engine, calls `use`, and always stops the engine again. Throws a `Refusal` if a schema doesn't compile.
@@ -78,7 +78,7 @@ export async function withLocalEngine<T>(
         runner: runtime.runner,
         clock: PROCESS_CLOCK,
         replyBytesMax: config.limits.max_reply_bytes,
-        payloadBytesMax: config.payloadBytesMax,
+        payloadBytesMax: config.limits.max_payload_bytes,
         regex: modules.regex,
         fetched: runtime.fetched,
       });

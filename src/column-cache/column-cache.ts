@@ -8,7 +8,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BlockName, ColumnReport, MadeBlock } from '../scan/columns/exchange.js';
-import type { Config } from '../config/config.js';
+import type { Config } from '../config/load.js';
 import { refuse } from '../core/error-codes.js';
 import { BLOCK_BYTES_MAX, LAST_WRITES_MS_MAX, SWEEP_PERIOD_MS } from './limits.js';
 import type { Metrics } from '../metrics/metrics.js';
@@ -43,17 +43,17 @@ export class ColumnCache {
   /** Takes over the blocks in the folder, if there is one. It blocks on the disk meanwhile. */
   constructor(options: ColumnCacheOptions) {
     this.options = options;
-    const { isEnabled, forbidden } = options.config.columns;
+    const { enabled, forbidden_topics: forbidden } = options.config.columns;
     const { store, found } = this.openStore();
     this.store = store;
     this.lru = new LruList(store.bytesMax);
-    this.setup = isEnabled ? { place: store.place, epoch: this.epoch, forbidden } : undefined;
+    this.setup = enabled ? { place: store.place, epoch: this.epoch, forbidden } : undefined;
     for (const block of found) {
       if (this.makeRoom(block, block.space, Infinity)) this.lru.add(block, block.space, block.origin);
       else store.remove(block);
     }
     for (const { origin, blocks } of this.lru.segments.values()) {
-      if (!isEnabled || isForbidden(forbidden, origin, options.config.stores)) this.remove(blocks.values(), 'dropped');
+      if (!enabled || isForbidden(forbidden, origin, options.config.stores)) this.remove(blocks.values(), 'dropped');
     }
     this.publishSize();
   }
@@ -163,10 +163,10 @@ export class ColumnCache {
   }
 
   private openStore(): { readonly store: BlockStore; readonly found: readonly FoundBlock[] } {
-    const { isEnabled, folder, folderBytesMax, memoryBytesMax } = this.options.config.columns;
+    const { enabled, folder, folder_max, memory_max } = this.options.config.columns;
     if (folder !== '') {
       try {
-        const store = new FolderBlocks(folder, folderBytesMax, (fault) =>
+        const store = new FolderBlocks(folder, folder_max, (fault) =>
           this.noteFault(fault, 'a file in columns.folder could not be written or deleted'),
         );
         return { store, found: store.list() };
@@ -174,7 +174,7 @@ export class ColumnCache {
         this.noteFault(thrown, 'columns.folder cannot be used, so columns will not survive a restart');
       }
     }
-    return { store: new MemoryBlocks(new SharedArrayBuffer(isEnabled ? memoryBytesMax : 0)), found: [] };
+    return { store: new MemoryBlocks(new SharedArrayBuffer(enabled ? memory_max : 0)), found: [] };
   }
 
   /** Logs one fault between two sweeps, because a full disk fails every write. */

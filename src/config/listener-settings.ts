@@ -1,60 +1,47 @@
 /** Reads the `kafka` section: the settings of the Kafka listener (docs/contract/kafka-listener.md). */
 import { isLoopback } from '../core/loopback.js';
 import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } from './broker-url.js';
-import { type Scalar, shown } from './read-value.js';
+import { shown } from './setting.js';
+import type { Settings } from './settings.js';
 
-export interface ListenerSettings {
+/** The section's settings, with those that only a running listener needs parsed. */
+export interface ListenerSettings extends Omit<
+  Settings['kafka'],
+  'listen' | 'broker' | 'ports' | 'clients' | 'compression' | `tls_${string}`
+> {
   /** Port 0 takes a free one, and free ones for the brokers. */
   readonly listen: BrokerAddress;
   /** Its login serves only the listener's own question for the brokers' addresses. Clients log in themselves. */
   readonly broker: BrokerSettings;
-  /** The stream under which the catalog keeps the groups of this cluster's topics. */
-  readonly stream: string;
-  readonly advertisedHost: string;
   /** Ports by node id. Any other broker gets the port of `listen` + 1 + its node id. */
   readonly ports: ReadonlyMap<number, number>;
+  /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
+  readonly clients: ReadonlyMap<string, string | null>;
+  readonly compression: 'keep' | 'none';
   /** Paths of PEM files. With `ca`, clients need a certificate that it issued. */
   readonly tls?: { readonly cert: string; readonly key: string; readonly ca?: string };
   /** True if anyone on the network reaches the broker through the listener. */
   readonly isOpen: boolean;
-  readonly compression: 'keep' | 'none';
-  /** True if a group without a filter gets nothing. */
-  readonly requiresFilter: boolean;
-  /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
-  readonly clients: ReadonlyMap<string, string | null>;
-  /** The time in which every running program names its group, with a heartbeat at the latest. */
-  readonly settleMs: number;
-  readonly connectionsMax: number;
-  readonly requestBytesMax: number;
-  readonly bufferBytesMax: number;
-  readonly transferTimeoutMs: number;
 }
 
 type Refuse = (key: string, fault: string) => undefined;
 
 /** Returns undefined if the listener is off. Adds to `faults` what is wrong. */
-export function readListener(
-  values: ReadonlyMap<string, Scalar>,
-  brokers: Readonly<Record<string, BrokerSettings>>,
-  faults: string[],
-): ListenerSettings | undefined {
-  const text = (key: string): string => String(values.get(`kafka.${key}`) ?? '');
-  const list = (key: string): readonly string[] => (values.get(`kafka.${key}`) ?? []) as readonly string[];
-  const number = (key: string): number => values.get(`kafka.${key}`) as number;
+export function readListener({ kafka, brokers }: Settings, faults: string[]): ListenerSettings | undefined {
   const refuse: Refuse = (key, fault) => void faults.push(`kafka.${key}: ${fault}`);
-  if (text('listen') === '') return undefined;
+  if (kafka.listen === '') return undefined;
   const listen =
-    (/:\d+$/.test(text('listen')) ? readAddress(text('listen'), 0) : undefined) ??
-    refuse('listen', `expected HOST:PORT, such as 127.0.0.1:9192, given ${shown(text('listen'))}`);
-  const broker = readBroker(text('broker'), brokers, refuse);
+    (/:\d+$/.test(kafka.listen) ? readAddress(kafka.listen, 0) : undefined) ??
+    refuse('listen', `expected HOST:PORT, such as 127.0.0.1:9192, given ${shown(kafka.listen)}`);
+  const broker = readBroker(kafka.broker, brokers, refuse);
   const compression =
-    (['keep', 'none'] as const).find((one) => one === text('compression')) ??
-    refuse('compression', `expected keep or none, given ${shown(text('compression'))}`);
-  const tls = readTls(text('tls_cert'), text('tls_key'), text('tls_ca'), refuse);
-  const ports = readPorts(list('ports'), refuse);
-  const clients = readClients(list('clients'), refuse);
+    (['keep', 'none'] as const).find((one) => one === kafka.compression) ??
+    refuse('compression', `expected keep or none, given ${shown(kafka.compression)}`);
+  const tls = readTls(kafka.tls_cert, kafka.tls_key, kafka.tls_ca, refuse);
+  const ports = readPorts(kafka.ports, refuse);
+  const clients = readClients(kafka.clients, refuse);
   if (listen === undefined || broker === undefined || compression === undefined) return undefined;
-  const advertisedHost = text('advertised_host') === '' ? listen.host : text('advertised_host');
+  const advertisedHost = kafka.advertised_host === '' ? listen.host : kafka.advertised_host;
   if (/^[0.:]+$/.test(advertisedHost)) {
     refuse('advertised_host', `clients can't connect to ${advertisedHost}, so give this machine's name`);
   }
@@ -64,30 +51,24 @@ export function readListener(
   const isOpen = tls?.ca === undefined && !isLoopback(listen.host);
   if (isOpen && broker.tls?.cert !== undefined) {
     refuse('tls_ca', 'required, because anyone who reaches the listener would get the certificate of kafka.broker');
-  } else if (isOpen && values.get('kafka.allow_anonymous') !== true) {
+  } else if (isOpen && !kafka.allow_anonymous) {
     refuse(
       'listen',
       `${shown(listen.host)} is not loopback, and anyone who reaches it would reach the broker. Set kafka.tls_ca, ` +
         'or set kafka.allow_anonymous = true if the broker or a firewall controls access',
     );
   }
-  return Object.freeze({
+  return {
+    ...kafka,
     listen,
     broker,
-    stream: text('stream'),
-    advertisedHost,
+    advertised_host: advertisedHost,
     ports,
-    ...(tls === undefined ? {} : { tls }),
-    isOpen,
-    compression,
-    requiresFilter: values.get('kafka.require_filter') === true,
     clients,
-    settleMs: number('settle_time'),
-    connectionsMax: number('connections_max'),
-    requestBytesMax: number('request_max'),
-    bufferBytesMax: number('buffer_max'),
-    transferTimeoutMs: number('transfer_timeout'),
-  });
+    compression,
+    ...(tls && { tls }),
+    isOpen,
+  };
 }
 
 function readBroker(

@@ -8,309 +8,192 @@
  * - No message contains a secret.
  */
 import { TomlError, parse } from 'smol-toml';
-import type { EngineChoice } from '../core/engine.js';
-import { Refusal } from '../core/error-codes.js';
-import type { Problem } from '../core/error-codes.js';
+import { refuse } from '../core/error-codes.js';
 import { isLoopback } from '../core/loopback.js';
-import type { StoreRoot } from '../core/store-root.js';
-import { readRegistry } from './registry-url.js';
-import { type BrokerSettings, readBrokerUrl } from './broker-url.js';
-import type { Config } from './config.js';
-import {
-  BROKERS_MAX,
-  BROKERS_SECTION,
-  CONFIG_KEYS,
-  HS256_BYTES_MIN,
-  JWT_ALGORITHMS,
-  STORES_MAX,
-  STORES_SECTION,
-  STORE_NAME_PATTERN,
-} from './keys.js';
-import { readApiKeys, readPattern } from './grant.js';
-import { readListener } from './listener-settings.js';
-import { type Scalar, readValue, shown } from './read-value.js';
-import { readStoreRoot, STORE_ROOT_FORM } from './store-text.js';
+import { type ListenerSettings, readListener } from './listener-settings.js';
+import { readRegistry, type RegistrySettings } from './registry-url.js';
+import { isFault, type NamedEntries, type Setting, shown } from './setting.js';
+import { NAMED_SECTIONS, SETTINGS, type Settings } from './settings.js';
 
-/** The prefix of every environment variable that the service reads. */
-export const ENV_PREFIX = 'WINNOW_';
+/** The values of `settings.ts`, and what several of them mean together. A part that is off is undefined. */
+export interface Config extends Omit<Settings, 'kafka'> {
+  readonly auth: Settings['auth'] & { readonly jwt: TokenSettings | undefined };
+  readonly schemas: Settings['schemas'] & { readonly registry: RegistrySettings | undefined };
+  readonly kafka?: ListenerSettings;
+}
+
+export interface TokenSettings {
+  readonly algorithm: Exclude<Settings['auth']['jwt_algorithm'], ''>;
+  /** A secret, a PEM text or a JWK set; the service reads it when it starts. */
+  readonly key: string;
+  readonly issuer: string;
+  readonly audience: string;
+  readonly clockToleranceMs: number;
+}
+
+/** The shortest HS256 secret: the length of its hash. A shorter one could be guessed offline. */
+export const HS256_BYTES_MIN = 32;
 
 /** Variables of the client commands. They are ignored here, so that the same shell can also start a service. */
 const COMMAND_VARIABLES = ['WINNOW_ADDRESS', 'WINNOW_TOKEN'];
 
-/** The raw values, before validation. */
-interface Given {
-  /** By `section.key`; the environment is collected last and wins. */
-  readonly values: Map<string, unknown>;
-  readonly stores: Map<string, unknown>;
-  readonly brokers: Map<string, unknown>;
-  readonly faults: string[];
+const FIXED = new Map<string, Readonly<Record<string, Setting<unknown>>>>(Object.entries(SETTINGS));
+const NAMED = new Map<string, NamedEntries<unknown>>(Object.entries(NAMED_SECTIONS));
+
+/** The raw values, by section and key. */
+type Given = ReadonlyMap<string, Map<string, unknown>>;
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** An empty `text` means "no file". Throws `invalid_request`, which names every offending key. */
+export function loadConfig(text: string, env: Variables): Config {
+  const given: Given = new Map([...FIXED.keys(), ...NAMED.keys()].map((section) => [section, new Map()]));
+  const faults: string[] = [];
+  collectFile(text, given, faults);
+  collectEnv(env, given, faults);
+  const settings = readSettings(given, faults);
+  const { kafka: _kafka, ...others } = settings;
+  const kafka = readListener(settings, faults);
+  const auth = { ...settings.auth, jwt: readJwt(settings.auth, faults) };
+  const schemas = { ...settings.schemas, registry: readSchemaRegistry(settings.schemas, faults) };
+  checkExposure(settings, faults);
+  checkCatalog(settings.catalog, faults);
+  if (faults.length > 0) refuse('invalid_request', `configuration refused: ${faults.join('; ')}`);
+  return frozen({ ...others, auth, schemas, ...(kafka && { kafka }) });
 }
 
-const SECTIONS = [...new Set(CONFIG_KEYS.map(({ section }) => section)), STORES_SECTION, BROKERS_SECTION];
-
-const NAME_RULE = 'must start with a lowercase letter and contain only a-z, 0-9 and _';
-
-/**
- * Reads a configuration.
- *
- * @param text The TOML file's text; empty means "no file".
- * @param env Variables; only those that start with {@link ENV_PREFIX} are looked at.
- * @throws Refusal `invalid_request` that names every offending key.
- */
-export function loadConfig(text: string, env: Readonly<Record<string, string | undefined>>): Config {
-  const given: Given = { values: new Map(), stores: new Map(), brokers: new Map(), faults: [] };
-  const { faults } = given;
-  collectFile(text, given);
-  collectEnv(env, given);
-
-  const values = new Map<string, Scalar>();
-  for (const row of CONFIG_KEYS) {
-    const name = `${row.section}.${row.key}`;
-    const value = readValue(row, given.values.has(name) ? given.values.get(name) : row.fallback);
-    if (typeof value === 'object' && 'fault' in value) faults.push(`${name}: ${value.fault}`);
-    else values.set(name, value);
-  }
-  const roots = readStores(given.stores, faults);
-  const brokers = readBrokers(given.brokers, faults);
-  const auth = readAuth(values, faults);
-  const schemas = readSchemas(values, faults);
-  const kafka = readListener(values, brokers, faults);
-  checkCatalog(values, faults);
-  if (faults.length > 0) throw new Refusal(problem(faults));
-  const config = freeze(values, roots, brokers, auth, schemas);
-  return kafka === undefined ? config : Object.freeze({ ...config, kafka });
+/** The part of `[limits]` that caps a request's budgets. The names are those of the request. */
+export function budgetCaps({
+  limits,
+}: Pick<Config, 'limits'>): Omit<Config['limits'], 'batch_bytes_max' | 'max_payload_bytes'> {
+  const { batch_bytes_max: _batch, max_payload_bytes: _payload, ...caps } = limits;
+  return caps;
 }
 
-function problem(faults: readonly string[]): Problem {
-  return { code: 'invalid_request', detail: `configuration refused: ${faults.join('; ')}` };
-}
-
-function collectFile(text: string, given: Given): void {
+function collectFile(text: string, given: Given, faults: string[]): void {
   let root: Record<string, unknown>;
   try {
     root = parse(text);
   } catch (thrown) {
     // The parser's message quotes the lines around the fault, and a line may hold a key: only the place is repeated.
     const at = thrown instanceof TomlError ? ` at line ${thrown.line}, column ${thrown.column}` : '';
-    given.faults.push(`the file is not valid TOML${at}`);
+    faults.push(`the file is not valid TOML${at}`);
     return;
   }
   for (const [section, body] of Object.entries(root)) {
     if (typeof body !== 'object' || body === null || Array.isArray(body) || body instanceof Date) {
-      given.faults.push(`${section}: unknown key outside a section (put it under a heading such as [http])`);
+      faults.push(`${section}: unknown key outside a section (put it under a heading such as [http])`);
       continue;
     }
-    for (const [key, value] of Object.entries(body)) place(section, key, value, `${section}.${key}`, given);
-    if (
-      section !== STORES_SECTION &&
-      section !== BROKERS_SECTION &&
-      !CONFIG_KEYS.some((row) => row.section === section)
-    ) {
-      given.faults.push(`${section}: unknown section (the sections are ${SECTIONS.join(', ')})`);
+    for (const [key, value] of Object.entries(body)) {
+      if (isKnown(section, key)) given.get(section)!.set(key, value);
+      else faults.push(`${section}.${key}: ${unknownKey(section)}`);
+    }
+    if (!given.has(section))
+      faults.push(`${section}: unknown section (the sections are ${[...given.keys()].join(', ')})`);
+  }
+}
+
+function collectEnv(env: Variables, given: Given, faults: string[]): void {
+  for (const [variable, value] of Object.entries(env)) {
+    if (!variable.startsWith('WINNOW_') || value === undefined || COMMAND_VARIABLES.includes(variable)) continue;
+    const [, section, key] = /^WINNOW_([A-Z]+)_([A-Z0-9_]+)$/.exec(variable)?.map((part) => part.toLowerCase()) ?? [];
+    if (section === undefined || key === undefined) {
+      faults.push(`${variable}: unknown variable (the form is WINNOW_SECTION_KEY, such as WINNOW_HTTP_PORT)`);
+    } else if (isKnown(section, key)) given.get(section)!.set(key, value);
+    else faults.push(`${variable}: ${unknownKey(section)}`);
+  }
+}
+
+function isKnown(section: string, key: string): boolean {
+  return NAMED.has(section) || Object.hasOwn(FIXED.get(section) ?? {}, key);
+}
+
+function unknownKey(section: string): string {
+  const settings = FIXED.get(section);
+  return `unknown key${settings === undefined ? '' : ` ([${section}] has ${Object.keys(settings).join(', ')})`}`;
+}
+
+/** A setting that is refused gets its default, so that the other checks can still run. */
+function readSettings(given: Given, faults: string[]): Settings {
+  const sections: Record<string, Record<string, unknown>> = {};
+  for (const [section, settings] of FIXED) {
+    const values: Record<string, unknown> = (sections[section] = {});
+    for (const [key, { read, fallback }] of Object.entries(settings)) {
+      const value = read(given.get(section)!.get(key) ?? fallback, key);
+      if (isFault(value)) faults.push(`${section}.${key}: ${value.fault}`);
+      values[key] = isFault(value) ? read(fallback, key) : value;
     }
   }
-}
-
-function collectEnv(env: Readonly<Record<string, string | undefined>>, given: Given): void {
-  for (const [variable, value] of Object.entries(env)) {
-    if (!variable.startsWith(ENV_PREFIX) || value === undefined || COMMAND_VARIABLES.includes(variable)) continue;
-    const parts = /^WINNOW_([A-Z]+)_([A-Z0-9_]+)$/.exec(variable);
-    if (parts === null)
-      given.faults.push(`${variable}: unknown variable (the form is WINNOW_SECTION_KEY, such as WINNOW_HTTP_PORT)`);
-    else place(parts[1]!.toLowerCase(), parts[2]!.toLowerCase(), value, variable, given);
+  for (const [section, { noun, max, read }] of NAMED) {
+    const values: Record<string, unknown> = (sections[section] = {});
+    const entries = given.get(section)!;
+    for (const [name, written] of entries) {
+      const value = /^[a-z][a-z0-9_]*$/.test(name)
+        ? read(written)
+        : { fault: `a ${noun}'s name must start with a lowercase letter and contain only a-z, 0-9 and _` };
+      if (isFault(value)) faults.push(`${section}.${name}: ${value.fault}`);
+      else values[name] = value;
+    }
+    if (entries.size > max) faults.push(`${section}: at most ${max} are allowed, given ${entries.size}`);
   }
+  // SAFETY: `Settings` is derived from the same two tables.
+  return sections as Settings;
 }
 
-/** Stores one raw value. `source` is the key as the operator wrote it, for error messages. */
-function place(section: string, key: string, value: unknown, source: string, given: Given): void {
-  if (section === STORES_SECTION) given.stores.set(key, value);
-  else if (section === BROKERS_SECTION) given.brokers.set(key, value);
-  else if (CONFIG_KEYS.some((row) => row.section === section && row.key === key))
-    given.values.set(`${section}.${key}`, value);
-  else given.faults.push(`${source}: unknown key${keysHint(section)}`);
+/** True if a setting was refused. Then it only looks empty, and a second message about it would mislead. */
+function isRefused(name: string, faults: readonly string[]): boolean {
+  return faults.some((fault) => fault.startsWith(`${name}: `));
 }
 
-/** Lists the keys of a section for an error message. Empty if the section is unknown too. */
-function keysHint(section: string): string {
-  const keys = CONFIG_KEYS.filter((row) => row.section === section).map(({ key }) => key);
-  return keys.length === 0 ? '' : ` ([${section}] has ${keys.join(', ')})`;
-}
-
-/**
- * Reads the `auth` section. Listening on anything but loopback requires keys, tokens or `allow_anonymous`, so that a
- * service is never exposed by accident.
- */
-function readAuth(values: ReadonlyMap<string, Scalar>, faults: string[]): Config['auth'] {
-  const read = readApiKeys((values.get('auth.keys') as readonly string[] | undefined) ?? []);
-  if ('fault' in read) faults.push(`auth.keys: ${read.fault}`);
-  const keys = 'fault' in read ? [] : read;
-  const jwt = readJwt(values, faults);
-  const isGuarded = 'fault' in read || keys.length > 0 || jwt !== undefined;
-  const allowAnonymous = values.get('auth.allow_anonymous') === true;
-  const host = values.get('http.host');
-  if (isGuarded && allowAnonymous) {
+/** Anything but loopback requires keys, tokens or `allow_anonymous`, so that a service is never exposed by accident. */
+function checkExposure({ auth, http: { host } }: Settings, faults: string[]): void {
+  const isGuarded = auth.keys.length > 0 || isRefused('auth.keys', faults) || auth.jwt_algorithm !== '';
+  if (isGuarded && auth.allow_anonymous) {
     faults.push('auth.allow_anonymous: cannot be combined with API keys or tokens, so remove one or the other');
-  } else if (!isGuarded && !allowAnonymous && typeof host === 'string' && !isLoopback(host)) {
+  } else if (!isGuarded && !auth.allow_anonymous && !isLoopback(host)) {
     faults.push(
       `http.host: ${shown(host)} is not loopback, so set auth.keys or auth.jwt_algorithm, or set ` +
         'auth.allow_anonymous = true to run without authentication',
     );
   }
-  return { keys, ...(jwt === undefined ? {} : { jwt }), allowAnonymous };
 }
 
-/** Reads the JWT settings. Algorithm, key, issuer and audience must be set together. */
-function readJwt(values: ReadonlyMap<string, Scalar>, faults: string[]): Config['auth']['jwt'] {
-  const text = (name: string): string => String(values.get(`auth.jwt_${name}`) ?? '');
-  const algorithm = JWT_ALGORITHMS.find((one) => one === text('algorithm'));
-  const given = ['key', 'issuer', 'audience'].filter((name) => text(name) !== '');
-  if (algorithm === undefined) {
-    // An invalid algorithm isn't in `values` and has already been reported.
-    if (given.length > 0 && values.has('auth.jwt_algorithm')) {
-      faults.push(`auth.jwt_algorithm: required with ${given.map((name) => `auth.jwt_${name}`).join(', ')}`);
+/** Algorithm, key, issuer and audience must be set together. */
+function readJwt(auth: Settings['auth'], faults: string[]): TokenSettings | undefined {
+  const { jwt_algorithm: algorithm, jwt_key: key, jwt_issuer: issuer, jwt_audience: audience } = auth;
+  const names = ['jwt_key', 'jwt_issuer', 'jwt_audience'] as const;
+  if (algorithm === '') {
+    const given = names.filter((name) => auth[name] !== '').map((name) => `auth.${name}`);
+    if (given.length > 0 && !isRefused('auth.jwt_algorithm', faults)) {
+      faults.push(`auth.jwt_algorithm: required with ${given.join(', ')}`);
     }
     return undefined;
   }
-  for (const name of ['key', 'issuer', 'audience']) {
-    if (text(name) === '') faults.push(`auth.jwt_${name}: required with auth.jwt_algorithm`);
-  }
-  const key = text('key');
+  for (const name of names) if (auth[name] === '') faults.push(`auth.${name}: required with auth.jwt_algorithm`);
   const isSet = key.trimStart().startsWith('{');
   if (algorithm === 'HS256' && key !== '' && !isSet && Buffer.byteLength(key) < HS256_BYTES_MIN) {
     faults.push(`auth.jwt_key: the secret must have at least ${HS256_BYTES_MIN} bytes`);
   }
-  const clockToleranceMs = values.get('auth.jwt_clock_tolerance') as number;
-  return { algorithm, key, issuer: text('issuer'), audience: text('audience'), clockToleranceMs };
+  return { algorithm, key, issuer, audience, clockToleranceMs: auth.jwt_clock_tolerance };
 }
 
-function readSchemas(values: ReadonlyMap<string, Scalar>, faults: string[]): Config['schemas'] {
-  const text = (key: string): string => String(values.get(`schemas.${key}`) ?? '');
-  const folder = text('folder');
-  const registry = readRegistry(text('registry_url'), text('registry_token'));
-  if (registry === undefined) return { folder };
-  if (!('fault' in registry)) return { folder, registry: Object.freeze(registry) };
-  faults.push(`schemas.registry_url: ${registry.fault}`);
-  return { folder };
+function readSchemaRegistry(schemas: Settings['schemas'], faults: string[]): RegistrySettings | undefined {
+  const registry = readRegistry(schemas.registry_url, schemas.registry_token);
+  return isFault(registry) ? void faults.push(`schemas.registry_url: ${registry.fault}`) : registry;
 }
 
 /** Allows at most one of `file` and `url`. Messages never repeat the URL, which may contain a password. */
-function checkCatalog(values: ReadonlyMap<string, Scalar>, faults: string[]): void {
-  const url = values.get('catalog.url');
-  if (typeof url !== 'string' || url === '') return;
+function checkCatalog({ file, url }: Settings['catalog'], faults: string[]): void {
+  if (url === '') return;
   if (!/^postgres(ql)?:\/\//.test(url))
     faults.push('catalog.url: expected postgres://USER:PASSWORD@HOST:PORT/DATABASE');
-  if (values.get('catalog.file') !== '')
-    faults.push('catalog.url: cannot be combined with catalog.file, so remove one of them');
+  if (file !== '') faults.push('catalog.url: cannot be combined with catalog.file, so remove one of them');
 }
 
-function readStores(stores: ReadonlyMap<string, unknown>, faults: string[]): Config['stores'] {
-  const roots: Record<string, StoreRoot> = {};
-  for (const [name, value] of stores) {
-    const root = readStoreRoot(value);
-    if (!STORE_NAME_PATTERN.test(name)) faults.push(`${STORES_SECTION}.${name}: a store's name ${NAME_RULE}`);
-    else if (root === undefined) {
-      faults.push(`${STORES_SECTION}.${name}: expected ${STORE_ROOT_FORM}, given ${shown(value)}`);
-    } else roots[name] = Object.freeze(root);
-  }
-  if (stores.size > STORES_MAX)
-    faults.push(`${STORES_SECTION}: at most ${STORES_MAX} are allowed, given ${stores.size}`);
-  return roots;
-}
-
-/** Reads the `brokers` section. Messages never repeat a URL, which may contain a password. */
-function readBrokers(brokers: ReadonlyMap<string, unknown>, faults: string[]): Config['brokers'] {
-  const settings: Record<string, BrokerSettings> = {};
-  for (const [name, value] of brokers) {
-    const read = readBrokerUrl(typeof value === 'string' ? value : '');
-    if (!STORE_NAME_PATTERN.test(name)) faults.push(`${BROKERS_SECTION}.${name}: a broker's name ${NAME_RULE}`);
-    else if ('fault' in read) faults.push(`${BROKERS_SECTION}.${name}: ${read.fault}`);
-    else settings[name] = read;
-  }
-  if (brokers.size > BROKERS_MAX)
-    faults.push(`${BROKERS_SECTION}: at most ${BROKERS_MAX} are allowed, given ${brokers.size}`);
-  return settings;
-}
-
-function freeze(
-  values: ReadonlyMap<string, Scalar>,
-  stores: Config['stores'],
-  brokers: Config['brokers'],
-  auth: Config['auth'],
-  schemas: Config['schemas'],
-): Config {
-  const number = (name: string): number => values.get(name) as number;
-  const keys = values.get('continuation.keys') as readonly string[];
-  const forbiddenTopics = values.get('columns.forbidden_topics') as readonly string[];
-  return Object.freeze({
-    http: Object.freeze({
-      host: values.get('http.host') as string,
-      port: number('http.port'),
-      jsonBodyBytesMax: number('http.json_body_max'),
-      msgpackBodyBytesMax: number('http.msgpack_body_max'),
-      headersBytesMax: number('http.headers_max'),
-      headersTimeoutMs: number('http.headers_timeout'),
-      requestTimeoutMs: number('http.request_timeout'),
-      idleTimeoutMs: number('http.idle_timeout'),
-      replyTimeoutMs: number('http.reply_timeout'),
-      connectionsMax: number('http.connections_max'),
-    }),
-    pool: Object.freeze({
-      workers: number('pool.workers'),
-      engine: values.get('pool.engine') as EngineChoice,
-    }),
-    admission: Object.freeze({
-      scansPerShard: number('admission.scans_per_shard'),
-      scansTotal: number('admission.scans_total'),
-      queuePerShard: number('admission.queue_per_shard'),
-      inlineBytesMax: number('admission.inline_bytes_max'),
-      loopDelayMsMax: number('admission.loop_delay_max'),
-    }),
-    slice: Object.freeze({
-      recordsMax: number('slice.records_max'),
-      bytesMax: number('slice.bytes_max'),
-      timeMaxMs: number('slice.time_max'),
-      killAfterMs: number('slice.kill_after'),
-      batchBytesMax: number('limits.batch_bytes_max'),
-    }),
-    limits: Object.freeze({
-      count: number('limits.count'),
-      max_reply_bytes: number('limits.max_reply_bytes'),
-      max_examined: number('limits.max_examined'),
-      max_examined_bytes: number('limits.max_examined_bytes'),
-      deadline_ms: number('limits.deadline_ms'),
-      pages: number('limits.pages'),
-      progress_ms: number('limits.progress_ms'),
-    }),
-    payloadBytesMax: number('limits.max_payload_bytes'),
-    continuation: Object.freeze({ keys: Object.freeze(keys.map((key) => new TextEncoder().encode(key))) }),
-    stores: Object.freeze(stores),
-    brokers: Object.freeze(brokers),
-    columns: Object.freeze({
-      isEnabled: values.get('columns.enabled') === true,
-      memoryBytesMax: number('columns.memory_max'),
-      folder: values.get('columns.folder') as string,
-      folderBytesMax: number('columns.folder_max'),
-      forbidden: Object.freeze(forbiddenTopics.map((text) => readPattern(text)!)),
-    }),
-    schemas: Object.freeze(schemas),
-    catalog: Object.freeze({
-      file: values.get('catalog.file') as string,
-      url: values.get('catalog.url') as string,
-      limits: Object.freeze({
-        definitions: number('catalog.definitions'),
-        tombstones: number('catalog.tombstones'),
-        revisions_per_filter: number('catalog.revisions_per_filter'),
-        group_identities: number('catalog.group_identities'),
-        revision_bytes: number('catalog.revision_bytes'),
-      }),
-      outcomes_cached: number('catalog.outcomes_cached'),
-    }),
-    policies: Object.freeze({
-      entriesMax: number('policies.cached'),
-      ageMaxMs: number('policies.age_max'),
-      unboundAgeMaxMs: number('policies.unbound_age_max'),
-    }),
-    auth: Object.freeze(auth),
-    log: Object.freeze({ level: values.get('log.level') as Config['log']['level'] }),
-  });
+/** Freezes objects and arrays all the way down. Bytes can't be frozen. */
+function frozen<Value>(value: Value): Value {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
+  for (const member of Object.values(value)) frozen(member);
+  return Object.freeze(value);
 }

@@ -10,15 +10,18 @@
  */
 import { isAbsolute } from 'node:path';
 import { STORE_LAYOUTS, type StoreRoot } from '../core/store-root.js';
+import { type Fault, shown } from './setting.js';
 
-/** What {@link readStoreRoot} accepts, for error messages. */
-export const STORE_ROOT_FORM =
+const STORE_ROOT_FORM =
   'an absolute folder, optionally preceded by "kafka", "kafka:STREAM", "iggy" or "winnow" and a space';
 
 const LAYOUT_AND_FOLDER = /^([a-z]+)(?::(\S+))? (.+)$/s;
 
-/** Parses the value of a store. Returns `undefined` if it is invalid. */
-export function readStoreRoot(value: unknown): StoreRoot | undefined {
+export function readStoreRoot(value: unknown): StoreRoot | Fault {
+  return parseStoreRoot(value) ?? { fault: `expected ${STORE_ROOT_FORM}, given ${shown(value)}` };
+}
+
+function parseStoreRoot(value: unknown): StoreRoot | undefined {
   if (typeof value !== 'string') return undefined;
   if (isAbsolute(value)) return { folder: value };
   const [, word, streamText, folder = ''] = LAYOUT_AND_FOLDER.exec(value) ?? [];

@@ -2,7 +2,7 @@
  * The dependencies of the HTTP server, and the properties that we add to Fastify's requests and routes.
  */
 import type { Catalog } from '../catalog/catalog.js';
-import type { Config } from '../config/config.js';
+import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { EngineName } from '../core/engine.js';
 import type { ColumnIndex } from '../column-cache/column-index.js';

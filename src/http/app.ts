@@ -52,8 +52,8 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     forceCloseConnections: 'idle',
     // We send our own 503 during shutdown, because Fastify's isn't a problem document.
     return503OnClosing: false,
-    requestTimeout: http.requestTimeoutMs,
-    keepAliveTimeout: http.idleTimeoutMs,
+    requestTimeout: http.request_timeout,
+    keepAliveTimeout: http.idle_timeout,
     http: connections.serverOptions,
     routerOptions: { maxParamLength: PATH_PART_LENGTH_MAX },
     clientErrorHandler: (error, socket) => connections.refuseBroken(error, socket),

@@ -8,7 +8,7 @@
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Readable } from 'node:stream';
-import type { Config } from '../config/config.js';
+import type { Config } from '../config/load.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
 import { SHARED_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
@@ -27,8 +27,8 @@ export function addBodyReaders(
   begin: (request: FastifyRequest) => AbortSignal,
 ): void {
   const readers = [
-    { type: JSON_TYPE, limit: http.jsonBodyBytesMax, read: readJsonBody, isShared: false },
-    { type: MSGPACK_TYPE, limit: http.msgpackBodyBytesMax, read: readMsgpackBody, isShared: true },
+    { type: JSON_TYPE, limit: http.json_body_max, read: readJsonBody, isShared: false },
+    { type: MSGPACK_TYPE, limit: http.msgpack_body_max, read: readMsgpackBody, isShared: true },
   ];
   app.removeAllContentTypeParsers();
   for (const { type, limit, read, isShared } of readers) {

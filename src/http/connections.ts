@@ -7,7 +7,7 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Config } from '../config/config.js';
+import type { Config } from '../config/load.js';
 import type { Clock } from '../core/clock.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { statusOf } from '../wire/problem.js';
@@ -42,10 +42,10 @@ export class Connections {
 
   /** The options for Node's HTTP server. */
   get serverOptions() {
-    const { headersBytesMax, headersTimeoutMs, requestTimeoutMs } = this.config;
-    const headersTimeout = Math.min(headersTimeoutMs, requestTimeoutMs);
+    const { headers_max, headers_timeout, request_timeout } = this.config;
+    const headersTimeout = Math.min(headers_timeout, request_timeout);
     return {
-      maxHeaderSize: headersBytesMax,
+      maxHeaderSize: headers_max,
       headersTimeout,
       connectionsCheckingInterval: Math.min(headersTimeout, LATE_CHECK_MS_MAX),
       // `app.ts` checks this instead, because Node's own reply isn't a problem document.
@@ -57,7 +57,7 @@ export class Connections {
   watch(server: Server): void {
     // `server.maxConnections` would miss the connections that `listen.ts` hands over from other addresses.
     server.on('connection', (socket) => {
-      if (this.open >= this.config.connectionsMax) {
+      if (this.open >= this.config.connections_max) {
         socket.destroy();
         this.noteDrop();
         return;
@@ -81,7 +81,7 @@ export class Connections {
   /** Answers, counts and logs a request that Node couldn't parse or that timed out. */
   refuseBroken(error: { readonly code?: string }, socket: Socket): void {
     const nowMs = this.clock.nowMs();
-    const refused = answerClientError(error, socket, this.atWork.get(socket) ?? [], this.config.headersBytesMax);
+    const refused = answerClientError(error, socket, this.atWork.get(socket) ?? [], this.config.headers_max);
     if (refused === undefined) return;
     const ms = nowMs - (this.idleSinceMs.get(socket) ?? nowMs);
     const { problem, requestId } = refused;
@@ -95,7 +95,7 @@ export class Connections {
     const nowMs = this.clock.nowMs();
     if (nowMs - this.dropsLoggedAtMs < DROP_LOG_MS) return;
     this.log.warn(
-      { dropped: this.dropped, limit: this.config.connectionsMax },
+      { dropped: this.dropped, limit: this.config.connections_max },
       'connections over the limit were closed',
     );
     this.dropsLoggedAtMs = nowMs;

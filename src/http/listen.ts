@@ -8,7 +8,7 @@ import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import type { Config } from '../config/config.js';
+import type { Config } from '../config/load.js';
 import type { Log } from './log.js';
 
 /** The errors for an address that this machine doesn't have, such as ::1 when IPv6 is switched off. */

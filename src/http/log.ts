@@ -5,7 +5,7 @@
  * Standard output is reserved for other programs to read, such as the `listening` line or a command's result.
  */
 import { pino } from 'pino';
-import type { Config } from '../config/config.js';
+import type { Config } from '../config/load.js';
 import { LogStream } from './log-stream.js';
 
 /** Log individual fields, never a whole request. Payloads and header values must not reach the log. */

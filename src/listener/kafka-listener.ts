@@ -59,8 +59,8 @@ export class KafkaListener {
     this.context = {
       settings,
       handleFetch,
-      requests: new MessageMemory(settings.bufferBytesMax, settings.requestBytesMax),
-      replies: new MessageMemory(settings.bufferBytesMax, BROKER_REPLY_BYTES_MAX),
+      requests: new MessageMemory(settings.buffer_max, settings.request_max),
+      replies: new MessageMemory(settings.buffer_max, BROKER_REPLY_BYTES_MAX),
       readers: new Readers(settings, clock),
       dial: dialerOf(settings),
       cluster: {
@@ -98,7 +98,7 @@ export class KafkaListener {
       await listener.close(0);
       refuse('invalid_request', `The Kafka listener can't start: ${(thrown as Error).message}.`);
     }
-    const periodMs = Math.min(options.settings.transferTimeoutMs, TRANSFER_STEP_MS_MAX) / CHECKS_PER_LIMIT;
+    const periodMs = Math.min(options.settings.transfer_timeout, TRANSFER_STEP_MS_MAX) / CHECKS_PER_LIMIT;
     listener.checks = setInterval(() => {
       for (const relay of listener.relays.keys()) relay.checkProgress(options.clock.nowMs());
     }, periodMs);
@@ -108,7 +108,7 @@ export class KafkaListener {
 
   /** `HOST:PORT`, for `bootstrap.servers`. */
   get address(): string {
-    const host = this.options.settings.advertisedHost;
+    const host = this.options.settings.advertised_host;
     return `${host.includes(':') ? `[${host}]` : host}:${this.ports.first}`;
   }
 
@@ -136,7 +136,7 @@ export class KafkaListener {
   }
 
   private accept(socket: Socket, route: Route): void {
-    if (this.connections >= this.options.settings.connectionsMax) {
+    if (this.connections >= this.options.settings.connections_max) {
       this.warn(CLOSED, 'kafka.connections_max is reached', { address: socket.remoteAddress });
       socket.destroy();
       return;

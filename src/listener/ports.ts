@@ -52,7 +52,7 @@ export class Ports {
 
   /** Learns a broker's address, and returns ours for it once that port is open. */
   async advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress> {
-    const host = this.settings.advertisedHost;
+    const host = this.settings.advertised_host;
     if (nodeId < 0 || address.port < 1 || address.port > PORT_MAX) {
       throw new ConnectionFault(`broker ${nodeId} has an invalid address`);
     }

@@ -39,12 +39,12 @@ interface Client {
 const UNKNOWN: Reader = { is: 'unknown' };
 
 export class Readers {
-  private readonly settings: Pick<ListenerSettings, 'clients' | 'settleMs'>;
+  private readonly settings: Pick<ListenerSettings, 'clients' | 'settle_time'>;
   private readonly clock: Clock;
   private readonly clients = new Map<string, Client>();
   private outageAtMs: number;
 
-  constructor(settings: Pick<ListenerSettings, 'clients' | 'settleMs'>, clock: Clock) {
+  constructor(settings: Pick<ListenerSettings, 'clients' | 'settle_time'>, clock: Clock) {
     this.settings = settings;
     this.clock = clock;
     this.outageAtMs = clock.nowMs();
@@ -66,7 +66,7 @@ export class Readers {
     link.isAccepted = true;
     for (const group of groups) {
       const sinceMs = isStart ? this.outageAtMs : this.clock.nowMs();
-      client.settledAtMs = Math.min(client.settledAtMs, sinceMs + this.settings.settleMs);
+      client.settledAtMs = Math.min(client.settledAtMs, sinceMs + this.settings.settle_time);
       if (link.groups.has(group) || link.groups.size === GROUPS_KEPT_MAX) continue;
       link.groups.add(group);
       client.groups.set(group, (client.groups.get(group) ?? 0) + 1);
@@ -107,7 +107,7 @@ export class Readers {
 
   private isSettled({ settledAtMs, former }: Client, group: string): boolean {
     const nowMs = this.clock.nowMs();
-    const mayReturn = [...former].some(([other, atMs]) => other !== group && nowMs < atMs + this.settings.settleMs);
+    const mayReturn = [...former].some(([other, atMs]) => other !== group && nowMs < atMs + this.settings.settle_time);
     return nowMs >= settledAtMs && !mayReturn;
   }
 }

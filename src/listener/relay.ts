@@ -118,7 +118,7 @@ export class Relay {
     if (step.moved - this.watch.step.moved >= TRANSFER_STEP_BYTES) this.watch.step = step;
     const peer = transfer === this.broker?.transfer || transfer === LAST_REPLIES ? 'broker' : 'client';
     const isInTheWay = transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce);
-    if (nowMs - this.watch.sinceMs >= settings.transferTimeoutMs) {
+    if (nowMs - this.watch.sinceMs >= settings.transfer_timeout) {
       this.end(new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`));
     } else if (isInTheWay && nowMs - this.watch.step.atMs >= TRANSFER_STEP_MS_MAX) {
       this.end(new ConnectionFault(`the ${peer} stalled in a message while kafka.buffer_max was used up`));

@@ -20,11 +20,11 @@ export function dialerOf({ broker: { tls } }: ListenerSettings): Dial {
     connectTls({ host, port, secureContext, ...(isIP(host) === 0 ? { servername: host } : {}) }, onReady);
 }
 
-export function greeterOf({ tls, transferTimeoutMs }: ListenerSettings, onFault: (reason: string) => void): Greet {
+export function greeterOf({ tls, transfer_timeout }: ListenerSettings, onFault: (reason: string) => void): Greet {
   if (tls === undefined) return (socket, onReady) => onReady(socket);
   // This server never listens. It does the handshakes of all ports, and checks the clients' certificates.
   const server = withFiles('kafka.tls_cert, tls_key and tls_ca', tls, (files) =>
-    createServer({ ...files, requestCert: tls.ca !== undefined, handshakeTimeout: transferTimeoutMs }),
+    createServer({ ...files, requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout }),
   );
   const greeting = new Map<string, (socket: Socket) => void>();
   server.on('secureConnection', (socket) => (greeting.get(endsOf(socket)) ?? (() => socket.destroy()))(socket));

@@ -297,7 +297,7 @@ describe('under any sequence of requests, releases and expiries', () => {
 
 describe('the gates of a service', () => {
   it('slots count per shard, inline bytes and turns only in total', () => {
-    const caps = { scansPerShard: 1, scansTotal: 2, queuePerShard: 0, inlineBytesMax: 100, workers: 2 };
+    const caps = { scans_per_shard: 1, scans_total: 2, queue_per_shard: 0, inline_bytes_max: 100, workers: 2 };
     const { slots, inlineBytes, turns, tasks } = createAdmission(caps);
     held(ask(slots, 'a'));
     expect(refusal(ask(slots, 'a')).reason).toBe('shard_full');
@@ -311,7 +311,7 @@ describe('the gates of a service', () => {
     for (let count = 0; count < ADMISSION_QUEUE_MAX; count += 1) held(ask(tasks, 'a'));
     expect(refusal(ask(tasks, 'b')).reason).toBe('queue_full');
     for (let count = 0; count < ADMISSION_QUEUE_MAX; count += 1) queue(turns, [], 'task', 'a');
-    for (let count = 0; count < caps.scansTotal - 1; count += 1) queue(turns, [], 'scan', 'c');
+    for (let count = 0; count < caps.scans_total - 1; count += 1) queue(turns, [], 'scan', 'c');
   });
 });
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../src/config/load.js';
-import { CONFIG_KEYS } from '../../src/config/keys.js';
+import { defaultToml, withSettingsTable } from '../../src/build/settings-reference.js';
 import { CATALOG_LIMITS } from '../../src/core/limits/catalog-limits.js';
 import { problemOf } from '../../src/core/error-codes.js';
 
@@ -24,27 +24,26 @@ describe('defaults', () => {
     expect(loadConfig(readFileSync(new URL('default.toml', folder), 'utf8'), {})).toEqual(loadConfig('', {}));
   });
 
-  it('config/default.toml names every key with its default', () => {
-    const toml = readFileSync(new URL('default.toml', folder), 'utf8');
-    for (const row of CONFIG_KEYS) {
-      const written = Array.isArray(row.fallback) ? '[]' : JSON.stringify(row.fallback);
-      expect(toml).toContain(`\n${row.key} = ${written}\n`);
-    }
+  it('the derived files are up to date (if not, run "npm run generate")', () => {
+    expect(readFileSync(new URL('default.toml', folder), 'utf8')).toBe(defaultToml());
+    const page = readFileSync(new URL('../docs/configuration.md', folder), 'utf8');
+    expect(page).toContain('| `http.headers_timeout` | `10s` | 10ms…1m | Time allowed');
+    expect(page).toBe(withSettingsTable(page.replace(/^\| `http\.port`.*\n/m, '')));
   });
 
   it('the default is loopback, sixteen scans a shard and no key', () => {
     const config = loadConfig('', {});
     expect(config.http.host).toBe('127.0.0.1');
-    expect(config.admission.scansPerShard).toBe(16);
+    expect(config.admission.scans_per_shard).toBe(16);
     expect(config.continuation.keys).toEqual([]);
     expect(config.slice).toEqual({
-      recordsMax: 4096,
-      bytesMax: 1_048_576,
-      timeMaxMs: 10,
-      killAfterMs: 2000,
-      batchBytesMax: 64 * 1_048_576,
+      records_max: 4096,
+      bytes_max: 1_048_576,
+      time_max: 10,
+      kill_after: 2000,
     });
-    expect(config.http.msgpackBodyBytesMax).toBe(65 * 1_048_576);
+    expect(config.limits.batch_bytes_max).toBe(64 * 1_048_576);
+    expect(config.http.msgpack_body_max).toBe(65 * 1_048_576);
   });
 
   it('the result is frozen all the way down', () => {
@@ -60,7 +59,7 @@ describe('reading', () => {
     const text = '[http]\nport = 1\n[slice]\ntime_max = "20ms"\n';
     const config = loadConfig(text, { WINNOW_HTTP_PORT: '0', PATH: '/bin' });
     expect(config.http.port).toBe(0);
-    expect(config.slice.timeMaxMs).toBe(20);
+    expect(config.slice.time_max).toBe(20);
   });
 
   it.each([
@@ -69,7 +68,7 @@ describe('reading', () => {
     ['1.5 GiB', 1_610_612_736],
     ['2097152', 2_097_152],
   ])('a size of %s is read exactly', (written, bytes) => {
-    expect(loadConfig('', { WINNOW_ADMISSION_INLINE_BYTES_MAX: written }).admission.inlineBytesMax).toBe(bytes);
+    expect(loadConfig('', { WINNOW_ADMISSION_INLINE_BYTES_MAX: written }).admission.inline_bytes_max).toBe(bytes);
   });
 
   it.each([
@@ -77,7 +76,7 @@ describe('reading', () => {
     ['1.5s', 1500],
     ['1 m', 60_000],
   ])('a duration of %s is read exactly', (written, ms) => {
-    expect(loadConfig('', { WINNOW_SLICE_KILL_AFTER: written }).slice.killAfterMs).toBe(ms);
+    expect(loadConfig('', { WINNOW_SLICE_KILL_AFTER: written }).slice.kill_after).toBe(ms);
   });
 
   it('a key that ends in _ms takes a bare number, another duration does not', () => {
@@ -87,13 +86,17 @@ describe('reading', () => {
   });
 
   it.each(['127.0.0.1', '127.3.2.1', '::1', 'localhost'])('the host %s is loopback and needs no key', (host) => {
-    expect(loadConfig('', { WINNOW_HTTP_HOST: host }).auth).toEqual({ keys: [], allowAnonymous: false });
+    expect(loadConfig('', { WINNOW_HTTP_HOST: host }).auth).toMatchObject({
+      keys: [],
+      jwt: undefined,
+      allow_anonymous: false,
+    });
   });
 
   it('another host is served with keys, or when anybody may ask', () => {
     const keys = `a sha256:${'0'.repeat(64)} admin`;
     expect(loadConfig('', { WINNOW_HTTP_HOST: '0.0.0.0', WINNOW_AUTH_KEYS: keys }).auth.keys).toHaveLength(1);
-    expect(loadConfig('[http]\nhost = "::"\n[auth]\nallow_anonymous = true', {}).auth.allowAnonymous).toBe(true);
+    expect(loadConfig('[http]\nhost = "::"\n[auth]\nallow_anonymous = true', {}).auth.allow_anonymous).toBe(true);
   });
 
   it('what commands read from the environment to find a service keeps none from starting', () => {
@@ -132,9 +135,9 @@ describe('reading', () => {
   });
 
   it('there is no catalog unless a file or a URL names one, and a limit of 0 is none', () => {
-    expect(loadConfig('', {}).catalog).toMatchObject({ file: '', url: '', limits: CATALOG_LIMITS });
+    expect(loadConfig('', {}).catalog).toMatchObject({ file: '', url: '', ...CATALOG_LIMITS });
     const { catalog } = loadConfig('[catalog]\nfile = "/data/catalog.db"\nrevision_bytes = "0 B"\ndefinitions = 0', {});
-    expect(catalog).toMatchObject({ file: '/data/catalog.db', limits: { revision_bytes: 0, definitions: 0 } });
+    expect(catalog).toMatchObject({ file: '/data/catalog.db', revision_bytes: 0, definitions: 0 });
     const url = 'postgres://winnow:hunter2@db/winnow';
     expect(loadConfig('', { WINNOW_CATALOG_URL: url }).catalog.url).toBe(url);
   });

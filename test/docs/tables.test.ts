@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import { COST_FILTERS } from '../../bench/datasets/cost-filters.js';
 import { Commit } from '../../src/client/client.js';
-import { CONFIG_KEYS } from '../../src/config/keys.js';
 import { STOP_NAMES } from '../../src/core/stop-names.js';
 import { METRICS } from '../../src/metrics/table.js';
 import { ERROR_CATALOGUE } from '../../src/core/error-codes.js';
@@ -211,14 +210,6 @@ describe('the documentation', () => {
       ([name, mode]) => `commit: Commit.${name}${typeof mode === 'function' ? '()' : ''}`,
     );
     expect(shown.sort()).toEqual(modes.sort());
-  });
-
-  it('gives every configuration key its default', () => {
-    const table = sectionOf('docs/configuration.md', 'Keys');
-    for (const { section, key, fallback } of CONFIG_KEYS) {
-      const written = Array.isArray(fallback) ? '[]' : String(fallback);
-      expect(table).toContain(`| \`${section}.${key}\` | ${written === '' ? 'empty' : `\`${written}\``} |`);
-    }
   });
 
   it('shows laser nodes that compile', () => {

@@ -13,7 +13,7 @@ import type { Problem } from '../../src/core/error-codes.js';
 
 type Answer = WorkerReply<ExplainReply<string, string>>;
 
-const CAPS = { scansPerShard: 1, scansTotal: 1, queuePerShard: 0, inlineBytesMax: 1, workers: 1 };
+const CAPS = { scans_per_shard: 1, scans_total: 1, queue_per_shard: 0, inline_bytes_max: 1, workers: 1 };
 
 function house() {
   let nowMs = 1_000;

@@ -22,7 +22,7 @@ class Bench {
   private readonly scans: Promise<unknown>[] = [];
 
   constructor(workers: number) {
-    const caps = { scansPerShard: WIDE_SCANS, scansTotal: 64, queuePerShard: 0, inlineBytesMax: 1, workers };
+    const caps = { scans_per_shard: WIDE_SCANS, scans_total: 64, queue_per_shard: 0, inline_bytes_max: 1, workers };
     this.admission = createAdmission(caps);
   }
 

@@ -20,10 +20,10 @@ it("a lost worker's page buffers stay held until its thread has stopped", async 
     },
   };
   const { turns } = createAdmission({
-    scansPerShard: 1,
-    scansTotal: 1,
-    queuePerShard: 0,
-    inlineBytesMax: 1,
+    scans_per_shard: 1,
+    scans_total: 1,
+    queue_per_shard: 0,
+    inline_bytes_max: 1,
     workers: 1,
   });
   const scan = plannedScan({ framed: false, progressMs: 1, deadlineAtMs: 1, shard: 'default' });

@@ -65,7 +65,7 @@ describe('a read by group', () => {
 });
 
 it('asks once about a group that many entries name, and for the offset of its own partition alone', async () => {
-  const reads = new GroupReads({ cache: { entriesMax: 0, ageMaxMs: 0, unboundAgeMaxMs: 0 } });
+  const reads = new GroupReads({ cache: { cached: 0, age_max: 0, unbound_age_max: 0 } });
   reads.catalog.bind('g', null);
   const filters = Array.from({ length: 50 }, (_, index) => ({ id: `${index}`, group: 'g', start: 'next' }));
   const result = await reads.read({}, { filters }, { framed: true });
@@ -268,8 +268,8 @@ describe('kept policies', () => {
   });
 
   it('are none where they are switched off', async () => {
-    for (const off of [{ ageMaxMs: 0 }, { entriesMax: 0 }, { unboundAgeMaxMs: 0 }]) {
-      const cache = { entriesMax: 9, ageMaxMs: 60_000, unboundAgeMaxMs: 1_000, ...off };
+    for (const off of [{ age_max: 0 }, { cached: 0 }, { unbound_age_max: 0 }]) {
+      const cache = { cached: 9, age_max: 60_000, unbound_age_max: 1_000, ...off };
       const reads = new GroupReads({ cache });
       reads.catalog.bind('g', null);
       await reads.page(read);
@@ -279,7 +279,7 @@ describe('kept policies', () => {
   });
 
   it('make room for others, those used longest ago first', async () => {
-    const reads = new GroupReads({ cache: { entriesMax: 2, ageMaxMs: 60_000, unboundAgeMaxMs: 1_000 } });
+    const reads = new GroupReads({ cache: { cached: 2, age_max: 60_000, unbound_age_max: 1_000 } });
     for (const group of ['a', 'b', 'c']) reads.catalog.bind(group, REVISION);
     for (const group of ['a', 'b', 'a', 'c', 'a']) await reads.page({ group });
     expect(reads.catalog.asked['policy']).toBe(3);

@@ -31,7 +31,7 @@ export class GroupReads {
       catalog: this.catalog,
       clock: { nowMs: () => this.nowMs },
       metrics: { recordCatalogRead: count, recordPolicy: count },
-      cache: { entriesMax: 1024, ageMaxMs: 60_000, unboundAgeMaxMs: 1_000 },
+      cache: { cached: 1024, age_max: 60_000, unbound_age_max: 1_000 },
       onFault: (fault) => this.faults.push(fault),
       ...more,
     });

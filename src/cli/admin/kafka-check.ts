@@ -45,9 +45,9 @@ export async function checkListener(
         `The listener leads to the cluster ${seen.id}, but kafka.broker is ${direct.id}. The service runs with another configuration.`,
       );
     }
-    if (isLoopback(settings.advertisedHost) && !isLoopback(settings.listen.host)) {
+    if (isLoopback(settings.advertised_host) && !isLoopback(settings.listen.host)) {
       findings.warnings.push(
-        `Clients on other machines can't reach ${settings.advertisedHost}. Set kafka.advertised_host to this machine's name.`,
+        `Clients on other machines can't reach ${settings.advertised_host}. Set kafka.advertised_host to this machine's name.`,
       );
     }
     const nodes = [...(seen?.nodes ?? [])].sort(([a], [b]) => a - b);
@@ -70,7 +70,7 @@ export async function checkListener(
 
 /** The login of `kafka.broker` goes only to the configured listener, never to an address from the command line. */
 function entranceOf(
-  { listen, advertisedHost, tls, broker }: ListenerSettings,
+  { listen, advertised_host, tls, broker }: ListenerSettings,
   url: string | undefined,
 ): BrokerSettings {
   if (url !== undefined) {
@@ -80,9 +80,9 @@ function entranceOf(
   }
   if (listen.port === 0) refuse('invalid_request', "kafka.listen has no fixed port. Give the listener's HOST:PORT.");
   // A password that is configured to travel over TLS must not cross a network without it.
-  const isExposed = broker.tls !== undefined && tls === undefined && !isLoopback(advertisedHost);
+  const isExposed = broker.tls !== undefined && tls === undefined && !isLoopback(advertised_host);
   return {
-    addresses: [{ host: advertisedHost, port: listen.port }],
+    addresses: [{ host: advertised_host, port: listen.port }],
     ...(tls === undefined ? {} : { tls: {} }),
     ...(broker.login === undefined || isExposed ? {} : { login: broker.login }),
   };

@@ -13,7 +13,7 @@ import type { Delivery, Findings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 
 export async function checkReaders(
-  { stream, clients, requiresFilter }: ListenerSettings,
+  { stream, clients, require_filter }: ListenerSettings,
   inKafka: readonly KafkaGroup[],
   winnow: Winnow,
   findings: Findings,
@@ -29,7 +29,7 @@ export async function checkReaders(
         `No group has a filter. Add one with: winnow group create ${stream} TOPIC GROUP --where EXPRESSION`,
       );
     }
-    return requiresFilter ? readers.map(waitingIfUnfiltered) : readers;
+    return require_filter ? readers.map(waitingIfUnfiltered) : readers;
   } catch (thrown) {
     if (!(thrown instanceof WinnowError)) throw thrown;
     findings.problems.push(`The catalog can't be read over HTTP (--address, WINNOW_TOKEN). ${thrown.message}`);

@@ -7,7 +7,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
-import type { Config } from '../../config/config.js';
+import type { Config } from '../../config/load.js';
 import { problemOf } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
 import type { Log } from '../../http/log.js';

@@ -10,7 +10,7 @@
  * - Credentials are never logged or echoed.
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Config } from '../../config/config.js';
+import type { Config } from '../../config/load.js';
 import { isGranted, SCOPES, type Caller, type Scope } from '../../config/grant.js';
 import type { Action } from '../../config/permission.js';
 import type { WallClock } from '../../core/clock.js';

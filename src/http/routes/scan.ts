@@ -53,7 +53,7 @@ async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOp
     const keeper = new PageSink(reply.raw);
     trace.outcome = await options.runner().scan(prepared, keeper, trace.gone).catch(reported(prepared));
     if (keeper.body === undefined) return reply.hijack();
-    cutWhenNotTaken(reply.raw, options.config.http.replyTimeoutMs, () => trace.cut());
+    cutWhenNotTaken(reply.raw, options.config.http.reply_timeout, () => trace.cut());
     // Fastify doesn't recognize bytes in shared memory, and would encode them as a JSON object.
     reply.serializer((bytes) => bytes);
     return reply.type(form.type).send(Buffer.from(keeper.body.buffer, keeper.body.byteOffset, keeper.body.byteLength));
@@ -112,7 +112,7 @@ async function stream(
     trace.outcome = await runner()
       .scan(prepared, new FrameStream(reply.raw, form.type), trace.gone)
       .catch(reported(prepared));
-    cutWhenNotTaken(reply.raw, config.http.replyTimeoutMs, () => trace.cut());
+    cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
   } catch (thrown) {
     if (!reply.raw.headersSent) throw thrown;
     // An internal error after the headers were sent. The missing last frame tells the client that the stream was cut.

@@ -3,6 +3,7 @@
  * (docs/contract/scan-protocol.md §5).
  */
 import type { FastifyInstance } from 'fastify';
+import { budgetCaps } from '../../config/load.js';
 import { CODEC_NAMES } from '../../core/codecs.js';
 import {
   DEPTH_MAX,
@@ -93,17 +94,17 @@ function capabilitiesOf({ config, engine, dialects }: AppOptions): Capabilities 
     formats: [...FORMAT_NAMES],
     engine,
     limits: {
-      max_payload_bytes: config.payloadBytesMax,
+      max_payload_bytes: config.limits.max_payload_bytes,
       max_depth: DEPTH_MAX,
       regex_subject_bytes_max: REGEX_SUBJECT_BYTES_FLOOR,
       filters_per_scan: FILTERS_PER_SCAN_MAX,
       segments_per_scan: SEGMENTS_PER_SCAN_MAX,
-      json_body_max: config.http.jsonBodyBytesMax,
-      msgpack_body_max: config.http.msgpackBodyBytesMax,
-      inline_bytes_max: config.admission.inlineBytesMax,
-      scans_per_shard: config.admission.scansPerShard,
-      scans_total: config.admission.scansTotal,
+      json_body_max: config.http.json_body_max,
+      msgpack_body_max: config.http.msgpack_body_max,
+      inline_bytes_max: config.admission.inline_bytes_max,
+      scans_per_shard: config.admission.scans_per_shard,
+      scans_total: config.admission.scans_total,
     },
-    caps: config.limits,
+    caps: budgetCaps(config),
   };
 }

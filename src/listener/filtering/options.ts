@@ -7,7 +7,7 @@ import type { Policies } from '../../run/groups/policies.js';
 import type { FiltersFetches } from './filter-request.js';
 
 export interface FilteringOptions {
-  readonly settings: Pick<ListenerSettings, 'stream' | 'compression' | 'requiresFilter'>;
+  readonly settings: Pick<ListenerSettings, 'stream' | 'compression' | 'require_filter'>;
   /** The listener needs a catalog, because only that can say that a group has no filter. */
   readonly policies: Policies;
   readonly groupMonitor: GroupMonitor;

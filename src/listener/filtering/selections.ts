@@ -66,7 +66,7 @@ export class Selections {
 
   async #lookUp(reader: KnownReader, topic: string, isFetched: boolean): Promise<Selection> {
     const {
-      settings: { stream, compression, requiresFilter },
+      settings: { stream, compression, require_filter },
       policies,
       groupMonitor,
     } = this.#options;
@@ -77,7 +77,7 @@ export class Selections {
     }
     const group = { stream, topic, group: reader.group };
     const found = await policies.ofKafkaGroup(group);
-    const unfiltered: Selection = requiresFilter ? { is: 'problem', problem: NO_FILTER } : { is: 'everything' };
+    const unfiltered: Selection = require_filter ? { is: 'problem', problem: NO_FILTER } : { is: 'everything' };
     if (found === undefined) return unfiltered;
     const { entry, generation } = found;
     const noted = { group, generation, policy: entry.policy.group };

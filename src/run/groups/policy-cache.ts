@@ -10,11 +10,11 @@ import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 /** How long answers are kept. */
 export interface PolicyCacheBounds {
   /** The most answers to keep. The least recently used one is evicted first. */
-  readonly entriesMax: number;
+  readonly cached: number;
   /** Longest life of an answer, in ms; 0 keeps none. */
-  readonly ageMaxMs: number;
+  readonly age_max: number;
   /** Longest life of the answer that a group has no filter, in ms; 0 keeps none. */
-  readonly unboundAgeMaxMs: number;
+  readonly unbound_age_max: number;
 }
 
 interface Kept {
@@ -36,7 +36,7 @@ export class PolicyCache {
 
   /** False if caching is switched off. */
   get isOn(): boolean {
-    return this.bounds.ageMaxMs > 0 && this.bounds.entriesMax > 0;
+    return this.bounds.age_max > 0 && this.bounds.cached > 0;
   }
 
   /** True if there is a cached answer that hasn't expired, so a confirmation is worthwhile. */
@@ -60,17 +60,17 @@ export class PolicyCache {
   keep(name: string, entry: ResolvedEntry, position: number, askedAtMs: number): void {
     const kept = { entry, position, askedAtMs };
     this.kept.delete(name);
-    if (!this.isOn || this.ageMaxMs(entry) === 0) return;
+    if (!this.isOn || this.age_max(entry) === 0) return;
     this.kept.set(name, kept);
-    if (this.kept.size > this.bounds.entriesMax) this.kept.delete(this.kept.keys().next().value!);
+    if (this.kept.size > this.bounds.cached) this.kept.delete(this.kept.keys().next().value!);
   }
 
-  private ageMaxMs({ definition }: ResolvedEntry): number {
-    const { ageMaxMs, unboundAgeMaxMs } = this.bounds;
-    return definition === null ? Math.min(unboundAgeMaxMs, ageMaxMs) : ageMaxMs;
+  private age_max({ definition }: ResolvedEntry): number {
+    const { age_max, unbound_age_max } = this.bounds;
+    return definition === null ? Math.min(unbound_age_max, age_max) : age_max;
   }
 
   private isYoung({ entry, askedAtMs }: Kept): boolean {
-    return this.clock.nowMs() - askedAtMs <= this.ageMaxMs(entry);
+    return this.clock.nowMs() - askedAtMs <= this.age_max(entry);
   }
 }

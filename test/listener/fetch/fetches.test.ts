@@ -41,12 +41,12 @@ describe('the table "Never widened"', () => {
       breakCatalog(stage);
     },
     'With `kafka.require_filter`, the group is not in the catalog': (stage) => {
-      stage.requiresFilter = true;
+      stage.require_filter = true;
       stage.restart();
       stage.reader = { is: 'group', group: 'misspelt' };
     },
     'With `kafka.require_filter`, the group has lost its filter': (stage) => {
-      stage.requiresFilter = true;
+      stage.require_filter = true;
       stage.restart();
       return stage.scene.done({ kind: 'release', group: GROUP });
     },

@@ -55,7 +55,7 @@ export class FetchStage {
   /** Added to each partition of the broker's reply. */
   more: Message = {};
   /** Applies from the next `restart` on. */
-  requiresFilter = false;
+  require_filter = false;
   readonly #gone = new AbortController().signal;
   readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
   readonly #watch: GroupMonitor;
@@ -82,10 +82,10 @@ export class FetchStage {
 
   restart(timeouts: { confirmMsMax?: number; answerMsMax?: number } = {}): void {
     const shared = { metrics: this.metrics, clock: this.#clock };
-    const cache = { entriesMax: 8, ageMaxMs: 60_000, unboundAgeMaxMs: 60_000 };
+    const cache = { cached: 8, age_max: 60_000, unbound_age_max: 60_000 };
     this.#handle = createFetchHandler({
       ...shared,
-      settings: { stream: GROUP.stream, compression: 'none', requiresFilter: this.requiresFilter },
+      settings: { stream: GROUP.stream, compression: 'none', require_filter: this.require_filter },
       policies: new Policies({
         ...shared,
         catalog: this.scene.catalog,

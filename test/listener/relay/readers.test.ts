@@ -19,7 +19,7 @@ beforeEach(() => {
   nowMs = 0;
   readers = new Readers(
     {
-      settleMs: SETTLE_MS,
+      settle_time: SETTLE_MS,
       clients: new Map([
         ['audit', 'cards'],
         ['backup', null],

@@ -27,10 +27,10 @@ export function recordsOf(trimmed: Filtered | undefined): FilteredRecords {
 export class TrimStage {
   readonly clock = new SteppingClock(0);
   readonly admission = createAdmission({
-    scansPerShard: 4,
-    scansTotal: 4,
-    queuePerShard: 0,
-    inlineBytesMax: 1,
+    scans_per_shard: 4,
+    scans_total: 4,
+    queue_per_shard: 0,
+    inline_bytes_max: 1,
     workers: 2,
   });
   readonly fetchFilter: FetchFilter;

@@ -175,7 +175,7 @@ export function stage(
     mayRead?: () => boolean;
   } = {},
 ): Stage {
-  const caps = { scansPerShard: 1, scansTotal: 1, queuePerShard: 0, inlineBytesMax: 1, workers: 1 };
+  const caps = { scans_per_shard: 1, scans_total: 1, queue_per_shard: 0, inline_bytes_max: 1, workers: 1 };
   const { turns } = createAdmission(caps);
   const scan = plannedScan({ framed: true, progressMs: 1_000, deadlineAtMs: 1e9, shard: 'default', ...more });
   let occupied: Permit | undefined;

@@ -1,0 +1,10 @@
+/** `npm run generate`: rewrites the files that are derived from the source. A test fails if one is out of date. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT } from './paths.js';
+import { defaultToml, withSettingsTable } from './settings-reference.js';
+
+const PAGE = join(ROOT, 'docs/configuration.md');
+
+writeFileSync(join(ROOT, 'config/default.toml'), defaultToml());
+writeFileSync(PAGE, withSettingsTable(readFileSync(PAGE, 'utf8')));

@@ -1,0 +1,171 @@
+/**
+ * The kinds of settings: how each is declared in `settings.ts`, read, and shown in the docs.
+ *
+ * Nothing is guessed. An unknown or ambiguous unit (`"64 MB"`) is invalid, and a fraction must give a whole number
+ * (`"1.5s"` does, `"1.5ms"` doesn't). A value from a variable is always text.
+ */
+import { isAbsolute } from 'node:path';
+
+/** Why a value is refused. It never repeats a secret. */
+export interface Fault {
+  readonly fault: string;
+}
+
+interface Described {
+  /** Markdown, with links that start from `docs/`. It also becomes the comment in `config/default.toml`. */
+  readonly doc: string;
+  /** The allowed values, for the docs. */
+  readonly range?: string;
+}
+
+export interface Setting<Value> extends Described {
+  /** The default, as an operator would write it. */
+  readonly fallback: string | number | boolean | readonly string[];
+  read(given: unknown, key: string): Value | Fault;
+}
+
+/** A section whose keys the operator chooses, such as `[stores]`. */
+export interface NamedEntries<Value> extends Described {
+  /** What one entry is called, such as "store". */
+  readonly noun: string;
+  readonly max: number;
+  /** A line of TOML. */
+  readonly example: string;
+  read(given: unknown): Value | Fault;
+}
+
+/** Both ends are allowed. Each is written like a value, or as a number of bytes or milliseconds. */
+interface Bounded extends Described {
+  readonly min: number | string;
+  readonly max: number | string;
+}
+
+type Units = Readonly<Record<string, number>>;
+
+const BYTE_UNITS: Units = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 };
+const DURATION_UNITS: Units = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+
+export function integer(fallback: number, bounds: Bounded): Setting<number> {
+  return quantity(fallback, bounds, { form: 'a whole number', unit: '', read: readInteger, show: String });
+}
+
+/** A number of bytes. */
+export function size(fallback: string, bounds: Bounded): Setting<number> {
+  return quantity(fallback, bounds, {
+    form: 'a size such as "64 MiB" (B, KiB, MiB, GiB, TiB) or a number of bytes',
+    unit: ' bytes',
+    read: (given) => readInteger(given) ?? readScaled(given, BYTE_UNITS),
+    show: (bytes) => inLargestUnit(bytes, BYTE_UNITS).join(' '),
+  });
+}
+
+/** A number of milliseconds. The operator may leave out the unit only if the key ends in `_ms`. */
+export function duration(fallback: string, bounds: Bounded): Setting<number> {
+  return quantity(fallback, bounds, {
+    form: 'a duration such as "10s" (ms, s, m, h)',
+    unit: ' ms',
+    read: (given, key) => (key.endsWith('_ms') ? readInteger(given) : undefined) ?? readScaled(given, DURATION_UNITS),
+    show: (ms) => inLargestUnit(ms, DURATION_UNITS).join(''),
+  });
+}
+
+/** It may be empty only if its default is. Messages don't repeat it, so it may be a secret. */
+export function text(fallback: string, described: Described): Setting<string> {
+  const fault = `expected text${fallback === '' ? '' : ' that is not empty'}`;
+  const read = (given: unknown): string | Fault =>
+    typeof given === 'string' && (given !== '' || fallback === '') ? given : { fault };
+  return { ...described, fallback, read };
+}
+
+/** An absolute path. The default is empty. */
+export function path(kind: 'file' | 'folder', described: Described): Setting<string> {
+  const read = (given: unknown): string | Fault =>
+    typeof given === 'string' && (given === '' || isAbsolute(given))
+      ? given
+      : { fault: `expected an absolute ${kind} path or "", given ${shown(given)}` };
+  return { range: 'absolute path', ...described, fallback: '', read };
+}
+
+export function flag(fallback: boolean, described: Described): Setting<boolean> {
+  const read = (given: unknown): boolean | Fault =>
+    /^(true|false)$/.test(String(given))
+      ? String(given) === 'true'
+      : { fault: `expected true or false, given ${shown(given)}` };
+  return { range: '`true`, `false`', ...described, fallback, read };
+}
+
+/** One of some words. A default of `''` is allowed too, and means "off". */
+export function choice<const Word extends string, const Fallback extends NoInfer<Word> | ''>(
+  fallback: Fallback,
+  { of: words, ...described }: Described & { readonly of: readonly Word[] },
+): Setting<Word | Fallback> {
+  const read = (given: unknown): Word | Fallback | Fault =>
+    [...words, fallback].find((word) => word === given) ?? {
+      fault: `expected one of ${words.join(', ')}, ${fallback === '' ? 'or "" for none' : `given ${shown(given)}`}`,
+    };
+  return { range: words.map((word) => `\`${word}\``).join(', '), ...described, fallback, read };
+}
+
+/** Texts, which `parse` turns into the value. The default is empty. A variable gives them with commas between. */
+export function list<Value>(parse: (items: readonly string[]) => Value | Fault, described: Described): Setting<Value> {
+  const read = (given: unknown): Value | Fault => {
+    const items = typeof given !== 'string' ? given : given === '' ? [] : given.split(',').map((item) => item.trim());
+    return Array.isArray(items) && items.every((item) => typeof item === 'string' && !item.includes(','))
+      ? parse(items)
+      : { fault: 'expected a list of strings that contain no commas' };
+  };
+  return { ...described, fallback: [], read };
+}
+
+export function isFault(value: unknown): value is Fault {
+  return typeof value === 'object' && value !== null && 'fault' in value;
+}
+
+/** Formats a value for an error message. Strings are shortened, and lists and tables show only their type. */
+export function shown(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value.slice(0, 64));
+  return typeof value === 'number' || typeof value === 'boolean' ? String(value) : typeof value;
+}
+
+interface Quantity {
+  /** What `read` accepts, and what its result counts. Both are for messages. */
+  readonly form: string;
+  readonly unit: string;
+  read(given: unknown, key: string): number | undefined;
+  show(value: number): string;
+}
+
+function quantity(fallback: string | number, bounds: Bounded, kind: Quantity): Setting<number> {
+  const limit = (end: number | string): number => (typeof end === 'number' ? end : kind.read(end, '')!);
+  const [min, max] = [limit(bounds.min), limit(bounds.max)];
+  const read = (given: unknown, key: string): number | Fault => {
+    const value = kind.read(given, key);
+    if (value === undefined) return { fault: `expected ${kind.form}, given ${shown(given)}` };
+    if (value >= min && value <= max) return value;
+    return { fault: `must be between ${min} and ${max}${kind.unit}, given ${shown(given)}` };
+  };
+  return { doc: bounds.doc, range: `${kind.show(min)}…${kind.show(max)}`, fallback, read };
+}
+
+/** Parses a non-negative integer, given as a number or a decimal string. */
+function readInteger(given: unknown): number | undefined {
+  if (typeof given === 'string' && /^\d{1,16}$/.test(given)) return whole(Number(given));
+  return typeof given === 'number' ? whole(given) : undefined;
+}
+
+function readScaled(given: unknown, units: Units): number | undefined {
+  if (typeof given !== 'string') return undefined;
+  const parts = /^(\d{1,16}(?:\.\d{1,6})?) ?([A-Za-z]{1,3})$/.exec(given.trim());
+  if (parts === null || !Object.hasOwn(units, parts[2]!)) return undefined;
+  return whole(Number(parts[1]) * units[parts[2]!]!);
+}
+
+function whole(value: number): number | undefined {
+  return Number.isSafeInteger(value) && value >= 0 ? value : undefined;
+}
+
+/** For example, 2048 bytes are `[2, 'KiB']`. */
+function inLargestUnit(value: number, units: Units): [number, string] {
+  const [name, scale] = Object.entries(units).findLast(([, one]) => one <= Math.max(value, 1) && value % one === 0)!;
+  return [value / scale, name];
+}

@@ -1,0 +1,400 @@
+/**
+ * Every setting, declared once (docs/contract/scan-protocol.md §5). The loader and the type `Config` follow from these
+ * tables, and `npm run generate` writes `config/default.toml` and the table in `docs/configuration.md` from them.
+ *
+ * Code uses the operator's names, such as `config.http.headers_timeout`. Sizes are bytes and durations milliseconds.
+ * Section names contain no underscore, so `WINNOW_<SECTION>_<KEY>` is unambiguous. Rules between several settings are
+ * in `load.ts`.
+ */
+import { CATALOG_LIMITS, OUTCOMES_CACHED } from '../core/limits/catalog-limits.js';
+import { ENGINE_CHOICES } from '../core/engine.js';
+import {
+  COUNT_MAX,
+  DEADLINE_MS_MAX,
+  MAX_EXAMINED_BYTES_CAP,
+  MAX_EXAMINED_CAP,
+  MAX_REPLY_BYTES_MAX,
+  PAGES_MAX,
+  PAYLOAD_BYTES_CEILING,
+  PROGRESS_MS_CAP,
+} from '../core/limits/limits.js';
+import {
+  POLICIES_CACHED,
+  POLICIES_CACHED_MAX,
+  POLICY_AGE_MS_MAX,
+  UNBOUND_AGE_MS_MAX,
+} from '../core/limits/read-limits.js';
+import {
+  JSON_BODY_BYTES_MAX,
+  MSGPACK_BODY_BYTES_MAX,
+  REPLY_FLUSH_MS_MAX,
+  REQUEST_ARRIVAL_MS_MAX,
+} from '../core/limits/service-limits.js';
+import { readBrokerUrl } from './broker-url.js';
+import { API_KEYS_MAX, type GrantPattern, readApiKeys, readPattern } from './grant.js';
+import {
+  choice,
+  duration,
+  type Fault,
+  flag,
+  integer,
+  list,
+  type NamedEntries,
+  path,
+  type Setting,
+  shown,
+  size,
+  text,
+} from './setting.js';
+import { readStoreRoot } from './store-text.js';
+
+/** The highest value for a catalog limit. To allow more, set the limit to 0, which turns it off. */
+const CATALOG_LIMIT_MAX = 1_000_000_000;
+
+/** Shortest continuation key in bytes: 128 bits, below which a signature could be guessed offline. */
+const CONTINUATION_KEY_BYTES_MIN = 16;
+
+/** The most stores, and the most clusters. Every worker opens each store. */
+const NAMED_ENTRIES_MAX = 64;
+
+export const SETTINGS = {
+  http: {
+    host: text('127.0.0.1', { doc: 'Address to listen on. Anything but loopback needs [access control](access.md).' }),
+    port: integer(7373, { min: 0, max: 65_535, doc: 'Port to listen on. 0 picks a free one.' }),
+    json_body_max: size('8 MiB', { min: '1 KiB', max: JSON_BODY_BYTES_MAX, doc: 'Largest JSON body.' }),
+    msgpack_body_max: size('65 MiB', { min: '1 KiB', max: MSGPACK_BODY_BYTES_MAX, doc: 'Largest MessagePack body.' }),
+    headers_max: size('16 KiB', {
+      min: '1 KiB',
+      max: '64 KiB',
+      doc: 'Largest request line and headers together. Larger ones get 431.',
+    }),
+    headers_timeout: duration('10s', {
+      min: '10ms',
+      max: REQUEST_ARRIVAL_MS_MAX,
+      doc: "Time allowed for a request's headers to arrive (408), capped by `http.request_timeout`.",
+    }),
+    request_timeout: duration('60s', {
+      min: '10ms',
+      max: REQUEST_ARRIVAL_MS_MAX,
+      doc: 'Time allowed for the whole request to arrive (408).',
+    }),
+    idle_timeout: duration('75s', {
+      min: '10ms',
+      max: '1h',
+      doc: "How long a connection may be idle between requests. Set it higher than your proxy's timeout.",
+    }),
+    reply_timeout: duration('30s', {
+      min: '10ms',
+      max: REPLY_FLUSH_MS_MAX,
+      doc: 'Time a client has to read the rest of a finished reply before it is disconnected.',
+    }),
+    connections_max: integer(4096, {
+      min: 1,
+      max: 65_536,
+      doc: 'Most open connections, on all addresses together. Further ones are closed without being read.',
+    }),
+  },
+  pool: {
+    workers: integer(0, {
+      min: 0,
+      max: 256,
+      doc: "Number of worker threads. 0 starts one per processor, up to the container's CPU limit (rounded up).",
+    }),
+    engine: choice('auto', {
+      of: ENGINE_CHOICES,
+      doc:
+        'The [engine](operations.md#engines) that reads records. `auto` picks `kernel` if the machine has SIMD. ' +
+        '`walker` gives the same results many times slower.',
+    }),
+  },
+  admission: {
+    scans_per_shard: integer(16, { min: 1, max: 65_536, doc: 'Most concurrent scans of one shard.' }),
+    scans_total: integer(64, {
+      min: 1,
+      max: 65_536,
+      doc: 'Most concurrent scans in total. Further ones wait in a fair queue until their deadline.',
+    }),
+    queue_per_shard: integer(0, {
+      min: 0,
+      max: 65_536,
+      doc: 'Most scans that wait when their shard is full. Further ones get 429.',
+    }),
+    inline_bytes_max: size('256 MiB', {
+      min: '1 MiB',
+      max: '64 GiB',
+      doc: 'Most bytes of inline segments in memory. Further scans wait.',
+    }),
+    loop_delay_max: duration('500ms', {
+      min: 0,
+      max: '60s',
+      doc: 'New scans get 429 if the median event-loop delay over half a second exceeds this. 0 turns the check off.',
+    }),
+  },
+  slice: {
+    records_max: integer(4096, { min: 1, max: 1_000_000, doc: 'Most records in one slice.' }),
+    bytes_max: size('1 MiB', { min: '1 KiB', max: '64 MiB', doc: 'Most stored bytes in one slice.' }),
+    time_max: duration('10ms', { min: '1ms', max: '1s', doc: 'Time after which a slice ends.' }),
+    kill_after: duration('2s', {
+      min: '10ms',
+      max: '60s',
+      doc:
+        "Time after which a slice's worker is killed. A scan of many filters gets 2 ms more per filter, and 40 ms " +
+        'per KiB of CEL, for compiling.',
+    }),
+  },
+  limits: {
+    count: integer(1000, {
+      min: 1,
+      max: COUNT_MAX,
+      doc: "Cap on a request's `count`. Higher [budgets](http.md#budgets) are lowered to their caps.",
+    }),
+    max_reply_bytes: size('8 MiB', { min: 1, max: MAX_REPLY_BYTES_MAX, doc: 'Cap on `max_reply_bytes`.' }),
+    max_examined: integer(1_000_000_000, { min: 1, max: MAX_EXAMINED_CAP, doc: 'Cap on `max_examined`.' }),
+    max_examined_bytes: size('1 TiB', { min: 1, max: MAX_EXAMINED_BYTES_CAP, doc: 'Cap on `max_examined_bytes`.' }),
+    deadline_ms: duration('60s', { min: '1ms', max: DEADLINE_MS_MAX, doc: 'Cap on `deadline_ms`.' }),
+    pages: integer(10_000, {
+      min: 1,
+      max: PAGES_MAX,
+      doc: 'Cap on `pages`. Only the other budgets and the deadline limit `pages: 0`.',
+    }),
+    progress_ms: duration('60s', { min: '1ms', max: PROGRESS_MS_CAP, doc: 'Cap on `progress_ms`.' }),
+    batch_bytes_max: size('64 MiB', {
+      min: '1 MiB',
+      max: '256 MiB',
+      doc: 'Largest decompressed Kafka batch. A larger one ends the scan with `too_large`.',
+    }),
+    max_payload_bytes: size('1 MiB', {
+      min: '1 KiB',
+      max: PAYLOAD_BYTES_CEILING,
+      doc: 'Largest payload that filters read. A larger one is a `too_large` fault.',
+    }),
+  },
+  continuation: {
+    keys: list(readContinuationKeys, {
+      range: `secret, at least ${CONTINUATION_KEY_BYTES_MIN} bytes each`,
+      doc:
+        'The first key signs continuations, and all keys verify them. To rotate, put the new key first. Without a ' +
+        "key, continuations don't survive a restart.",
+    }),
+  },
+  auth: {
+    keys: list(readApiKeys, {
+      range: `secret, at most ${API_KEYS_MAX}`,
+      doc: '[API keys](access.md#api-keys), each written as `NAME sha256:HEX GRANT…`.',
+    }),
+    jwt_algorithm: choice('', {
+      of: ['HS256', 'RS256', 'ES256'],
+      doc: 'The only algorithm accepted for [tokens](access.md#tokens). Empty turns tokens off.',
+    }),
+    jwt_key: text('', {
+      range: 'secret',
+      doc: 'A secret of at least 32 bytes (HS256), a PEM public key (RS256, ES256), or a JWK set of up to 16 keys.',
+    }),
+    jwt_issuer: text('', { doc: 'The expected `iss` claim. Required with tokens.' }),
+    jwt_audience: text('', { doc: 'The expected `aud` claim. Required with tokens.' }),
+    jwt_clock_tolerance: duration('30s', { min: 0, max: '5m', doc: 'Clock skew allowed for `exp` and `nbf`.' }),
+    allow_anonymous: flag(false, { doc: 'Allows listening beyond loopback without keys or tokens.' }),
+  },
+  kafka: {
+    listen: text('', {
+      range: '`HOST:PORT`',
+      doc: 'Address of the [Kafka listener](contract/kafka-listener.md), such as `127.0.0.1:9192`. Empty turns it off.',
+    }),
+    broker: text('', {
+      range: 'secret',
+      doc: 'The cluster behind it: `HOST:PORT`, a `kafka://` or `kafkas://` URL, or a name from `[brokers]`.',
+    }),
+    stream: text('kafka', { doc: "The stream under which the catalog keeps the groups of this cluster's topics." }),
+    advertised_host: text('', {
+      doc: 'The host under which clients reach the listener. Empty takes the host of `kafka.listen`.',
+    }),
+    ports: list((items) => items, {
+      doc:
+        'Ports for brokers, each written as `NODE_ID=PORT`. Any other broker gets the port of `kafka.listen` + 1 + ' +
+        'its node id.',
+    }),
+    clients: list((items) => items, {
+      doc: 'Clients without a group, each written as `CLIENT_ID=SAVED_FILTER`, or `CLIENT_ID=*` for all records.',
+    }),
+    settle_time: duration('6s', {
+      min: 0,
+      max: '5m',
+      doc:
+        'How long fetches wait after a restart, in case two programs share a client id. Keep it above the ' +
+        'heartbeat interval.',
+    }),
+    require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
+    compression: text('none', {
+      range: '`keep`, `none`',
+      doc:
+        '`keep` compresses a filtered batch as the producer did. `none` sends it uncompressed, which takes less ' +
+        'CPU.',
+    }),
+    tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
+    tls_key: path('file', { doc: 'Its PEM key.' }),
+    tls_ca: path('file', { doc: 'A PEM certificate. If it is set, clients need a certificate from this issuer.' }),
+    allow_anonymous: flag(false, {
+      doc:
+        'Allows listening beyond loopback without `kafka.tls_ca`. Anyone who reaches the listener then reaches the ' +
+        'broker.',
+    }),
+    connections_max: integer(4096, {
+      min: 1,
+      max: 65_536,
+      doc: 'Most open connections, over all ports. Further ones are closed.',
+    }),
+    request_max: size('16 MiB', {
+      min: '1 KiB',
+      max: '256 MiB',
+      doc: 'Largest request. A larger one closes its connection.',
+    }),
+    buffer_max: size('128 MiB', {
+      min: '1 MiB',
+      max: '2 GiB',
+      doc: 'Most bytes of large replies in memory, and the same for large requests. Further ones wait.',
+    }),
+    transfer_timeout: duration('30s', {
+      min: '10ms',
+      max: '10m',
+      doc: 'Time allowed for sending or reading one message. A slower client or broker is disconnected.',
+    }),
+  },
+  columns: {
+    enabled: flag(true, {
+      doc: 'Keeps [columns](columns.md) of sealed segments, so that later scans skip most records.',
+    }),
+    memory_max: size('64 MiB', {
+      min: '16 KiB',
+      max: '2 GiB',
+      doc: 'Largest size of the columns in memory. Not used with a folder.',
+    }),
+    folder: path('folder', {
+      doc: 'Folder on a local disk in which columns survive a restart. They contain values of payloads.',
+    }),
+    folder_max: size('1 GiB', { min: '16 KiB', max: '64 GiB', doc: 'Largest size of the columns in the folder.' }),
+    forbidden_topics: list(readTopics, {
+      doc: 'Topics that never get columns, each written as `STREAM/TOPIC`. A `*` matches any text.',
+    }),
+  },
+  schemas: {
+    folder: path('folder', { doc: 'Folder of [writer schemas](payloads.md#writer-schemas).' }),
+    registry_url: text('', {
+      range: 'secret',
+      doc:
+        'A [schema registry](schema-registry.md) for the ids that the folder lacks, as ' +
+        '`https://USER:PASSWORD@HOST`.',
+    }),
+    registry_token: text('', { range: 'secret', doc: 'A bearer token for the registry, instead of `USER:PASSWORD`.' }),
+  },
+  catalog: {
+    file: path('file', {
+      doc:
+        'SQLite file of the [catalog](operations.md#catalog), in an existing folder on a local disk. Without a ' +
+        'file or a URL there is no catalog.',
+    }),
+    url: text('', {
+      range: 'secret',
+      doc: 'PostgreSQL database to use instead: `postgres://USER:PASSWORD@HOST:PORT/DATABASE`.',
+    }),
+    definitions: integer(CATALOG_LIMITS.definitions, {
+      min: 0,
+      max: CATALOG_LIMIT_MAX,
+      doc: 'Most saved filters, not counting dropped ones. 0 means no limit.',
+    }),
+    tombstones: integer(CATALOG_LIMITS.tombstones, {
+      min: 0,
+      max: CATALOG_LIMIT_MAX,
+      doc: 'Most dropped filters whose names stay reserved. The oldest are forgotten first. 0 means no limit.',
+    }),
+    revisions_per_filter: integer(CATALOG_LIMITS.revisions_per_filter, {
+      min: 0,
+      max: CATALOG_LIMIT_MAX,
+      doc: 'Most revisions of one filter. 0 means no limit.',
+    }),
+    group_identities: integer(CATALOG_LIMITS.group_identities, {
+      min: 0,
+      max: CATALOG_LIMIT_MAX,
+      doc: 'Most groups, not counting deleted ones. 0 means no limit.',
+    }),
+    revision_bytes: size('64 MiB', {
+      min: 0,
+      max: '64 GiB',
+      doc: 'Largest total size of all revision texts. 0 means no limit.',
+    }),
+    outcomes_cached: integer(OUTCOMES_CACHED, {
+      min: 0,
+      max: 65_536,
+      doc: 'Outcomes of changes cached in memory for retries. 0 turns the cache off.',
+    }),
+  },
+  policies: {
+    cached: integer(POLICIES_CACHED, {
+      min: 0,
+      max: POLICIES_CACHED_MAX,
+      doc: 'Policies of groups and revisions cached for reads. 0 turns the cache off.',
+    }),
+    age_max: duration('60s', {
+      min: 0,
+      max: POLICY_AGE_MS_MAX,
+      doc: "How long a policy stays cached. Every use still checks that the catalog hasn't changed.",
+    }),
+    unbound_age_max: duration('1s', {
+      min: 0,
+      max: UNBOUND_AGE_MS_MAX,
+      doc: 'How long "this group has no filter" stays cached. 0 asks the catalog every time.',
+    }),
+  },
+  log: {
+    level: choice('info', {
+      of: ['silent', 'fatal', 'error', 'warn', 'info', 'debug', 'trace'],
+      doc: 'The least severe level that is logged.',
+    }),
+  },
+} satisfies Record<string, Record<string, Setting<unknown>>>;
+
+export const NAMED_SECTIONS = {
+  stores: {
+    noun: 'store',
+    max: NAMED_ENTRIES_MAX,
+    read: readStoreRoot,
+    doc: 'A [store](configuration.md#stores): a folder that scans may read, such as the data folder of Kafka or Iggy.',
+    example: 'data = "/var/lib/kafka/data"',
+  },
+  brokers: {
+    noun: 'broker',
+    max: NAMED_ENTRIES_MAX,
+    read: (given: unknown) => readBrokerUrl(typeof given === 'string' ? given : ''),
+    range: 'secret',
+    doc: 'The URL of a [Kafka cluster](configuration.md#brokers) that scans may read.',
+    example: 'main = "kafka://localhost:9092"',
+  },
+} satisfies Record<string, NamedEntries<unknown>>;
+
+type ValueOf<Declared> = Declared extends { read(given: unknown, key: string): infer Read }
+  ? Exclude<Read, Fault>
+  : never;
+
+/** The value of every setting, by section and key. */
+export type Settings = {
+  readonly [Section in keyof typeof SETTINGS]: {
+    readonly [Key in keyof (typeof SETTINGS)[Section]]: ValueOf<(typeof SETTINGS)[Section][Key]>;
+  };
+} & {
+  readonly [Section in keyof typeof NAMED_SECTIONS]: Readonly<
+    Record<string, ValueOf<(typeof NAMED_SECTIONS)[Section]>>
+  >;
+};
+
+function readContinuationKeys(keys: readonly string[]): readonly Uint8Array[] | Fault {
+  const short = keys.findIndex((key) => Buffer.byteLength(key) < CONTINUATION_KEY_BYTES_MIN);
+  if (short >= 0)
+    return { fault: `entry ${short} is shorter than ${CONTINUATION_KEY_BYTES_MIN} bytes: use a longer key` };
+  return keys.map((key) => new TextEncoder().encode(key));
+}
+
+function readTopics(topics: readonly string[]): readonly GrantPattern[] | Fault {
+  const wrong = topics.find((topic) => readPattern(topic) === undefined);
+  if (wrong !== undefined)
+    return { fault: `expected STREAM/TOPIC, such as shop/cards or */cards, given ${shown(wrong)}` };
+  return topics.map((topic) => readPattern(topic)!);
+}
