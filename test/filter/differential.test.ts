@@ -1,6 +1,6 @@
 /**
- * The program over every engine against the oracle on seeded random filters and records. `WINNOW_SEED` and
- * `WINNOW_PAIRS` choose another run; a failure names the seed, the engine, the filter and the record.
+ * The program over every engine against the oracle on seeded random filters and records. `TEST_SEED`
+ * chooses another run; a failure names the seed, the engine, the filter and the record.
  */
 import { describe, expect, it } from 'vitest';
 import { VERDICT_NAMES } from '../../src/core/record/verdict.js';
@@ -9,7 +9,7 @@ import { fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 
 const SEED = fuzzSeed(20_301);
-const PAIRS = Number(process.env['WINNOW_PAIRS'] ?? { quick: 30_000, long: 200_000, fuzz: 250_000 }[testSize]);
+const PAIRS = { quick: 30_000, long: 200_000, fuzz: 250_000 }[testSize];
 const NAMES = WALKER_ENGINES.map(({ name }) => `program over ${name}`).join(', ');
 
 const COMPARE_OPS = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'contains', 'prefix'];

@@ -1,6 +1,6 @@
 /**
- * The program over every engine against the oracle on seeded random filters of `net` and `iii`. `WINNOW_SEED` and
- * `WINNOW_PAIRS` choose another run; a failure names the seed, the engine, the filter and the record.
+ * The program over every engine against the oracle on seeded random filters of `net` and `iii`. `TEST_SEED`
+ * chooses another run; a failure names the seed, the engine, the filter and the record.
  */
 import { describe, expect, it } from 'vitest';
 import { VERDICT_NAMES } from '../../src/core/record/verdict.js';
@@ -8,7 +8,7 @@ import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { runLanguageDifferential } from '../support/filter/language-differential.js';
 
 const SEED = fuzzSeed(60_417);
-const PAIRS = Number(process.env['WINNOW_PAIRS'] ?? fuzzScale(40_000, 250_000));
+const PAIRS = fuzzScale(40_000, 250_000);
 
 describe.each(['net', 'iii'] as const)(`oracle and engines on %s, seed ${SEED},`, (dialect) => {
   const spread = runLanguageDifferential(dialect, SEED, PAIRS);

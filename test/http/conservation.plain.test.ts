@@ -5,10 +5,11 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { afterEach, expect, it } from 'vitest';
+import { fuzzSeed } from '../support/fuzz-mode.js';
 import { ask, eventually, open, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { Seeded } from '../support/random/seeded.js';
 
-const SEED = Number(process.env['WINNOW_SEED'] ?? 20_261_130);
+const SEED = fuzzSeed(20_261_130);
 const CLIENTS = 6;
 
 afterEach(stopServices);

@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { SliceRunner } from '../../src/scan/slice.js';
+import { fuzzSeed } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
 import { newRunner, planOf, runPlan, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { filterText, requestOf, segmentOf } from '../support/scan/scan-requests.js';
@@ -46,7 +47,7 @@ function answer(runner: SliceRunner, segment: Uint8Array, filters: readonly stri
 
 describe('a scan whose gate is on', () => {
   it.each(['stop', 'pass', 'drop'])('tells the same under fault policy %s as one without a gate', (fault_policy) => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 17));
+    const random = new Seeded(fuzzSeed(17));
     const segment = segmentOf(payloads(random, fault_policy === 'stop' ? 0.001 : 0.03));
     const safe = filterText({ expr: eq('a', 'safe'), fault_policy });
     const both = filterText({ expr: { all: [eq('a', 'safe'), { not: eq('b', 'x') }] }, fault_policy });

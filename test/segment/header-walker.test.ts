@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
 import { blockCases } from '../support/filter/cases.js';
+import { fuzzSeed } from '../support/fuzz-mode.js';
 import {
   compareWithBlockDecoder,
   RANDOM_HEADER_KEYS,
@@ -29,7 +30,7 @@ describe('conformance', () => {
 
 describe('against the decoder of whole blocks', () => {
   it('random blocks, whole and damaged, are judged alike and hold the same values', () => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 2));
+    const random = new Seeded(fuzzSeed(2));
     const walker = new HeaderWalker(RANDOM_HEADER_KEYS);
     let good = 0;
     const rounds = 20_000;

@@ -1,11 +1,12 @@
 /** The kernel's header walker on batches of blocks that are nearly the same. */
 import { expect, it } from 'vitest';
+import { fuzzSeed } from '../support/fuzz-mode.js';
 import { alikeBlocks } from '../support/segment/alike-blocks.js';
 import { compareBatch, kernelReader } from '../support/segment/header-batch.js';
 import { newKernel } from '../support/kernel.js';
 import { Seeded } from '../support/random/seeded.js';
 
-const SEED = Number(process.env['WINNOW_SEED'] ?? 11);
+const SEED = fuzzSeed(11);
 
 it(`blocks that differ from the one before in one entry are judged by themselves (seed ${SEED})`, () => {
   const random = new Seeded(SEED);

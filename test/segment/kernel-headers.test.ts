@@ -4,6 +4,7 @@ import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import type { Kernel } from '../../src/core/kernel.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
+import { fuzzSeed } from '../support/fuzz-mode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { headerReader, KernelHeaders } from '../../src/segment/kernel-headers.js';
 import { blockCases } from '../support/filter/cases.js';
@@ -71,7 +72,7 @@ describe('conformance', () => {
 
 describe('against the decoder of whole blocks', () => {
   it('random blocks in batches, whole and damaged, are judged alike and hold the same values', () => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 5));
+    const random = new Seeded(fuzzSeed(5));
     const reader = readerOf(RANDOM_HEADER_KEYS);
     const good = [0, 0];
     for (let round = 0; round < 300; round++) {

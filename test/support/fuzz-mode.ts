@@ -1,32 +1,36 @@
 /**
- * The size and the seed of the random tests. `WINNOW_TEST_SIZE` chooses the size:
+ * The suite that is running, and the size and the seed of its random tests. `TEST_SUITE` chooses the suite:
  *
- *   quick   `npm test`            the same inputs every time
- *   long    `npm run test:long`   more inputs, also the same every time
- *   fuzz    `npm run fuzz`        many more, from a new seed
+ *   quick         `npm test`                   a twentieth of the rounds, with fixed seeds
+ *   integration   `npm run test:integration`   all rounds, with the same seeds
+ *   long          `npm run test:long`          the same
+ *   fuzz          `npm run fuzz`               many more rounds, from a new seed
  *
- * To repeat a failure, set the same size. After `npm run fuzz`, also set `WINNOW_SEED` to the seed that it printed.
+ * To repeat a failure, set the same suite. After `npm run fuzz`, also set `TEST_SEED` to the seed that it printed.
  */
 
-const givenSize = process.env['WINNOW_TEST_SIZE'] ?? 'quick';
-if (givenSize !== 'quick' && givenSize !== 'long' && givenSize !== 'fuzz') {
-  throw new Error(`WINNOW_TEST_SIZE must be quick, long or fuzz, but it is "${givenSize}".`);
-}
+const SUITES = ['quick', 'integration', 'long', 'fuzz'] as const;
+const given = process.env['TEST_SUITE'] ?? 'quick';
+const found = SUITES.find((name) => name === given);
+if (found === undefined) throw new Error(`TEST_SUITE must be one of ${SUITES.join(', ')}, but it is "${given}".`);
 
-export const testSize = givenSize;
+export const testSuite = found;
 
-/** Options for a suite that grows with the size. A timeout can't stop an endless loop; `watchdog.ts` does that. */
+/** An integration test runs in no other suite, so it runs at full size. */
+export const testSize = testSuite === 'integration' ? 'long' : testSuite;
+
+/** Options for tests that grow with the size. A timeout can't stop an endless loop; `watchdog.ts` does that. */
 export const FUZZ_SUITE = { timeout: testSize === 'fuzz' ? 3_600_000 : 240_000 };
 
-/** Returns `WINNOW_SEED` if it is set, and `usual` otherwise. For `npm run fuzz`, `vitest.config.ts` sets a new one. */
+/** Returns `TEST_SEED` if it is set, and `usual` otherwise. For `npm run fuzz`, `vitest.config.ts` sets a new one. */
 export function fuzzSeed(usual: number): number {
-  return Number(process.env['WINNOW_SEED'] ?? usual);
+  return Number(process.env['TEST_SEED'] ?? usual);
 }
 
 /**
- * Returns a count for the current size: `fuzzScale(400, 9000)` is 100 (a quarter), 400 or 9000. Use it for the number of
- * rounds, and for how often a case must come up in them. A test file that uses it or `testSize` runs at all three sizes.
+ * Returns a count for the current size: `fuzzScale(400, 9000)` is 20 (a twentieth), 400 or 9000. Use it for the number
+ * of rounds, and for how often a case must come up in them. A file that uses it or `testSize` runs at all three sizes.
  */
 export function fuzzScale(long: number, fuzz = long): number {
-  return { quick: Math.ceil(long / 4), long, fuzz }[testSize];
+  return { quick: Math.ceil(long / 20), long, fuzz }[testSize];
 }

@@ -19,7 +19,7 @@ export function newKernel(): Kernel {
 }
 
 /** The engine of this run of the tests. */
-export const testEngine = ENGINE_NAMES.find((name) => name === (process.env['WINNOW_TEST_ENGINE'] ?? 'kernel'))!;
+export const testEngine = ENGINE_NAMES.find((name) => name === (process.env['TEST_ENGINE'] ?? 'kernel'))!;
 
 /** Instances that runners of one test file share: each reserves much address space, and files make many runners. */
 const SHARED_KERNELS = 8;

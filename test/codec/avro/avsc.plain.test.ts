@@ -6,6 +6,7 @@ import { avroDecoder } from '../../../src/codec/avro/decode.js';
 import { type AvroType, compileAvro } from '../../../src/codec/avro/schema.js';
 import type { Value } from '../../../src/codec/value.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomAvroSchema } from '../../support/random/random-avro.js';
 import { AvroTrial, randomAvroPaths } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -99,7 +100,7 @@ function randomValue(random: Seeded, type: AvroType, levels: number): Pair {
 class EndlessRecord extends Error {}
 
 it('is read as the values that were written', () => {
-  const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 11));
+  const random = new Seeded(fuzzSeed(11));
   let written = 0;
   const kinds = new Set<string>();
   for (let round = 0; round < 1200; round++) {

@@ -5,6 +5,7 @@ import type { Path } from '../../../src/core/record/path.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomAvroDatum, randomAvroSchema } from '../../support/random/random-avro.js';
 import { AvroTrial } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -29,7 +30,7 @@ const TREE = {
 
 describe('a value on a tape', () => {
   it('is what the decoder makes of random data, with the root and every place below it', () => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 1));
+    const random = new Seeded(fuzzSeed(1));
     const paths: Path[] = [[], [0], ['a'], ['a', 'b'], ['b'], ['mode'], ['mode', 0]];
     for (let round = 0; round < 400; round++) {
       const schema = compile(randomAvroSchema(random));

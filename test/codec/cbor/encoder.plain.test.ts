@@ -9,6 +9,7 @@ import type { Value } from '../../../src/codec/value.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { cborOnKernel } from '../../support/codec/binary-engines.js';
 import { pathsWithin } from '../../support/codec/payload-corpus.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_CBOR, randomCborValue } from '../../support/random/random-cbor.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { compareWithDecoder } from '../../support/codec/walker-comparison.js';
@@ -72,7 +73,7 @@ describe.each(SETTINGS)('payloads written with %j', (settings) => {
   });
 
   it('of random values have the same values', () => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 7));
+    const random = new Seeded(fuzzSeed(7));
     for (let round = 0; round < 1_500; round++) check(randomCborValue(random, ANY_CBOR));
   });
 

@@ -16,6 +16,7 @@ import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../.
 import { heapGrowth } from '../../support/allocation.js';
 import { CBOR_ENGINES, cborOnKernel } from '../../support/codec/binary-engines.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
 import { cborMap, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../../support/random/random-cbor-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -247,7 +248,7 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
     });
 
     it('random payloads give the same values and damaged ones the same reason', () => {
-      const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 1));
+      const random = new Seeded(fuzzSeed(1));
       const limits = { maxPayloadBytes: 3000, maxDepth: 3 };
       const walker = makeWalker(RANDOM_PATHS, limits);
       const seen = new Map<number, number>();

@@ -1,10 +1,11 @@
 /** Decimal text to the nearest double, against the language's own conversion. */
 import { test } from 'vitest';
 import { checkDouble, midpoint, randomDouble } from '../../support/codec/double-check.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 test('random doubles, in shortest and in other spellings', () => {
-  const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 4));
+  const random = new Seeded(fuzzSeed(4));
   for (let round = 0; round < 20_000; round++) {
     const value = randomDouble(random);
     checkDouble(String(value));

@@ -1,6 +1,7 @@
 /** The kernel's search for needles, against the obvious one: every place, every length, every way across its blocks. */
 import { describe, expect, it } from 'vitest';
 import { KernelNeedles } from '../../../src/codec/json/kernel-needles.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { newKernel } from '../../support/kernel.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -48,7 +49,7 @@ describe('a needle', () => {
   );
 
   it('is found in random texts of few letters exactly where the obvious search finds it', () => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 9));
+    const random = new Seeded(fuzzSeed(9));
     let standing = 0;
     for (let round = 0; round < 300; round++) {
       const letters = random.pick(['ab', 'ab"', 'abcdefgh']);

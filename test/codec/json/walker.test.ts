@@ -5,6 +5,7 @@ import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING, SLOT_STRING_ESCAPED } from '../
 import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { recordCases } from '../../support/filter/cases.js';
 import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../../support/codec/json-texts.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_DOCUMENT, breakJson, randomJson } from '../../support/random/random-json.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { MISSING, slotValue } from '../../support/codec/slot-value.js';
@@ -245,7 +246,7 @@ describe('against the decoder', () => {
   });
 
   it('random documents give the same values and damaged ones the same reason', () => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 1));
+    const random = new Seeded(fuzzSeed(1));
     const limits = { maxPayloadBytes: 300, maxDepth: 3 };
     const trial = new WalkerTrial(paths, limits);
     const seen = new Map<number, number>();

@@ -1,6 +1,6 @@
 /**
  * The funnel: its numbers equal a recount that is made another way, its counts keep their laws, and a rejected record is
- * put down to the node where a person would look first. `WINNOW_SEED` chooses another run.
+ * put down to the node where a person would look first. `TEST_SEED` chooses another run.
  */
 import { describe, expect, it } from 'vitest';
 import { REJECTED, verdictOf } from '../../../src/core/record/verdict.js';
@@ -8,11 +8,12 @@ import { EXAMPLE_OFFSETS_MAX } from '../../../src/core/limits/limits.js';
 import { Funnel, type FunnelNode } from '../../../src/filter/advice/funnel.js';
 import { nodes, recountFunnel } from '../../support/filter/funnel-model.js';
 import { givenRecord, oracleOf, storedRecord } from '../../support/filter/oracle.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomFilter } from '../../support/random/random-filter.js';
 import { RANDOM_RECORD_LIMITS, randomRecord } from '../../support/random/random-record.js';
 import { Seeded } from '../../support/random/seeded.js';
 
-const SEED = Number(process.env['WINNOW_SEED'] ?? 40_404);
+const SEED = fuzzSeed(40_404);
 const FILTERS = 120;
 const RECORDS = 40;
 const LIMITS = { maxPayloadBytes: 1024 * 1024, maxDepth: 64 };

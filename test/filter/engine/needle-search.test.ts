@@ -7,11 +7,12 @@ import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../src/core/limits/limits.js';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { GatedProgram, type GatedRecord, runGateDifferential } from '../../support/filter/needle-differential.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { newKernel } from '../../support/kernel.js';
 import { DEFAULT_LIMITS, shown } from '../../support/filter/program.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 
-const SEED = Number(process.env['WINNOW_SEED'] ?? 53);
+const SEED = fuzzSeed(53);
 
 const utf8 = new TextEncoder();
 const kernel = newKernel();

@@ -9,6 +9,7 @@ import { compileProgram, type Program } from '../../../src/filter/engine/program
 import { programInputs } from '../../../src/scan/compile/program-inputs.js';
 import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
 import { beginRecord, DEFAULT_LIMITS } from '../../support/filter/program.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import {
   FILTER_HEADER_KEYS,
   FILTER_INTEGERS,
@@ -20,7 +21,7 @@ import { RANDOM_RECORD_LIMITS, randomRecord } from '../../support/random/random-
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 import { Seeded } from '../../support/random/seeded.js';
 
-const SEED = Number(process.env['WINNOW_SEED'] ?? 4_096);
+const SEED = fuzzSeed(4_096);
 const SETS = 100;
 const RECORDS_PER_SET = 40;
 

@@ -7,6 +7,7 @@ import { compileProgram } from '../../../src/filter/engine/program.js';
 import { readsHeaders } from '../../../src/filter/ir.js';
 import { programInputs } from '../../../src/scan/compile/program-inputs.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { newKernel } from '../../support/kernel.js';
 import { DEFAULT_LIMITS } from '../../support/filter/program.js';
@@ -55,7 +56,7 @@ function randomRecord(random: Seeded, offset: number): IggyRecord {
 
 describe('passing over rows', () => {
   it('ends before the first record that some filter does not plainly reject, and counts what it evaluated', () => {
-    const random = new Seeded(Number(process.env['WINNOW_SEED'] ?? 17));
+    const random = new Seeded(fuzzSeed(17));
     let passed = 0;
     let met = 0;
     let evaluated = 0;
