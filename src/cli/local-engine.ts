@@ -12,6 +12,7 @@ import type { StoreRoot } from '../core/store-root.js';
 import { loadModules } from '../pool/modules.js';
 import { ScanPool } from '../pool/scan-pool.js';
 import { NO_METRICS } from '../run/run-metrics.js';
+import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
 
@@ -39,6 +40,11 @@ export interface LocalDeps {
   readonly registry?: RuntimeOptions['registry'];
   /** Worker threads; default 1. */
   readonly workers?: number;
+}
+
+/** Describes a request that a command makes now. */
+export function cliAsker(clock: Clock): Asker {
+  return { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli' };
 }
 
 /** No other user waits for a command's workers, so a slice ends only in time to show progress. */

@@ -32,7 +32,17 @@ export interface RunRequest {
   readonly checkOwner?: CheckOwner;
   /** Policies to use instead of looking up groups and revisions in the catalog. */
   readonly resolved?: ResolvedEntries;
+  /** If false, the scan's records and pages stay out of the metrics. */
+  readonly isCounted?: boolean;
+  /**
+   * The bytes of the request's only file to read. The record at `start` has the file's `base_offset`. The wire has no
+   * such member, because a service couldn't trust the positions.
+   */
+  readonly span?: { readonly start: number; readonly end: number; readonly identity: string } | undefined;
 }
+
+/** A request for which the runner takes the slot. */
+export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId'>;
 
 /** The shard, arrival time and id of a request. */
 export interface Asker {

@@ -41,7 +41,7 @@ import { schemaCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
 import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
-import type { ScanSlot, RunRequest, Asker, PreparedScan } from './run-request.js';
+import type { ScanSlot, RunRequest, Asker, PreparedScan, UnadmittedRequest } from './run-request.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
 import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import type { RunMetrics } from './run-metrics.js';
@@ -100,6 +100,29 @@ export class Runner {
   }
 
   /**
+   * Runs a scan from its admission to its last frame, and throws what each of the steps below throws. The HTTP route
+   * takes those steps one by one, because it admits a scan before it reads the body.
+   */
+  run(request: UnadmittedRequest, asker: Asker, sink: ScanSink, gone: AbortSignal): Promise<ScanOutcome> {
+    return this.withPrepared(request, asker, gone, (prepared) => this.scan(prepared, sink, gone));
+  }
+
+  /** Admits and prepares a scan, and keeps its slot until `use` is done. */
+  async withPrepared<T>(
+    request: UnadmittedRequest,
+    { shard, arrivedAtMs, requestId }: Asker,
+    gone: AbortSignal,
+    use: (prepared: PreparedScan) => Promise<T>,
+  ): Promise<T> {
+    const slot = (await this.admit(shard, arrivedAtMs, gone)) ?? refuseClientGone();
+    try {
+      return await use(await this.prepare({ ...request, slot, requestId }, gone));
+    } finally {
+      slot.release();
+    }
+  }
+
+  /**
    * Takes a slot for a scan that arrived at `arrivedAtMs`, before its body is read (docs/contract/scan-protocol.md §4).
    * Throws `capacity_exhausted` with `retry_after_s` (also while the event loop is overloaded), or `unavailable` while
    * draining; resolves with `null` when `signal` aborted first.
@@ -133,40 +156,36 @@ export class Runner {
    * Throws the request's refusal, `too_large` if the inline bytes could never fit, or `capacity_exhausted` if they
    * don't fit before the scan's deadline.
    */
-  async prepare(order: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
-    const { slot, request } = order;
+  async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
+    const { slot, request, span, mayRead, isCounted } = run;
     const { policies, brokers } = this.options;
     const resolved =
-      order.resolved ??
-      (policies === undefined ? resolveWithoutCatalog(request) : await policies.resolve(request, order.checkOwner));
+      run.resolved ??
+      (policies === undefined ? resolveWithoutCatalog(request) : await policies.resolve(request, run.checkOwner));
     const partition = namesPartition(request)
       ? await this.list(request, request.store, resolved, slot, gone)
       : undefined;
     const plan = planScan({
       request,
-      requestId: order.requestId,
+      requestId: run.requestId,
       arrivedAtMs: slot.arrivedAtMs,
       caps: this.options.caps,
-      encoding: order.encoding,
-      framed: order.framed,
-      wantsWholePages: order.wantsWholePages ?? false,
+      encoding: run.encoding,
+      framed: run.framed,
+      wantsWholePages: run.wantsWholePages ?? false,
       resolved,
       ...(partition === undefined ? {} : { partition }),
     });
     const needsEnd = storedOffsets(resolved).length > 0;
     const log =
       request.broker === undefined ? undefined : await openBrokerLog(brokers, request.broker, request, needsEnd, gone);
-    const spec = log === undefined ? plan.spec : { ...plan.spec, log: log.state };
+    const segments = plan.spec.segments.map((segment) =>
+      span ? { ...segment, startsAt: span.start, listed: { length: span.end, identity: span.identity } } : segment,
+    );
+    const spec = { ...plan.spec, segments, ...(log && { log: log.state }) };
     if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log);
     const { planned, inlinePermit } = await this.place({ ...plan, spec }, slot.shard, gone);
-    return {
-      planned: {
-        ...planned,
-        ...(order.mayRead === undefined ? {} : { mayRead: order.mayRead }),
-        ...(log === undefined ? {} : { log: log.reading }),
-      },
-      inlinePermit,
-    };
+    return { planned: { ...planned, mayRead, isCounted, log: log?.reading }, inlinePermit };
   }
 
   /**
@@ -197,7 +216,7 @@ export class Runner {
   async preview(request: PreviewRequest, asker: Asker, gone: AbortSignal): Promise<PreviewReply> {
     this.shed();
     const { scan, maxRecords, explain } = planPreview(request, { ...asker, caps: this.options.caps });
-    return this.watch<PreviewFound, PreviewReply>(this.place(scan, asker.shard, gone), gone, (slice, found) => {
+    return this.explain<PreviewFound, PreviewReply>(this.place(scan, asker.shard, gone), gone, (slice, found) => {
       return { kind: 'preview', slice, maxRecords, explain, found };
     });
   }
@@ -206,7 +225,7 @@ export class Runner {
   async diff(request: DiffRequest, asker: Asker, gone: AbortSignal): Promise<DiffReply> {
     this.shed();
     const { scan, other } = planDiff(request, { ...asker, caps: this.options.caps });
-    return this.watch<DiffFound, DiffReply>(this.place(scan, asker.shard, gone, other), gone, (slice, found) => {
+    return this.explain<DiffFound, DiffReply>(this.place(scan, asker.shard, gone, other), gone, (slice, found) => {
       return { kind: 'diff', slice, other, found };
     });
   }
@@ -232,7 +251,7 @@ export class Runner {
     slot: ScanSlot,
     gone: AbortSignal,
   ): Promise<ListedPartition> {
-    const order = {
+    const wanted = {
       store,
       partition: partitionName(request),
       starts: plannedStarts(request, resolved),
@@ -241,7 +260,7 @@ export class Runner {
       timeMaxMs: this.options.bounds.timeMaxMs,
     };
     const endsAtMs = this.waitEndsAtMs(slot);
-    return this.partitions.list(order, endsAtMs, (task) => this.onTurn(task, slot.shard, endsAtMs, gone));
+    return this.partitions.list(wanted, endsAtMs, (task) => this.onTurn(task, slot.shard, endsAtMs, gone));
   }
 
   /** Fetches a plan's schemas and those of `more`, reserves its inline bytes and puts them in shared memory. */
@@ -271,7 +290,7 @@ export class Runner {
   /**
    * Runs a preview or diff; draining cancels it like a scan. It isn't given the plan, which would keep the body alive.
    */
-  private async watch<Found, Answer>(
+  private async explain<Found, Answer>(
     placed: Promise<PreparedScan>,
     gone: AbortSignal,
     taskOf: ExplainTaskOf<Found>,
@@ -366,7 +385,7 @@ export class Runner {
     return arrivedAtMs + Math.min(DEADLINE_MS_DEFAULT, this.options.caps.deadline_ms);
   }
 
-  /** Waits for a turn and runs one task. Throws if the gate or the worker refuses. */
+  /** Waits for a turn and runs one task. Throws if the semaphore or the worker refuses. */
   private async onTurn<T>(task: OneTask, shard: string, deadlineAtMs: number, signal: AbortSignal): Promise<T> {
     const { admission, clock } = this.options;
     const turn = await this.takePermit(admission.turns, { shard, units: 1, deadlineAtMs }, signal);
@@ -377,7 +396,7 @@ export class Runner {
     }
   }
 
-  /** Waits at a gate and returns the hold. Throws if the gate refuses. */
+  /** Waits for a permit. Throws if the semaphore refuses. */
   private async takePermit(semaphore: FairSemaphore, ask: PermitRequest, signal: AbortSignal): Promise<Permit> {
     const { clock, metrics } = this.options;
     const entry = await acquire(semaphore, ask, clock, signal);

@@ -8,7 +8,7 @@
  * - Between slices the scan waits for its receiver and for its turn. Shards take turns in rotation.
  * - After the first frame a timer sends progress frames, so waits and long slices don't silence the stream. A receiver
  *   that isn't reading gets none.
- * - The next piece is fetched from a broker once the previous one is used up and the receiver is ready, never during a
+ * - The next chunk is fetched from a broker once the previous one is used up and the receiver is ready, never during a
  *   turn. A refusal of the first fetch can still be an HTTP status.
  * - If the receiver disconnects, the scan ends after the current slice. A cancelled scan runs one more slice, which
  *   closes the pages with `cancelled`.
@@ -45,7 +45,7 @@ class ScanRun {
   private readonly progress = new ProgressReport();
   /** The filters' progress as of the last successful slice. */
   private readonly filters: ScanProgress;
-  /** The piece of a broker's log for the next slice. */
+  /** The chunk of a broker's log for the next slice. */
   private chunk: LogChunk | undefined;
   /** When the stream began or was last sent a progress frame. */
   private progressAtMs = 0;
@@ -112,8 +112,8 @@ class ScanRun {
   }
 
   /**
-   * Fetches the piece for the next slice, and returns a problem if the broker refuses. After a stop or the deadline
-   * there is no piece, and the next slice only closes the pages.
+   * Fetches the chunk for the next slice, and returns a problem if the broker refuses. After a stop or the deadline
+   * there is no chunk, and the next slice only closes the pages.
    */
   private async fetch({ wanted }: SliceReply): Promise<Problem | undefined> {
     if (wanted === undefined) return undefined;
@@ -141,7 +141,7 @@ class ScanRun {
 
   private send(reply: SliceReply, isFirst: boolean): void {
     const { framed, encoding } = this.scan.spec;
-    if (framed && isFirst) this.sink.begin(encodeFrame(encoding, beginFrame(this.scan.spec, reply.begin ?? [])));
+    if (framed && isFirst) this.sink.begin?.(encodeFrame(encoding, beginFrame(this.scan.spec, reply.begin ?? [])));
     for (const page of reply.pages) {
       this.deps.sent?.note(this.scan.spec, page);
       this.scan.onPage?.(page);
@@ -158,8 +158,8 @@ class ScanRun {
   private sendProgress(): void {
     const { encoding, budgets, framed } = this.scan.spec;
     const nowMs = this.deps.clock.nowMs();
-    if (!framed || nowMs - this.progressAtMs < budgets.progress_ms || !this.sink.isDrained) return;
-    this.sink.progress(encodeFrame(encoding, this.progress.frame(this.scanned, this.filters.all())));
+    if (!framed || nowMs - this.progressAtMs < budgets.progress_ms || this.sink.isDrained === false) return;
+    this.sink.progress?.(encodeFrame(encoding, this.progress.frame(this.scanned, this.filters.all())));
     this.progressAtMs = nowMs;
   }
 
@@ -179,10 +179,10 @@ class ScanRun {
     // A single page reports damage itself, as `stop: corrupt`.
     if (!framed) return 'ok';
     if (damage === undefined) {
-      this.sink.end(encodeFrame(encoding, endFrame(this.filters.all())));
+      this.sink.end?.(encodeFrame(encoding, endFrame(this.filters.all())));
       return 'ok';
     }
-    this.sink.error(encodeFrame(encoding, errorFrame(damage, requestId, this.filters.all())));
+    this.sink.error?.(encodeFrame(encoding, errorFrame(damage, requestId, this.filters.all())));
     return damage.code;
   }
 
@@ -191,7 +191,7 @@ class ScanRun {
     const { framed, encoding, requestId } = this.scan.spec;
     const named = problem.code === 'backend' ? { ...problem, detail: `${problem.detail} ${this.where()}` } : problem;
     if (state === null || !framed) throw new Refusal(named);
-    this.sink.error(encodeFrame(encoding, errorFrame(named, requestId, this.filters.all())));
+    this.sink.error?.(encodeFrame(encoding, errorFrame(named, requestId, this.filters.all())));
     return named.code;
   }
 
@@ -206,7 +206,7 @@ class ScanRun {
 
   /** Waits for the receiver, but not past the deadline or a stop: then a last slice closes the pages. */
   private async receiver(): Promise<void> {
-    if (this.sink.isDrained) return;
+    if (this.sink.isDrained !== false) return;
     const leftMs = this.scan.deadlineAtMs - this.deps.clock.nowMs();
     if (leftMs <= 0 || this.signals.stop.aborted) return;
     await new Promise<void>((resolve) => {
@@ -217,7 +217,7 @@ class ScanRun {
       };
       const timer = setTimeout(done, leftMs);
       this.signals.stop.addEventListener('abort', done, { once: true });
-      void this.sink.drained().then(done);
+      void this.sink.drained?.().then(done);
     });
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Hands the slices of one run to the workers (docs/contract/scan-protocol.md §4). Scans, previews and diffs all go
- * through it, and the start-up probe builds its task here. They differ only in what they do with a slice's reply.
+ * through it, and the warm-up scan builds its task here. They differ only in what they do with a slice's reply.
  *
  * Invariants:
  * - Each slice waits for a turn and gives it back when the worker answers. A run has no worker between slices.
@@ -40,17 +40,17 @@ export interface PlannedScan {
   /** Unique in the process. Workers cache the compiled scan under this key. */
   readonly scanKey: string;
   readonly inline: readonly InlineBytes[];
-  /** Fetches pieces of the log, if the scan reads from a broker. */
-  readonly log?: Pick<LogReading, 'next'>;
+  /** Fetches chunks of the log, if the scan reads from a broker. */
+  readonly log?: Pick<LogReading, 'next'> | undefined;
   readonly deadlineAtMs: number;
   readonly bounds: SliceBounds;
   readonly shard: string;
   /** Returns false once the caller has lost permission. If absent, permission isn't checked. */
-  readonly mayRead?: () => boolean;
+  readonly mayRead?: (() => boolean) | undefined;
   /** Called for each page before it is sent. */
   readonly onPage?: (page: PageOut) => void;
   /** If false, the scan's records and pages stay out of the metrics. */
-  readonly isCounted?: boolean;
+  readonly isCounted?: boolean | undefined;
 }
 
 /** The parts of the runtime that a run uses. */
@@ -79,7 +79,7 @@ export interface SliceDriver {
   /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
   lostWorker?: Promise<void>;
   /**
-   * Waits for a turn and runs one slice. Returns the worker's reply, the gate's refusal, or `null` if the receiver
+   * Waits for a turn and runs one slice. Returns the worker's reply, the semaphore's refusal, or `null` if the receiver
    * disconnected during the wait. By default the wait has no limit: a slice past the deadline still has pages to close.
    */
   run<T>(

@@ -46,9 +46,9 @@ export async function runDiff(file: string, options: DiffArguments, output: Comm
     ...(await filterPairOf(options)),
     ...rangeOf(file, options),
   };
-  const { withLocalEngine } = await import('../local-engine.js');
+  const { cliAsker, withLocalEngine } = await import('../local-engine.js');
   const reply = await withLocalEngine({ stores: storeOf(file), ...schemaDepsOf(options) }, ({ runner, clock }) => {
-    const asker = { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli' };
+    const asker = cliAsker(clock);
     return runner.diff(request, asker, new AbortController().signal);
   }).catch((thrown: unknown) => rethrowWithHints(thrown, file, options));
   for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply)) output.out(line);

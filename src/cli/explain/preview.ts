@@ -64,9 +64,9 @@ export async function runPreview(file: string, options: PreviewArguments, output
     ...rangeOf(file, options),
     ...shownOf(options),
   };
-  const { withLocalEngine } = await import('../local-engine.js');
+  const { cliAsker, withLocalEngine } = await import('../local-engine.js');
   const reply = await withLocalEngine({ stores: storeOf(file), ...schemaDepsOf(options) }, ({ runner, clock }) => {
-    const asker = { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli' };
+    const asker = cliAsker(clock);
     return runner.preview(request, asker, new AbortController().signal);
   }).catch((thrown: unknown) => rethrowWithHints(thrown, file, options));
   const code = printPreview(reply, options, output);

@@ -46,9 +46,9 @@ export async function runGrep(where: string, files: readonly string[], options: 
   const { inputs, stores, brokers, namesInputs } = new InputList(files);
   const largest = inputs.reduce((bytes, input) => Math.max(bytes, input.kind === 'file' ? input.bytes : 0), 0);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, 1 + Math.floor(largest / BYTES_PER_THREAD));
-  const means = schemaDepsOf(options);
-  return withLocalEngine({ stores, brokers, ...means, workers }, async (engine) => {
-    const payloads = await Payloads.of(engine, filter, means.schemas);
+  const deps = schemaDepsOf(options);
+  return withLocalEngine({ stores, brokers, ...deps, workers }, async (engine) => {
+    const payloads = await Payloads.of(engine, filter, deps.schemas);
     const run: Run = {
       options,
       payloads,

@@ -2,19 +2,15 @@
  * Asks the engine for the verdicts of `winnow grep`. The filter passes what it can't judge, so each record is selected,
  * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
  */
-import { setTimeout } from 'node:timers/promises';
-import { Refusal, refuse } from '../../core/error-codes.js';
-import { CHUNK_BYTES, FOLLOW_POLL_MS, SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../input/limits.js';
-import { SCAN_THREADS_MAX } from './span-limits.js';
-import type { EndFrame, ErrorFrame } from '../../wire/frames.js';
+import { refuse } from '../../core/error-codes.js';
+import { CHUNK_BYTES, SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../input/limits.js';
 import type { PageFrame } from '../../wire/page.js';
-import type { ScanRequest, StartInput } from '../../wire/scan-request.js';
+import type { ScanRequest } from '../../wire/scan-request.js';
 import { filterOf, type GivenFilter } from '../filter-options.js';
 import type { LineChunk } from '../input/lines.js';
 import type { Place } from '../input/list.js';
 import type { LocalEngine } from '../local-engine.js';
-import { parseFrame } from './scan-pages.js';
-import { BUDGETS, GOES_ON, IGNORES_FRAMES, sendRequest } from './scan-requests.js';
+import { BUDGETS, NORMAL_STOPS, respond, responses, type ScanResponse } from './responses.js';
 
 type LogRecord = Extract<PageFrame['records'], unknown[]>[number];
 
@@ -34,21 +30,12 @@ export interface Question extends Pick<ScanRequest, 'until'> {
   readonly isInverted: boolean;
 }
 
-interface Answer {
-  readonly pages: PageFrame[];
-  ends: EndFrame['filters'];
-  /** Why the response broke off after its pages. */
-  failure?: Refusal;
-}
-
 const ASKED = 'asked';
 const EVERY_RECORD = { id: 'every', ...filterOf(undefined, { where: 'true', faultPolicy: 'pass' }) };
 
 export class Search {
   private readonly engine: LocalEngine;
   private readonly question: Question;
-  /** The latest requests. Each waits for an earlier one, so that many followed inputs don't use up the scan slots. */
-  private readonly running: Promise<unknown>[] = [];
 
   constructor(engine: LocalEngine, question: Question) {
     this.engine = engine;
@@ -59,12 +46,8 @@ export class Search {
   async lines(chunk: LineChunk): Promise<Findings> {
     const { filter, isInverted } = this.question;
     const pages: PageFrame[] = [];
-    for (let start: StartInput = 'first'; ;) {
-      const answer = await this.ask({ ...chunk.place, filters: [{ id: ASKED, ...filter, start }], reply: 'offsets' });
-      pages.push(...answer.pages);
-      if (stopOf(answer) === 'end_of_visible') break;
-      start = { continue: answer.ends[0]!.continuation };
-    }
+    const request = this.requestOf({ ...chunk.place, filters: [{ id: ASKED, ...filter }], reply: 'offsets' });
+    for await (const response of responses(this.engine, { request })) pages.push(...checked(response).pages);
     const { delivered, faults, examined } = verdictsOf(pages);
     if (examined !== chunk.lines.length) throw new Error('the engine and the command count lines differently');
     function* found(): Generator<Found> {
@@ -84,11 +67,9 @@ export class Search {
   async *log(place: Place, follows: boolean, signal: AbortSignal): AsyncGenerator<Findings, void, void> {
     const { filter, isInverted } = this.question;
     const entries = [{ id: ASKED, ...filter }, ...(isInverted ? [EVERY_RECORD] : [])];
-    let starts = entries.map((): StartInput => 'first');
-    while (!signal.aborted) {
-      const filters = entries.map((entry, at) => ({ ...entry, start: starts[at]! }));
-      const answer = await this.ask({ ...place, filters, max_examined_bytes: CHUNK_BYTES });
-      const { pages, ends } = answer;
+    const request = this.requestOf({ ...place, filters: entries, max_examined_bytes: CHUNK_BYTES });
+    for await (const response of responses(this.engine, { request, follows, signal })) {
+      const { pages, ends } = response;
       // Only what both filters have passed counts. A deadline or a huge record may part them.
       const reached = entries.map(({ id }) =>
         Math.max(0, ...pages.map((page) => (page.id === id && page.next_scan_offset) || 0)),
@@ -104,52 +85,34 @@ export class Search {
       if (lost !== undefined) refuse('source_changed', `The broker deleted ${lost} offsets before they were read.`);
       if (ends.some(({ stop, fault }) => stop === 'oversized_record' && fault?.offset === end)) {
         yield { found: [foundOf({ offset: end, timestamp: 0 }, 'too_large')], examined: 0 };
-        starts = entries.map(() => ({ offset: end + 1 }));
+        response.restartAt = entries.map(() => ({ offset: end + 1 }));
         continue;
       }
-      const stop = stopOf(answer);
-      if (reached.some((offset) => offset > end)) {
-        if (end > 0) starts = entries.map(() => ({ offset: end }));
-        continue;
-      }
-      if (stop === 'until' || (stop === 'end_of_visible' && !follows)) return;
-      if (stop === 'end_of_visible') await setTimeout(FOLLOW_POLL_MS, undefined, { signal });
-      starts = ends.map(({ continuation }) => ({ continue: continuation }));
+      checked(response);
+      if (reached.some((offset) => offset > end))
+        response.restartAt = end > 0 ? entries.map(() => ({ offset: end })) : response.starts;
     }
   }
 
   /** Returns the first records of a log. */
   async sample(place: Place): Promise<Found[]> {
     const budgets = { max_examined: SAMPLE_RECORDS_MAX, max_examined_bytes: SAMPLE_BYTES_MAX };
-    const { pages } = await this.ask({ ...place, filters: [EVERY_RECORD], start: 'first', ...budgets });
+    const request = this.requestOf({ ...place, filters: [EVERY_RECORD], ...budgets });
+    const { pages } = await respond(this.engine, { request });
     return recordsOf(pages).map((record) => foundOf(record, undefined));
   }
 
-  private async ask(members: Omit<ScanRequest, 'v'>): Promise<Answer> {
+  private requestOf(members: Omit<ScanRequest, 'v'>): ScanRequest {
     const { until } = this.question;
-    const request = { v: 1, ...BUDGETS, pages: 0, ...(until && { until }), ...members };
-    const answer: Answer = { pages: [], ends: [] };
-    const sink = {
-      ...IGNORES_FRAMES,
-      page: (frame: Uint8Array) => void answer.pages.push(parseFrame<PageFrame>(frame)),
-      end: (frame: Uint8Array) => void (answer.ends = parseFrame<EndFrame>(frame).filters),
-      error: (frame: Uint8Array) => void (answer.failure = new Refusal(parseFrame<ErrorFrame>(frame).problem)),
-    };
-    const send = (): Promise<void> =>
-      sendRequest(this.engine, { request, wantsWholePages: true }, sink, new AbortController().signal);
-    const sent = this.running.length > SCAN_THREADS_MAX ? this.running.shift()!.then(send, send) : send();
-    this.running.push(sent);
-    await sent;
-    return answer;
+    return { v: 1, ...BUDGETS, pages: 0, start: 'first', ...(until && { until }), ...members };
   }
 }
 
 /** Throws unless the response ended normally. */
-function stopOf({ ends, failure }: Answer): string {
-  if (failure !== undefined) throw failure;
-  const stop = ends[0]?.stop ?? 'cancelled';
-  if ([...GOES_ON, 'end_of_visible', 'until'].includes(stop)) return stop;
-  return refuse('unavailable', `The search stopped early (${stop}).`);
+function checked(response: ScanResponse): ScanResponse {
+  if (response.failure !== undefined) throw response.failure;
+  const stop = response.ends[0]?.stop ?? 'cancelled';
+  return NORMAL_STOPS.includes(stop) ? response : refuse('unavailable', `The search stopped early (${stop}).`);
 }
 
 /** `delivered` ascends, and includes the offsets of `faults`. */

@@ -6,10 +6,10 @@ import { type Input, InputList, type Place } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
 import { troubleText } from '../input/trouble.js';
 import { type LocalEngine, withLocalEngine } from '../local-engine.js';
-import { PageSink } from './scan-pages.js';
+import { PageSink, readToTheEnd } from './scan-pages.js';
 import { NdjsonPrinter, TablePrinter } from './scan-print.js';
 import { ProgressLine } from './scan-progress.js';
-import { IGNORES_FRAMES, readToTheEnd, sendRequest } from './scan-requests.js';
+import { respond } from './responses.js';
 import { type SchemasArgument, schemaDepsOf } from '../schemas-option.js';
 import type { SegmentArguments } from '../input/segment-argument.js';
 import { shown } from '../terminal-text.js';
@@ -29,12 +29,7 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
   return withLocalEngine({ stores, brokers, ...schemaDepsOf(options) }, async (engine) => {
     // A scan of nothing refuses a bad filter at once, even if no input has a record.
     const nothing = scan.requestAt({ source: { stream: 'file', topic: 'file' }, partition_id: 0, segments: [] });
-    await sendRequest(
-      engine,
-      { request: nothing, wantsWholePages: true },
-      { ...IGNORES_FRAMES, page: () => undefined },
-      new AbortController().signal,
-    );
+    await respond(engine, { request: nothing });
     let left = limit;
     let hasTrouble = false;
     for (const input of inputs) {

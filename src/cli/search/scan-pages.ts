@@ -3,10 +3,11 @@
  *
  * Invariant: the report's counts are the sums over all pages, so examined = matched + rejected + unevaluated + dropped.
  */
-import type { Problem } from '../../core/error-codes.js';
-import type { ScanSink } from '../../run/sink.js';
-import type { EndFrame, ErrorFrame, ProgressFrame } from '../../wire/frames.js';
+import { type Problem, Refusal } from '../../core/error-codes.js';
+import type { EndFrame, ProgressFrame } from '../../wire/frames.js';
 import type { PageFrame } from '../../wire/page.js';
+import type { LocalEngine } from '../local-engine.js';
+import { EVERYTHING, type LiveSink, NORMAL_STOPS, parseFrame, type Reading, responses } from './responses.js';
 import type { PrintedRecord, RecordPrinter } from './scan-print.js';
 import type { ProgressLine } from './scan-progress.js';
 import { figure, withDetail } from '../terminal-text.js';
@@ -48,14 +49,25 @@ export class ScanReport {
 /** One filter's entry in the end frame. */
 type FilterEnd = EndFrame['filters'][number];
 
-/** Normal stops: the end of one response, or of the log. */
-const NO_TROUBLE: readonly string[] = ['filled', 'budget', 'deadline', 'end_of_visible', 'until'];
+/** Reads until the records end, the scan fails or the sink has enough. Throws a refusal that precedes all records. */
+export async function readToTheEnd(engine: LocalEngine, reading: Reading, sink: PageSink): Promise<void> {
+  try {
+    for await (const { ends, failure } of responses(engine, { ...reading, sink })) {
+      if (failure === undefined) sink.end(ends[0]!);
+      else sink.fail(failure.problem);
+    }
+  } catch (thrown) {
+    // The report must not depend on where a request happens to begin.
+    if (!(thrown instanceof Refusal) || sink.report.examined === 0) throw thrown;
+    sink.fail(thrown.problem);
+  }
+}
 
-export class PageSink implements ScanSink {
+export class PageSink implements LiveSink {
   readonly report = new ScanReport();
   /** How the last response ended for the filter; undefined after an error frame. */
   last: FilterEnd | undefined;
-  readonly limit: number;
+  readonly wantsWholePages: boolean;
   /** Records that may still be delivered. */
   left: number;
   private readonly printer: RecordPrinter | undefined;
@@ -65,7 +77,7 @@ export class PageSink implements ScanSink {
 
   /** Delivers at most `limit` records; without a printer it only counts. */
   constructor(limit: number, printer: RecordPrinter | undefined, progressLine: ProgressLine) {
-    this.limit = limit;
+    this.wantsWholePages = limit !== EVERYTHING;
     this.left = limit;
     this.printer = printer;
     this.progressLine = progressLine;
@@ -77,7 +89,6 @@ export class PageSink implements ScanSink {
 
   begin(): void {
     const { examined, matched, examinedBytes } = this.report;
-    this.last = undefined;
     this.before = { examined, matched, bytes: examinedBytes };
   }
 
@@ -115,18 +126,13 @@ export class PageSink implements ScanSink {
     );
   }
 
-  end(frame: Uint8Array): void {
-    const last = parseFrame<EndFrame>(frame).filters[0]!;
+  end(last: FilterEnd): void {
     this.last = last;
-    if (!NO_TROUBLE.includes(last.stop)) {
+    if (!NORMAL_STOPS.includes(last.stop)) {
       const { offset, reason, detail } = last.fault ?? {};
       const place = offset === undefined ? '' : ` at offset ${offset}`;
       this.report.trouble = withDetail(`stopped: ${reason ?? last.stop}${place}`, detail);
     }
-  }
-
-  error(frame: Uint8Array): void {
-    this.fail(parseFrame<ErrorFrame>(frame).problem);
   }
 
   fail(problem: Pick<Problem, 'detail' | 'position'>): void {
@@ -148,8 +154,4 @@ export class PageSink implements ScanSink {
 function bytesText(bytes: number): string {
   const kib = bytes / 1024;
   return kib < 1024 ? `${kib.toFixed(1)} KiB` : `${(kib / 1024).toFixed(1)} MiB`;
-}
-
-export function parseFrame<T>(frame: Uint8Array): T {
-  return JSON.parse(new TextDecoder().decode(frame)) as T;
 }

@@ -10,13 +10,12 @@
 import { Refusal } from '../../core/error-codes.js';
 import { HELD_PAGES_BYTES_MAX } from './span-limits.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import type { ScanSink } from '../../run/sink.js';
 import type { PageFrame } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { LineSpan } from './line-spans.js';
 import type { LocalEngine } from '../local-engine.js';
-import { type PageSink, parseFrame } from './scan-pages.js';
-import { IGNORES_FRAMES, type Reading, readToTheEnd, sendRequest } from './scan-requests.js';
+import { type PageSink, readToTheEnd } from './scan-pages.js';
+import { EVERYTHING, type LiveSink, parseFrame, type Reading, respond } from './responses.js';
 
 export interface SpanScan {
   /** A request for one whole file, starting at its first line or at an offset. */
@@ -79,12 +78,13 @@ function mayReadOffsets({ filters }: ScanRequest): boolean {
 class HeldPages {
   private readonly frames: Uint8Array[] = [];
   private readonly stop = new AbortController();
-  private readonly ended: Promise<void>;
+  private readonly ended: Promise<unknown>;
 
   constructor(engine: LocalEngine, reading: Reading, bytesMax: number) {
     let bytes = 0;
-    const sink: ScanSink = {
-      ...IGNORES_FRAMES,
+    const sink: LiveSink = {
+      left: EVERYTHING,
+      wantsWholePages: true,
       page: (frame) => {
         if (this.stop.signal.aborted) return;
         this.frames.push(frame);
@@ -92,12 +92,10 @@ class HeldPages {
         if (bytes >= bytesMax) this.stop.abort();
       },
     };
-    this.ended = sendRequest(engine, { ...reading, wantsWholePages: true }, sink, this.stop.signal).catch(
-      (thrown: unknown) => {
-        // The span is read again in its turn, and is refused then if the cause is still there.
-        if (!(thrown instanceof Refusal)) throw thrown;
-      },
-    );
+    this.ended = respond(engine, { ...reading, sink }, this.stop.signal).catch((thrown: unknown) => {
+      // The span is read again in its turn, and is refused then if the cause is still there.
+      if (!(thrown instanceof Refusal)) throw thrown;
+    });
   }
 
   /** Hands over the pages before the first that could end the scan. Returns true if they cover the whole span. */

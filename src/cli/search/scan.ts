@@ -20,10 +20,10 @@ import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from 
 import type { Place } from '../input/list.js';
 import { lineSpans } from './line-spans.js';
 import type { LocalDeps } from '../local-engine.js';
-import { PageSink } from './scan-pages.js';
+import { PageSink, readToTheEnd } from './scan-pages.js';
 import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './scan-print.js';
 import { ProgressLine } from './scan-progress.js';
-import { BUDGETS, EVERYTHING, readToTheEnd } from './scan-requests.js';
+import { BUDGETS, EVERYTHING } from './responses.js';
 import { readSpans } from './scan-spans.js';
 import { schemaDepsOf } from '../schemas-option.js';
 import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../input/segment-argument.js';
@@ -85,8 +85,8 @@ export async function runScanCommand(
   const progress = new ProgressLine(process.stderr);
   const sink = new PageSink(limit, options.count === true ? undefined : printer, progress);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
-  const means = { ...sources, ...schemaDepsOf(options) };
-  await read(file, request, means, threads, sink).catch((thrown: unknown) =>
+  const deps = { ...sources, ...schemaDepsOf(options) };
+  await read(file, request, deps, threads, sink).catch((thrown: unknown) =>
     broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
   );
   progress.clear();
@@ -134,12 +134,12 @@ function threadsOf(option: string | undefined): number {
 async function read(
   file: string,
   request: ScanRequest,
-  means: LocalDeps,
+  deps: LocalDeps,
   threadsMax: number,
   sink: PageSink,
 ): Promise<void> {
   const { withLocalEngine } = await import('../local-engine.js');
-  const readWhole = (): Promise<void> => withLocalEngine(means, (engine) => readToTheEnd(engine, { request }, sink));
+  const readWhole = (): Promise<void> => withLocalEngine(deps, (engine) => readToTheEnd(engine, { request }, sink));
   const [segment] = request.segments ?? [];
   if (segment?.format !== 'ndjson') return readWhole();
   const source = openFile(file);
@@ -147,7 +147,7 @@ async function read(
     // A span that counts from 0 wouldn't notice that the offsets run out.
     if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
     const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
-    return await withLocalEngine({ ...means, workers: threads }, (engine) =>
+    return await withLocalEngine({ ...deps, workers: threads }, (engine) =>
       readSpans(engine, { request, spans: lineSpans(source), threads }, sink),
     );
   } finally {

@@ -27,7 +27,7 @@ const UNFILTERED = new Map([[0, { policy: { group: { group_id: 0, policy_generat
  * log. Throws what a scan throws, and `unavailable` if the time isn't found before the deadline.
  */
 export async function locateOffset(
-  runner: Pick<Runner, 'admit' | 'prepare' | 'scan'>,
+  runner: Pick<Runner, 'run'>,
   { group: { stream, topic, group }, partitionId, log, to }: WantedPlace,
   asker: Asker,
   gone: AbortSignal,

@@ -1,0 +1,128 @@
+/**
+ * The loop that `winnow scan` and `winnow grep` read with: send a request to the local engine, take its pages, and go on
+ * from its continuations.
+ *
+ * Invariant: the next request is sent only when the caller asks for the next response, so a slow reader slows the scan.
+ */
+import { setTimeout } from 'node:timers/promises';
+import { Refusal } from '../../core/error-codes.js';
+import { OFFSET_MAX } from '../../core/limits/limits.js';
+import type { RunRequest } from '../../run/run-request.js';
+import type { ScanSink } from '../../run/sink.js';
+import type { EndFrame, ErrorFrame } from '../../wire/frames.js';
+import type { PageFrame } from '../../wire/page.js';
+import type { StartInput } from '../../wire/scan-request.js';
+import { FOLLOW_POLL_MS } from '../input/limits.js';
+import { cliAsker, type LocalEngine } from '../local-engine.js';
+import { SCAN_THREADS_MAX } from './span-limits.js';
+
+/** Larger than any file: the command reads to the end, in pages and requests that stay small. */
+export const EVERYTHING = OFFSET_MAX;
+
+export const BUDGETS = {
+  count: 1_000,
+  pages: 1_000,
+  max_reply_bytes: EVERYTHING,
+  large_records: true,
+  max_examined: EVERYTHING,
+  max_examined_bytes: EVERYTHING,
+  deadline_ms: 60_000,
+} as const;
+
+/** These stops end only one response. The scan continues with another request. */
+const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
+
+/** The stops that are no trouble: the end of one response, or of what was asked for. */
+export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
+
+export interface Reading extends Pick<RunRequest, 'request' | 'span'> {
+  /** Gets the frames as they come, in place of the response's `pages`. */
+  readonly sink?: LiveSink;
+  /** If true, the end of the log is polled for more records. */
+  readonly follows?: boolean;
+  /** Ends the loop after the current response. While it waits to poll, it throws instead. */
+  readonly signal?: AbortSignal;
+}
+
+export interface LiveSink extends Omit<ScanSink, 'end' | 'error'> {
+  /** How many more records it takes. No request asks for more, so that `--limit` is met exactly. */
+  readonly left: number;
+  /** False to get a page before it is full, if matches are rare. */
+  readonly wantsWholePages: boolean;
+}
+
+export interface ScanResponse {
+  readonly pages: PageFrame[];
+  /** How each filter ended. Empty after a failure. */
+  ends: EndFrame['filters'];
+  /** Why the response broke off after its pages. */
+  failure?: Refusal;
+  /** Where each filter began. */
+  readonly starts: readonly StartInput[];
+  /** The caller may set this to go on from other places than the continuations, however the response ended. */
+  restartAt?: readonly StartInput[];
+}
+
+/** Yields responses until the first filter stops for good. Throws the refusal of a request. */
+export async function* responses(engine: LocalEngine, reading: Reading): AsyncGenerator<ScanResponse, void, void> {
+  const { request, sink, follows, signal } = reading;
+  let { filters } = request;
+  while (signal?.aborted !== true && sink?.left !== 0) {
+    const budgets = sink && budgetsFor(sink.left);
+    const response = await inTurn(() => respond(engine, { ...reading, request: { ...request, filters, ...budgets } }));
+    yield response;
+    const { ends, restartAt } = response;
+    const stop = ends[0]?.stop ?? 'cancelled';
+    if (restartAt === undefined && !GOES_ON.includes(stop)) {
+      if (stop !== 'end_of_visible' || follows !== true) return;
+      await setTimeout(FOLLOW_POLL_MS, undefined, { signal });
+    }
+    filters = filters.map((entry, at) => ({
+      ...entry,
+      start: restartAt?.[at] ?? { continue: ends[at]!.continuation },
+    }));
+  }
+}
+
+function budgetsFor(records: number): { count: number; pages: number } {
+  const count = Math.min(BUDGETS.count, records);
+  return { count, pages: Math.min(BUDGETS.pages, Math.floor(records / count)) };
+}
+
+/** The latest requests of the process. */
+const latest: Promise<unknown>[] = [];
+
+/** Makes a request wait for an earlier one, so that many inputs that are read at once don't use up the scan slots. */
+function inTurn<T>(send: () => Promise<T>): Promise<T> {
+  const sent = latest.length > SCAN_THREADS_MAX ? latest.shift()!.then(send, send) : send();
+  latest.push(sent);
+  return sent;
+}
+
+/** Runs one request, until `gone` aborts. Throws its refusal. */
+export async function respond(
+  { runner, clock }: LocalEngine,
+  { request, span, sink }: Reading,
+  gone: AbortSignal = new AbortController().signal,
+): Promise<ScanResponse> {
+  const starts = request.filters.map(({ start }) => start ?? request.start ?? 'first');
+  const response: ScanResponse = { pages: [], ends: [], starts };
+  const frames: ScanSink = {
+    begin: (frame) => sink?.begin?.(frame),
+    page: (frame) => (sink ? sink.page(frame) : void response.pages.push(parseFrame(frame))),
+    progress: (frame) => sink?.progress?.(frame),
+    end: (frame) => void (response.ends = parseFrame<EndFrame>(frame).filters),
+    error: (frame) => void (response.failure = new Refusal(parseFrame<ErrorFrame>(frame).problem)),
+    get isDrained() {
+      return sink?.isDrained ?? true;
+    },
+    drained: async () => sink?.drained?.(),
+  };
+  const wantsWholePages = sink?.wantsWholePages ?? true;
+  await runner.run({ request, span, wantsWholePages, encoding: 'json', framed: true }, cliAsker(clock), frames, gone);
+  return response;
+}
+
+export function parseFrame<T>(frame: Uint8Array): T {
+  return JSON.parse(new TextDecoder().decode(frame)) as T;
+}
