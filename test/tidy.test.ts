@@ -99,7 +99,7 @@ const LIBRARY_HOME: Record<string, string> = {
   '@fastify/swagger-ui': 'http',
   '@node-rs/crc32': 'segment',
   '@node-rs/xxhash': 'segment',
-  'better-sqlite3': 'catalog',
+  '@photostructure/sqlite': 'catalog',
   'close-with-grace': 'cli',
   'cbor-x': 'wire',
   commander: 'cli',

@@ -1,7 +1,7 @@
 /**
  * Opens the catalog that the configuration names, in SQLite or PostgreSQL.
  *
- * Both drivers are optional dependencies. Only the one in use is loaded, so the other need not be installed.
+ * Only the driver in use is loaded. PostgreSQL's is an optional dependency, so it may be missing.
  */
 import { refuse } from '../core/error-codes.js';
 import type { Catalog } from './catalog.js';
@@ -39,39 +39,24 @@ export async function openCatalog(settings: CatalogPlace & CatalogSettings): Pro
 
 /** Opens the database without changing its tables. */
 export async function openDatabase({ file, url, warn }: CatalogPlace): Promise<Database | undefined> {
-  if (url !== '') return withDriver(POSTGRES, async () => (await import('./db/postgres.js')).openPostgres(url, warn));
-  if (file !== '') return withDriver(SQLITE, async () => (await import('./db/sqlite.js')).openSqlite(file));
+  if (url !== '') return (await import('./db/postgres.js').catch(refuseMissingDriver)).openPostgres(url, warn);
+  if (file !== '') return (await import('./db/sqlite.js').catch(refuseMissingBinary)).openSqlite(file);
   return undefined;
 }
 
-interface Driver {
-  readonly store: string;
-  readonly name: string;
-  /** The major version in `optionalDependencies`. A later one may need a later Node. */
-  readonly major: number;
+function refuseMissingDriver(thrown: NodeJS.ErrnoException): never {
+  if (thrown.code !== 'MODULE_NOT_FOUND' && thrown.code !== 'ERR_MODULE_NOT_FOUND') throw thrown;
+  refuse(
+    'catalog_unavailable',
+    'A catalog in PostgreSQL needs the package pg, which is not installed. Run "npm install pg@8".',
+  );
 }
 
-const POSTGRES: Driver = { store: 'PostgreSQL', name: 'pg', major: 8 };
-const SQLITE: Driver = { store: 'SQLite', name: 'better-sqlite3', major: 12 };
-
-/** Calls `open`, and turns a failure to load the driver into a refusal that says how to get it. */
-async function withDriver({ store, name, major }: Driver, open: () => Promise<Database>): Promise<Database> {
-  try {
-    return await open();
-  } catch (thrown) {
-    if (!(thrown instanceof Error)) throw thrown;
-    const { code, message }: NodeJS.ErrnoException = thrown;
-    const needs = `A catalog in ${store} needs the package ${name}`;
-    if (code === 'MODULE_NOT_FOUND' || code === 'ERR_MODULE_NOT_FOUND') {
-      refuse('catalog_unavailable', `${needs}, which is not installed. Run "npm install ${name}@${major}".`);
-    }
-    // The first happens after a switch to another version of Node, the second after `npm install --ignore-scripts`.
-    if (code === 'ERR_DLOPEN_FAILED' || message.startsWith('Could not locate the bindings file')) {
-      refuse(
-        'catalog_unavailable',
-        `${needs}, which is not built for this version of Node. Run "npm rebuild ${name}".`,
-      );
-    }
-    throw thrown;
-  }
+function refuseMissingBinary(thrown: NodeJS.ErrnoException): never {
+  if (thrown.code !== 'ERR_DLOPEN_FAILED' && !thrown.message.startsWith('No native build was found')) throw thrown;
+  refuse(
+    'catalog_unavailable',
+    'A catalog in SQLite needs the package @photostructure/sqlite, which has no binary that runs on this system. ' +
+      'Use PostgreSQL (catalog.url), or Linux, macOS or Windows on x64 or arm64.',
+  );
 }

@@ -7,6 +7,7 @@
  */
 import { domainDigest } from '../core/digest.js';
 import { refuse } from '../core/error-codes.js';
+import { RecentlyUsed } from '../core/recently-used.js';
 import { compareByCodePoint } from '../core/text-order.js';
 import type { Mutation, Operation, Outcome } from './catalog.js';
 import type { Sql } from './db/database.js';
@@ -61,31 +62,26 @@ export async function saveOutcome(sql: Sql, asked: Asked, outcome: Outcome): Pro
 
 /** Caches the most recently used outcomes. All others are read from the database. */
 export class OutcomeCache {
-  readonly #outcomesMax: number;
-  readonly #outcomes = new Map<string, { readonly asked: Asked; readonly outcome: Outcome }>();
+  readonly #outcomes: RecentlyUsed<{ readonly asked: Asked; readonly outcome: Outcome }> | undefined;
 
   constructor(outcomesMax: number) {
-    this.#outcomesMax = outcomesMax;
+    this.#outcomes = outcomesMax === 0 ? undefined : new RecentlyUsed(outcomesMax, Infinity);
   }
 
   has(asked: Asked): boolean {
-    return this.#outcomes.has(asked.operationId);
+    return this.#outcomes?.get(asked.operationId) !== undefined;
   }
 
   /** As {@link findOutcome}. Ignores an outcome from before the current `epoch`, because its change may be lost. */
   find(asked: Asked, epoch: number): Outcome | undefined {
-    const known = this.#outcomes.get(asked.operationId);
+    const known = this.#outcomes?.get(asked.operationId);
     if (known === undefined || known.outcome.catalog_position < epoch) return undefined;
     refuseOther(asked, known.asked);
-    this.keep(asked, known.outcome);
     return known.outcome;
   }
 
   keep(asked: Asked, outcome: Outcome): void {
-    if (this.#outcomesMax === 0) return;
-    this.#outcomes.delete(asked.operationId);
-    if (this.#outcomes.size >= this.#outcomesMax) this.#outcomes.delete(this.#outcomes.keys().next().value!);
-    this.#outcomes.set(asked.operationId, { asked, outcome });
+    this.#outcomes?.set(asked.operationId, { asked, outcome }, 1);
   }
 }
 

@@ -63,7 +63,7 @@ class SqlCatalog implements Catalog {
   readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
   readonly #nowMicros: () => number;
-  readonly #gate = new MutationLimiter();
+  readonly #limiter = new MutationLimiter();
   readonly #outcomes: OutcomeCache;
   readonly #leases: Leases;
 
@@ -97,7 +97,7 @@ class SqlCatalog implements Catalog {
     const asked = identifyOperation(operation);
     const known = this.#outcomes.has(asked) ? this.#outcomes.find(asked, await this.#read(readEpoch)) : undefined;
     if (known !== undefined) return known;
-    const outcome = await this.#gate.run(asked.caller, () =>
+    const outcome = await this.#limiter.run(asked.caller, () =>
       this.#write((sql) => this.#applyOnce(sql, asked, operation, authorize)),
     );
     this.#epochs.note(outcome.catalog_position);

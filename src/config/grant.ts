@@ -16,12 +16,12 @@ export const SCOPES = ['scan', 'admin', 'index'] as const;
 export type Scope = (typeof SCOPES)[number];
 
 /** One half of a pattern, split at its wildcards. For example, `a*b` is `['a', 'b']`. */
-type Pieces = readonly string[];
+type Parts = readonly string[];
 
 /** `HEAD/TAIL` of a stream and topic, a store and path, or a broker and topic. */
 export interface GrantPattern {
-  readonly head: Pieces;
-  readonly tail: Pieces;
+  readonly head: Parts;
+  readonly tail: Parts;
 }
 
 export interface Grant {
@@ -57,16 +57,16 @@ export function isGranted(patterns: readonly GrantPattern[], head: string, tail:
   return patterns.some((pattern) => matches(pattern.head, head) && matches(pattern.tail, tail));
 }
 
-function matches(pieces: Pieces, text: string): boolean {
-  const first = pieces[0]!;
-  if (pieces.length === 1) return text === first;
-  const last = pieces.at(-1)!;
+function matches(parts: Parts, text: string): boolean {
+  const first = parts[0]!;
+  if (parts.length === 1) return text === first;
+  const last = parts.at(-1)!;
   if (!text.startsWith(first) || !text.endsWith(last) || text.length < first.length + last.length) return false;
   let at = first.length;
-  for (const piece of pieces.slice(1, -1)) {
-    const found = text.indexOf(piece, at);
+  for (const part of parts.slice(1, -1)) {
+    const found = text.indexOf(part, at);
     if (found < 0) return false;
-    at = found + piece.length;
+    at = found + part.length;
   }
   return at <= text.length - last.length;
 }

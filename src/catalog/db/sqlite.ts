@@ -11,9 +11,12 @@
  * - If the file is deleted or replaced, all calls fail, because a restart wouldn't find that data.
  */
 import { existsSync, statSync } from 'node:fs';
-import Connection from 'better-sqlite3';
+import { dirname } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { DatabaseSync, type DatabaseSyncInstance, type StatementSyncInstance } from '@photostructure/sqlite';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
 import type { Database, Sql, SqlRow, SqlValue, Witness } from './database.js';
 import { sqliteWitness } from './sqlite-witness.js';
 import { refuseClosed, withStatements, WriteQueue, type Writer } from './write-queue.js';
@@ -50,6 +53,8 @@ export function openSqlite(path: string): Database {
   // With these paths, SQLite would give each connection its own temporary database.
   if (path === '' || path === ':memory:')
     refuse('catalog_unavailable', `catalog.file must be the path of a file, not "${path}".`);
+  if (!existsSync(dirname(path)))
+    throw unavailable('the folder of its file does not exist; create it or correct catalog.file');
   return new SqliteDatabase(path);
 }
 
@@ -112,9 +117,9 @@ class SqliteConnection implements Writer {
   /** The device and inode of the opened file, to notice if it is replaced. */
   readonly file: string | undefined;
   readonly #path: string;
-  readonly #connection: Connection.Database;
+  readonly #connection: DatabaseSyncInstance;
   readonly #mode: 'IMMEDIATE' | 'DEFERRED';
-  readonly #prepared = new Map<string, Connection.Statement<SqlValue[]>>();
+  readonly #prepared = new RecentlyUsed<StatementSyncInstance>(PREPARED_MAX, Infinity);
   #beganAt = 0;
   #restsUntil = 0;
 
@@ -124,15 +129,18 @@ class SqliteConnection implements Writer {
     this.#mode = mode;
     try {
       if (file !== undefined) checkFile(path, file);
-      this.#connection = new Connection(path, { timeout: BUSY_MS_MAX, fileMustExist: file !== undefined });
+      this.#connection = new DatabaseSync(`${pathToFileURL(path).href}?mode=${file === undefined ? 'rwc' : 'rw'}`, {
+        timeout: BUSY_MS_MAX,
+        readBigInts: true,
+      });
       this.file = file ?? fileAt(path);
-      this.#connection.pragma('journal_mode = WAL');
-      this.#connection.pragma('synchronous = FULL');
-      this.#connection.pragma('foreign_keys = ON');
-      this.#connection.pragma(`journal_size_limit = ${LOG_BYTES_MAX}`);
-      if (mode === 'DEFERRED') this.#connection.pragma('query_only = ON');
+      this.#connection.exec('PRAGMA journal_mode = WAL');
+      this.#connection.exec('PRAGMA synchronous = FULL');
+      this.#connection.exec('PRAGMA foreign_keys = ON');
+      this.#connection.exec(`PRAGMA journal_size_limit = ${LOG_BYTES_MAX}`);
+      if (mode === 'DEFERRED') this.#connection.exec('PRAGMA query_only = ON');
       // Waiting inside SQLite would block the thread, so from here on `begin` does the waiting.
-      this.#connection.pragma('busy_timeout = 0');
+      this.#connection.exec('PRAGMA busy_timeout = 0');
     } catch (thrown) {
       throw refusalOf(thrown);
     }
@@ -162,18 +170,13 @@ class SqliteConnection implements Writer {
   async rows(statement: string, ...values: readonly SqlValue[]): Promise<readonly SqlRow[]> {
     return this.#inTransaction(() => {
       const rows = this.#statement(statement).all(...values.map(toStore)) as Record<string, SqlValue>[];
-      for (const row of rows) {
-        for (const name in row) {
-          const value = row[name]!;
-          if (typeof value === 'bigint') row[name] = fromStore(value);
-        }
-      }
+      for (const row of rows) for (const name in row) row[name] = fromStore(row[name]!);
       return rows;
     });
   }
 
   async run(statement: string, ...values: readonly SqlValue[]): Promise<number> {
-    return this.#inTransaction(() => this.#statement(statement).run(...values.map(toStore)).changes);
+    return this.#inTransaction(() => Number(this.#statement(statement).run(...values.map(toStore)).changes));
   }
 
   async commit(): Promise<void> {
@@ -215,7 +218,7 @@ class SqliteConnection implements Writer {
    * Runs `work` only if the transaction is still open. After some errors it isn't, and a statement would autocommit.
    */
   #inTransaction<T>(work: () => T): T {
-    if (!this.#connection.inTransaction)
+    if (!this.#connection.isTransaction)
       refuse(
         'catalog_unavailable',
         'The catalog could not finish a transaction. Check the free disk space and try again.',
@@ -229,19 +232,18 @@ class SqliteConnection implements Writer {
 
   /** Rolls back, unless an error such as a full disk has already ended the transaction. */
   #abandon(): void {
-    if (this.#connection.inTransaction) this.#execute('ROLLBACK');
+    if (this.#connection.isTransaction) this.#execute('ROLLBACK');
   }
 
   #execute(statement: string): void {
     this.#statement(statement).run();
   }
 
-  #statement(text: string): Connection.Statement<SqlValue[]> {
+  #statement(text: string): StatementSyncInstance {
     const known = this.#prepared.get(text);
     if (known !== undefined) return known;
-    const statement = this.#connection.prepare<SqlValue[]>(text).safeIntegers(true);
-    if (this.#prepared.size === PREPARED_MAX) this.#prepared.delete(this.#prepared.keys().next().value!);
-    this.#prepared.set(text, statement);
+    const statement = this.#connection.prepare(text);
+    this.#prepared.set(text, statement, 1);
     return statement;
   }
 }
@@ -264,18 +266,27 @@ function checkFile(path: string, file: string | undefined): void {
   );
 }
 
-/** Binds integers as bigint, because the driver would bind a number as floating point. */
-function toStore(value: SqlValue): SqlValue {
+/**
+ * The driver would bind a large number as floating point, so integers go as bigint. It would also cut a text at its
+ * first NUL, so that "a\0b" found the row of "a". Such a text goes as bytes, which the catalog uses for nothing else.
+ */
+function toStore(value: SqlValue): SqlValue | Uint8Array {
+  if (typeof value === 'string' && value.includes('\0')) return Buffer.from(value);
   return Number.isSafeInteger(value) ? BigInt(value as number) : value;
 }
 
-function fromStore(value: bigint): number | bigint {
-  const number = Number(value);
-  return Number.isSafeInteger(number) ? number : value;
+function fromStore(value: SqlValue | Uint8Array): SqlValue {
+  if (value instanceof Uint8Array) return Buffer.from(value).toString();
+  return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}
+
+/** Returns SQLite's name for an error, such as `SQLITE_BUSY`. It is empty if the error isn't SQLite's. */
+function codeOf(thrown: unknown): string {
+  return thrown instanceof Error && 'sqliteCodeName' in thrown ? String(thrown.sqliteCodeName) : '';
 }
 
 function isBusy(thrown: unknown): boolean {
-  return thrown instanceof Connection.SqliteError && /^SQLITE_(BUSY|LOCKED)/.test(thrown.code);
+  return /^SQLITE_(BUSY|LOCKED)/.test(codeOf(thrown));
 }
 
 /** Error messages by SQLite result code. */
@@ -292,11 +303,7 @@ const FAULTS: readonly (readonly [RegExp, string])[] = [
 
 /** Converts file errors to `catalog_unavailable`. Returns other errors unchanged. */
 function refusalOf(thrown: unknown): unknown {
-  if (thrown instanceof TypeError && /directory does not exist/.test(thrown.message)) {
-    return unavailable('the folder of its file does not exist; create it or correct catalog.file');
-  }
-  if (!(thrown instanceof Connection.SqliteError)) return thrown;
-  const fault = FAULTS.find(([code]) => code.test(thrown.code));
+  const fault = FAULTS.find(([code]) => code.test(codeOf(thrown)));
   return fault === undefined ? thrown : unavailable(fault[1]);
 }
 

@@ -15,9 +15,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Ended, winnow } from '../support/command.js';
+import { type Ended, winnow } from '../../support/command.js';
 
-export const ROOT = join(import.meta.dirname, '../..');
+export const ROOT = join(import.meta.dirname, '../../..');
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 export const SCAN = ['scan', 'records.ndjson', '--filter', 'filter.json', '--count'];
 
@@ -70,7 +70,13 @@ export class Project {
   async serve(variables: NodeJS.ProcessEnv, use: (address: string) => Promise<void>): Promise<void> {
     const child = spawn(this.path('node_modules/.bin/winnow'), ['serve'], {
       cwd: this.folder,
-      env: { ...SHELL, WINNOW_HTTP_PORT: '0', WINNOW_LOG_LEVEL: 'error', ...variables },
+      env: {
+        ...SHELL,
+        WINNOW_HTTP_PORT: '0',
+        WINNOW_LOG_LEVEL: 'error',
+        XDG_CACHE_HOME: this.path('cache'),
+        ...variables,
+      },
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     const exited = once(child, 'exit');
@@ -128,8 +134,9 @@ export function itWorksIn(project: Project): void {
     await succeeds(project.winnow(['schema', 'add', 'm.proto', '--id', '1', '--message', 'M', '--folder', 'schemas']));
   });
 
-  it('serves scans and its documentation', () =>
-    project.serve({}, async (address) => {
+  it('serves scans, its documentation and a catalog in SQLite', () =>
+    project.serve({ WINNOW_CATALOG_FILE: project.path('served.db') }, async (address) => {
+      expect((await fetch(`${address}/v1/filters`)).status).toBe(200);
       expect((await fetch(`${address}/docs`)).status).toBe(200);
       // The id reaches the worker as MessagePack, whose decoder must not take U+FEFF for a byte order mark.
       const id = `\uFEFF${'x'.repeat(100)}`;
@@ -159,7 +166,7 @@ export function itWorksIn(project: Project): void {
       console.log(JSON.stringify({ names: Object.keys(client), refusal }));`,
     );
     const { out } = await succeeds(project.run(process.execPath, ['use.js']));
-    const names = Object.keys(await import('../../src/client/client.js')).sort();
+    const names = Object.keys(await import('../../../src/client/client.js')).sort();
     expect(JSON.parse(out)).toEqual({ names, refusal: 'conflict' });
   });
 }
@@ -171,21 +178,17 @@ export function itHasTypesIn(project: Project): void {
     project.write('guard.ts', "export * from 'winnow/guard';");
     const files = readdirSync(project.folder).filter((name) => name.endsWith('.ts'));
     expect(files.length).toBeGreaterThan(1);
-    await succeeds(project.run(join(ROOT, 'node_modules/.bin/tsc'), ['--strict', ...files]));
+    await succeeds(project.run(join(ROOT, 'node_modules/typescript/bin/tsc'), ['--strict', ...files]));
   });
 }
 
-/** Declares the tests of an installation without the catalog's drivers. */
-export function itNamesMissingDriversIn(project: Project): void {
-  it.each(['better-sqlite3', 'pg'])('says how to install %s when a catalog needs it', async (name) => {
-    project.write('catalog.db', '');
-    const place =
-      name === 'pg'
-        ? { WINNOW_CATALOG_URL: `postgres://localhost/winnow?host=${project.folder}` }
-        : { WINNOW_CATALOG_FILE: project.path('catalog.db') };
+/** Declares the test of an installation without optional dependencies. */
+export function itNamesMissingDriverIn(project: Project): void {
+  it('says how to install pg when a catalog needs it', async () => {
+    const place = { WINNOW_CATALOG_URL: `postgres://localhost/winnow?host=${project.folder}` };
     for (const command of [['serve'], ['catalog', 'check']]) {
       const { code, out, error } = await project.winnow(command, { ...place, WINNOW_HTTP_PORT: '0' });
-      expect(out + error).toContain(`npm install ${name}@${parseInt(MANIFEST.optionalDependencies[name])}`);
+      expect(out + error).toContain(`npm install pg@${parseInt(MANIFEST.optionalDependencies.pg)}`);
       expect(code).toBe(2);
     }
   });

@@ -2,10 +2,10 @@
  * The tarball's contents, and that they run. It needs no registry: the tarball is unpacked by hand, beside the required
  * dependencies from this checkout, as `--omit=optional` would install them. `install.long.test.ts` uses npm itself.
  */
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { itNamesMissingDriversIn, itWorksIn, MANIFEST, Project, ROOT, SCAN, succeeds } from './project.js';
+import { beforeAll, expect, it } from 'vitest';
+import { itNamesMissingDriverIn, itWorksIn, MANIFEST, Project, ROOT, SCAN, succeeds } from './project.js';
 
 /** These are copied, not linked, so that they don't find their optional binaries in the checkout. */
 const NATIVE = ['@node-rs/crc32', '@node-rs/xxhash', 'lz4-napi', 'snappy'];
@@ -35,7 +35,7 @@ beforeAll(async () => {
 });
 
 itWorksIn(project);
-itNamesMissingDriversIn(project);
+itNamesMissingDriverIn(project);
 
 it('is under 3 MB unpacked, without tests, benchmarks or source maps', () => {
   expect(packed.unpackedSize).toBeLessThan(3_000_000);
@@ -55,7 +55,13 @@ it('holds the licence of each bundled library', () => {
   const notices = read('dist/bundle/NOTICES.txt')
     .split(/^={80}\n/m)
     .slice(1);
-  expect(notices.map((notice) => notice.split(' ')[0])).toEqual(['commander', 'msgpackr', 'smol-toml', 'typebox']);
+  expect(notices.map((notice) => notice.split(' ')[0])).toEqual([
+    'cbor-x',
+    'commander',
+    'msgpackr',
+    'smol-toml',
+    'typebox',
+  ]);
   for (const notice of notices) expect(notice).toContain('Copyright');
 });
 
@@ -94,16 +100,20 @@ it('has a worker that refuses to start if strings can become code', async () => 
   expect(code).toBe(1);
 });
 
-it('says how to rebuild a SQLite driver that has no binary', async () => {
-  const driver = project.path('node_modules/better-sqlite3');
-  onTestFinished(() => rmSync(driver, { recursive: true }));
-  for (const part of ['package.json', 'lib']) {
-    cpSync(join(ROOT, 'node_modules/better-sqlite3', part), join(driver, part), { recursive: true });
-  }
-  link(join(ROOT, 'node_modules/bindings'), 'better-sqlite3/node_modules/bindings');
+it('says what to do if the SQLite driver has no binary for this system', async () => {
   project.write('catalog.db', '');
-  const { error } = await project.winnow(['catalog', 'check'], { WINNOW_CATALOG_FILE: project.path('catalog.db') });
-  expect(error).toContain('npm rebuild better-sqlite3');
+  const variables = { WINNOW_CATALOG_FILE: project.path('catalog.db'), npm_config_platform: 'another' };
+  const { code, error } = await project.winnow(['catalog', 'check'], variables);
+  expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining('Use PostgreSQL (catalog.url)') });
+});
+
+it('lets no dependency run an install script, so nothing is compiled or downloaded', () => {
+  const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'));
+  const withScript = Object.keys(packages)
+    .filter((path) => path !== '' && !packages[path].os && existsSync(join(ROOT, path)))
+    .map((path) => JSON.parse(readFileSync(join(ROOT, path, 'package.json'), 'utf8')))
+    .filter(({ scripts }) => scripts?.preinstall ?? scripts?.install ?? scripts?.postinstall);
+  expect(MANIFEST.allowScripts).toEqual(Object.fromEntries(withScript.map(({ name }) => [name, false])));
 });
 
 it('has a lock file that names no registry', () => {

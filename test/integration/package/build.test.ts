@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { compileWasm } from '../../src/build/wasm.js';
+import { compileWasm } from '../../../src/build/wasm.js';
 import { Project, ROOT, succeeds } from './project.js';
 
 const project = new Project();
