@@ -5,32 +5,22 @@
  * They hold the filter `numbered`, bound to the group `billing`, which has done offset 1 of partition 0 and 41 of partition 3;
  * the group `audit` without a filter, which has done offset 2; and the group `own` with a filter of its own.
  */
-import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { backupCatalog, checkCatalog, restoreCatalog } from '../../src/catalog/backup.js';
 import type { SqlValue } from '../../src/catalog/db/database.js';
 import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
-import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
+import { sqliteDatabases, testDatabases } from '../support/catalog/databases.js';
 
 const RELEASE = resolve(import.meta.dirname, '../fixtures/release-0.1.0');
 const BACKUP = join(RELEASE, 'catalog-backup.jsonl');
 const BILLING = { stream: 'shop', topic: 'orders', group: 'billing' };
 
-const folder = mkdtempSync(join(tmpdir(), 'winnow-release-'));
-let files = 0;
-const newFile = (): string => join(folder, String(++files));
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await startPostgres();
-});
-afterAll(async () => {
-  await server.stop();
-  rmSync(folder, { recursive: true });
-});
+const [[kind, databases]] = testDatabases();
+const { create: newFile, createPlace: inFile } = sqliteDatabases();
 
 /** The file as the release left it. */
 async function fileOfRelease(): Promise<CatalogPlace> {
@@ -41,7 +31,7 @@ async function fileOfRelease(): Promise<CatalogPlace> {
 
 /** A database with the tables of the release and the rows of its backup. */
 async function databaseOfRelease(): Promise<CatalogPlace> {
-  const place = { file: '', url: server.createDatabase() };
+  const place = databases.createPlace();
   const database = (await openDatabase(place))!;
   await migrate(database, MIGRATIONS.slice(0, 1));
   const rows = readFileSync(BACKUP, 'utf8').trimEnd().split('\n').slice(1, -1);
@@ -66,14 +56,11 @@ async function restored(place: CatalogPlace): Promise<CatalogPlace> {
   return place;
 }
 
-const inFile = (): CatalogPlace => ({ file: newFile(), url: '' });
-const inServer = (): CatalogPlace => ({ file: '', url: server.createDatabase() });
+const asReleased = kind === 'SQLite' ? fileOfRelease : databaseOfRelease;
 
 describe.each([
-  ['a SQLite file of release 0.1.0', fileOfRelease],
-  ['a PostgreSQL database of release 0.1.0', databaseOfRelease],
-  ['a SQLite file restored from its backup', () => restored(inFile())],
-  ['a PostgreSQL database restored from its backup', () => restored(inServer())],
+  [`${kind} as release 0.1.0 left it`, asReleased],
+  [`${kind} restored from its backup`, () => restored(databases.createPlace())],
 ])('%s', (_, placeOf) => {
   it('is read, acknowledged, backed up and restored', async () => {
     const place = await placeOf();
@@ -122,11 +109,18 @@ describe.each([
   });
 });
 
-it.each([
-  ['SQLite', fileOfRelease],
-  ['PostgreSQL', databaseOfRelease],
-])('a backup of %s before its tables change is what the release itself would have written', async (_, placeOf) => {
+it(`a backup of ${kind} before its tables change is what the release itself would have written`, async () => {
   const file = newFile();
-  await backupCatalog(await placeOf(), file);
+  await backupCatalog(await asReleased(), file);
   expect(readFileSync(file, 'utf8')).toBe(readFileSync(BACKUP, 'utf8'));
+});
+
+it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {
+  const place = databases.createPlace();
+  expect(await restoreCatalog(place, resolve(RELEASE, '../release-0.2.0/catalog-backup.jsonl'))).toBe(7);
+  expect(await checkCatalog(place)).toEqual([]);
+  const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+  expect(await catalog.policy(BILLING, '')).toMatchObject({ revision: { dialect: 'cel', filter_text: 'kind == 7' } });
+  expect(await catalog.offset(BILLING, 0)).toEqual({ offset: 7, log_identity: 'iggy@7=00000000-0/693' });
+  await catalog.close();
 });
