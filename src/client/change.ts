@@ -38,8 +38,8 @@ export interface FilterDefinition extends GivenOptions {
 }
 
 /** Converts a filter to the members of a request body. */
-export function definitionBody({ filter, ...beside }: FilterDefinition): object {
-  return { ...beside, filter_text: typeof filter === 'string' ? filter : wireText(filter) };
+export function definitionBody({ filter, ...options }: FilterDefinition): object {
+  return { ...options, filter_text: typeof filter === 'string' ? filter : wireText(filter) };
 }
 
 /** Sends a change, with retries, and resolves to the changed object. */

@@ -2,7 +2,7 @@
  * Reads one partition for a group, page by page, and stores the offset up to which all returned records are done
  * (docs/contract/catalog.md §3, §7).
  *
- * Invariants: the stored offset never exceeds the ledger's `done`. A page is returned only if it has the policy that
+ * Invariants: the stored offset never exceeds `AckTracker.done`. A page is returned only if it has the policy that
  * the reader joined. A blocked partition throws only after its earlier records were delivered.
  */
 import type { Page } from '../wire/page.js';
@@ -156,7 +156,7 @@ export class PartitionReading {
     this.nextOffset = stuckAt.offset + 1;
   }
 
-  /** One page of the service, checked and entered in the ledger. */
+  /** One page of the service, checked, with its records noted as unfinished. */
   private async nextPage(signal: AbortSignal): Promise<ScanPage> {
     const { partitionId, nextOffset } = this;
     const wire = await this.scan(signal);

@@ -41,10 +41,10 @@ type WalkerArguments = [paths: readonly Path[], limits: DecoderLimits];
 interface PlainRow {
   /** The obvious decoder, which builds the whole value. */
   readonly decode: PayloadDecoder;
-  /** The walker that uses the WebAssembly kernel. It may ignore the gate. */
+  /** The walker that uses the WebAssembly kernel. It may ignore the needles. */
   readonly KernelWalker: new (
     kernel: Kernel,
-    ...wanted: [...WalkerArguments, gate: NeedleSearch | null]
+    ...wanted: [...WalkerArguments, needleSearch: NeedleSearch | null]
   ) => PayloadWalker;
 }
 
@@ -146,11 +146,16 @@ export function walkerMakers(kernel?: Kernel) {
     resolveSchema,
     makePrefixReader: (codec: SchemaCodec, schemas: ReadonlyMap<number, WriterSchema>) =>
       new SchemaPrefix(codec, schemas),
-    makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits, gate: NeedleSearch | null = null) {
+    makeWalker(
+      codec: PlainCodec,
+      paths: readonly Path[],
+      limits: DecoderLimits,
+      needleSearch: NeedleSearch | null = null,
+    ) {
       const { decode, KernelWalker }: PlainRow = TABLE[codec];
       return kernel === undefined
         ? new Adapter(paths, limits, [decode])
-        : new KernelWalker(kernel, paths, limits, gate);
+        : new KernelWalker(kernel, paths, limits, needleSearch);
     },
     makeSchemaWalker(
       codec: SchemaCodec,

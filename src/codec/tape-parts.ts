@@ -1,5 +1,5 @@
 /**
- * Lays a value on a tape outside the kernel's memory. That memory can't be given back, so its tape is short. For
+ * Writes a value to a tape outside the kernel's memory. That memory can't be given back, so its tape is short. For
  * a larger value the kernel writes a few thousand cells at a time, and they are copied out here.
  *
  * Only the columns that a part uses are copied, because pages that are never written take no memory. An array of small

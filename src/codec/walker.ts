@@ -24,8 +24,8 @@ export type Needles = readonly Uint8Array[];
  * `table` to equal "orders" can't match a payload that doesn't contain the bytes `orders`.
  *
  * Each reader of the slots offers a choice of conditions that it requires. A payload of at most `payloadBytesMax` bytes
- * is *barren* if every reader has a condition whose needles are all absent and can't be hidden in `\u` escapes. Needles
- * contain no byte that JSON can escape in any other way.
+ * *lacks the needles* if every reader has a condition whose needles are all absent and can't be hidden in `\u` escapes.
+ * Needles contain no byte that JSON can escape in any other way.
  */
 export interface NeedleSearch {
   readonly payloadBytesMax: number;
@@ -55,8 +55,8 @@ export interface PayloadWalker {
   /** The output of `unescape`. Read this property after each call, because a longer string replaces the buffer. */
   readonly unescaped: Uint8Array;
   /**
-   * True after a successful `walk` if the payload is barren under the walker's gate. The slots are then undefined. A
-   * walker doesn't have to detect barren payloads, and never reports one without a gate.
+   * True after a successful `walk` if the payload lacks the needles of the walker's `NeedleSearch`. The slots are then
+   * undefined. A walker doesn't have to detect such payloads, and never reports one if it was given no search.
    */
   readonly lacksNeedles: boolean;
   /** Only a walker that reads payloads in batches has one. */

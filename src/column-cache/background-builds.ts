@@ -26,7 +26,7 @@ export interface BuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock'> {
   readonly stopped: AbortSignal;
 }
 
-/** No request can name this shard. With a deadline in the past, the gate grants a turn at once or not at all. */
+/** No request can name this shard. With a deadline in the past, the semaphore grants a turn at once or not at all. */
 const SPARE_TURN = { shard: '(columns)', units: 1, deadlineAtMs: -Infinity } as const;
 
 export class BackgroundBuilds {
@@ -57,8 +57,8 @@ export class BackgroundBuilds {
     if (turns.used - turns.holdersOf(SPARE_TURN.shard) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
     for (const { segment, columnsKey, ...block } of wanted) {
       const task = { kind: 'block', scanKey, spec, segment, block } as const;
-      const order = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
-      this.queue.noteColdRead(order, columnsKey, cache.lru.now());
+      const build = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
+      this.queue.noteColdRead(build, columnsKey, cache.lru.now());
     }
     this.plan();
   }

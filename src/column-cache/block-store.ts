@@ -1,4 +1,4 @@
-/** What the keeper needs of a place for blocks: shared memory or a folder. Only the main thread writes to it. */
+/** What the column cache needs of a place for blocks: shared memory or a folder. Only the main thread writes to it. */
 import type { BlockName } from '../scan/columns/exchange.js';
 import type { SegmentOrigin } from './origin.js';
 

@@ -41,22 +41,22 @@ export class BuildQueue {
     return this.builds.size;
   }
 
-  noteColdRead(order: BuildRequest, columnsKey: string, readAt: Moment): void {
-    const key = keyOf(order.task.block, columnsKey);
+  noteColdRead(request: BuildRequest, columnsKey: string, readAt: Moment): void {
+    const key = keyOf(request.task.block, columnsKey);
     const reads = this.reads.get(key) ?? { count: 0, needed: COLD_READS_MIN, lastAt: 0 };
     const readBeforeAt = reads.lastAt;
     reads.count += 1;
     reads.lastAt = readAt;
     this.reads.set(key, reads, 0);
     if (reads.count < reads.needed || this.builds.has(key) || this.size === BUILDS_QUEUED_MAX) return;
-    const { spec } = order.task;
+    const { spec } = request.task;
     const holders = this.holders.get(spec) ?? 0;
     if (holders === 0) {
       if (this.planBytes + spec.byteLength > BUILD_PLANS_BYTES_MAX) return;
       this.planBytes += spec.byteLength;
     }
     this.holders.set(spec, holders + 1);
-    this.builds.set(key, { ...order, readAt, readBeforeAt });
+    this.builds.set(key, { ...request, readAt, readBeforeAt });
   }
 
   /** Takes the oldest build that is still useful, and discards those before it. */

@@ -8,7 +8,7 @@ import type { BlockName } from '../scan/columns/exchange.js';
 import { BLOCKS_KEPT_MAX } from './limits.js';
 import type { SegmentOrigin } from './origin.js';
 
-/** A point in the order of events, from {@link Ledger.now}. Everything happens after moment 0. */
+/** A point in the order of events, from {@link LruList.now}. Everything happens after moment 0. */
 export type Moment = number;
 
 export interface KeptBlock extends BlockName {

@@ -1,4 +1,4 @@
-/** A worker's side of the keeper: it reads blocks, and knows which topics must have none. */
+/** A worker's side of the column cache: it reads blocks, and knows which topics must have none. */
 import type { BlockName } from '../scan/columns/exchange.js';
 import type { GrantPattern } from '../config/grant.js';
 import { WALL_CLOCK } from '../core/clock.js';

@@ -3,7 +3,7 @@
  *
  * PERF: `Uint8Array.prototype.set` copies shared memory in small steps, even byte by byte if the two sides are aligned
  * differently. `Buffer.fill` with a pattern as long as the target copies it in one go: 23 ns instead of 250 for 787
- * bytes, and 3.2 ms instead of 10.5 for 16 MiB in pieces of 64 KiB.
+ * bytes, and 3.2 ms instead of 10.5 for 16 MiB in chunks of 64 KiB.
  *
  * The caller must make sure that no other thread writes to either side during the copy.
  */

@@ -14,9 +14,9 @@ export function domainDigest(domain: string, text: string): string {
   return createHash('sha256').update(`${domain}\0${text}`, 'utf8').digest('hex');
 }
 
-/** SHA-256 over the domain name, one zero byte and the pieces one after another, in lower-case hex. */
-export function bytesDigest(domain: string, pieces: readonly Uint8Array[]): string {
+/** SHA-256 over the domain name, one zero byte and the parts one after another, in lower-case hex. */
+export function bytesDigest(domain: string, parts: readonly Uint8Array[]): string {
   const hash = createHash('sha256').update(`${domain}\0`, 'utf8');
-  for (const piece of pieces) hash.update(piece);
+  for (const part of parts) hash.update(part);
   return hash.digest('hex');
 }

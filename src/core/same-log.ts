@@ -10,7 +10,7 @@ import { UNWRITTEN_RECORDS_MAX } from './limits/read-limits.js';
 
 /** What is known of a partition's log when a scan starts. Scans of named segments have none. */
 export interface LogState {
-  /** The lowest offset that exists. Absent for a broker, which reports it with every piece. */
+  /** The lowest offset that exists. Absent for a broker, which reports it with every chunk. */
   readonly start?: number | undefined;
   /** The offset after the last record. Absent if nobody needed to know. */
   readonly end?: number | undefined;

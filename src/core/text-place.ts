@@ -46,6 +46,6 @@ export function caretLines(text: string, index: number): string {
 }
 
 /** Splits text into code points for display. Control characters and halves of surrogate pairs become spaces. */
-function stretch(piece: string): string[] {
-  return Array.from(piece, (point) => (/[\p{Cc}\p{Cs}\u2028\u2029]/u.test(point) ? ' ' : point));
+function stretch(text: string): string[] {
+  return Array.from(text, (point) => (/[\p{Cc}\p{Cs}\u2028\u2029]/u.test(point) ? ' ' : point));
 }

@@ -185,7 +185,7 @@ export interface LoweredFilter {
   readonly spans?: ReadonlyMap<Predicate, Span>;
 }
 
-/** A piece of a filter as it was written. `start` and `end` count UTF-8 bytes of the filter's text. */
+/** A part of a filter as it was written. `start` and `end` count UTF-8 bytes of the filter's text. */
 export interface Span {
   readonly start: number;
   readonly end: number;

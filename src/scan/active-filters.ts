@@ -293,7 +293,7 @@ export class ActiveFilters {
     return this.pagers.flatMap((pager) => pager?.changed() ?? []);
   }
 
-  /** The open pages for the next slice. The roster must not be used any more. */
+  /** The open pages for the next slice. This object must not be used afterwards. */
   savePages(): OpenPageState[] {
     const untouched = [...this.pages.values()].filter(({ filter }) => this.pagers[filter] === undefined);
     return [...untouched, ...this.pagers.flatMap((pager) => pager?.save() ?? [])];
@@ -388,7 +388,7 @@ export class ActiveFilters {
     pass[FARTHEST_BYTES] = Math.max(pass[FARTHEST_BYTES]!, this.lastBytes[filter]!);
   }
 
-  /** Stops the filters that may not examine one more record of this size, and watches the budgets of the others. */
+  /** Stops the filters that may not examine one more record of this size, and tracks the budgets of the others. */
   private stopAtBudgets(frame: Frame): void {
     const { pass } = this;
     const bytesAfter = pass[BYTES]! + frame.frameEnd - frame.frameStart;

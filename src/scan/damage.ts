@@ -33,7 +33,7 @@ export function damageProblem(
 ): Problem {
   const code = CODES[fault] ?? 'source_corrupt';
   if ('broker' in stored) {
-    // A byte position within a fetched piece would mean nothing to the user.
+    // A byte position within a fetched chunk would mean nothing to the user.
     const where = place.offset_before === undefined ? 'at its start' : `after offset ${place.offset_before}`;
     const detail = `The log from broker ${stored.broker} cannot be read ${where}: ${describeFrameFault(fault)}`;
     return { code, detail, field: '/broker', ...place };

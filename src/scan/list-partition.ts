@@ -22,13 +22,13 @@ export function listPartition(
   cursor: FrameCursor,
 ): PartitionListing {
   const endsAtMs = clock.nowMs() + task.timeMaxMs;
-  const order = {
+  const request = {
     wanted: wantedRecords(task, continuationKeys),
     seen: task.seen,
     cursor,
     isOver: () => clock.nowMs() >= endsAtMs,
   };
-  return stores.list(task.store, task.partition, order, '/store');
+  return stores.list(task.store, task.partition, request, '/store');
 }
 
 /** Works out which records are needed, given where all the filters start. */

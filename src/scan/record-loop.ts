@@ -59,7 +59,9 @@ export class RecordLoop {
     this.last = { segment: 0, offset: NONE, ...last, mark: { ...(last?.mark ?? startMark()) } };
   }
 
-  /** Call it before the cursor opens a segment. Pieces get no hints, because the next request fetches different ones. */
+  /**
+   * Call it before the cursor opens a segment. Chunks get no hints, because the next request fetches different ones.
+   */
   begin(segment: number, source: SegmentSource, isChunk: boolean): void {
     this.segment = segment;
     this.place.segment = isChunk ? NONE : segment;
@@ -182,7 +184,7 @@ export class RecordLoop {
     return true;
   }
 
-  /** Undoes the short reads of the last block's jumps. Sifting the next block may also have taken time. */
+  /** Undoes the short reads of the last block's jumps. Pruning the next block may also have taken time. */
   private changePace(): void {
     this.deps.cursor.rows.most = ROWS_UNLIMITED;
     this.setReadAhead();

@@ -26,7 +26,7 @@ import type { ScanCursorState } from './task.js';
 export interface PassDeps extends RecordLoopDeps {
   /** Opens the segment at an index of the request; the pass closes it. */
   openSegment(index: number): SegmentSource;
-  /** The current piece of the log, if the scan reads from a broker. */
+  /** The current chunk of the log, if the scan reads from a broker. */
   readonly chunk: LogChunk | undefined;
   readonly columns: SliceColumns | undefined;
 }
@@ -44,9 +44,9 @@ export class ScanPass {
   private source: SegmentSource | null = null;
   /** Bytes left by a crash that were skipped in the segments closed so far. */
   private skippedBytes: number;
-  /** True if the only segment is a broker's log, which arrives in pieces. */
+  /** True if the only segment is a broker's log, which arrives in chunks. */
   private readonly isInChunks: boolean;
-  /** The piece being read. Undefined once it is used up and the next one must be fetched. */
+  /** The chunk being read. Undefined once it is used up and the next one must be fetched. */
   private chunk: LogChunk | undefined;
   /** Stored bytes that the filters may still examine, as far as that is known. */
   private worthFetching = Infinity;
@@ -95,7 +95,7 @@ export class ScanPass {
     };
   }
 
-  /** The piece to fetch for the next slice, if this one used up its piece of a broker's log. Read it after `run`. */
+  /** The chunk to fetch for the next slice, if this one used up its chunk of a broker's log. Read it after `run`. */
   get wanted(): ChunkWanted | undefined {
     if (!this.isInChunks || this.chunk !== undefined || !this.isRunning) return undefined;
     const from = this.mark.previousOffset + 1;
@@ -207,7 +207,7 @@ export class ScanPass {
     this.mark = { ...startMark(), previousOffset: this.mark.previousOffset };
   }
 
-  /** Returns true if this is the last piece of a broker's log, and then moves the filters to the log's end. */
+  /** Returns true if this is the last chunk of a broker's log, and then moves the filters to the log's end. */
   private isLastChunk({ nextOffset, end }: LogChunk): boolean {
     const { cursor, activeFilters } = this.deps;
     this.worthFetching = activeFilters.worthReading(cursor.averageFrameBytes);
@@ -217,7 +217,7 @@ export class ScanPass {
     return true;
   }
 
-  /** The next piece may begin in the middle of a batch whose first records were read already. */
+  /** The next chunk may begin in the middle of a batch whose first records were read already. */
   private awaitChunk(previousOffset: number): void {
     this.chunk = undefined;
     this.segment = 0;

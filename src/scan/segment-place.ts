@@ -17,7 +17,7 @@ export function openPlace(
   before: OpenedBefore | null,
 ): SegmentSource {
   if ('inline' in place) return inlineSource(inline[place.inline]!);
-  // A broker's log is empty until its first piece arrives.
+  // A broker's log is empty until its first chunk arrives.
   if ('broker' in place) return inlineSource(chunk?.bytes ?? new Uint8Array(0));
   const { store, path } = place;
   if (isListed !== true) return stores.open(store, path, `/segments/${index}`, before ?? listed);

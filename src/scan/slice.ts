@@ -183,7 +183,7 @@ export class SliceRunner {
     const atStart = task.state === null ? new ProgressTable(state.table.slice()) : null;
     const table = new ProgressTable(state.table);
     table.skipDeleted(task.chunk?.logStart ?? scan.spec.log?.start ?? 0);
-    // A watched record can cost as much as a thousand checks, so check before each one.
+    // Explaining a record can cost as much as a thousand checks, so check before each one.
     const control = new SliceControl({
       ...task,
       clock,
@@ -218,7 +218,7 @@ export class SliceRunner {
     const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
     // Pages left open by earlier slices count toward the memory limit too.
     bufferedBytes = activeFilters.bufferedBytes;
-    // A watcher has to see the rejected records too, and `until` their times, which columns don't have.
+    // An explainer has to see the rejected records too, and `until` their times, which columns don't have.
     const mayJump = explainer === undefined && spec.until === undefined;
     const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
     const pass = new ScanPass(
@@ -359,7 +359,7 @@ export class SliceRunner {
   }
 }
 
-/** Copies the log's start, end and aborted transactions from a broker's piece into the spec's segment. */
+/** Copies the log's start, end and aborted transactions from a broker's chunk into the spec's segment. */
 function specOfChunk(spec: ScanSpec, chunk: LogChunk | undefined): ScanSpec {
   if (chunk === undefined) return spec;
   const { logStart, end, aborted } = chunk;

@@ -50,7 +50,7 @@ export interface SliceTask {
   readonly control: SharedArrayBuffer;
   readonly inline: readonly InlineBytes[];
   /**
-   * The piece of a broker's log that the previous slice asked for. Absent on the first slice, or if it came too late.
+   * The chunk of a broker's log that the previous slice asked for. Absent on the first slice, or if it came too late.
    */
   readonly chunk?: LogChunk | undefined;
   /** `null` on the first slice, which compiles, checks continuations and finds the start before it reads. */
@@ -192,7 +192,7 @@ export interface SliceReply {
   readonly state: ScanState;
   /** True when every filter has stopped. */
   readonly done: boolean;
-  /** The piece of a broker's log to fetch, if this slice used up its own. */
+  /** The chunk of a broker's log to fetch, if this slice used up its own. */
   readonly wanted?: ChunkWanted;
   /**
    * Damage found after some filter had examined a record; `done` is then true. A stream ends with an error frame for
@@ -343,7 +343,7 @@ export interface BlockReply {
   readonly next?: BlockTask['block'];
 }
 
-/** One turn of trimming for the Kafka listener. */
+/** One turn of filtering fetched batches for the Kafka listener. */
 export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly kind: 'trim';
   readonly jobs: readonly FetchJob[];

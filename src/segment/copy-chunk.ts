@@ -3,7 +3,7 @@
  */
 import { copyBytes } from '../core/copy-bytes.js';
 
-/** Shorter pieces are copied byte by byte: making a view costs more. */
+/** Shorter spans are copied byte by byte: making a view costs more. */
 const VIEW_BYTES_MIN = 64;
 
 /** Copies `from[start, start + length)` to `into[at…]` and returns the end. A negative length copies nothing. */

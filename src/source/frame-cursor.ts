@@ -14,7 +14,7 @@
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
 import type { Kernel } from '../core/kernel.js';
-import { BATCH_BYTES_MAX, INLINE_CHUNK_BYTES, PROBE_RECORDS_MAX } from '../core/limits/limits.js';
+import { BATCH_BYTES_MAX, INLINE_CHUNK_BYTES, FIRST_READ_RECORDS_MAX } from '../core/limits/limits.js';
 import { MARKS } from '../core/record/record-marks.js';
 import type { BatchReader } from '../segment/batch.js';
 import {
@@ -82,7 +82,7 @@ export class FrameCursor {
   #feed: BatchFeed | null = null;
   options: CursorOptions = WHOLE_SEGMENT;
   #previousOffset = -1;
-  #isProbing = false;
+  #isNextReadShort = false;
   #final: CursorStatus = CURSOR_END;
   #isFinal = true;
   readonly #gapless = new GaplessOrder();
@@ -131,7 +131,7 @@ export class FrameCursor {
     }
     this.#feed = null;
     this.#reader = reader;
-    this.#isProbing = source.resident === null && (mark.position === 0 || reader.prefixBytes > 0);
+    this.#isNextReadShort = source.resident === null && (mark.position === 0 || reader.prefixBytes > 0);
     // The kernel sees only its own memory, so with a kernel even an in-memory segment is copied through the window.
     this.#isInPlace = source.resident !== null && this.kernel === undefined;
     this.bytes = this.#isInPlace ? source.resident! : this.#loaded.window.bytes;
@@ -371,8 +371,8 @@ export class FrameCursor {
   #refill(neededBytes: number): boolean {
     this.rows.forget(this.#reader);
     let wanted = this.#loaded.source.resident === null ? this.readAheadBytes : INLINE_CHUNK_BYTES;
-    if (this.#isProbing) wanted = Math.min(wanted, PROBE_RECORDS_MAX * this.#reader.frameBytesMin);
-    this.#isProbing = false;
+    if (this.#isNextReadShort) wanted = Math.min(wanted, FIRST_READ_RECORDS_MAX * this.#reader.frameBytesMin);
+    this.#isNextReadShort = false;
     const isLoaded = this.#loaded.load(neededBytes, wanted);
     this.bytes = this.#loaded.window.bytes;
     return isLoaded;

@@ -1,5 +1,5 @@
 /**
- * A scan reads a broker's log in pieces, and each is fetched when the previous one is used up.
+ * A scan reads a broker's log in chunks, and each is fetched when the previous one is used up.
  *
  * The worker asks with a `ChunkWanted`, and the thread that talks to the broker answers with a `LogChunk`. For example,
  * a scan from offset 500 asks for `{offset: 500}`, gets the batches 480–620, and then asks for `{offset: 621}`.
@@ -21,12 +21,12 @@ export interface ChunkWanted {
 export interface LogChunk {
   /** Batches back to back, in shared memory. The first one may begin below the offset that was asked for. */
   readonly bytes: Uint8Array<SharedArrayBuffer>;
-  /** Where the next piece begins; the offset that was asked for if there is nothing. */
+  /** Where the next chunk begins; the offset that was asked for if there is nothing. */
   readonly nextOffset: number;
   /** Lowest offset that exists. */
   readonly logStart: number;
   /** Past the last visible record. */
   readonly end: number;
-  /** Transactions to leave out, as far as they lie in this piece. */
+  /** Transactions to leave out, as far as they lie in this chunk. */
   readonly aborted: readonly AbortedTransaction[];
 }

@@ -34,7 +34,7 @@ export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 
 /**
  * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for `src/filter/engine/row-limits.ts`.
- * A condition takes at least 32 bytes of the image and 16 of the bounds. A band takes 256 bytes of the answers.
+ * A condition takes at least 32 bytes of the image and 16 of the bounds. A filter group takes 256 bytes of the answers.
  */
 export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
 export const ROW_IMAGE_BYTES: usize = 16 * KIB;
@@ -91,7 +91,7 @@ export const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
 export const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
-/** The strings that the needle gate searches for (see `needles.ts`). */
+/** The strings that the needle search looks for (see `needles.ts`). */
 export const NEEDLES_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const NEEDLES_BYTES: usize = 4 * KIB;
 

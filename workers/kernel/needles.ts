@@ -1,14 +1,14 @@
 /**
- * The needle gate. It detects payloads that contain none of the strings that the filters require, so that their values
- * needn't be extracted. It only sees valid payloads: it saves evaluation, never validation.
+ * The needle search. It detects payloads that contain none of the strings that the filters require, so that their
+ * values needn't be extracted. It only sees valid payloads: it saves evaluation, never validation.
  *
  * The host builds the table at `NEEDLES_AT` in `src/codec/json/needle-table.ts`. Its header has 32-bit words for the
- * number of active needles (0 turns the gate off), the number of all needles, and the largest payload to search. The
+ * number of active needles (0 turns the search off), the number of all needles, and the largest payload to search. The
  * byte positions of the active needles' rows start at byte 16. Row 0 is the string `\u`, and the needles follow. A row
- * has the string, a mask of its bytes, two probe bytes repeated 16 times each, and 32-bit words for the string's length
- * and the indexes of the probe bytes.
+ * has the string, a mask of its bytes, two anchor bytes repeated 16 times each, and 32-bit words for the string's
+ * length and the indexes of the anchor bytes.
  *
- * The probe bytes are tested at 64 positions at a time, and each hit takes a single vector comparison, so hostile
+ * The anchor bytes are tested at 64 positions at a time, and each hit takes a single vector comparison, so hostile
  * payloads cost little more than others. Up to 63 bytes past the payload are read and ignored.
  */
 import { hasBackslash } from './json/json-bitmaps';

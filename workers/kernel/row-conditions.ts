@@ -16,7 +16,7 @@ import { PATH_SLOTS_AT, WINDOW_AT } from './layout';
 const NO_MATCH: i8 = 0;
 const MATCH: i8 = 1;
 const UNKNOWN: i8 = 2;
-const OPEN: i8 = 3;
+const UNDECIDED: i8 = 3;
 const TESTED: i8 = 4;
 const SEARCHED: i8 = 5;
 
@@ -30,7 +30,9 @@ const BELOW = 1;
 const EQUAL = 2;
 const ABOVE = 4;
 
-/** Longer texts and arrays are not searched but left open, because the host can't check its clock during a batch. */
+/**
+ * Longer texts and arrays are not searched but left undecided, because the host can't check its clock during a batch.
+ */
 const SEARCHED_BYTES_MAX: usize = 256;
 
 /** A cache of slots by their number modulo 16. An entry has a byte per row for the kind, then one for the length. */
@@ -42,7 +44,7 @@ let validRows: u32 = 0;
 let slotCount: usize = 0;
 let cellCount: usize = 0;
 /** The rows that the current condition leaves to the host. */
-let openRows: u32 = 0;
+let undecidedRows: u32 = 0;
 
 /** Selects the first `rows` rows of a table that has `slots` slots in a row and `cells` in all. */
 export function beginRows(rows: usize, valid: u32, slots: usize, cells: usize): void {
@@ -64,7 +66,7 @@ export function testCondition(at: usize, into: usize): usize {
   const tested = rowsWith(low, high, TESTED);
   const searched = rowsWith(low, high, SEARCHED);
   let matches = rowsWith(low, high, MATCH);
-  openRows = rowsWith(low, high, OPEN);
+  undecidedRows = rowsWith(low, high, UNDECIDED);
   let next = at + 32;
   for (let left = load<i32>(at, 28); left > 0; left--) {
     const length = <usize>load<u32>(next);
@@ -78,7 +80,7 @@ export function testCondition(at: usize, into: usize): usize {
     next = literal + ((length + 3) & ~3);
   }
   const unrefuted = matches | rowsWith(low, high, UNKNOWN);
-  v128.store(into, i32x4(matches, matches | openRows, unrefuted, unrefuted | openRows));
+  v128.store(into, i32x4(matches, matches | undecidedRows, unrefuted, unrefuted | undecidedRows));
   return next;
 }
 
@@ -151,12 +153,12 @@ function containingRows(texts: u32, arrays: u32, slot: usize, literal: usize, le
     const cell = PATH_SLOTS_AT + (cellCount << 4) + ((<usize>row * slotCount + slot) << 2);
     const start = WINDOW_AT + load<u32>(cell);
     const end = WINDOW_AT + load<u32>(cell + (cellCount << 2));
-    let answer = OPEN;
+    let answer = UNDECIDED;
     if (end - start <= SEARCHED_BYTES_MAX) {
       answer = (arrays >> row) & 1 ? findElement(start, literal, length) : i8(hasText(start, end, literal, length));
     }
     found |= u32(answer == MATCH) << row;
-    openRows |= u32(answer == OPEN) << row;
+    undecidedRows |= u32(answer == UNDECIDED) << row;
   }
   return found;
 }
@@ -173,17 +175,17 @@ function hasText(start: usize, end: usize, literal: usize, length: usize): bool 
   return false;
 }
 
-/** Searches a valid JSON array. Gives up with OPEN at the first element that isn't a string without escapes. */
+/** Searches a valid JSON array. Gives up with UNDECIDED at the first element that isn't a string without escapes. */
 function findElement(array: usize, literal: usize, length: usize): i8 {
   let at = skipSpace(array + 1);
   while (load<u8>(at) == 0x22) {
     const close = closingQuote(at + 1);
-    if (hasEscape) return OPEN;
+    if (hasEscape) return UNDECIDED;
     if (close - at - 1 == length && isSame(at + 1, literal, length)) return MATCH;
     at = skipSpace(close + 1);
     if (load<u8>(at) == 0x2c) at = skipSpace(at + 1);
   }
-  return load<u8>(at) == 0x5d ? NO_MATCH : OPEN;
+  return load<u8>(at) == 0x5d ? NO_MATCH : UNDECIDED;
 }
 
 /** Compares `length` bytes, and loads up to 15 more. */

@@ -10,8 +10,8 @@
  *
  * `src/filter/engine/row-image.ts` writes the image as these words:
  *
- *     image  = number of conditions | conditions | number of bands | bands
- *     band   = number of filters, at most 32 | filters
+ *     image  = number of conditions | conditions | number of groups | groups
+ *     group  = number of filters, at most 32 | filters
  *     filter = 1 if an unknown truth may deliver the record | node
  *     node   = kind + 8 × (the condition's number, or the number of children) | children, in evaluation order
  */
@@ -32,8 +32,8 @@ let faultRows: u32 = 0;
 
 /**
  * Judges the rows of the last `walkJson(first, count)`, whose table has `slots` slots in a row and `cells` in all. For
- * each band, ROW_ANSWERS gets 32 words with the filters that may deliver each row, and 32 with those that select it.
- * They are undefined for a row whose slots weren't filled.
+ * each filter group, ROW_ANSWERS gets 32 words with the filters that may deliver each row, and 32 with those that
+ * select it. They are undefined for a row whose slots weren't filled.
  */
 export function judgeRows(first: usize, count: usize, slots: usize, cells: usize): void {
   let valid: u32 = 0;

@@ -4,7 +4,7 @@
  * Enum symbols and field names aren't in the payload. Slots and cells point into the plan's table of names instead, and
  * `unescape` copies them from there.
  *
- * Invariant: if another walker has used the kernel, this one reloads its image before it walks or lays.
+ * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
  */
 import type { Kernel } from '../../core/kernel.js';
 import { DEPTH_CEILING } from '../../core/limits/limits.js';

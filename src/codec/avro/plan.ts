@@ -55,8 +55,8 @@ class Planner {
   private readonly trie: PathTrie;
   private readonly maxDepth: number;
   private readonly encoder = new TextEncoder();
-  /** The survey of the current schema. */
-  private survey = new SchemaFacts({ kind: 'null' });
+  /** What is known about the current schema. */
+  private facts = new SchemaFacts({ kind: 'null' });
   private isDepthBound = false;
   /** Programs of records by node of the path tree. */
   private programs = new Map<AvroRecord, Map<number, Waiting>>();
@@ -77,8 +77,8 @@ class Planner {
 
   /** Writes the program for one schema and returns its address. */
   program(root: AvroType): number {
-    this.survey = new SchemaFacts(root);
-    this.isDepthBound = this.survey.height > this.maxDepth;
+    this.facts = new SchemaFacts(root);
+    this.isDepthBound = this.facts.height > this.maxDepth;
     this.programs = new Map();
     this.waiting = [];
     const place = this.words.length;
@@ -158,8 +158,8 @@ class Planner {
 
   /** True if the record should be inlined: it is used only once, or both it and the program are small. */
   private isInPlace(type: AvroRecord): boolean {
-    if (this.survey.isMentionedOnce(type)) return true;
-    return this.survey.sizeOf(type) <= SMALL_RECORD_TYPES && this.words.length <= SMALL_PROGRAM_WORDS;
+    if (this.facts.isMentionedOnce(type)) return true;
+    return this.facts.sizeOf(type) <= SMALL_RECORD_TYPES && this.words.length <= SMALL_PROGRAM_WORDS;
   }
 
   private fields(type: AvroRecord, node: number, level: number): void {

@@ -6,7 +6,7 @@
  * refused at once, so that it can't stop a partition later.
  *
  * Invariant: every container in the result is made here, in reading order and within the depth limit. That bounds the
- * recursion of the survey and the planner too.
+ * recursion in `SchemaFacts` and the planner too.
  */
 import { refuse } from '../../core/error-codes.js';
 import { RESOLUTION_DEPTH_MAX, RESOLUTION_STEPS_MAX } from '../../core/limits/schema-limits.js';

@@ -1,6 +1,6 @@
 /**
- * Describes the types of wanted values to the kernel, which needs them to lay a value on the tape: Avro bytes carry no
- * types, field names or enum symbols. An entry starts with the code of the instruction that reads such a value.
+ * Describes the types of wanted values to the kernel, which needs them to write a value to the tape: Avro bytes carry
+ * no types, field names or enum symbols. An entry starts with the code of the instruction that reads such a value.
  *
  *     NULL, STRING … BOOLEAN, BYTES
  *     FIXED   size

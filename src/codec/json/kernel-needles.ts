@@ -3,7 +3,7 @@
  *
  * Each reader offers several *legs*: sets of needles of which a match must contain one. The rarest leg rules out the
  * most payloads, so from time to time a sample of payloads is searched for all needles and each reader's rarest leg is
- * chosen. The gate is off until then, and whenever too few payloads are barren to pay for the search. The choice may
+ * chosen. The search is off until then, and whenever too few payloads lack the needles for it to pay. The choice may
  * outlive a scan, since it affects only speed, never results.
  *
  * Invariant: only the owner of the kernel's path region writes the table, and it loads both together.
@@ -13,12 +13,12 @@ import { NO_REASON } from '../../core/record/verdict.js';
 import type { NeedleSearch } from '../walker.js';
 import { needleTable, NEEDLES_MAX, seek } from './needle-table.js';
 
-/** Most needles in the gate. Each costs a search, and four cost half as much as extracting the values. */
+/** The most needles that are searched for. Each costs a search, and four cost half as much as extracting the values. */
 const SEARCHED_NEEDLES_MAX = 4;
 /** The number of payloads in a sample, and the number walked between samples. */
 const SAMPLES = 64;
 const WALKS_PER_SAMPLE = 16 * 1024;
-/** The gate is reviewed after this many payloads, and turned off unless half of them were barren. */
+/** The search is reviewed after this many payloads, and turned off unless half of them lacked the needles. */
 const WALKS_PER_VERDICT = 256;
 
 /** The needles of one leg, as a bit set. */
@@ -27,7 +27,7 @@ type Leg = number;
 export class KernelNeedles {
   private readonly kernel: Kernel;
   private readonly table: Uint8Array;
-  /** The legs of each reader. Empty if the gate is never on. */
+  /** The legs of each reader. Empty if the search is never on. */
   private readonly choices: readonly (readonly Leg[])[];
   private readonly lacksNeedlesReason: number;
   /** The needles found in each payload of the current sample. */
@@ -39,13 +39,13 @@ export class KernelNeedles {
   private walksWithoutNeedles = 0;
   private isOn = false;
 
-  /** `gate` is null for a program that has none. */
-  constructor(kernel: Kernel, gate: NeedleSearch | null) {
+  /** `search` is null for a program that has none. */
+  constructor(kernel: Kernel, search: NeedleSearch | null) {
     this.kernel = kernel;
     this.lacksNeedlesReason = kernel.exports.LACKS_NEEDLES.value;
-    const numbered = numberedLegs(gate?.choices ?? []);
+    const numbered = numberedLegs(search?.choices ?? []);
     this.choices = numbered?.choices ?? [];
-    this.table = needleTable(numbered?.needles ?? [], gate?.payloadBytesMax ?? 0);
+    this.table = needleTable(numbered?.needles ?? [], search?.payloadBytesMax ?? 0);
   }
 
   /** Copies the table into the kernel, replacing that of any other program. */
@@ -109,7 +109,7 @@ export class KernelNeedles {
     this.walksWithoutNeedles = 0;
   }
 
-  /** Sets the gate's needles. 0 turns the gate off. */
+  /** Sets the needles to search for. 0 turns the search off. */
   private turn(needles: Leg): void {
     this.isOn = needles !== 0;
     this.walks = 0;

@@ -49,7 +49,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   /** How many rows to walk next time. */
   private ahead = 1;
 
-  constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, gate: NeedleSearch | null = null) {
+  constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, needleSearch: NeedleSearch | null = null) {
     const { exports, buffer } = kernel;
     const count = paths.length;
     const rowsThatFit = Math.floor(exports.PATH_SLOTS_BYTES.value / (SLOT_BYTES * Math.max(count, 1)));
@@ -60,7 +60,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     super(kernel, new Adapter(paths, limits, [decodeJson], slots));
     this.frames = kernel.frames;
     this.image = image;
-    this.needles = new KernelNeedles(kernel, gate);
+    this.needles = new KernelNeedles(kernel, needleSearch);
     this.lacksNeedlesReason = exports.LACKS_NEEDLES.value;
     this.text = new Uint8Array(buffer, exports.JSON_TEXT_AT.value, exports.JSON_TEXT_BYTES.value);
     this.rowImage = new Int32Array(buffer, exports.ROW_IMAGE_AT.value, exports.ROW_IMAGE_BYTES.value / 4);

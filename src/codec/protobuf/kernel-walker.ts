@@ -1,7 +1,8 @@
 /**
- * The Protobuf walker. Each call has the kernel walk one payload into one row of slots, or lay one of its values.
+ * The Protobuf walker. Each call has the kernel walk one payload into one row of slots, or write one of its values to
+ * the tape.
  *
- * Invariant: if another walker has used the kernel, this one reloads its image before it walks or lays.
+ * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
  */
 import type { Kernel } from '../../core/kernel.js';
 import type { Path } from '../../core/record/path.js';

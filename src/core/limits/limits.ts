@@ -185,7 +185,7 @@ export const INLINE_CHUNK_BYTES = 64 * KIB;
  * The first read of a stored segment is this many times the size of the smallest frame
  * (docs/contract/scan-protocol.md §4).
  */
-export const PROBE_RECORDS_MAX = 128;
+export const FIRST_READ_RECORDS_MAX = 128;
 
 /** Longest `path` of a stored segment, in UTF-8 bytes: PATH_MAX is 4,096 and the root needs its part. */
 export const STORE_PATH_BYTES_MAX = 1024;

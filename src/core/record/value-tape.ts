@@ -2,8 +2,8 @@
  * A tape holds whole values, including their contents, in flat typed arrays that are reused for every record.
  *
  * Slots are enough for most filters. A tape serves those that need more: each element of an array, the members of an
- * object, or equality with a whole value. A walker writes ("lays") a slot's value on the tape on demand, and the
- * program reads it. Neither allocates, unless the tape has to grow.
+ * object, or equality with a whole value. A walker writes a slot's value to the tape on demand, and the program reads
+ * it. Neither allocates, unless the tape has to grow.
  *
  * Cells are in document order, each container before its contents. The first child of cell `c` is `c + 1`, and its next
  * sibling is `past[c]`. For example, `[[1, 2], 3]` takes five cells, with `past` = 5, 4, 3, 4, 5.
@@ -32,7 +32,7 @@ const CELLS_FIRST = 1024;
 
 /**
  * Once a record has used this many cells, or one per byte of a larger payload, the tape is cleared before the next value
- * is laid.
+ * is written.
  *
  * A payload needs at most one cell per byte (half that in JSON), so values that aren't nested in each other all fit. A
  * tape therefore never uses more than two million cells, 80 MB, per MiB of payload, and only while such payloads keep
@@ -150,7 +150,7 @@ export class ValueTape {
     if (this.count + cells > this.past.length) this.grow(this.count + cells);
   }
 
-  /** Clears the tape if another value of the same record might not fit. Call it before laying a value. */
+  /** Clears the tape if another value of the same record might not fit. Call it before writing a value. */
   makeRoom(payloadBytes: number): void {
     if (this.count >= Math.max(CELLS_BEFORE_ANEW, payloadBytes)) this.clear();
   }

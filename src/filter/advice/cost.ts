@@ -64,7 +64,7 @@ const WIDE_LITERAL_UNITS = 80;
 const DOUBLE_LITERAL_UNITS = 60;
 const DECIMAL_UNITS = 60;
 const INSTANT_UNITS = 90;
-/** Laying an array or object on the tape. This happens once for all filters that need it. */
+/** Writing an array or object to the tape. This happens once for all filters that need it. */
 const TAPE_UNITS = 300;
 /** The assumed length of an array. A condition on elements is paid for once per element. */
 const ELEMENTS_EXPECTED = 4;

@@ -10,7 +10,7 @@ import type { RegexEngine } from '../text/regex.js';
 import type { KnownSchemas } from './known-schemas.js';
 
 /**
- * Settings that a request gives beside a filter because its language can't express them
+ * Filter options: what a request gives with a filter because its language can't express it
  * (docs/contract/scan-protocol.md §1). They have been checked against the dialect's {@link OptionRules}. `schemaRefs`
  * is in ascending order.
  */
@@ -36,12 +36,12 @@ export interface FilterOptions {
 }
 
 /**
- * Prefix of a refusal's `field` if it names a setting beside the filter, as in `../input_schema`. Such a refusal has no
+ * Prefix of a refusal's `field` if it names a filter option, as in `../input_schema`. Such a refusal has no
  * position, because it is not about the filter's text.
  */
 export const OPTION_FIELD = '../';
 
-/** The settings that a language accepts beside its filters, and their defaults. */
+/** The filter options that a language accepts, and their defaults. */
 export interface OptionRules {
   /** The codecs that the language can read. The first is the default. */
   readonly codecs: readonly CodecName[];

@@ -1,10 +1,10 @@
 /**
- * Defaults for the settings that a request gives beside a filter, such as its codec and policies
+ * Defaults for filter options, such as the codec and the policies
  * (docs/contract/scan-protocol.md §1).
  */
 import type { FilterOptions, OptionRules } from './compiled-filter.js';
 
-/** Returns the default settings of a language with these rules. */
+/** Returns the default options of a language with these rules. */
 export function optionDefaults({ codecs, faultPolicy }: OptionRules): FilterOptions {
   return {
     codec: codecs[0]!,

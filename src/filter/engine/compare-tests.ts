@@ -94,7 +94,7 @@ export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf)
   };
 }
 
-/** Compiles `contains` on a payload value. `cellOf` lays the value on the tape, and is called only for an array. */
+/** Compiles `contains` on a payload value. `cellOf` writes the value to the tape, and is called only for an array. */
 export function containsTest(
   source: SlotSource,
   slot: number,

@@ -47,13 +47,13 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   readonly tape: ValueTape;
   /**
    * Creates a walker for a codec without schemas. Called once per codec and depth limit. The paths are distinct and
-   * sorted by `comparePaths`. The walker may ignore the gate.
+   * sorted by `comparePaths`. The walker may ignore the needles.
    */
   makeWalker(
     codec: PlainCodec,
     paths: readonly Path[],
     limits: DecoderLimits,
-    gate?: NeedleSearch | null,
+    needleSearch?: NeedleSearch | null,
   ): PayloadWalker;
   /** Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. */
   makeSchemaWalker(

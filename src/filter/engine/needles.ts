@@ -1,14 +1,14 @@
 /**
  * Derives needles from filters: byte strings that a payload must contain in order to match. For example,
- * `mode eq "safe"` needs the bytes `"safe"`. A valid payload with none of the needles is called barren, and the walker
- * can skip extracting its values.
+ * `mode eq "safe"` needs the bytes `"safe"`. If a valid payload has none of the needles, the walker can skip extracting
+ * its values.
  *
  * Needles come from legs. A leg is a leaf that must match for the filter to match (the root, or a child of a required
  * `all`), and that only matches text containing one of its literals. If the payload has none of a leg's needles, the
  * record is rejected, unless a fault comes first or a mismatch is delivered:
  *
  * - A filter with `mismatch_policy: pass` has no legs, because an undecided leaf may deliver the record.
- * - In a valid payload a `regex` can fault, but never on text within REGEX_SUBJECT_BYTES_FLOOR. The gate only
+ * - In a valid payload a `regex` can fault, but never on text within REGEX_SUBJECT_BYTES_FLOOR. The search only
  *   applies to payloads that are too small to contain longer text.
  * - A filter has no legs if one of its expressions may fault on a payload of that size, or if it has a regex on a
  *   header, which in Kafka can be of any length.
@@ -24,7 +24,7 @@ import type { Term } from '../term.js';
 import { mayMatchUndecided } from './equality.js';
 import { expressionMayFault } from './expression/term-faults.js';
 
-/** Returns the gate for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
+/** Returns the search for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
 export function needleSearchOf(filters: readonly LoweredFilter[]): NeedleSearch | null {
   const choices = filters.filter(({ root }) => readsPayload(root)).map(legsOf);
   if (choices.length === 0 || choices.some((legs) => legs.length === 0)) return null;
@@ -121,15 +121,15 @@ const FIRST_PRINTABLE = 0x20;
 /** Returns the longest part of the text that has no short escapes, or null if only quotes are left. */
 function needleOf(text: string, isStart: boolean, isEnd: boolean): Uint8Array | null {
   const utf8 = new TextEncoder().encode(text);
-  let piece: number[] = isStart ? [QUOTE] : [];
-  let longest = piece;
+  let span: number[] = isStart ? [QUOTE] : [];
+  let longest = span;
   for (const byte of utf8) {
-    if (hasShortEscape(byte)) piece = [];
-    else piece.push(byte);
-    if (piece.length >= longest.length) longest = piece;
+    if (hasShortEscape(byte)) span = [];
+    else span.push(byte);
+    if (span.length >= longest.length) longest = span;
   }
-  if (isEnd) piece.push(QUOTE);
-  if (piece.length >= longest.length) longest = piece;
+  if (isEnd) span.push(QUOTE);
+  if (span.length >= longest.length) longest = span;
   return longest.some((byte) => byte !== QUOTE) ? Uint8Array.from(longest) : null;
 }
 

@@ -9,7 +9,7 @@ import { type ProgramRecord, type Reading, Texts } from './record.js';
 /** Tells a filter of one codec how to read the payload, and where it then finds the values. */
 export type CodecReadings = (filter: LoweredFilter) => { readonly values: PayloadValues; readonly reading: Reading };
 
-/** Filters with the same key have the same `PayloadValues`, so they can share what is laid on the tape. */
+/** Filters with the same key have the same `PayloadValues`, so they can share what is on the tape. */
 export function valuesKey({ codec, schemaRefs, payloadBytesMax, depthMax, readerSchema }: LoweredFilter): string {
   return schemaRefs.length === 0 ? codec : `${codec} ${payloadBytesMax} ${depthMax} ${readerSchema}`;
 }

@@ -36,7 +36,7 @@ export function payloadSources<Schema extends FamilySchema>(
   record: ProgramRecord,
   deps: ProgramDeps<Schema>,
   schemas: ReadonlyMap<number, Schema>,
-  isGated: boolean,
+  usesNeedles: boolean,
 ): ReadonlyMap<string, Payload> {
   const payloads = new Map<string, Payload>();
   for (const codec of new Set(filters.map((filter) => filter.codec))) {
@@ -46,7 +46,7 @@ export function payloadSources<Schema extends FamilySchema>(
     const slots = new Map(paths.map((path, slot) => [pathKey(path), slot]));
     const readingOf = needsSchema(codec)
       ? schemaReadings(readers, { codec, paths, record, deps, schemas })
-      : plainReadings(codec, readers, paths, record, deps, isGated);
+      : plainReadings(codec, readers, paths, record, deps, usesNeedles);
     for (const reader of readers) {
       const key = payloadKey(reader);
       const contentType = reader.heedsHeaders ? codec : null;
@@ -69,19 +69,19 @@ function plainReadings<Schema extends FamilySchema>(
   paths: readonly Path[],
   record: ProgramRecord,
   deps: ProgramDeps<Schema>,
-  isGated: boolean,
+  usesNeedles: boolean,
 ): CodecReadings {
   const depths = new Set(readers.map((reader) => limitsFor(reader, deps.limits).maxDepth));
   const least = Math.min(...depths);
   const areAllLenient = readers.every(readsLeniently);
   const walks = new Map<string, Walk>();
-  const walkOf = (maxDepth: number, isLenient: boolean, gate: NeedleSearch | null = null): Walk => {
+  const walkOf = (maxDepth: number, isLenient: boolean, search: NeedleSearch | null = null): Walk => {
     const key = `${maxDepth} ${isLenient}`;
     const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...(isLenient && { isLenient }) };
-    if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits, gate)));
+    if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits, search)));
     return walks.get(key)!;
   };
-  const first = walkOf(least, areAllLenient, isGated ? needleSearchOf(readers) : null);
+  const first = walkOf(least, areAllLenient, usesNeedles ? needleSearchOf(readers) : null);
   const values = new PayloadValues(record, deps.tape, first.walker);
   const readingOf = (reader: LoweredFilter): Reading => {
     const { maxPayloadBytes, maxDepth } = limitsFor(reader, deps.limits);

@@ -12,7 +12,7 @@
  * - The payload has another codec or schema: filters whose policy delivers such records are evaluated.
  * - The value is missing, null or of another kind: filters that a later fault or mismatch could affect are evaluated.
  *
- * A barren payload (see `needles.ts`) needs no fallback, because no filter that reads it can match.
+ * A payload that lacks the needles (see `needles.ts`) needs no fallback, because no filter that reads it can match.
  *
  * The index reads a payload only if evaluation would read it too, or if that is cheaper than testing the headers for
  * every filter. It allocates nothing per record.

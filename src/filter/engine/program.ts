@@ -71,8 +71,9 @@ export interface Program {
     entry?: LogEntry,
   ): void;
   /**
-   * Evaluates filter `i` on the current record and returns the packed verdict and reason. A barren payload (see
-   * `needles.ts`) is rejected without a reason, even if a full evaluation would have found a type mismatch.
+   * Evaluates filter `i` on the current record and returns the packed verdict and reason. A payload that lacks the
+   * needles (see `needles.ts`) is rejected without a reason, even if a full evaluation would have found a type
+   * mismatch.
    */
   evaluate(i: number): Outcome;
   /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
@@ -96,7 +97,7 @@ export interface Program {
 }
 
 /** A program that also shows its values and truths, for columns. */
-export interface OpenProgram extends Program {
+export interface InspectableProgram extends Program {
   readonly places: ProgramPlaces;
   /**
    * Returns the truth of filter `i`, which reads no headers, as one condition of a larger filter with the same policies.
@@ -110,7 +111,7 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly schemas?: ReadonlyMap<number, Schema>;
   /** If false, `select` returns every active filter. Defaults to true; tests compare both settings. */
   readonly isIndexed?: boolean;
-  /** If false, walkers get no needle gate. Defaults to true; tests and benchmarks compare both settings. */
+  /** If false, walkers search for no needles. Defaults to true; tests and benchmarks compare both settings. */
   readonly isGated?: boolean;
 }
 
@@ -119,7 +120,7 @@ export function compileProgram<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],
   deps: ProgramDeps<Schema>,
   { schemas = new Map(), isIndexed = true, isGated = true }: ProgramOptions<Schema> = {},
-): OpenProgram {
+): InspectableProgram {
   const keys = wantedKeys(filters);
   const keySlots = new Map(keys.map((key, slot) => [key, slot]));
   const headers = deps.makeHeaders(keys);
@@ -295,7 +296,7 @@ function judgesHeaders({ root, schemaRefs }: LoweredFilter): boolean {
 
 const MALFORMED_BLOCK = outcome(FAULT, MALFORMED);
 
-class FilterProgram implements OpenProgram {
+class FilterProgram implements InspectableProgram {
   readonly places: ProgramPlaces;
   readonly count: number;
   private readonly record: ProgramRecord;

@@ -41,7 +41,7 @@ export class ProgramRecord {
   mismatch = false;
   /** The work of expressions since a caller set it to 0. It stops at `FILTER_WORK_MAX`, so it stays a small integer. */
   work = 0;
-  /** Why the last test or `SlotSource.load` failed. NO_REASON after a barren payload, which is not a fault. */
+  /** Why the last test or `SlotSource.load` failed. NO_REASON if the payload only lacks the needles. */
   fault: Reason = NO_REASON;
   /** The codec code in the last `agdx.ct` header, or −1 if there is none. */
   contentType = -1;
@@ -201,7 +201,7 @@ const UNASSIGNED_CODE = 256;
 /** Reads the payload as one group of filters sees it. The slots are filled only if the result is NO_REASON. */
 export type Reading = () => Reason | typeof NO_NEEDLES;
 
-/** The result of reading a barren payload. It differs from every `Reason`. */
+/** The result of reading a payload that lacks the needles. It differs from every `Reason`. */
 export const NO_NEEDLES = -1;
 
 /**

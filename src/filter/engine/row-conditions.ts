@@ -2,8 +2,8 @@
  * Describes a leaf as a condition that the kernel tests on many rows (`workers/kernel/row-conditions.ts` has the layout).
  *
  * A condition has an answer for each kind of slot. `mode eq "safe"`, for example, is unknown if the path is missing,
- * tested if it has plain text, and open if it has escaped text or a number. Open means that the closures decide. It is
- * the answer to everything that this file doesn't name, so a new operator is exact without a change here.
+ * tested if it has plain text, and undecided if it has escaped text or a number. Undecided means that the closures
+ * decide. It is the answer to everything that this file doesn't name, so a new operator is exact without a change here.
  */
 import { ROW_LITERALS_MAX } from './row-limits.js';
 import {
@@ -24,7 +24,7 @@ import { comparisonOf } from './compare-tests.js';
 import type { Texts } from './record.js';
 
 // The answers that aren't truths. SEARCHED looks for the literal among an array's elements.
-const OPEN = 3;
+const UNDECIDED = 3;
 const TESTED = 4;
 const SEARCHED = 5;
 
@@ -88,7 +88,7 @@ function byPresence(whenMissing: number, whenThere: number): Condition {
 }
 
 function openCondition({ missing, nullValue }: Undecided): Condition {
-  const condition = byPresence(missing, OPEN);
+  const condition = byPresence(missing, UNDECIDED);
   condition.answers[SLOT_NULL] = nullValue;
   return condition;
 }
@@ -104,7 +104,7 @@ function textCondition({ kind, pattern, caseInsensitive, undecided }: TextLeaf):
 function compareCondition(leaf: CompareLeaf, texts: Texts): Condition | null {
   const { op, literals, numbers, undecided } = leaf;
   if (literals.some(({ kind }) => kind === 'array' || kind === 'object')) return null;
-  const condition = byPresence(undecided.missing, OPEN);
+  const condition = byPresence(undecided.missing, UNDECIDED);
   if (literals.length === 0 || literals.length > ROW_LITERALS_MAX) return condition;
   const { answers } = condition;
   // These kinds have one value each, so the closures' own comparison gives their answers.

@@ -27,7 +27,7 @@ const NODE_CONDITION = 0;
 const NODE_ALL = 1;
 const NODE_ANY = 2;
 const NODE_NOT = 3;
-const NODE_OPEN = 4;
+const NODE_UNDECIDED = 4;
 const NODE_MAY_FAULT = 5;
 
 /** One bit of a word for each. */
@@ -111,7 +111,7 @@ class ImageWriter {
   add(index: number, { root, mismatchPolicy, heedsHeaders }: LoweredFilter, payload: Payload): void {
     const known = this.conditions.length;
     const tree = [mismatchPolicy === 'reject' ? 0 : 1, ...this.nodeWords(root, payload)];
-    // One more word is for the band that it may begin.
+    // One more word is for the filter group that it may begin.
     const size = 1 + tree.length + this.conditions.slice(known).flat().length;
     if (size > this.wordsLeft) {
       for (const words of this.conditions.splice(known)) this.numbers.delete(words.join());
@@ -150,11 +150,11 @@ class ImageWriter {
 
   private leafWord(leaf: Leaf, payload: Payload): number {
     if (mayFault(leaf)) return NODE_MAY_FAULT;
-    if (leaf.node === 'expression') return NODE_OPEN;
+    if (leaf.node === 'expression') return NODE_UNDECIDED;
     const { source } = leaf;
     const slot = source.from === 'payload' ? payload.slots.get(pathKey(source.path)) : undefined;
     const words = slot === undefined ? null : conditionWords(leaf, slot, payload.source.texts);
-    if (words === null) return NODE_OPEN;
+    if (words === null) return NODE_UNDECIDED;
     const key = words.join();
     if (!this.numbers.has(key)) this.numbers.set(key, this.conditions.push(words) - 1);
     return NODE_CONDITION + 8 * this.numbers.get(key)!;

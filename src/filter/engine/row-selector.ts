@@ -1,9 +1,10 @@
 /**
  * Picks a record's candidates from what the kernel found for its whole batch (see `row-image.ts`).
  *
- * For each filter the kernel says that it rejects the row, selects it, or is still open. Only open filters run their
- * closures. The answers are used only if the payload loads just as an evaluation would load it. A record that is
- * broken, foreign, barren, a tombstone or not in a batch goes to the equality index, so no policy is applied here.
+ * For each filter the kernel says that it rejects the row, selects it, or is undecided. Only undecided filters run
+ * their closures. The answers are used only if the payload loads just as an evaluation would load it. A record that is
+ * broken, foreign, a tombstone, without the needles or not in a batch goes to the equality index, so no policy is
+ * applied here.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import type { EqualityIndex } from './prefilter.js';
@@ -13,7 +14,7 @@ import type { FilterGroup, RowImage } from './row-image.js';
 /** The kernel has no answers for the record. */
 export const NOT_JUDGED = -1;
 
-/** A band's answers: for each row the filters that may deliver it, then for each row those that select it. */
+/** A filter group's answers: for each row the filters that may deliver it, then for each row those that select it. */
 const ROWS = 32;
 const GROUP_WORDS = 2 * ROWS;
 
@@ -24,11 +25,11 @@ export class RowSelector {
   private readonly judge: RowJudge;
   private readonly words: Int32Array;
   private readonly filterGroups: readonly FilterGroup[];
-  /** The index of the filters that are in no band, if there are any. */
+  /** The index of the filters that are in no group, if there are any. */
   private readonly others: EqualityIndex | null;
-  /** For each filter: 32 × its band + its bit, or −1. */
+  /** For each filter: 32 × its group + its bit, or −1. */
   private readonly places: Int32Array;
-  /** For each band: its active filters, and those that select the record with the number `serial`. */
+  /** For each group: its active filters, and those that select the record with the number `serial`. */
   private readonly active: Int32Array;
   private readonly selecting: Int32Array;
   private serial = -1;
@@ -92,7 +93,7 @@ export class RowSelector {
     );
   }
 
-  /** Returns true if some band is active, and the payload was walked and is readable for all that are. */
+  /** Returns true if some group is active, and the payload was walked and is readable for all that are. */
   private loadPayload(): boolean {
     const { record, filterGroups, active } = this;
     if (record.isPayloadNull) return false;

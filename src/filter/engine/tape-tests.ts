@@ -3,13 +3,13 @@
  * path segments that may be a key or an index, and the headers as one object (docs/contract/net-filter.md §3;
  * docs/contract/iii-filter.md §1 and the sections after it).
  *
- * The first leaf that needs a slot's value lays it on the worker's tape, where all filters of the program can then use
- * it. An array is therefore parsed once per record. Each condition on it only pays for its own tests, up to the first
- * element that matches. Only the outermost values are laid: if filters need both `a` and `a.b`, then `a` is laid and
- * `b` is found inside it.
+ * The first leaf that needs a slot's value writes it to the worker's tape, where all filters of the program can then
+ * use it. An array is therefore parsed once per record. Each condition on it only pays for its own tests, up to the
+ * first element that matches. Only the outermost values are written: if filters need both `a` and `a.b`, then `a` is
+ * written and `b` is found inside it.
  *
- * All but `contains` are two-valued. A leaf below a `some` never lays anything, so cells don't move during a loop over
- * elements. Nothing is allocated per record unless the tape has to grow.
+ * All but `contains` are two-valued. A leaf below a `some` never writes to the tape, so cells don't move during a loop
+ * over elements. Nothing is allocated per record unless the tape has to grow.
  */
 import { type Path, pathKey } from '../../core/record/path.js';
 import { SLOT_ARRAY, SLOT_OBJECT } from '../../core/record/slots.js';
@@ -47,7 +47,7 @@ export function needsTape(leaf: Leaf): boolean {
   );
 }
 
-/** A value that is laid on the tape on its first use in a record. */
+/** A value that is written to the tape on its first use in a record. */
 class TapedValue {
   private readonly record: ProgramRecord;
   private readonly tape: ValueTape;
@@ -83,7 +83,7 @@ export class TapeTests {
   /** The record's headers as the object `{"headers": {…}}`. */
   private readonly headers: TapedValue;
   /** The payload values that leaves need, by `tapedKey`. */
-  private readonly laid = new Map<string, TapedValue>();
+  private readonly taped = new Map<string, TapedValue>();
   private readonly payloadOf: (filter: LoweredFilter) => Payload;
 
   constructor(
@@ -104,7 +104,7 @@ export class TapeTests {
           if (!('path' in source)) continue;
           const { values, slots } = payloadOf(filter);
           const slot = slots.get(pathKey(source.path))!;
-          this.laid.set(tapedKey(filter, source.path), new TapedValue(record, tape, () => values.writeTape(slot)));
+          this.taped.set(tapedKey(filter, source.path), new TapedValue(record, tape, () => values.writeTape(slot)));
         }
       });
     }
@@ -134,13 +134,13 @@ export class TapeTests {
     return (keepsCells) => stepInto(this.tape, texts, value.find(keepsCells), steps);
   }
 
-  /** Returns the outermost laid value that contains the source, and the steps from there. */
+  /** Returns the outermost taped value that contains the source, and the steps from there. */
   private placeOf(filter: LoweredFilter, source: ValueSource): readonly [TapedValue, readonly PreparedStep[]] {
     if (source.from === 'metadata') return [this.headers, stepsOf(source.steps)];
     if (source.from === 'payload' || source.from === 'within') {
       const { path } = source;
       for (let length = 0; length <= path.length; length++) {
-        const value = this.laid.get(tapedKey(filter, path.slice(0, length)));
+        const value = this.taped.get(tapedKey(filter, path.slice(0, length)));
         if (value === undefined) continue;
         // A step with an index would also take a key. But the leaves that have indexes here check their slot first.
         const steps = path

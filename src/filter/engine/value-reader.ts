@@ -19,7 +19,7 @@ export interface ProgramPlaces {
 }
 
 /** A header, a path of the payload, or null for only whether the payload can be read. */
-export type ProbedSource = (ValueSource & { readonly from: 'header' | 'payload' }) | null;
+export type ReadSource = (ValueSource & { readonly from: 'header' | 'payload' }) | null;
 
 export class ValueReader {
   readonly tape: ValueTape;
@@ -32,7 +32,7 @@ export class ValueReader {
   private readonly needsContentType: boolean;
 
   /** `filter` must be one of the program's, and read `source`. */
-  constructor(places: ProgramPlaces, filter: LoweredFilter, source: ProbedSource) {
+  constructor(places: ProgramPlaces, filter: LoweredFilter, source: ReadSource) {
     if (source?.from === 'header') {
       this.payload = null;
       this.slot = places.keySlots.get(source.key)!;
@@ -71,7 +71,7 @@ export class ValueReader {
     return this.slot < 0 ? SLOT_MISSING : this.slots.kinds[this.index]!;
   }
 
-  /** Lays an array or object of the payload on the tape, and returns its cell. */
+  /** Writes an array or object of the payload to the tape, and returns its cell. */
   writeTape(): number {
     const { record } = this.source;
     this.tape.beginFor(record, record.serial);

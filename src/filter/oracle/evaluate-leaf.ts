@@ -131,9 +131,9 @@ function judgeComparison(leaf: CompareLeaf, subject: Subject): Judgement {
 function judgeIn(leaf: CompareLeaf, subject: Value | Uint8Array): Judgement {
   const items = leaf.literals.map((literal) => judgeOne(leaf, subject, literal));
   if (items.some(({ truth }) => truth === MATCH)) return decided(true);
-  const open = items.find(({ truth }) => truth !== NO_MATCH);
-  if (open === undefined) return decided(false);
-  return { truth: open.truth, mismatch: items.every(({ mismatch }) => mismatch) };
+  const unsettled = items.find(({ truth }) => truth !== NO_MATCH);
+  if (unsettled === undefined) return decided(false);
+  return { truth: unsettled.truth, mismatch: items.every(({ mismatch }) => mismatch) };
 }
 
 function judgeOne(leaf: CompareLeaf, subject: Value | Uint8Array, literal: Literal): Judgement {

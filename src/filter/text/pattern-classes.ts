@@ -10,8 +10,8 @@ import { REGEX_PROGRAM_COSTS } from './regex-costs.js';
 import type { RefuseAt } from '../../core/text-place.js';
 import { classBytes, complementRanges, type CodePointRange } from './utf8-ranges.js';
 
-/** A piece of a pattern that was read: where it ends and what it costs. */
-export interface CountedPiece {
+/** A part of a pattern that was read: where it ends and what it costs. */
+export interface CountedPart {
   readonly end: number;
   readonly bytes: number;
 }
@@ -82,13 +82,13 @@ export class PatternClasses {
   }
 
   /** Reads the escape that starts at `start`, outside a class. */
-  escape(start: number): CountedPiece {
+  escape(start: number): CountedPart {
     const read = this.readEscape(start);
     return { end: read.end, bytes: 'point' in read ? this.literal(read.point) : read.named };
   }
 
   /** The bracketed class that opens at `start`, inside `depth` open groups and brackets. */
-  bracket(start: number, depth: number): CountedPiece {
+  bracket(start: number, depth: number): CountedPart {
     const { end, set } = this.readBracket(start, depth + 1);
     return { end, bytes: this.bytesOf(set) };
   }

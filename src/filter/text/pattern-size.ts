@@ -19,8 +19,8 @@ const { state, alternate } = REGEX_PROGRAM_COSTS;
 const PLAIN_GROUP = /\(\?:/y;
 const FLAGGED_GROUP = /\(\?[imsUu-]*(?::|(?=\)))/y;
 
-/** The size of a piece of a pattern. A piece that matches only the empty text is built once, however often repeated. */
-interface Piece {
+/** The size of a part of a pattern. A part that matches only the empty text is built once, however often repeated. */
+interface PartSize {
   readonly bytes: number;
   /** The most work per byte of text (see `REGEX_STEPS`). */
   readonly steps: number;
@@ -62,7 +62,7 @@ class PatternWalk {
     this.classes = new PatternClasses(pattern, caseInsensitive, refuseAt);
   }
 
-  whole(): Piece {
+  whole(): PartSize {
     const first = this.alternation();
     let { bytes } = first;
     // Skip an unmatched `)`, which the engine will refuse, and check the rest for syntax that is not portable.
@@ -74,7 +74,7 @@ class PatternWalk {
   }
 
   /** Reads alternatives up to a closing parenthesis or the end. */
-  private alternation(): Piece {
+  private alternation(): PartSize {
     let arms = 0;
     let bytes = 0;
     let steps = 0;
@@ -91,22 +91,22 @@ class PatternWalk {
     return { bytes, steps: arms > 1 ? steps + 1 : steps, isEmptyWidth };
   }
 
-  private concatenation(): Piece {
+  private concatenation(): PartSize {
     let bytes = 0;
     let steps = 0;
     let isEmptyWidth = true;
     while (this.at < this.pattern.length && this.pattern[this.at] !== '|' && this.pattern[this.at] !== ')') {
-      let piece = this.atom();
-      for (let next = this.repetition(piece); next !== undefined; next = this.repetition(piece)) piece = next;
-      bytes += piece.bytes;
-      steps += piece.steps;
-      isEmptyWidth &&= piece.isEmptyWidth;
+      let part = this.atom();
+      for (let next = this.repetition(part); next !== undefined; next = this.repetition(part)) part = next;
+      bytes += part.bytes;
+      steps += part.steps;
+      isEmptyWidth &&= part.isEmptyWidth;
     }
     return { bytes, steps, isEmptyWidth };
   }
 
-  /** Applies the repetition at the current position to `piece`. Returns undefined if there is none. */
-  private repetition(piece: Piece): Piece | undefined {
+  /** Applies the repetition at the current position to `part`. Returns undefined if there is none. */
+  private repetition(part: PartSize): PartSize | undefined {
     let least = 0;
     let most = Infinity;
     const mark = this.pattern[this.at];
@@ -122,10 +122,10 @@ class PatternWalk {
       most = counted[2] === '' ? least : counted[3] === '' ? Infinity : Number(counted[3]);
     }
     if (this.pattern[this.at] === '?') this.at += 1;
-    return repeated(piece, least, most);
+    return repeated(part, least, most);
   }
 
-  private atom(): Piece {
+  private atom(): PartSize {
     const start = this.at;
     switch (this.pattern[start]) {
       case '(':
@@ -161,7 +161,7 @@ class PatternWalk {
     }
   }
 
-  private group(): Piece {
+  private group(): PartSize {
     const open = this.at;
     const opening = matchAt(this.plainGroup, this.pattern, open);
     const isPlain = opening !== null;
@@ -182,13 +182,13 @@ class PatternWalk {
   }
 }
 
-function repeated(piece: Piece, leastWanted: number, mostWanted: number): Piece {
-  const least = piece.isEmptyWidth ? Math.min(leastWanted, 1) : leastWanted;
-  const most = piece.isEmptyWidth ? Math.min(mostWanted, 1) : mostWanted;
+function repeated(part: PartSize, leastWanted: number, mostWanted: number): PartSize {
+  const least = part.isEmptyWidth ? Math.min(leastWanted, 1) : leastWanted;
+  const most = part.isEmptyWidth ? Math.min(mostWanted, 1) : mostWanted;
   const choice = state + 2 * alternate;
-  let bytes = least * piece.bytes;
-  if (most === Infinity) bytes += (least === 0 ? piece.bytes : 0) + choice;
-  else if (most > least) bytes += (most - least) * (piece.bytes + choice) + state;
-  const steps = most === Infinity ? Math.max(least, 1) * piece.steps + 1 : most * piece.steps + (most - least);
-  return { bytes, steps, isEmptyWidth: piece.isEmptyWidth || most === 0 };
+  let bytes = least * part.bytes;
+  if (most === Infinity) bytes += (least === 0 ? part.bytes : 0) + choice;
+  else if (most > least) bytes += (most - least) * (part.bytes + choice) + state;
+  const steps = most === Infinity ? Math.max(least, 1) * part.steps + 1 : most * part.steps + (most - least);
+  return { bytes, steps, isEmptyWidth: part.isEmptyWidth || most === 0 };
 }

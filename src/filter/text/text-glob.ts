@@ -2,12 +2,12 @@
  * Matches globs against UTF-8 bytes (docs/contract/laser-filter.md §3 "Text matches"). `*` matches any text, `?`
  * matches one code point, and `\` makes the next character literal. The whole text must match.
  *
- * A glob is split at its stars. The first piece must match at the start of the text and the last at the end. Each piece
- * in between takes its leftmost match after the previous one. Pieces have a fixed length in characters, so this finds a
+ * A glob is split at its stars. The first part must match at the start of the text and the last at the end. Each part
+ * in between takes its leftmost match after the previous one. Parts have a fixed length in characters, so this finds a
  * match if there is one, without backtracking.
  *
- * A text of n bytes and a pattern of m bytes take at most n × ⌈m/32⌉ + m steps. Literal pieces use a linear search.
- * Pieces with `?` use a bit-parallel search with 32 positions per word, and at most 1 KiB of memory per word.
+ * A text of n bytes and a pattern of m bytes take at most n × ⌈m/32⌉ + m steps. Literal parts use a linear search.
+ * Parts with `?` use a bit-parallel search with 32 positions per word, and at most 1 KiB of memory per word.
  *
  * To ignore case, the pattern is lowercased here one character at a time (so a final Σ becomes σ). The caller
  * lowercases the text.
@@ -18,38 +18,38 @@ import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from './text-search.js';
 /** The advice of every message about a backslash. */
 export const GLOB_BACKSLASH = 'To match a backslash, write `\\\\`, which is `\\\\\\\\` in JSON text.';
 
-/** Represents `?` in a piece. All other entries are bytes. */
+/** Represents `?` in a part. All other entries are bytes. */
 const ANY = 256;
 
 /** A part of a glob without stars: bytes and {@link ANY}. */
-type Piece = Uint16Array;
+type GlobPart = Uint16Array;
 
 export class Glob {
   readonly #fold: Uint8Array;
-  readonly #first: Piece;
-  /** The piece after the last star; undefined without a star. */
-  readonly #last: Piece | undefined;
-  readonly #between: readonly PieceSearch[];
+  readonly #first: GlobPart;
+  /** The part after the last star; undefined without a star. */
+  readonly #last: GlobPart | undefined;
+  readonly #between: readonly PartSearch[];
 
   constructor(pattern: string, caseInsensitive: boolean) {
     this.#fold = caseInsensitive ? LOWER_ASCII : SAME_BYTES;
-    const pieces = cutAtStars(pattern, caseInsensitive);
-    this.#first = pieces[0]!;
-    this.#last = pieces.length > 1 ? pieces[pieces.length - 1] : undefined;
-    this.#between = pieces
+    const parts = cutAtStars(pattern, caseInsensitive);
+    this.#first = parts[0]!;
+    this.#last = parts.length > 1 ? parts[parts.length - 1] : undefined;
+    this.#between = parts
       .slice(1, -1)
-      .filter((piece) => piece.length > 0)
-      .map((piece) =>
-        piece.includes(ANY) ? new BitSearch(piece, this.#fold) : new LiteralSearch(Uint8Array.from(piece), this.#fold),
+      .filter((part) => part.length > 0)
+      .map((part) =>
+        part.includes(ANY) ? new BitSearch(part, this.#fold) : new LiteralSearch(Uint8Array.from(part), this.#fold),
       );
   }
 
   test(bytes: Uint8Array, start: number, end: number): boolean {
-    let at = this.#endOfPieceAt(bytes, start, end);
+    let at = this.#endOfPartAt(bytes, start, end);
     const last = this.#last;
     if (last === undefined) return at === end;
     if (at < 0) return false;
-    const limit = this.#startOfPieceBefore(last, bytes, at, end);
+    const limit = this.#startOfPartBefore(last, bytes, at, end);
     if (limit < 0) return false;
     for (const search of this.#between) {
       at = search.endOfFirst(bytes, at, limit);
@@ -58,42 +58,42 @@ export class Glob {
     return true;
   }
 
-  /** The position after the first piece if the text starts with it, else −1. */
-  #endOfPieceAt(bytes: Uint8Array, start: number, end: number): number {
-    const piece = this.#first;
+  /** The position after the first part if the text starts with it, else −1. */
+  #endOfPartAt(bytes: Uint8Array, start: number, end: number): number {
+    const part = this.#first;
     let at = start;
-    for (let i = 0; i < piece.length; i++) {
+    for (let i = 0; i < part.length; i++) {
       if (at === end) return -1;
-      if (piece[i] === ANY) at = nextCodePoint(bytes, at, end);
-      else if (piece[i] !== this.#fold[bytes[at++]!]) return -1;
+      if (part[i] === ANY) at = nextCodePoint(bytes, at, end);
+      else if (part[i] !== this.#fold[bytes[at++]!]) return -1;
     }
     return at;
   }
 
-  /** The position where `piece` starts if `bytes[start, end)` ends with it, else −1. */
-  #startOfPieceBefore(piece: Piece, bytes: Uint8Array, start: number, end: number): number {
+  /** The position where `part` starts if `bytes[start, end)` ends with it, else −1. */
+  #startOfPartBefore(part: GlobPart, bytes: Uint8Array, start: number, end: number): number {
     let at = end;
-    for (let i = piece.length - 1; i >= 0; i--) {
+    for (let i = part.length - 1; i >= 0; i--) {
       if (at === start) return -1;
       at--;
-      if (piece[i] === ANY) while (at > start && isContinuation(bytes[at]!)) at--;
-      else if (piece[i] !== this.#fold[bytes[at]!]) return -1;
+      if (part[i] === ANY) while (at > start && isContinuation(bytes[at]!)) at--;
+      else if (part[i] !== this.#fold[bytes[at]!]) return -1;
     }
     return at;
   }
 }
 
-interface PieceSearch {
+interface PartSearch {
   /** The position after the leftmost occurrence in `bytes[start, end)`, or −1. */
   endOfFirst(bytes: Uint8Array, start: number, end: number): number;
 }
 
 /**
- * Shift-And search for a piece that contains {@link ANY}. Bit i of the state is set if the first i+1 entries of the
- * piece match up to the current byte. The bit of an ANY is set by the first byte of a code point and stays set through
+ * Shift-And search for a part that contains {@link ANY}. Bit i of the state is set if the first i+1 entries of the
+ * part match up to the current byte. The bit of an ANY is set by the first byte of a code point and stays set through
  * its continuation bytes. No character starts with a continuation byte, so matches stay aligned to characters.
  */
-class BitSearch implements PieceSearch {
+class BitSearch implements PartSearch {
   readonly #fold: Uint8Array;
   readonly #words: number;
   /** For each byte, a mask of the entries that it matches. Word w of byte b is at `b * words + w`. */
@@ -104,15 +104,15 @@ class BitSearch implements PieceSearch {
   readonly #lastBit: number;
   readonly #endsInAny: boolean;
 
-  constructor(piece: Piece, fold: Uint8Array) {
+  constructor(part: GlobPart, fold: Uint8Array) {
     this.#fold = fold;
-    this.#words = Math.ceil(piece.length / 32);
+    this.#words = Math.ceil(part.length / 32);
     this.#enters = new Uint32Array(256 * this.#words);
     this.#stays = new Uint32Array(this.#words);
     this.#state = new Uint32Array(this.#words);
-    this.#lastBit = 1 << ((piece.length - 1) & 31);
-    this.#endsInAny = piece[piece.length - 1] === ANY;
-    piece.forEach((place, i) => {
+    this.#lastBit = 1 << ((part.length - 1) & 31);
+    this.#endsInAny = part[part.length - 1] === ANY;
+    part.forEach((place, i) => {
       const word = i >>> 5;
       const bit = 1 << (i & 31);
       if (place === ANY) this.#stays[word]! |= bit;
@@ -146,19 +146,19 @@ class BitSearch implements PieceSearch {
   }
 }
 
-function cutAtStars(pattern: string, caseInsensitive: boolean): Piece[] {
+function cutAtStars(pattern: string, caseInsensitive: boolean): GlobPart[] {
   const encoder = new TextEncoder();
-  const pieces: number[][] = [[]];
+  const parts: number[][] = [[]];
   const characters = [...pattern];
   for (let i = 0; i < characters.length; i++) {
     let character = characters[i]!;
     if (character === '*') {
-      pieces.push([]);
+      parts.push([]);
       continue;
     }
-    const piece = pieces[pieces.length - 1]!;
+    const part = parts[parts.length - 1]!;
     if (character === '?') {
-      piece.push(ANY);
+      part.push(ANY);
       continue;
     }
     if (character === '\\') {
@@ -167,9 +167,9 @@ function cutAtStars(pattern: string, caseInsensitive: boolean): Piece[] {
         refuse('invalid_request', `A glob must not end in a lone backslash. ${GLOB_BACKSLASH}`);
       character = characters[i]!;
     }
-    piece.push(...encoder.encode(caseInsensitive ? character.toLowerCase() : character));
+    part.push(...encoder.encode(caseInsensitive ? character.toLowerCase() : character));
   }
-  return pieces.map((piece) => Uint16Array.from(piece));
+  return parts.map((part) => Uint16Array.from(part));
 }
 
 function isContinuation(byte: number): boolean {

@@ -13,7 +13,7 @@ import { QUICK_WORK_MAX } from '../../core/limits/expression-limits.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits/limits.js';
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
 import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
-import { compileProgram, type OpenProgram } from '../../filter/engine/program.js';
+import { compileProgram, type InspectableProgram } from '../../filter/engine/program.js';
 import { FAULTED } from '../../filter/engine/record.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, startsOf } from './block.js';
 import { unpackIntegers } from './packed-integers.js';
@@ -42,7 +42,7 @@ export function rowsInARow(rows: RowSet, row: number): number {
 export function compileConditions<Schema extends FamilySchema>(
   { conditions }: ColumnPlan,
   deps: ProgramDeps<Schema>,
-): OpenProgram {
+): InspectableProgram {
   const overValues = { ...deps, limits: { maxPayloadBytes: Infinity }, makeWalker: () => new KeptValues() };
   return compileProgram(
     conditions.map(({ filter }) => filter),
@@ -52,7 +52,7 @@ export function compileConditions<Schema extends FamilySchema>(
 }
 
 /** Returns the candidates, or undefined if the block lacks a column. `program` is from `compileConditions`. */
-export function prune(block: Block, plan: ColumnPlan, program: OpenProgram, clock: Clock): RowSet | undefined {
+export function prune(block: Block, plan: ColumnPlan, program: InspectableProgram, clock: Clock): RowSet | undefined {
   const kept = plan.columns.map(({ name }) => block.columns.find((column) => column.name === name));
   if (!kept.every((column) => column !== undefined)) return undefined;
   const columns = kept.map(({ codes, values, valueLengths }) => ({
@@ -64,7 +64,7 @@ export function prune(block: Block, plan: ColumnPlan, program: OpenProgram, cloc
   return new BlockPruner(block.frameLengths.count, columns, plan, program, clock).run();
 }
 
-interface OpenColumn {
+interface LoadedColumn {
   readonly codes: Int32Array;
   readonly values: Uint8Array;
   readonly starts: Int32Array;
@@ -89,15 +89,21 @@ class BlockPruner {
   private readonly everyRow: RowSet;
   private readonly candidates: RowSet;
   private readonly answers: (Answers | undefined)[] = [];
-  private readonly columns: readonly OpenColumn[];
+  private readonly columns: readonly LoadedColumn[];
   private readonly plan: ColumnPlan;
-  private readonly program: OpenProgram;
+  private readonly program: InspectableProgram;
   private readonly clock: Clock;
   private readonly endsAtMs: number;
   private asked = 0;
   private isLate = false;
 
-  constructor(count: number, columns: readonly OpenColumn[], plan: ColumnPlan, program: OpenProgram, clock: Clock) {
+  constructor(
+    count: number,
+    columns: readonly LoadedColumn[],
+    plan: ColumnPlan,
+    program: InspectableProgram,
+    clock: Clock,
+  ) {
     this.everyRow = new Int32Array(Math.ceil(count / 32)).fill(-1);
     if (count % 32 !== 0) this.everyRow[count >> 5] = ~(-1 << (count % 32));
     this.candidates = this.noRows();
@@ -138,16 +144,16 @@ class BlockPruner {
 
   /** As in the engine, a row doesn't reach the children after its first false one. */
   private allOf(children: readonly ConditionTree[], reached: RowSet, turn: (truths: Truths) => Truths): Truths {
-    const open = reached.slice();
+    const undecided = reached.slice();
     const yes = reached.slice();
     for (const child of children) {
-      const truths = turn(this.truthsOf(child, open));
-      for (let word = 0; word < open.length; word++) {
+      const truths = turn(this.truthsOf(child, undecided));
+      for (let word = 0; word < undecided.length; word++) {
         yes[word]! &= truths.yes[word]!;
-        open[word]! &= ~truths.no[word]!;
+        undecided[word]! &= ~truths.no[word]!;
       }
     }
-    return { yes, no: reached.map((bits, word) => bits & ~open[word]!) };
+    return { yes, no: reached.map((bits, word) => bits & ~undecided[word]!) };
   }
 
   private test(condition: number, reached: RowSet): Truths {
@@ -178,7 +184,7 @@ class BlockPruner {
     return { yes, no };
   }
 
-  private classOf(condition: number, { values, starts }: OpenColumn, code: number): number {
+  private classOf(condition: number, { values, starts }: LoadedColumn, code: number): number {
     const isDue = ++this.asked % EVALUATIONS_BETWEEN_CHECKS === 0 || this.program.work > QUICK_WORK_MAX;
     if (isDue) this.isLate ||= this.clock.nowMs() > this.endsAtMs;
     if (this.isLate) return FAULTED;

@@ -1,7 +1,7 @@
 /** What a set of filters needs to use and make columns. Each part is compiled when it is first needed. */
 import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
 import type { ProgramPlaces } from '../../filter/engine/value-reader.js';
-import { compileProgram, type OpenProgram } from '../../filter/engine/program.js';
+import { compileProgram, type InspectableProgram } from '../../filter/engine/program.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import { type ColumnPlan, planColumns } from './plan.js';
 import { compileConditions } from './block-pruner.js';
@@ -13,9 +13,9 @@ export interface FilterColumns {
   readonly places: ProgramPlaces;
   /** Null if columns can't help these filters. */
   plan(): ColumnPlan | null;
-  conditions(): OpenProgram;
-  /** A program of the filters without the needle gate, which would hide values. */
-  builder(): OpenProgram;
+  conditions(): InspectableProgram;
+  /** A program of the filters without the needle search, which would hide values. */
+  builder(): InspectableProgram;
 }
 
 export interface CompiledParts<Schema extends FamilySchema> extends Pick<FilterColumns, 'key' | 'places'> {

@@ -7,7 +7,7 @@
 import { BLOCK_COLUMNS_MAX, BY_PRODUCT_COLUMNS_MAX, COLUMN_CONDITIONS_MAX } from './limits.js';
 import { domainDigest } from '../../core/digest.js';
 import { CONTENT_TYPE_KEY } from '../../core/record/header-value.js';
-import type { ProbedSource } from '../../filter/engine/value-reader.js';
+import type { ReadSource } from '../../filter/engine/value-reader.js';
 import { needsTape } from '../../filter/engine/tape-tests.js';
 import {
   type EvaluationLimits,
@@ -24,7 +24,7 @@ import type { Detail } from './value-bytes.js';
 export interface PlannedColumn {
   readonly name: string;
   readonly filter: LoweredFilter;
-  readonly source: ProbedSource;
+  readonly source: ReadSource;
   readonly detail: Detail;
 }
 
@@ -60,7 +60,7 @@ export function planColumns(
   const columns = new Distinct<PlannedColumn>();
   const conditions = new Distinct<Condition>();
 
-  function columnOf(filter: LoweredFilter, source: ProbedSource, detail: Detail): number {
+  function columnOf(filter: LoweredFilter, source: ReadSource, detail: Detail): number {
     const schemas = filter.schemaRefs.map((id) => [id, schemaHash(id)]);
     if (filter.readerSchema !== undefined) schemas.push(['reader', schemaHash(filter.readerSchema)]);
     const what =
@@ -76,7 +76,7 @@ export function planColumns(
     if (node.node === 'all' || node.node === 'any') {
       return { node: node.node, children: headerFirst(node.children).map((child) => treeOf(filter, child)) };
     }
-    const source = probedSource(node);
+    const source = sourceToRead(node);
     if (source === undefined) {
       // Such a leaf makes a malformed header block a fault even where it isn't reached. Any header's column shows that.
       if (readsHeaders(node)) columnOf(filter, { from: 'header', key: CONTENT_TYPE_KEY }, 'presence');
@@ -117,7 +117,7 @@ const OVER_KEPT_VALUES = {
 } as const;
 
 /** Returns the one value that decides the leaf, or undefined if there is no such value. */
-function probedSource(leaf: Leaf): ProbedSource | undefined {
+function sourceToRead(leaf: Leaf): ReadSource | undefined {
   const [source, second] = sourcesOf(leaf);
   if (source === undefined || second !== undefined) return undefined;
   if (source.from === 'header') return source;

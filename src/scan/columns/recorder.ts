@@ -12,7 +12,7 @@ import { type Detail, ValueWriter } from './value-bytes.js';
 interface RecordedColumn {
   readonly name: string;
   readonly detail: Detail;
-  readonly probe: ValueReader;
+  readonly reader: ValueReader;
   readonly dictionary: Dictionary;
   readonly codes: IntegerList;
 }
@@ -37,8 +37,8 @@ export class BlockRecorder {
   constructor(plan: ColumnPlan, places: ProgramPlaces, valuesMax: number = BLOCK_ROWS_MAX) {
     this.valuesMax = valuesMax;
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
-      const probe = new ValueReader(places, filter, source);
-      return { name, detail, probe, dictionary: new Dictionary(), codes: new IntegerList() };
+      const reader = new ValueReader(places, filter, source);
+      return { name, detail, reader, dictionary: new Dictionary(), codes: new IntegerList() };
     });
   }
 
@@ -88,13 +88,13 @@ export class BlockRecorder {
   private addCodes(): boolean {
     const { columns, writer } = this;
     for (let at = 0; at < columns.length; at++) {
-      const { probe, detail, dictionary, codes } = columns[at]!;
-      const result = probe.read();
+      const { reader, detail, dictionary, codes } = columns[at]!;
+      const result = reader.read();
       if (result === NO_NEEDLES || dictionary.size >= this.valuesMax) return false;
       if (result === BROKEN_HEADERS) {
         codes.push(CODE_BROKEN_HEADERS);
       } else {
-        writer.write(probe, result, detail);
+        writer.write(reader, result, detail);
         codes.push(dictionary.codeOf(writer.bytes, writer.length));
       }
     }

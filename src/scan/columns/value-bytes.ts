@@ -43,19 +43,19 @@ export class ValueWriter {
   length = 0;
   private readonly view = new DataView(this.bytes.buffer);
 
-  /** `reason` is what `probe.read` returned. */
-  write(probe: ValueReader, reason: Reason, detail: Detail): void {
+  /** `reason` is what `reader.read` returned. */
+  write(reader: ValueReader, reason: Reason, detail: Detail): void {
     this.length = 0;
     if (reason !== NO_REASON) return this.byte(FAULT_TAG + reason);
-    const { kind } = probe;
+    const { kind } = reader;
     if (detail === 'presence') return this.byte(kind === SLOT_MISSING ? SLOT_MISSING : SLOT_NULL);
-    if (kind < SLOT_ARRAY) return this.scalar(probe.slots, probe.index, probe.texts);
-    if (detail === 'whole' && probe.isHeader) {
+    if (kind < SLOT_ARRAY) return this.scalar(reader.slots, reader.index, reader.texts);
+    if (detail === 'whole' && reader.isHeader) {
       // Bytes that are no text have no encoding here, so the record is asked.
       this.length = COLUMN_VALUE_BYTES_MAX + 1;
       return;
     }
-    if (detail === 'whole') return this.cell(probe.tape, probe.writeTape(), probe.texts);
+    if (detail === 'whole') return this.cell(reader.tape, reader.writeTape(), reader.texts);
     this.byte(kind);
     this.byte(END);
   }

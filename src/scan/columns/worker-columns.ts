@@ -1,5 +1,5 @@
 /**
- * One worker's access to columns: it decides which segments may have them, and keeps the blocks that it has sifted.
+ * One worker's access to columns: it decides which segments may have them, and keeps the blocks that it has pruned.
  *
  * Invariant: a segment's key covers the file's version and everything that decides which records a reader finds in it.
  * A changed file has a new key, so its old blocks are never looked up again.

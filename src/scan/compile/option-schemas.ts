@@ -16,11 +16,11 @@ type Schemas = Pick<SeenSchemas, 'find'> & Pick<KnownSchemas, 'mayLack'>;
 const READER_FIELD = `${OPTION_FIELD}reader_schema`;
 
 /** Refusals point at the id. Warnings point at the filter as a whole. */
-export function checkOptionSchemas(beside: FilterOptions, known: Schemas): readonly FilterWarning[] {
-  const { codec, schemaRefs, readerSchema } = beside;
+export function checkOptionSchemas(options: FilterOptions, known: Schemas): readonly FilterWarning[] {
+  const { codec, schemaRefs, readerSchema } = options;
   const fieldOf = (index: number): string =>
     index < schemaRefs.length ? `${OPTION_FIELD}schema_refs/${index}` : READER_FIELD;
-  const { warnings } = schemasOfIds([...new Set(schemaIdsOf(beside))], codec, known, {
+  const { warnings } = schemasOfIds([...new Set(schemaIdsOf(options))], codec, known, {
     refuse: (index, detail, more) => refuse('invalid_request', detail, { ...more, field: fieldOf(index) }),
     pointerOf: () => '',
   });

@@ -19,7 +19,7 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import type { SchemaSpec } from '../plan/spec.js';
 
 /** A compiled schema. Filters are checked against it, and programs decode with it. */
-export class ShelvedSchema implements KnownSchema {
+export class CachedSchema implements KnownSchema {
   readonly hash: string;
   readonly schema: WriterSchema;
 
@@ -44,7 +44,7 @@ export class ShelvedSchema implements KnownSchema {
 /** The schemas that one request sees: its own and the registry's. */
 export interface SeenSchemas {
   /** The schema with an id, or undefined. */
-  find(id: number): ShelvedSchema | undefined;
+  find(id: number): CachedSchema | undefined;
   /** The ids whose schemas come from a schema registry. */
   readonly fetched: ReadonlySet<number>;
   /** Equal for requests of one worker that see the same schemas. */
@@ -52,12 +52,12 @@ export interface SeenSchemas {
 }
 
 interface Registered extends IdentifiedSchema {
-  compiled?: ShelvedSchema;
+  compiled?: CachedSchema;
 }
 
 export class SchemaCache {
   private readonly registered: ReadonlyMap<number, Registered>;
-  private readonly brought = new RecentlyUsed<ShelvedSchema>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
+  private readonly brought = new RecentlyUsed<CachedSchema>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
 
   constructor(registered: readonly IdentifiedSchema[]) {
     this.registered = new Map(registered.map((schema) => [schema.id, { ...schema }]));
@@ -68,7 +68,7 @@ export class SchemaCache {
    * `conflict` at `/schemas/i/id` if the registry has a different schema with that id.
    */
   seenBy(specs: readonly SchemaSpec[]): SeenSchemas {
-    const own = new Map<number, ShelvedSchema>();
+    const own = new Map<number, CachedSchema>();
     specs.forEach((spec, index) => {
       const { id, source } = spec;
       const field = `/schemas/${index}`;
@@ -101,20 +101,20 @@ export class SchemaCache {
     this.compileRegistered(registered);
   }
 
-  private find(id: number): ShelvedSchema | undefined {
+  private find(id: number): CachedSchema | undefined {
     const registered = this.registered.get(id);
     return registered && this.compileRegistered(registered);
   }
 
-  private compileRegistered(registered: Registered): ShelvedSchema {
-    return (registered.compiled ??= new ShelvedSchema(registered.hash, compileSchema(registered.source)));
+  private compileRegistered(registered: Registered): CachedSchema {
+    return (registered.compiled ??= new CachedSchema(registered.hash, compileSchema(registered.source)));
   }
 
-  private compile(hash: string, { id, source, bytes, isFetched }: SchemaSpec, field: string): ShelvedSchema {
+  private compile(hash: string, { id, source, bytes, isFetched }: SchemaSpec, field: string): CachedSchema {
     const known = this.brought.get(hash);
     if (known !== undefined) return known;
     try {
-      const compiled = new ShelvedSchema(hash, compileSchema(source));
+      const compiled = new CachedSchema(hash, compileSchema(source));
       this.brought.set(hash, compiled, bytes);
       return compiled;
     } catch (thrown) {

@@ -1,5 +1,5 @@
 /**
- * One turn of trimming fetched Kafka batches, in a worker. It uses the compiler, the cursor and the bounds of a slice.
+ * One turn of filtering fetched Kafka batches, in a worker. It uses the compiler, the cursor and the bounds of a slice.
  *
  * Invariants:
  * - Every checksum is verified, because the new batches get new ones and would hide the damage.
@@ -79,11 +79,15 @@ class FetchPass implements FetchPlace {
     this.program = scan.program;
     this.control = control;
     this.isOverdue = isOverdue;
-    const riding = { from, keepsCodec, skips: [], room: SHARED_PASS_BYTES_MAX / filters.length, isFirst: false };
+    const follower = { from, keepsCodec, skips: [], room: SHARED_PASS_BYTES_MAX / filters.length, isFirst: false };
     for (let filter = 0; filter < scan.program.count; filter += 1) scan.program.setActive(filter, false);
     this.outputs = filters.map((filter, index) => {
       scan.program.setActive(filter, true);
-      return (this.byFilter[filter] = new FetchOutput(scan.entries[filter]!.lowered, this, index === 0 ? job : riding));
+      return (this.byFilter[filter] = new FetchOutput(
+        scan.entries[filter]!.lowered,
+        this,
+        index === 0 ? job : follower,
+      ));
     });
     this.leader = this.outputs[0]!;
   }

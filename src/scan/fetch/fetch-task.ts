@@ -1,4 +1,6 @@
-/** The task that trims fetched Kafka batches for one turn, and its reply. Both are plain data, as in `scan/task.ts`. */
+/**
+ * The task that filters fetched Kafka batches for one turn, and its reply. Both are plain data, as in `scan/task.ts`.
+ */
 import type { Problem } from '../../core/error-codes.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 
@@ -13,7 +15,7 @@ export interface FetchJob {
   /** The filters to compile, as in a slice. */
   readonly scanKey: string;
   readonly spec: SharedArrayBuffer;
-  /** The filters to run. The first is the leader, whose fetch this is. The others ride along until it stops. */
+  /** The filters to run. The first is the leader, whose fetch this is. The others follow until it stops. */
   readonly filters: readonly number[];
   /** Whole batches. The first one ends at `from` or later. */
   readonly records: Uint8Array;

@@ -169,7 +169,7 @@ export function checkBrokerStream(broker: string, stream: string): void {
   }
 }
 
-/** Plans a broker's log as one segment that arrives in pieces. */
+/** Plans a broker's log as one segment that arrives in chunks. */
 function planLog(broker: string, { stream }: ScanRequest['source']): SegmentSpec {
   checkBrokerStream(broker, stream);
   return {

@@ -83,7 +83,7 @@ export interface SegmentSpec {
   readonly isGapless?: boolean;
   /** The position of the frame or batch to begin at. Only for a scan's first segment. Defaults to 0. */
   readonly startsAt?: number;
-  /** An index into `SliceTask.inline`, a path under a store's root, or a broker that sends the log in pieces. */
+  /** An index into `SliceTask.inline`, a path under a store's root, or a broker that sends the log in chunks. */
   readonly place:
     { readonly inline: number } | { readonly store: string; readonly path: string } | { readonly broker: string };
   readonly baseOffset: number;

@@ -67,7 +67,7 @@ export function recogniseIggy({ bytes: sample, length }: SegmentHead): IggyLayou
   const view = viewOf(sample);
   const { layout, evidence } = strongest(view, sample, 0, length);
   if (evidence >= LIKELY) return layout;
-  // The first record is damaged, or a crash left a piece of one: look for a whole one after it.
+  // The first record is damaged, or a crash left a part of one: look for a whole one after it.
   for (let at = 1; at < sample.length; at += 1) {
     if (!hasTimeNear(view, at)) continue;
     const behind = strongest(view, sample, at, length - at);

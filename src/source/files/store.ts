@@ -51,12 +51,12 @@ export class Stores {
    * Lists a partition. `field` points to the store in the request. Refuses an unknown store with `not_found`, and
    * otherwise like {@link listPartitionFolder}.
    */
-  list(store: string, partition: PartitionName, order: ListingRequest, field: string): PartitionListing {
+  list(store: string, partition: PartitionName, request: ListingRequest, field: string): PartitionListing {
     const root = this.#rootOf(store, field);
     return listPartitionFolder(
       { ...root, name: store, folder: realRootOf(root.folder, field) },
       partition,
-      order,
+      request,
       field,
     );
   }

@@ -1,5 +1,5 @@
 /**
- * Steps over a field that the reader schema hides, while its record is laid on the tape.
+ * Steps over a field that the reader schema hides, while its record is written to the tape.
  *
  * Invariant: the walk has validated the bytes, so its depth limit bounds the recursion and its budget bounds the work.
  */

@@ -1,6 +1,6 @@
 /**
  * Stores validated Avro values in slots and tape cells (docs/contract/laser-filter.md §5). The slot of an array or object
- * keeps its entry of the type table in its low word, so that it can be laid on the tape later.
+ * keeps its entry of the type table in its low word, so that it can be written to the tape later.
  */
 import { BOOLEAN, FLOAT, LONG, nameAt, STRING } from './avro-image';
 import { long, readLong } from './avro-scalars';

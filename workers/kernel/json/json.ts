@@ -1,6 +1,6 @@
 /**
  * The entry point of the JSON kernel (docs/contract/laser-filter.md §5). For each payload in a batch, it validates the
- * bytes (`json-bitmaps.ts`), applies the needle gate (`workers/kernel/needles.ts`) and fills the slots (`json-values.ts`).
+ * bytes (`json-bitmaps.ts`), searches for needles (`workers/kernel/needles.ts`) and fills the slots (`json-values.ts`).
  */
 import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';

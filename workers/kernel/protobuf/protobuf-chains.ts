@@ -1,6 +1,6 @@
 /**
  * Keeps track of Protobuf fields that occur more than once. The elements of a repeated field may be scattered, and a
- * message may come in pieces that merge.
+ * message may come in parts that merge.
  *
  * An *occurrence* is the address of a value, just after its tag, or 0 for a value that isn't written. A *chain* links
  * the occurrences of one field of one merged message, and is known by its first and last. Occurrences are at least two
@@ -62,15 +62,15 @@ export function pushGroup(top: usize, field: Field, first: usize, last: usize, s
 }
 
 /**
- * Merges the validated pieces `first`…`last` of a message, one level deep. Pushes a group for each field that is set on
+ * Merges the validated parts `first`…`last` of a message, one level deep. Pushes a group for each field that is set on
  * the stack that ends at `bottom`, and returns the new end. Scalars and oneof members that were replaced are left out.
  */
 export function gather(message: Message, first: usize, last: usize, bottom: usize): usize {
   let top = bottom;
   // PERF: calls are inlined here and in the users of groups, since a field may be as short as two bytes.
-  for (let piece = first; piece != 0; piece = inline.always(nextOf(piece, last))) {
-    let p = piece == ROOT ? payloadStart : inline.always(afterVarint(piece));
-    const end = piece == ROOT ? payloadEnd : p + <usize>inline.always(lengthAt(piece));
+  for (let part = first; part != 0; part = inline.always(nextOf(part, last))) {
+    let p = part == ROOT ? payloadStart : inline.always(afterVarint(part));
+    const end = part == ROOT ? payloadEnd : p + <usize>inline.always(lengthAt(part));
     while (p < end) {
       const tag = <u32>inline.always(varintAt(p));
       const from = inline.always(afterVarint(p));

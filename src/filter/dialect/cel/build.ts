@@ -22,7 +22,7 @@ const QUOTED = /\/\/[^\n]*|[rR]("""|'''|"|')[\s\S]*?(?:\1|$)|("""|'''|"|')(?:\\[
  */
 export function cel({ raw }: TemplateStringsArray, ...values: readonly ExpressionValue[]): Expression {
   if (raw === undefined) refuse('invalid_request', 'Use `cel` as the tag of a template, without parentheses.');
-  const pieces = values.map((value, index) => {
+  const parts = values.map((value, index) => {
     const before = raw[index]!;
     // A letter or quote just before a text would turn it into another kind of text, with other escapes.
     if (/[\w"']$/.test(before) || (before === '' && index > 0) || !`${before}\0`.replaceAll(QUOTED, '').endsWith('\0'))
@@ -32,7 +32,7 @@ export function cel({ raw }: TemplateStringsArray, ...values: readonly Expressio
       );
     return before + (Array.isArray(value) ? `[${value.map(literalOf).join(', ')}]` : literalOf(value));
   });
-  return { dialect: 'cel', filter: pieces.join('') + raw.at(-1)! };
+  return { dialect: 'cel', filter: parts.join('') + raw.at(-1)! };
 }
 
 function literalOf(value: unknown): string {

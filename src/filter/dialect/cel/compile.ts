@@ -23,7 +23,7 @@ import { findMistakes, warningsOf } from './warn.js';
 /** Hashed with the text, so that the same text in another language gets another digest. */
 const DIGEST_DOMAIN = 'winnow.cel-filter.v1';
 
-/** The settings that a request may give beside an expression (docs/contract/scan-protocol.md §1). */
+/** The filter options of an expression (docs/contract/scan-protocol.md §1). */
 export const CEL_OPTIONS: OptionRules = { codecs: CODEC_NAMES, faultPolicy: 'stop', members: [] };
 
 /**

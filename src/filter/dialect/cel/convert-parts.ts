@@ -1,8 +1,8 @@
 /**
- * The pieces of text from which `convert-to-cel.ts` builds an expression.
+ * The parts of text from which `convert-to-cel.ts` builds an expression.
  *
- * Each piece is true exactly where it says. Everywhere else it may be false or an error, so it must never be negated.
- * Expressions have no test for a type. A piece gets one from an operation that fails on all other types.
+ * Each part is true exactly where it says. Everywhere else it may be false or an error, so it must never be negated.
+ * Expressions have no test for a type. A part gets one from an operation that fails on all other types.
  */
 import type { Path } from '../../../core/record/path.js';
 import { KEYWORDS, RESERVED, ROOTS } from './tree.js';

@@ -10,7 +10,7 @@ const ESCAPE = String.raw`\\[\\^$.|?*+()[\]{}\-/nrt]`;
 const CLASS_ITEM = String.raw`(?:[^\\[\]&~^-]|${ESCAPE})`;
 const CLASS = String.raw`\[\^?(?:${CLASS_ITEM}(?:-${CLASS_ITEM})?)+-?\]`;
 const COUNT = String.raw`(?:0|[1-9]\d*)`;
-const COMMON_PIECE = new RegExp(
+const COMMON_TOKEN = new RegExp(
   String.raw`${ESCAPE}|${CLASS}|\{${COUNT}(?:,${COUNT}?)?\}|\(\?:|\((?!\?)|[^\\[{(]`,
   'guy',
 );
@@ -21,13 +21,13 @@ export const OTHER_PATTERNS =
 
 /** True if the pattern uses only syntax that means the same in RE2 and in Rust's engine. */
 export function isCommonRegex(pattern: string): boolean {
-  return pattern.replaceAll(COMMON_PIECE, '') === '';
+  return pattern.replaceAll(COMMON_TOKEN, '') === '';
 }
 
 export function globAsRegex(glob: string): string {
-  const body = glob.replaceAll(/\\?([\s\S])/gu, (piece, character: string) => {
-    if (piece === '*') return '.*';
-    return piece === '?' ? '.' : character.replace(/[\\^$.|?*+()[\]{}]/, '\\$&');
+  const body = glob.replaceAll(/\\?([\s\S])/gu, (token, character: string) => {
+    if (token === '*') return '.*';
+    return token === '?' ? '.' : character.replace(/[\\^$.|?*+()[\]{}]/, '\\$&');
   });
   return `(?s)^${body}$`;
 }

@@ -34,9 +34,9 @@ class Rewriter {
       const repetition = this.take(REPETITION);
       if (repetition !== null) this.checkRepetition(repetition, canRepeat);
       const assertion = repetition === null ? this.take(/\\[bB]/y) : null;
-      const piece = repetition?.[0] ?? (assertion === null ? this.piece() : `(?-u:${assertion[0]})`);
-      canRepeat = assertion !== null || (repetition === null && /^[^(|]/.test(piece));
-      written += piece;
+      const token = repetition?.[0] ?? (assertion === null ? this.token() : `(?-u:${assertion[0]})`);
+      canRepeat = assertion !== null || (repetition === null && /^[^(|]/.test(token));
+      written += token;
     }
     const open = this.openGroups.pop();
     return open === undefined ? written : this.refuseAt(open, 'This `(` of the pattern is not closed.');
@@ -51,7 +51,7 @@ class Rewriter {
     }
   }
 
-  private piece(): string {
+  private token(): string {
     const next = this.pattern[this.at];
     if (next === '(') return this.group();
     if (next === '[') return this.bracket();

@@ -27,7 +27,7 @@ interface Described {
 export type RootSchemas = ReadonlyMap<Root, Described>;
 
 /**
- * Reads the schemas given beside a filter. Refuses one that is invalid JSON, is not an object or a boolean, or exceeds
+ * Reads the schemas in the filter options. Refuses one that is invalid JSON, is not an object or a boolean, or exceeds
  * a limit. The refusal's `field` names the schema.
  */
 export function readRootSchemas({ inputSchema, outputSchema }: FilterOptions): RootSchemas {

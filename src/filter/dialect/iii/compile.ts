@@ -18,7 +18,7 @@ import { beyondLanguage, refuseExcess, warnOfExcess } from './portable.js';
 import { validateIii } from './validate.js';
 import { warnIii, warnOfSmallerPayloads } from './warn.js';
 
-/** The settings that a request may give beside an `iii` filter (docs/contract/scan-protocol.md §1). */
+/** The filter options of `iii` (docs/contract/scan-protocol.md §1). */
 export const III_OPTIONS: OptionRules = {
   codecs: PAYLOAD_CODECS,
   faultPolicy: 'stop',

@@ -36,8 +36,8 @@ const PAYLOAD: ValueSource = { from: 'payload', path: [] };
 const THE_ELEMENT: ValueSource = { from: 'element', steps: [], written: ELEMENT };
 
 /** The runnable form of a validated filter in normal form. */
-export function lowerIii(filter: IiiFilter, digest: string, beside: FilterOptions): LoweredFilter {
-  const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy, document } = beside;
+export function lowerIii(filter: IiiFilter, digest: string, options: FilterOptions): LoweredFilter {
+  const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy, document } = options;
   const root = new Lowering(document).filter(filter, PAYLOAD);
   return {
     digest,
@@ -46,7 +46,7 @@ export function lowerIii(filter: IiiFilter, digest: string, beside: FilterOption
     foreignPolicy,
     mismatchPolicy,
     schemaRefs,
-    ...(beside.readerSchema === undefined ? {} : { readerSchema: beside.readerSchema }),
+    ...(options.readerSchema === undefined ? {} : { readerSchema: options.readerSchema }),
     payloadBytesMax: payloadBytesMaxOf(root),
     depthMax: DEPTH_MAX,
     heedsHeaders: true,

@@ -141,12 +141,12 @@ class Parser {
       : { form: 'filter', filter: this.filter(spot, true) };
   }
 
-  private refuseName({ key, spot }: Entry, holder: string, known: readonly string[], beside: string): never {
+  private refuseName({ key, spot }: Entry, holder: string, known: readonly string[], alsoAllowed: string): never {
     const name = key.value;
     const nearest = nearestWord(name, [...LOGIC, ...OPERATORS]);
     const isKnown = nearest === name;
     const meant = nearest === undefined || isKnown ? '' : ` Did you mean \`${nearest}\`?`;
-    const detail = `${holder} may only contain ${known.join(', ')} ${beside}, not \`${shown(name)}\`.${meant}`;
+    const detail = `${holder} may only contain ${known.join(', ')} ${alsoAllowed}, not \`${shown(name)}\`.${meant}`;
     return this.reader.refuse({ json: key, pointer: spot.pointer }, detail);
   }
 }

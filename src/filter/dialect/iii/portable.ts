@@ -28,11 +28,11 @@ export interface Excess {
 
 /** Returns one entry for each exceeded limit. `sourceBytes` is null for a normal form, which may have any size. */
 export function beyondLanguage(filter: IiiFilter, sourceBytes: number | null): Excess[] {
-  const survey = new Survey();
-  if (sourceBytes !== null) survey.measure('sourceBytes', filter.spot, sourceBytes);
-  survey.filter(filter, 1);
-  survey.measure('jsonDepth', filter.spot, nesting(filter.spot.json));
-  return [...survey.found.values()];
+  const check = new PortabilityCheck();
+  if (sourceBytes !== null) check.measure('sourceBytes', filter.spot, sourceBytes);
+  check.filter(filter, 1);
+  check.measure('jsonDepth', filter.spot, nesting(filter.spot.json));
+  return [...check.found.values()];
 }
 
 export function warnOfExcess(excess: Excess): FilterWarning {
@@ -49,7 +49,7 @@ function describe({ name, given }: Excess): string {
   return `The language iii allows at most ${III_LANGUAGE_LIMITS[name]} ${UNITS[name]}; this filter has ${given}.`;
 }
 
-class Survey {
+class PortabilityCheck {
   readonly found = new Map<LimitName, Excess>();
   private operatorCount = 0;
 

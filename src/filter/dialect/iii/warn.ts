@@ -81,10 +81,10 @@ class WarningWalk {
 
   /** The members of an `$or`. */
   private filters(filters: readonly IiiFilter[]): void {
-    const open = filters.find(({ clauses }) => clauses.length === 0);
-    if (open !== undefined) {
+    const empty = filters.find(({ clauses }) => clauses.length === 0);
+    if (empty !== undefined) {
       const hint = 'An empty filter matches everything, so the whole `$or` does too. Remove it or add a condition.';
-      this.warn(open.spot.pointer, 'always_true', hint);
+      this.warn(empty.spot.pointer, 'always_true', hint);
     }
     const others = filters.filter(({ clauses }) => clauses.length > 0);
     this.warnOfRepeats(others.map((filter) => [filter.spot.pointer, normalForm(this.json, filter).text]));

@@ -101,14 +101,14 @@ class WarningWalk {
     else this.warnOfHeavyFirst(group);
     const settled = new Set([...around.settled, ...settledBy(group)]);
     // A leaf is checked against the sibling leaves before it, and a group against all its sibling leaves.
-    const beside = group.node === 'all' ? children.filter(isLeaf).map(placed) : [];
+    const siblings = group.node === 'all' ? children.filter(isLeaf).map(placed) : [];
     let before = 0;
     for (const child of children) {
       if (child.node === group.node) {
         const hint = `This \`${group.node}\` is inside another \`${group.node}\`. Move its children up.`;
         this.warn(child.spot.pointer, 'redundant_group', hint);
       }
-      const required = [...around.required, ...beside.slice(0, isLeaf(child) ? before : beside.length)];
+      const required = [...around.required, ...siblings.slice(0, isLeaf(child) ? before : siblings.length)];
       this.visit(child, { ...around, required, settled });
       if (isLeaf(child)) before += 1;
     }

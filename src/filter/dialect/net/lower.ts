@@ -19,14 +19,14 @@ const DIFFERS: Undecided = { missing: NO_MATCH, nullValue: NO_MATCH, incomparabl
 const EQUALS_NULL: Undecided = { ...DIFFERS, nullValue: MATCH };
 
 /** Lowers a validated filter. It reads no headers, so only the fault policy has any effect. */
-export function lowerNet(filter: NetNode, digest: string, beside: FilterOptions): LoweredFilter {
+export function lowerNet(filter: NetNode, digest: string, options: FilterOptions): LoweredFilter {
   return {
     digest,
-    codec: beside.codec,
-    faultPolicy: beside.faultPolicy,
-    foreignPolicy: beside.foreignPolicy,
-    mismatchPolicy: beside.mismatchPolicy,
-    schemaRefs: beside.schemaRefs,
+    codec: options.codec,
+    faultPolicy: options.faultPolicy,
+    foreignPolicy: options.foreignPolicy,
+    mismatchPolicy: options.mismatchPolicy,
+    schemaRefs: options.schemaRefs,
     payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_CEILING,
     heedsHeaders: false,

@@ -2,7 +2,7 @@
  * Warns about ignored parts and probable mistakes in a `net` filter (docs/contract/net-filter.md §1; `warnings` in
  * docs/contract/scan-protocol.md §2).
  *
- * Pointers are relative to the filter, and a warning about a setting beside it has the empty pointer. The number of
+ * Pointers are relative to the filter, and a warning about a filter option has the empty pointer. The number of
  * warnings is bounded, and they never change what the filter selects.
  */
 import { FILTER_WARNINGS_MAX } from '../../../core/limits/limits.js';
@@ -28,9 +28,9 @@ export function warnOfIgnored(filter: NetNode): readonly FilterWarning[] {
 }
 
 /** Warns about things that both modes accept but that are probably mistakes. */
-export function warnNet(filter: NetNode, beside: FilterOptions): readonly FilterWarning[] {
+export function warnNet(filter: NetNode, options: FilterOptions): readonly FilterWarning[] {
   const warnings: FilterWarning[] = [];
-  const policies = { foreign_policy: beside.foreignPolicy, mismatch_policy: beside.mismatchPolicy };
+  const policies = { foreign_policy: options.foreignPolicy, mismatch_policy: options.mismatchPolicy };
   for (const [name, policy] of Object.entries(policies)) {
     if (policy !== 'pass') continue;
     const hint = `\`${name}\` has no effect, because a \`net\` filter reads no headers and never reports a mismatch. Remove it.`;

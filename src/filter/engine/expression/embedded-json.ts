@@ -1,5 +1,5 @@
 /**
- * Lays the JSON inside a text on a tape, by the rules for JSON payloads. The kernel can't do this, because it still
+ * Writes the JSON inside a text to a tape, by the rules for JSON payloads. The kernel can't do this, because it still
  * holds the payloads of the batch.
  *
  * The text is first copied to the room. Strings are then decoded in place, because an escape is never shorter than

@@ -82,11 +82,11 @@ function inputOf(filter: LoweredFilter, input: TermInput, parts: ProgramParts): 
     isPresent: () => slots.kinds[slots.base + slot] !== SLOT_MISSING,
     value() {
       const index = slots.base + slot;
-      if (slots.kinds[index]! < SLOT_ARRAY) return run.laid.scalar(slots, index, out);
+      if (slots.kinds[index]! < SLOT_ARRAY) return run.taped.scalar(slots, index, out);
       if (cellOf === null) return out.setBytes(BYTES, record.bytes, slots.starts[index]!, slots.ends[index]!);
       const cell = cellOf(run.holdsCells);
       run.holdsCells = true;
-      return run.laid.value(cell, out);
+      return run.taped.value(cell, out);
     },
   };
 }

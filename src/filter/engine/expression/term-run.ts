@@ -36,7 +36,7 @@ export function runOn(tape: ValueTape): TermRun {
 
 export class TermRun {
   readonly room = new TextRoom();
-  readonly laid: TermCells;
+  readonly taped: TermCells;
   readonly embedded = new TermCells(new ValueTape(), this.room);
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
@@ -47,20 +47,20 @@ export class TermRun {
   private readonly element = new Operand();
 
   constructor(tape: ValueTape) {
-    this.laid = new TermCells(tape, this.room);
+    this.taped = new TermCells(tape, this.room);
   }
 
   /** Evaluates a whole leaf. Only the kind of the result, and whether it is YES, may be used. */
   evaluate(term: CompiledTerm, texts: Texts, workMax: number): Operand {
-    const { laid, embedded } = this;
+    const { taped, embedded } = this;
     this.workLeft = workMax;
     this.holdsCells = false;
-    laid.texts = texts;
+    taped.texts = texts;
     try {
       return this.counted(term());
     } finally {
       this.room.clear();
-      laid.clear();
+      taped.clear();
       embedded.clear();
       if (embedded.tape.count > 0 || embedded.tape.hasGrown) embedded.tape.shrink();
     }
@@ -77,7 +77,7 @@ export class TermRun {
   }
 
   cellsOf(container: Operand): TermCells {
-    return container.isEmbedded ? this.embedded : this.laid;
+    return container.isEmbedded ? this.embedded : this.taped;
   }
 
   json(text: Operand, out: Operand): Operand {
