@@ -114,7 +114,7 @@ export function plainDecoder(codec: PlainCodec): PayloadDecoder {
 }
 
 /** Returns the obvious decoder for payloads written with `schema`. */
-export function schemaDecoder(schema: WriterSchema): PayloadDecoder {
+function schemaDecoder(schema: WriterSchema): PayloadDecoder {
   return schemaRow(schema.family).decoder(schema);
 }
 

@@ -5,7 +5,12 @@
  * would be a verdict that scans don't give, and `drop` would lose the record.
  */
 import { refuse } from '../core/error-codes.js';
-import { DECODED_BYTES_MAX } from '../core/limits/service-limits.js';
+
+/**
+ * The heap that the values of one payload may take in a plain decoder, by estimate. That is up to 7 million values. The
+ * rest of the worker's heap is for the payload's text and for compiled filters.
+ */
+const DECODED_BYTES_MAX = 352 * 1024 * 1024;
 
 /** What V8 takes for a scalar with its place in a list, and for a small `Map` or array. */
 const VALUE_BYTES = 48;

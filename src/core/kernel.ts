@@ -219,7 +219,7 @@ export class FrameTable {
 }
 
 /** Memory for batches that have to be unpacked. */
-export class BatchMemory {
+class BatchMemory {
   /** The output buffer for one batch. */
   readonly unpacked: Uint8Array;
   /** How far its records were read (`segment/kafka/batch-records.ts`). */

@@ -6,7 +6,12 @@
  */
 import { refuse } from './error-codes.js';
 import { areOfTwoLogs, identityOfStamp, identityOfTopic, type RecordStamp, stampOfIdentity } from './log-identity.js';
-import { UNWRITTEN_RECORDS_MAX } from './limits/read-limits.js';
+
+/**
+ * Records that a broker may have in memory and not yet in its files. Their headers alone would take 192 GiB, so a
+ * stored offset that lies further beyond the files is wrong.
+ */
+const UNWRITTEN_RECORDS_MAX = 2 ** 32;
 
 /** What is known of a partition's log when a scan starts. Scans of named segments have none. */
 export interface LogState {

@@ -8,7 +8,7 @@
  * Length of the well-formed sequence that starts at `p`, 2…4, or 0 if there is none before `end`. The byte at `p` is
  * 0x80 or above.
  */
-export function utf8Length(bytes: Uint8Array, p: number, end: number): number {
+function utf8Length(bytes: Uint8Array, p: number, end: number): number {
   const first = bytes[p]!;
   if (first < 0xc2 || first > 0xf4 || p + 1 >= end) return 0;
   const second = bytes[p + 1]!;

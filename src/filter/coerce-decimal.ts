@@ -7,9 +7,14 @@
  * A `Decimal` has no leading or trailing zeros, so equal numbers have equal fields. If a function returns false, its
  * `out` argument must not be used.
  */
-import { COERCED_DIGITS_MAX } from '../core/limits/limits.js';
 import { ABOVE, BELOW, EQUAL } from './compare.js';
 import type { Order } from './compare.js';
+
+/**
+ * Most digits of a text under the `number` coercion, leading zeros counted (docs/contract/laser-filter.md §3): a
+ * comparison walks the digits of both sides once, and a decimal's buffer is this many bytes per leaf.
+ */
+const COERCED_DIGITS_MAX = 512;
 
 const MINUS = 0x2d;
 const PLUS = 0x2b;

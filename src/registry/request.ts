@@ -7,13 +7,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RegistrySettings } from '../config/registry-url.js';
 import { Refusal, refuse } from '../core/error-codes.js';
-import {
-  REGISTRY_ANSWER_MS_MAX,
-  REGISTRY_REPLY_BYTES_MAX,
-  REGISTRY_RETRIES,
-  REGISTRY_WAIT_MS,
-  REGISTRY_WAIT_MS_MAX,
-} from '../core/limits/registry-limits.js';
+import { REGISTRY_REPLY_BYTES_MAX } from '../core/limits/registry-limits.js';
+
+/** Retries of one request, and the longest first wait, which then doubles. Confluent's clients have these defaults. */
+const REGISTRY_RETRIES = 3;
+const REGISTRY_WAIT_MS = 1000;
+
+/** The longest `Retry-After` that is waited for. Confluent's clients wait no longer either. */
+const REGISTRY_WAIT_MS_MAX = 20_000;
+
+/** Time for one request with its body. A registry answers from memory. */
+const REGISTRY_ANSWER_MS_MAX = 5000;
 
 const RETRIED_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
 /** No such subject, version or schema. A 404 without one of these codes doesn't come from a registry. */

@@ -9,14 +9,15 @@
 import type { Clock } from '../core/clock.js';
 import { QUICK_WORK_MAX } from '../core/limits/expression-limits.js';
 import type { FrameTable } from '../core/kernel.js';
-import {
-  BYTES_BETWEEN_CHECKS,
-  EVALUATIONS_BETWEEN_CHECKS,
-  PAYLOAD_BYTES_MAX,
-  RECORDS_BETWEEN_CHECKS,
-  REGEX_SUBJECT_BYTES_FLOOR,
-} from '../core/limits/limits.js';
+import { EVALUATIONS_BETWEEN_CHECKS, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_FLOOR } from '../core/limits/limits.js';
 import { CONTROL_CANCEL, CONTROL_LARGE_RECORD, type SliceBounds } from './task.js';
+
+/**
+ * Records and bytes between two checks of the clock and the cancel flag. A check costs about 50 ns and a 600-byte
+ * record 300–1,500 ns, so checks are under 1 % of the work. 256 KiB of large records take under a millisecond.
+ */
+const RECORDS_BETWEEN_CHECKS = 32;
+const BYTES_BETWEEN_CHECKS = 256 * 1024;
 
 /** Go on. */
 export const CHECK_GO_ON = 0;

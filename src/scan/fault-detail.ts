@@ -3,7 +3,6 @@
  * reads that one payload again. Records that are passed or dropped don't pay for this.
  */
 import { Refusal } from '../core/error-codes.js';
-import { FAULT_DETAIL_BYTES_MAX } from '../core/limits/page-limits.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
 import { type EvaluatedRecord, readRecord } from '../filter/oracle/evaluate.js';
 import type { Frame } from '../segment/frame.js';
@@ -11,6 +10,9 @@ import type { SliceControl } from './control.js';
 import { sharedDecoders } from './compile/payload-decoders.js';
 import type { SeenSchemas } from './compile/schema-cache.js';
 import { explainedRecord } from './preview/explained-record.js';
+
+/** The largest payload whose fault gets a `detail` in a scan. Decoding it takes up to 40 ms, on every retry. */
+const FAULT_DETAIL_BYTES_MAX = 128 * 1024;
 
 export type FaultDetails = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame) => string | undefined;
 

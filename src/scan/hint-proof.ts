@@ -6,13 +6,18 @@
  * the proof fails and the scan counts lines from the start.
  */
 import { bytesDigest } from '../core/digest.js';
-import { HINT_PROOF_BYTES } from '../core/limits/read-limits.js';
 import { SEGMENT_FORMATS } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import type { ContinuationHint } from '../wire/continuation.js';
 import type { SegmentSpec } from './plan/spec.js';
 import type { OpenedSegment } from './task.js';
+
+/**
+ * How many bytes before a hinted line must be unchanged for a continuation to resume there. They span several lines, so
+ * adding or removing an earlier line shifts them. Hashing them takes a few µs per page.
+ */
+const HINT_PROOF_BYTES = 4096;
 
 /** True if a hint at `position` needs a proof and can have one. Inline bytes have no identity. */
 export function needsProof({ format, identity }: OpenedSegment, position: number): boolean {

@@ -5,6 +5,7 @@
  * match, and read as much of the headers and payload as they need. A record that no filter delivers allocates nothing,
  * and costs nothing for filters that can't match it.
  */
+import type { FrameTable } from '../core/kernel.js';
 import { REJECTED, verdictOf } from '../core/record/verdict.js';
 import type { Program } from '../filter/engine/program.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
@@ -19,7 +20,6 @@ import type { SliceContext } from './pages/filter-pager.js';
 import type { ActiveFilters } from './active-filters.js';
 import type { SegmentBlocks } from './columns/segment-blocks.js';
 import type { ScanCursorState } from './task.js';
-import { Until } from './until.js';
 
 export interface RecordLoopDeps {
   readonly program: Program;
@@ -241,5 +241,30 @@ export class RecordLoop {
     if (!this.isFile) return;
     const worth = activeFilters.worthReading(cursor.averageFrameBytes);
     cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth));
+  }
+}
+
+/**
+ * The time at which a scan ends (docs/contract/scan-protocol.md §1 "Stops"). It is kept in halves, as frames have it.
+ */
+class Until {
+  private readonly high: number;
+  private readonly low: number;
+
+  /** `micros` is decimal text. */
+  constructor(micros: string) {
+    this.high = Number(BigInt(micros) >> 32n);
+    this.low = Number(BigInt.asUintN(32, BigInt(micros)));
+  }
+
+  isReached(high: number, low: number): boolean {
+    return high > this.high || (high === this.high && low >= this.low);
+  }
+
+  /** Returns the first row in `from`…`end` that reaches the time, or `end`. Times need not ascend. */
+  firstRow({ timestampHigh, timestampLow }: FrameTable, from: number, end: number): number {
+    let row = from;
+    while (row < end && !this.isReached(timestampHigh[row]!, timestampLow[row]!)) row += 1;
+    return row;
   }
 }

@@ -8,18 +8,22 @@
  * records), the end of the visible records, budgets, then the record itself. Damage ends the scan on the spot; later
  * segments aren't read.
  */
-import { type Problem, Refusal } from '../core/error-codes.js';
+import { type ErrorCode, type Problem, Refusal } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
+import { recogniseFormat } from '../segment/formats.js';
+import { describeFrameFault } from '../segment/frame-fault.js';
+import type { FrameFault } from '../segment/frame.js';
+import { describeUnknown } from '../segment/unknown-file.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-status.js';
 import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
+import { headOf } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';
-import { damageProblem } from './damage.js';
 import { openCursor } from './open-segment.js';
 import { NONE, RecordLoop, type RecordLoopDeps } from './record-loop.js';
 import { SegmentBlocks, type SliceColumns } from './columns/segment-blocks.js';
-import type { ScanSpec } from './plan/spec.js';
+import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import { firstMark, isBelow } from './start.js';
 import type { ScanCursorState } from './task.js';
 
@@ -285,4 +289,49 @@ export class ScanPass {
 /** True for a scan of a broker's log, which is its only segment. */
 export function isInChunks({ segments }: ScanSpec): boolean {
   return segments.length === 1 && 'broker' in segments[0]!.place;
+}
+
+/** Faults that aren't damage. The bytes may be valid, but this service can't read them. */
+const CODES: Partial<Record<FrameFault, ErrorCode>> = {
+  unpacked_size: 'too_large',
+  version: 'unsupported',
+  codec: 'unsupported',
+};
+
+/** The location of the damage, as problems and pages report it. */
+interface DamagePlace {
+  readonly segment: number;
+  readonly position: number;
+  readonly offset_before?: number;
+}
+
+/** Builds the problem for a segment that has `fault` at `place`. `source` is the open segment. */
+function damageProblem(
+  { place: stored }: SegmentSpec,
+  fault: FrameFault,
+  source: SegmentSource,
+  place: DamagePlace,
+): Problem {
+  const code = CODES[fault] ?? 'source_corrupt';
+  if ('broker' in stored) {
+    // A byte position within a fetched chunk would mean nothing to the user.
+    const where = place.offset_before === undefined ? 'at its start' : `after offset ${place.offset_before}`;
+    const detail = `The log from broker ${stored.broker} cannot be read ${where}: ${describeFrameFault(fault)}`;
+    return { code, detail, field: '/broker', ...place };
+  }
+  const name = 'path' in stored ? `File ${stored.path}` : `Segment ${place.segment}`;
+  const after = place.offset_before === undefined ? '' : `, after offset ${place.offset_before}`;
+  return {
+    code,
+    detail: `${name} cannot be read at byte ${place.position}${after}: ${describeFrameFault(fault)}${hint(source, place)}`,
+    field: `/segments/${place.segment}`,
+    ...place,
+  };
+}
+
+/** If the very first bytes are wrong, the file may not be a log at all. Says what it looks like instead. */
+function hint(source: SegmentSource, { position }: DamagePlace): string {
+  if (position > 0) return '';
+  const head = headOf(source);
+  return recogniseFormat(head) === undefined ? ` It may not be a log: ${describeUnknown(head)}` : '';
 }

@@ -40,7 +40,6 @@ import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInChunks, ScanPass } from './scan-loop.js';
 import { checkTimestamps } from './plan/plan-times.js';
 import { SliceColumns } from './columns/segment-blocks.js';
-import { SliceSources } from './slice-sources.js';
 import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import { firstMark, givenFrontier, isBelow, startOf } from './start.js';
 import type {
@@ -392,4 +391,43 @@ export function problemFrom(thrown: unknown, deps: Pick<SliceDeps, 'onFault'>): 
   if (isMemoryExhausted(thrown)) throw thrown;
   deps.onFault(thrown);
   return INTERNAL_FAULT;
+}
+
+type Open = (index: number, before: OpenedBefore | null) => SegmentSource;
+
+/**
+ * Opens the segments of one slice. A first slice identifies a segment, checks a hint in it and then reads it. Opening a
+ * file safely takes a dozen system calls, so one stays open between these steps, but never between slices.
+ */
+class SliceSources {
+  private readonly open: Open;
+  private kept: { readonly index: number; readonly source: SegmentSource } | undefined;
+
+  constructor(open: Open) {
+    this.open = open;
+  }
+
+  /** Returns a segment that the caller has to close. */
+  take(index: number, before: OpenedBefore | null): SegmentSource {
+    const { kept } = this;
+    if (kept?.index !== index) return this.open(index, before);
+    this.kept = undefined;
+    return kept.source;
+  }
+
+  /** Calls `use` with a segment. The first one stays open, since a pass most often starts there. */
+  look<T>(index: number, before: OpenedBefore | null, use: (source: SegmentSource) => T): T {
+    const source = this.take(index, before);
+    try {
+      return use(source);
+    } finally {
+      if (this.kept === undefined) this.kept = { index, source };
+      else source.close();
+    }
+  }
+
+  close(): void {
+    this.kept?.source.close();
+    this.kept = undefined;
+  }
 }

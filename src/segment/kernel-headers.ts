@@ -134,7 +134,7 @@ export class KernelHeaders {
  * The image of distinct, non-empty keys for slots of `rows` rows, as `workers/kernel/headers.ts` reads it; null if it
  * would be longer than `bytesMax`.
  */
-export function headerImage(keys: readonly string[], rows: number, bytesMax: number): Uint8Array | null {
+function headerImage(keys: readonly string[], rows: number, bytesMax: number): Uint8Array | null {
   const encoder = new TextEncoder();
   const texts = keys.map((key) => encoder.encode(key));
   let heads = 1;

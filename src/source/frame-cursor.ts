@@ -14,7 +14,7 @@
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
 import type { Kernel } from '../core/kernel.js';
-import { BATCH_BYTES_MAX, INLINE_CHUNK_BYTES, FIRST_READ_RECORDS_MAX } from '../core/limits/limits.js';
+import { BATCH_BYTES_MAX } from '../core/limits/limits.js';
 import { MARKS } from '../core/record/record-marks.js';
 import type { BatchReader } from '../segment/batch.js';
 import {
@@ -40,10 +40,22 @@ import {
   type CursorStatus,
 } from './cursor-status.js';
 import { FrameRows, ROWS_UNLIMITED } from './frame-rows.js';
-import { GaplessOrder } from './gapless-order.js';
 import { LoadedBytes } from './loaded-bytes.js';
 import type { SegmentSource } from './segment-source.js';
 import type { Window } from './window.js';
+
+/**
+ * How many bytes of an inline segment are copied into the window at a time. Both copies should still be in the L2 cache
+ * (512 KiB) when they are scanned: reading a frame of 787 bytes takes 26 ns with 64 KiB and 30 ns with 256 KiB, not
+ * counting the copy. Copying past the last record wastes only a few µs.
+ */
+const INLINE_CHUNK_BYTES = 64 * 1024;
+
+/**
+ * The first read of a stored segment is this many times the size of the smallest frame
+ * (docs/contract/scan-protocol.md §4).
+ */
+const FIRST_READ_RECORDS_MAX = 128;
 
 /** Walks segments; one for each worker, because it holds the worker's window. */
 export class FrameCursor {
@@ -388,5 +400,40 @@ export class FrameCursor {
     this.#isFinal = true;
     this.#final = status;
     return status;
+  }
+}
+
+/** No particular offset is required. */
+const ANY = -1;
+
+/** Checks that the frames of a segment begin with the offset in its name, and leave no offset out. */
+class GaplessOrder {
+  /** False if the log may have gaps. Also for batches: the feed checks those, since it leaves out unwanted records. */
+  isChecked = false;
+  /** The offset that the first frame must have. ANY after that frame, or when starting mid-file. */
+  #firstOffset = ANY;
+
+  begin(isChecked: boolean, firstOffset: number = ANY): void {
+    this.isChecked = isChecked;
+    this.#firstOffset = isChecked ? firstOffset : ANY;
+  }
+
+  /** True until the segment has shown the offset in its name. */
+  get lacksFirst(): boolean {
+    return this.#firstOffset !== ANY;
+  }
+
+  /** The offset that the frame after `previousOffset` must have; −1 if that is unknown. */
+  expectedAfter(previousOffset: number): number {
+    if (this.lacksFirst) return this.#firstOffset;
+    return this.isChecked && previousOffset >= 0 ? previousOffset + 1 : ANY;
+  }
+
+  /** Takes the next frame's offset. Returns why it doesn't fit, or ''. */
+  faultOf(offset: number, previousOffset: number): FrameFault {
+    const named = this.#firstOffset;
+    this.#firstOffset = ANY;
+    if (named !== ANY && offset !== named) return 'name';
+    return previousOffset < 0 || offset === previousOffset + 1 ? '' : 'gap';
   }
 }

@@ -24,7 +24,7 @@ const FRAME_START_AT: usize = TIMESTAMP_HIGH_AT + ROWS * 4;
 const PAYLOAD_START_AT: usize = FRAME_START_AT + ROWS * 4;
 export const PAYLOAD_END_AT: usize = PAYLOAD_START_AT + ROWS * 4;
 export const FRAME_END_AT: usize = PAYLOAD_END_AT + ROWS * 4;
-export const PAYLOAD_REASON_AT: usize = FRAME_END_AT + ROWS * 4;
+const PAYLOAD_REASON_AT: usize = FRAME_END_AT + ROWS * 4;
 export const HEADER_REASON_AT: usize = PAYLOAD_REASON_AT + ROWS;
 const MARKS_AT: usize = HEADER_REASON_AT + ROWS;
 

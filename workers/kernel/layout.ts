@@ -39,22 +39,22 @@ export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
 export const ROW_IMAGE_BYTES: usize = 16 * KIB;
 export const ROW_BOUNDS_AT: usize = ROW_IMAGE_AT + ROW_IMAGE_BYTES;
-export const ROW_BOUNDS_BYTES: usize = ROW_IMAGE_BYTES / 2;
+const ROW_BOUNDS_BYTES: usize = ROW_IMAGE_BYTES / 2;
 export const ROW_ANSWERS_AT: usize = ROW_BOUNDS_AT + ROW_BOUNDS_BYTES;
 export const ROW_ANSWERS_BYTES: usize = 64 * KIB;
 
 /** Tables and scratch space of `workers/kernel/json/json-decimals.ts`. */
 export const DECIMALS_AT: usize = ROW_ANSWERS_AT + ROW_ANSWERS_BYTES;
-export const DECIMALS_BYTES: usize = 48 * KIB;
+const DECIMALS_BYTES: usize = 48 * KIB;
 /** The JSON or CBOR string that was unescaped last. */
 export const JSON_TEXT_AT: usize = DECIMALS_AT + DECIMALS_BYTES;
 export const JSON_TEXT_BYTES: usize = PAYLOAD_BYTES;
 
 /** The bitmaps of one JSON payload, with a row per 64 bytes, and notes on the rows that need more checks. */
 export const BITMAPS_AT: usize = JSON_TEXT_AT + JSON_TEXT_BYTES;
-export const BITMAPS_BYTES: usize = (PAYLOAD_BYTES / 64) * 48 + 16 * KIB;
+const BITMAPS_BYTES: usize = (PAYLOAD_BYTES / 64) * 48 + 16 * KIB;
 export const ODDS_AT: usize = BITMAPS_AT + BITMAPS_BYTES;
-export const ODDS_BYTES: usize = (PAYLOAD_BYTES / 64) * 32 + 16 * KIB;
+const ODDS_BYTES: usize = (PAYLOAD_BYTES / 64) * 32 + 16 * KIB;
 
 /**
  * Each binary codec has its own image and one row of slots. They aren't shared, because a log may mix codecs and
@@ -86,10 +86,10 @@ export const PROTOBUF_KEY_BYTES: usize = 64;
 export const PROTOBUF_GROUPS_AT: usize = PROTOBUF_KEY_AT + PROTOBUF_KEY_BYTES;
 export const PROTOBUF_GROUPS_BYTES: usize = 8 * 1024 * KIB + 16 * KIB;
 export const PROTOBUF_LINKS_AT: usize = PROTOBUF_GROUPS_AT + PROTOBUF_GROUPS_BYTES;
-export const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
+const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 /** Hash tables for the keys of maps: see `workers/kernel/protobuf/protobuf-merged.ts`. */
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
-export const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
+const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
 /** The strings that the needle search looks for (see `needles.ts`). */
 export const NEEDLES_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
@@ -114,7 +114,7 @@ export const PART_ENDS_BYTES: usize = 4 * KIB;
  * cells, and a payload has room for about 6 million distinct keys.
  */
 export const CBOR_WIDE_KEYS_AT: usize = PART_ENDS_AT + PART_ENDS_BYTES;
-export const CBOR_WIDE_KEYS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
+const CBOR_WIDE_KEYS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 export const CBOR_WIDE_CELLS_AT: usize = CBOR_WIDE_KEYS_AT + CBOR_WIDE_KEYS_BYTES;
 export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
 

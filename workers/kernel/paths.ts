@@ -96,7 +96,7 @@ function mix(word: u32): u32 {
 }
 
 /** True if the two keys of `length` bytes are the same. May read up to 7 bytes past both. */
-export function areEqual(known: usize, key: usize, length: usize): bool {
+function areEqual(known: usize, key: usize, length: usize): bool {
   let at: usize = 0;
   for (; at + 8 <= length; at += 8) if (load<u64>(known + at) != load<u64>(key + at)) return false;
   const rest = length - at;

@@ -10,7 +10,7 @@
  */
 import { AVRO_FREE_VALUES_MAX } from '../../core/limits/limits.js';
 import { isUtf8 } from '../../core/utf8.js';
-import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
+import { Fault, MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { PayloadDecoder, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
@@ -27,15 +27,6 @@ export function avroDecoder(schema: AvroSchema): PayloadDecoder {
       throw thrown;
     }
   };
-}
-
-class Fault extends Error {
-  readonly reason: Reason;
-
-  constructor(reason: Reason) {
-    super();
-    this.reason = reason;
-  }
 }
 
 const INT_MIN = -(2n ** 31n);

@@ -9,9 +9,17 @@
  * recursion in `SchemaFacts` and the planner too.
  */
 import { refuse } from '../../core/error-codes.js';
-import { RESOLUTION_DEPTH_MAX, RESOLUTION_STEPS_MAX } from '../../core/limits/schema-limits.js';
 import { defaultOf, type Spend } from './defaults.js';
 import { type AvroEnum, type AvroField, type AvroRecord, type AvroSchema, type AvroType, quoted } from './schema.js';
+
+/**
+ * The steps that matching one writer schema with a reader schema may take. A schema of 1 MiB has about 40,000 types.
+ * More steps come only from unions whose branches multiply, or from defaults that are made of other defaults.
+ */
+const RESOLUTION_STEPS_MAX = 262_144;
+
+/** How deep that matching may recurse. A schema has 64 levels, and a default can add as many. */
+const RESOLUTION_DEPTH_MAX = 160;
 
 /** The other types that each type can be read as. */
 const PROMOTIONS: Partial<Record<AvroType['kind'], readonly AvroType['kind'][]>> = {

@@ -9,11 +9,11 @@
  * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
  */
 import { isUtf8 } from 'node:buffer';
+import { CBOR_BIGNUM_BYTES_MAX } from '../../core/limits/limits.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
-import { BIGNUM, bignumOf, DECIMAL, isReference, NEGATIVE_BIGNUM, numberOf } from './tags.js';
 
 /** Decodes the payload. Reasons: `too_large` before all others, then whichever of `too_deep`, `malformed` comes first. */
 export function decodeCbor(payload: Uint8Array, limits: DecoderLimits): Decoded {
@@ -288,4 +288,34 @@ function halfFloat(bits: number): number {
   const fraction = (bits & 1023) / 1024;
   if (exponent === 31) return fraction === 0 ? sign * Infinity : NaN;
   return exponent === 0 ? sign * fraction * 2 ** -14 : sign * (1 + fraction) * 2 ** (exponent - 15);
+}
+
+/** The tags that make a number when reading leniently. */
+const BIGNUM = 2n;
+const NEGATIVE_BIGNUM = 3n;
+const DECIMAL = 4n;
+
+/** String references (25), shared values (29), packed CBOR (6, 51, 113) and the older records of `cbor-x` (105). */
+const REFERENCES: readonly bigint[] = [6n, 25n, 29n, 51n, 105n, 113n];
+/** The bundled strings and the records of `cbor-x`. */
+const RECORDS_FIRST = 0xdff9n;
+const RECORDS_LAST = 0xe0ffn;
+
+/** True if the tag's content stands for data elsewhere. Without the tag, a filter would see a wrong value. */
+function isReference(tag: bigint): boolean {
+  return REFERENCES.includes(tag) || (tag >= RECORDS_FIRST && tag <= RECORDS_LAST);
+}
+
+/** Returns the integer that a bignum's bytes stand for, or null if they are too many. */
+function bignumOf(tag: bigint, bytes: Uint8Array): bigint | null {
+  if (bytes.subarray(0, -CBOR_BIGNUM_BYTES_MAX).some((byte) => byte !== 0)) return null;
+  const stored = bytes.subarray(-CBOR_BIGNUM_BYTES_MAX).reduce((sum, byte) => (sum << 8n) + BigInt(byte), 0n);
+  return tag === BIGNUM ? stored : -1n - stored;
+}
+
+/** Returns `mantissa` × 10^`exponent`: a 64-bit integer if it is written as one, else the nearest double or null. */
+function numberOf(mantissa: bigint, exponent = 0n): Value {
+  if (exponent === 0n && mantissa >= -(2n ** 63n) && mantissa < 2n ** 64n) return mantissa;
+  const nearest = Number(`${mantissa}e${exponent}`);
+  return Number.isFinite(nearest) ? nearest : null;
 }

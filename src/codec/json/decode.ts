@@ -12,7 +12,6 @@ import { MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
-import { encodingMistake, mistakeAt } from './mistakes.js';
 
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 /** Made once, because a stack trace takes longer than decoding a short payload. */
@@ -238,4 +237,31 @@ class Parser {
     if (character === undefined) return this.#fail('expected a closing quote');
     return character;
   }
+}
+
+/** What people and lax encoders write in place of JSON, by the text at which the parser stopped. */
+const LOOK_ALIKES: readonly (readonly [RegExp, string])[] = [
+  [/^\uFEFF/, 'found a byte order mark'],
+  [/^(NaN|-?Infinity)\b/, 'JSON has no NaN or Infinity'],
+  [/^(True|False|None)\b/, 'JSON writes true, false and null'],
+  [/^'/, 'JSON needs double quotes'],
+  [/^\/[/*]/, 'JSON has no comments'],
+];
+
+/** Describes a mistake at the UTF-16 index `at`. It runs only after the parser has failed, and quotes no data. */
+function mistakeAt(text: string, at: number, what: string): string {
+  const rest = text.slice(at);
+  const found = rest === '' ? 'the payload ends' : LOOK_ALIKES.find(([start]) => start.test(rest))?.[1];
+  return `byte ${Buffer.byteLength(text.slice(0, at)) + 1}: ${what}${found === undefined ? '' : `, but ${found}`}`;
+}
+
+/** Describes a payload that isn't UTF-8. `text` is the payload with U+FFFD for the invalid bytes. */
+function encodingMistake(payload: Uint8Array, text: string): string {
+  if (payload[0] === 0x1f && payload[1] === 0x8b) return 'byte 1: the payload is compressed with gzip';
+  const repaired = Buffer.from(text);
+  let at = 0;
+  while (payload[at] === repaired[at]) at += 1;
+  // A broken character may begin with the same bytes as U+FFFD.
+  while ((repaired[at]! & 0xc0) === 0x80) at -= 1;
+  return `byte ${at + 1}: invalid UTF-8`;
 }

@@ -8,7 +8,7 @@
  *
  * Invariants: the depth limit bounds recursion. Faults are returned, never thrown.
  */
-import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
+import { Fault, MALFORMED, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import type { Decoded, PayloadDecoder, Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
@@ -31,15 +31,6 @@ function decodePayload(root: ProtobufMessage, payload: Uint8Array, limits: Decod
   } catch (thrown) {
     if (thrown instanceof Fault) return { ok: false, reason: thrown.reason };
     throw thrown;
-  }
-}
-
-class Fault extends Error {
-  readonly reason: Reason;
-
-  constructor(reason: Reason) {
-    super('the payload is at fault');
-    this.reason = reason;
   }
 }
 

@@ -73,25 +73,5 @@ export const CEL_LIMITS = {
 /** The time that a scan gets for parsing each KiB of its expressions, in ms: twice what the slowest text needs. */
 export const CEL_COMPILE_MS_PER_KIB = 40;
 
-/** RE2's own bound on the counts in `x{n,m}`. */
-export const RE2_REPEAT_MAX = 1000;
-
 /** A buffer that expressions work in is freed once it is larger. Smaller ones are reused, so records allocate nothing. */
 export const TERM_MEMORY_BYTES_KEPT = 4 * 1024 * 1024;
-
-/** The paths that one converted test may become. Each step that is both a key and an index doubles them. */
-export const CONVERTED_PATHS_MAX = 16;
-
-/**
- * The fields that a preview looks for in each record, and the keys that it keeps for each to suggest a name. They bound
- * the work per record, and the state that goes from slice to slice at 512K characters.
- */
-export const HINTED_FIELDS_MAX = 32;
-export const HINTED_KEYS_MAX = 256;
-export const HINTED_KEY_LENGTH_MAX = 64;
-
-/**
- * The tests and list items that `validate` compares with each other to find contradictions. The work grows with their
- * square: five lists of 1,000 items would take seconds.
- */
-export const CONTRADICTION_ITEMS_MAX = 256;

@@ -1,5 +1,6 @@
 /**
- * The limits of filters and scans, each with the reason for its value. The other `*-limits.ts` files have the rest.
+ * The limits of filters and scans, each with the reason for its value. The other `*-limits.ts` files have the rest, and
+ * a limit that only one file uses may be in that file.
  *
  * The configuration can lower the caps on requests, but never raise them above these values.
  */
@@ -113,7 +114,7 @@ export const NET_TEXT_DEPTH_MAX = 127;
 
 /**
  * The limits of `iii` filters (docs/contract/iii-filter.md §6), under the names that the capabilities report. We chose
- * these numbers. The language's own, lower limits are in `filter/dialect/iii/limits.ts`.
+ * these numbers. The language's own, lower limits are in `filter/dialect/iii/portable.ts`.
  */
 export const III_LIMITS = {
   /** The size of the filter without white space, in UTF-8. Twice the limit of `laser`, whose names are shorter. */
@@ -173,19 +174,6 @@ export const BATCH_BYTES_MAX = 64 * MIB;
  * much. One window per worker is still little memory.
  */
 export const WINDOW_BYTES = 1 * MIB;
-
-/**
- * How many bytes of an inline segment are copied into the window at a time. Both copies should still be in the L2 cache
- * (512 KiB) when they are scanned: reading a frame of 787 bytes takes 26 ns with 64 KiB and 30 ns with 256 KiB, not
- * counting the copy. Copying past the last record wastes only a few µs.
- */
-export const INLINE_CHUNK_BYTES = 64 * KIB;
-
-/**
- * The first read of a stored segment is this many times the size of the smallest frame
- * (docs/contract/scan-protocol.md §4).
- */
-export const FIRST_READ_RECORDS_MAX = 128;
 
 /** Longest `path` of a stored segment, in UTF-8 bytes: PATH_MAX is 4,096 and the root needs its part. */
 export const STORE_PATH_BYTES_MAX = 1024;
@@ -302,13 +290,6 @@ export const PROGRESS_MS_DEFAULT = 1_000;
 export const EXAMPLE_OFFSETS_MAX = 10;
 
 /**
- * Records and bytes between two checks of the clock and the cancel flag. A check costs about 50 ns and a 600-byte
- * record 300–1,500 ns, so checks are under 1 % of the work. 256 KiB of large records take under a millisecond.
- */
-export const RECORDS_BETWEEN_CHECKS = 32;
-export const BYTES_BETWEEN_CHECKS = 256 * KIB;
-
-/**
  * Filter evaluations between two checks of the clock, even within one record. A simple test takes well under a
  * microsecond; closing a page or running a regex over 64 KiB takes about 100. So 64 evaluations take under 7 ms, and
  * 4,096 filters can't stretch a 10 ms slice to the 2 s at which it is killed. On a larger record, each one is checked.
@@ -320,9 +301,6 @@ export const PAGE_BYTES_FIRST = 2 * KIB;
 
 /** Largest buffer of a closed page that a worker keeps for the next one: 1,000 records of a kilobyte. */
 export const SPARE_PAGE_BYTES_MAX = 1 * MIB;
-
-/** The initial capacity of an open page's record list, at 16 bytes each. It grows fourfold when it is full. */
-export const PAGE_RECORDS_FIRST = 16;
 
 /**
  * The most bytes that one scan's open pages hold before they are flushed (docs/contract/scan-protocol.md §1), and that
@@ -337,20 +315,11 @@ export const OPEN_PAGES_BYTES_MAX = 32 * MIB;
  */
 export const FILTER_COMPILE_MS_MAX = 2;
 
-/** Scans whose decoded spec and program a worker keeps: as many as run at once in the whole service by default. */
-export const SCANS_CACHED_MAX = 64;
-
 /**
  * Text of all filters of one scan together, in bytes of UTF-8: as much as the largest JSON body could hold. Reading
  * that takes under a second (see `FILTER_TEXT_BYTES_MAX`), half of what a worker may take before it is killed.
  */
 export const FILTER_TEXTS_BYTES_MAX = 8 * MIB;
-
-/**
- * The total text, in characters, of the filters whose programs a worker caches. A single scan may exceed it. A compiled
- * filter takes about twenty times its text, so this is about a third of a worker's heap.
- */
-export const FILTER_TEXTS_CACHED_MAX = 8 * MIB;
 
 /**
  * Compiled patterns per scan and per worker (docs/contract/scan-protocol.md §4): an engine instance is 1–2 MiB of
@@ -385,9 +354,3 @@ export const MAX_EXAMINED_BYTES_CAP = 1024 * 1024 * MIB;
 
 /** The longest interval between progress frames. Beyond the longest deadline there would never be one. */
 export const PROGRESS_MS_CAP = DEADLINE_MS_MAX;
-
-/**
- * Most digits of a text under the `number` coercion, leading zeros counted (docs/contract/laser-filter.md §3): a
- * comparison walks the digits of both sides once, and a decimal's buffer is this many bytes per leaf.
- */
-export const COERCED_DIGITS_MAX = 512;

@@ -21,13 +21,3 @@ export const PAGE_HEAD_BYTES = 4 * KIB;
 
 /** Room behind them, for the continuation and for 1,000 positions, offsets and timestamps of at most 23 bytes. */
 export const PAGE_TAIL_BYTES = 24 * KIB;
-
-/**
- * The scans whose next page a worker is prepared for, and the total length of their descriptions. That covers 1,024
- * pairs of a group and a partition, with filters of about a kilobyte.
- */
-export const PREPARED_SCANS_MAX = 1024;
-export const PREPARED_TEXTS_MAX = 2 * MIB;
-
-/** The largest payload whose fault gets a `detail` in a scan. Decoding it takes up to 40 ms, on every retry. */
-export const FAULT_DETAIL_BYTES_MAX = 128 * 1024;

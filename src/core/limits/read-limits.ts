@@ -7,10 +7,7 @@
 export const POLICIES_CACHED = 1024;
 export const POLICIES_CACHED_MAX = 65_536;
 
-/**
- * Longest life of a kept policy, by default and at most, in ms. It is confirmed at every use; age only frees memory.
- */
-export const POLICY_AGE_MS = 60_000;
+/** The longest life of a kept policy, in ms. It is confirmed at every use; age only frees memory. */
 export const POLICY_AGE_MS_MAX = 600_000;
 
 /** Longest life of the answer that a group has no filter, by default and at most, in ms. */
@@ -29,25 +26,6 @@ export const CATALOG_ANSWER_MS_MAX = 5_000;
 export const PARTITION_ENTRIES_MAX = 16_384;
 
 /**
- * How many entries of a store's folder, and how many subfolders, are inspected to recognise its layout. Kafka keeps
- * little but partitions there, so the first few are enough. Our own layout may have 100,000 folders, one per stream.
- */
-export const STORE_ENTRIES_JUDGED = 256;
-export const STORE_FOLDERS_JUDGED = 8;
-
-/** The largest Kafka checkpoint file: enough for 40,000 partitions with names of 90 characters. */
-export const CHECKPOINT_BYTES_MAX = 4 * 1024 * 1024;
-
-/** Bytes of a `.snapshot` file, 46 for each producer of the last day: a million producers. */
-export const PRODUCER_SNAPSHOT_BYTES_MAX = 46 * 1024 * 1024;
-
-/** How many snapshots are tried, newest first, before all batches are read instead. */
-export const SNAPSHOTS_TRIED = 3;
-
-/** The most open transactions in a partition. They cross threads with each listing, at about a microsecond each. */
-export const OPEN_TRANSACTIONS_MAX = 10_000;
-
-/**
  * The most aborted transactions in a scan, counted once per segment that they touch. Each adds about 40 bytes to the
  * spec that goes to the workers.
  */
@@ -62,15 +40,3 @@ export const PARTITIONS_SEEN = 4096;
 export const SENT_PAGES_KEPT = 8;
 /** Pairs of a group and a partition for which that is done. At about 1.5 KiB each they take 24 MiB. */
 export const SENT_PARTITIONS_KEPT = 16_384;
-
-/**
- * Records that a broker may have in memory and not yet in its files. Their headers alone would take 192 GiB, so a
- * stored offset that lies further beyond the files is wrong.
- */
-export const UNWRITTEN_RECORDS_MAX = 2 ** 32;
-
-/**
- * How many bytes before a hinted line must be unchanged for a continuation to resume there. They span several lines, so
- * adding or removing an earlier line shifts them. Hashing them takes a few µs per page.
- */
-export const HINT_PROOF_BYTES = 4096;

@@ -73,12 +73,6 @@ export const SHARD_NAME_BYTES_MAX = 64;
 export const WORKER_HEAP_MIB_MAX = 512;
 
 /**
- * The heap that the values of one payload may take in a plain decoder, by estimate. That is up to 7 million values. The
- * rest of the worker's heap is for the payload's text and for compiled filters.
- */
-export const DECODED_BYTES_MAX = 352 * MIB;
-
-/**
  * One worker's young generation in MiB, three times its semi-space. Records allocate nothing, so it only holds a few
  * objects per slice and page. Node's default of 48 wastes memory: a one-minute soak with two workers peaks at 353 MiB
  * resident, against 276 MiB with this value.

@@ -2,8 +2,8 @@
  * A tape holds whole values, including their contents, in flat typed arrays that are reused for every record.
  *
  * Slots are enough for most filters. A tape serves those that need more: each element of an array, the members of an
- * object, or equality with a whole value. A walker writes a slot's value to the tape on demand, and the program reads
- * it. Neither allocates, unless the tape has to grow.
+ * object, or equality with a whole value. A walker writes a slot's value to the tape on demand, and the program
+ * reads it. Neither allocates, unless the tape has to grow.
  *
  * Cells are in document order, each container before its contents. The first child of cell `c` is `c + 1`, and its next
  * sibling is `past[c]`. For example, `[[1, 2], 3]` takes five cells, with `past` = 5, 4, 3, 4, 5.
@@ -15,14 +15,13 @@
  * Invariants: `c < past[c] <= count`. A container's cells end at its `past`. Repeated members are all kept, in order,
  * and the last one wins.
  */
-import { copySparse, freeNow } from './large-buffers.js';
 import { SLOT_BYTES, SLOT_MISSING, Slots } from './slots.js';
 
 /**
  * The key kind that marks an object's first cell as a link rather than a member. Its `slots.starts` is the cell of the
  * object whose members are shared.
  */
-export const KEY_OF_SHARED = SLOT_MISSING;
+const KEY_OF_SHARED = SLOT_MISSING;
 
 /** Bytes of a cell in all columns. */
 const CELL_BYTES = SLOT_BYTES + 13;
@@ -234,4 +233,25 @@ function columnsIn({ buffer, at, cells }: TapeMemory): TapeColumns {
     keyEnds: new Int32Array(buffer, behindSlots + cells * 8, cells),
     keyKinds: new Uint8Array(buffer, behindSlots + cells * 12, cells),
   };
+}
+
+const ZEROS = new Uint8Array(64 * 1024);
+
+/** Copies `from` to the start of `to`, which must be new. Blocks of zeros are left out, so their pages stay unused. */
+function copySparse(from: ArrayBufferView, to: ArrayBufferView): void {
+  const target = new Uint8Array(to.buffer, to.byteOffset, to.byteLength);
+  for (let at = 0; at < from.byteLength; at += ZEROS.length) {
+    const block = Buffer.from(from.buffer, from.byteOffset + at, Math.min(ZEROS.length, from.byteLength - at));
+    if (block.compare(ZEROS, 0, block.length) !== 0) target.set(block, at);
+  }
+}
+
+/**
+ * Frees a buffer and leaves its views empty. An idle worker may not collect garbage for a long time, so the buffer is
+ * moved into a message for a closed port, which drops it.
+ */
+function freeNow(buffer: ArrayBuffer): void {
+  const { port1 } = new MessageChannel();
+  port1.close();
+  port1.postMessage(null, [buffer]);
 }

@@ -62,3 +62,13 @@ export function verdictOf(value: Outcome): Verdict {
 export function reasonOf(value: Outcome): Reason {
   return (value >> 2) as Reason;
 }
+
+/** Ends a recursive plain decoder or evaluator at a fault. Its entry point catches this and returns the reason. */
+export class Fault extends Error {
+  readonly reason: Reason;
+
+  constructor(reason: Reason) {
+    super('the record is a fault');
+    this.reason = reason;
+  }
+}

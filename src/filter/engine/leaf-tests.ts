@@ -2,8 +2,8 @@
  * Compiles presence tests, coerced comparisons and text matches into closures over slots
  * (docs/contract/laser-filter.md §3). Plain comparisons are in `compare-tests.ts`.
  *
- * A test returns a truth, or else FAULTED or LACKS_NEEDLES, which every parent node returns at once. As much as possible is
- * prepared at compile time, and a test allocates nothing.
+ * A test returns a truth, or else FAULTED or LACKS_NEEDLES, which every parent node returns at once. As much as
+ * possible is prepared at compile time, and a test allocates nothing.
  */
 import {
   SLOT_DOUBLE,

@@ -12,7 +12,7 @@ import {
   TERM_WORK,
 } from '../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
-import { MALFORMED, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
+import { Fault, MALFORMED, type Reason, TOO_LARGE } from '../../core/record/verdict.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../text/regex.js';
 import {
@@ -35,16 +35,6 @@ const ABSENT = Symbol('absent');
 const MISMATCH = Symbol('mismatch');
 type Failure = typeof ABSENT | typeof MISMATCH;
 type Result = TermValue | Failure;
-
-/** Ends the evaluation of a record. It never leaves this file. */
-class Fault extends Error {
-  readonly reason: Reason;
-
-  constructor(reason: Reason) {
-    super('the record is a fault');
-    this.reason = reason;
-  }
-}
 
 type Patterns = Map<string, { readonly regex: CompiledRegex; readonly bytesMax: number }>;
 

@@ -11,7 +11,7 @@ export interface PackedIntegers {
   readonly bytes: Uint8Array;
 }
 
-export function packIntegers(values: Int32Array): PackedIntegers {
+function packIntegers(values: Int32Array): PackedIntegers {
   const count = values.length;
   let least = values[0] ?? 0;
   let most = least;

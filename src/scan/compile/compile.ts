@@ -14,31 +14,40 @@ import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
-import {
-  FILTER_TEXTS_CACHED_MAX,
-  PATTERNS_PER_SCAN_MAX,
-  PAYLOAD_BYTES_MAX,
-  SCANS_CACHED_MAX,
-} from '../../core/limits/limits.js';
-import { PREPARED_SCANS_MAX, PREPARED_TEXTS_MAX } from '../../core/limits/page-limits.js';
+import { PATTERNS_PER_SCAN_MAX, PATTERNS_PER_WORKER_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import { OPTION_FIELD, type CompiledFilter, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { compileFilter, dialectNamed } from '../../filter/dialect/dialects.js';
 import { type EvaluationLimits, EVERYTHING, type LoweredFilter, schemaIdsOf } from '../../filter/ir.js';
 import { compileProgram, type Program } from '../../filter/engine/program.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
-import type { RegexEngine } from '../../filter/text/regex.js';
+import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
 import { type ContinuationBinding, NO_DIGEST } from '../../wire/continuation.js';
 import { decodeMsgpack } from '../../wire/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../wire/policy.js';
 import { checkOptionSchemas } from './option-schemas.js';
-import { PatternCache, patternKey } from './pattern-cache.js';
 import { programInputs } from './program-inputs.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { SchemaCache, type SeenSchemas } from './schema-cache.js';
 import type { FilterEntrySpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
 import type { FilterPolicy, SliceCounters } from '../task.js';
+
+/** Scans whose decoded spec and program a worker keeps: as many as run at once in the whole service by default. */
+const SCANS_CACHED_MAX = 64;
+
+/**
+ * The total text, in characters, of the filters whose programs a worker caches. A single scan may exceed it. A compiled
+ * filter takes about twenty times its text, so this is about a third of a worker's heap.
+ */
+const FILTER_TEXTS_CACHED_MAX = 8 * 1024 * 1024;
+
+/**
+ * The scans whose next page a worker is prepared for, and the total length of their descriptions. That covers 1,024
+ * pairs of a group and a partition, with filters of about a kilobyte.
+ */
+const PREPARED_SCANS_MAX = 1024;
+const PREPARED_TEXTS_MAX = 2 * 1024 * 1024;
 
 /** One filter of a compiled scan. */
 export interface CompiledFilterEntry {
@@ -366,4 +375,36 @@ function refuseSaved(filter: FilterTextSpec): never {
 function weightOf({ filters, schemas }: ScanSpec): number {
   const texts = filters.reduce((sum, { text }) => sum + text.length, 0);
   return schemas.reduce((sum, { bytes }) => sum + bytes, texts);
+}
+
+/**
+ * One worker's compiled patterns (docs/contract/scan-protocol.md §4). A filter needs its patterns once for its check
+ * and again to run, and callers send the same filters over and over. An evicted pattern lives as long as a program uses
+ * it.
+ */
+class PatternCache implements RegexEngine {
+  private readonly engine: RegexEngine;
+  private readonly kept = new RecentlyUsed<CompiledRegex>(PATTERNS_PER_WORKER_MAX, Infinity);
+
+  constructor(engine: RegexEngine) {
+    this.engine = engine;
+  }
+
+  /** Returns the compiled pattern. Throws what the engine throws; failures aren't cached. */
+  compile(pattern: string, caseInsensitive: boolean): CompiledRegex {
+    const key = patternKey(pattern, caseInsensitive);
+    const compiled = this.kept.get(key) ?? this.engine.compile(pattern, caseInsensitive);
+    this.kept.set(key, compiled, 1);
+    return compiled;
+  }
+
+  /** Patterns kept now. */
+  get size(): number {
+    return this.kept.size;
+  }
+}
+
+/** Two patterns with the same key compile to the same thing. */
+function patternKey(pattern: string, caseInsensitive: boolean): string {
+  return `${caseInsensitive ? 'i' : '-'}${pattern}`;
 }

@@ -19,7 +19,7 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import type { SchemaSpec } from '../plan/spec.js';
 
 /** A compiled schema. Filters are checked against it, and programs decode with it. */
-export class CachedSchema implements KnownSchema {
+class CachedSchema implements KnownSchema {
   readonly hash: string;
   readonly schema: WriterSchema;
 

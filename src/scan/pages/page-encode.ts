@@ -9,6 +9,7 @@ import { copyBytes } from '../../core/copy-bytes.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
 import { commonSubjectBytesMax } from '../../filter/text/pattern-bound.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
+import type { ReplyFormat } from '../../segment/reply-format.js';
 import { pageHead, pageTail, type RecordLists } from '../../wire/msgpack-page.js';
 import { packed } from '../../wire/msgpack.js';
 import type { StopName } from '../../core/stop-names.js';
@@ -16,8 +17,7 @@ import type { Page, PageFault } from '../../wire/page.js';
 import type { CompiledFilterEntry } from '../compile/compile.js';
 import type { PageBuffers } from './page-buffers.js';
 import type { OpenPage } from './page.js';
-import { recordObject } from './record-object.js';
-import type { ScanSpec } from '../plan/spec.js';
+import type { ReplyEncoding, ScanSpec } from '../plan/spec.js';
 import type { FilterTotals } from '../task.js';
 
 /** The members of a page other than its counts and records. */
@@ -122,4 +122,42 @@ function sealRecords(format: FrameFormat, page: OpenPage): RecordLists {
   const reply = REPLY_FORMATS[format];
   reply.batches?.seal(page.bytes, page.bytesUsed);
   return { positions, offsets, timestamps: reply.timestampsOf(page.bytes, positions) };
+}
+
+/**
+ * Returns the record at `bytes[start, end)` as an object. JSON pages use this for every record, MessagePack pages only
+ * for `reply: headers`. It parses the stored bytes again, a cost that only delivered records pay.
+ *
+ * `hasPayload` is true if the payload was kept between the frame header and the header block (`reply: records`).
+ * Otherwise the payload is left out, but a null one is still reported.
+ */
+function recordObject(
+  format: ReplyFormat,
+  encoding: ReplyEncoding,
+  offset: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  hasPayload: boolean,
+): Record<string, unknown> {
+  const record: Record<string, unknown> = { offset, ...format.membersOf(bytes, start, end, hasPayload) };
+  for (const name of Object.keys(record)) {
+    const value = record[name];
+    if (typeof value === 'bigint') record[name] = integer(encoding, value);
+    else if (value instanceof Uint8Array) record[name] = binary(encoding, value);
+  }
+  return record;
+}
+
+/** Returns a 64-bit integer as a number if that is exact, otherwise as a string (JSON) or a bigint (MessagePack). */
+function integer(encoding: ReplyEncoding, value: bigint): number | string | bigint {
+  const double = Number(value);
+  if (Number.isSafeInteger(double)) return double;
+  return encoding === 'json' ? String(value) : value;
+}
+
+/** Returns bytes as base64 (JSON) or as they are (MessagePack). */
+function binary(encoding: ReplyEncoding, bytes: Uint8Array): string | Uint8Array {
+  if (encoding === 'msgpack') return bytes;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
 }

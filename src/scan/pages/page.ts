@@ -11,7 +11,7 @@
  *
  * Invariant: nothing is allocated for a record that isn't delivered.
  */
-import { PAGE_BYTES_FIRST, PAGE_RECORDS_FIRST } from '../../core/limits/limits.js';
+import { PAGE_BYTES_FIRST } from '../../core/limits/limits.js';
 import { type Reason, REASON_NAMES } from '../../core/record/verdict.js';
 import { copyToPage } from '../../segment/copy-chunk.js';
 import { type FrameFormat, REPLY_FORMATS } from '../../segment/formats.js';
@@ -20,6 +20,9 @@ import type { ReplyBatches } from '../../segment/reply-format.js';
 import type { PageBuffers } from './page-buffers.js';
 import type { ReplyForm, ScanSpec } from '../plan/spec.js';
 import type { OpenPageState } from '../task.js';
+
+/** The initial capacity of an open page's record list, at 16 bytes each. It grows fourfold when it is full. */
+const PAGE_RECORDS_FIRST = 16;
 
 /** Bytes that an `offsets` reply counts for each record. */
 const OFFSET_REPLY_BYTES = 8;

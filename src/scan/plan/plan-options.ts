@@ -7,10 +7,10 @@
  */
 import { type CodecName, CODECS } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
-import { SCHEMA_BYTES_MAX } from '../../core/limits/limits.js';
 import { optionDefaults } from '../../filter/dialect/filter-options.js';
 import type { FilterOptions, OptionRules, Dialect } from '../../filter/dialect/compiled-filter.js';
 import type { ValidateRequest } from '../../wire/filter-request.js';
+import { checkSchemaBytes } from './plan-schemas.js';
 
 /** Options that every dialect has, either inside its filters or next to them. */
 const COMMON_MEMBERS = ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy'] as const;
@@ -104,17 +104,6 @@ function planSchemaRefs(codec: CodecName, refs: readonly number[], field: string
 }
 
 function checkedSchema(text: string, field: string): string {
-  const given = Buffer.byteLength(text);
-  if (given > SCHEMA_BYTES_MAX) {
-    refuse(
-      'invalid_request',
-      `The schema has ${given} bytes, but the limit is ${SCHEMA_BYTES_MAX}. Remove the parts that aren't needed.`,
-      {
-        field,
-        limit: SCHEMA_BYTES_MAX,
-        given,
-      },
-    );
-  }
+  checkSchemaBytes(Buffer.byteLength(text), field);
   return text;
 }

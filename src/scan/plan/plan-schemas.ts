@@ -59,7 +59,7 @@ function planSource(input: SourceInput, field: string): { readonly source: Schem
   }
   if (kind === 'avro') {
     const length = Buffer.byteLength(schema!);
-    checkLength(length, `${field}/schema`);
+    checkSchemaBytes(length, `${field}/schema`);
     return { source: { kind, schema: schema! }, length };
   }
   const given = Buffer.byteLength(messageType!);
@@ -84,11 +84,11 @@ function bytesOf(input: NonNullable<SourceInput['descriptor_set']>, field: strin
         { field },
       );
     }
-    checkLength((input.length / 4) * 3 - (input.endsWith('==') ? 2 : input.endsWith('=') ? 1 : 0), field);
+    checkSchemaBytes((input.length / 4) * 3 - (input.endsWith('==') ? 2 : input.endsWith('=') ? 1 : 0), field);
     return new Uint8Array(Buffer.from(input, 'base64'));
   }
   if (input instanceof Uint8Array) {
-    checkLength(input.byteLength, field);
+    checkSchemaBytes(input.byteLength, field);
     return new Uint8Array(input);
   }
   if (!Array.isArray(input)) {
@@ -100,7 +100,7 @@ function bytesOf(input: NonNullable<SourceInput['descriptor_set']>, field: strin
       },
     );
   }
-  checkLength(input.length, field);
+  checkSchemaBytes(input.length, field);
   const bytes = new Uint8Array(input.length);
   for (let at = 0; at < input.length; at += 1) {
     const byte: unknown = input[at];
@@ -114,7 +114,8 @@ function bytesOf(input: NonNullable<SourceInput['descriptor_set']>, field: strin
   return bytes;
 }
 
-function checkLength(given: number, field: string): void {
+/** Refuses a schema of more than SCHEMA_BYTES_MAX bytes. */
+export function checkSchemaBytes(given: number, field: string): void {
   if (given > SCHEMA_BYTES_MAX) {
     refuse(
       'invalid_request',

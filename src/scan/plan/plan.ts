@@ -17,7 +17,9 @@ import {
   PAGES_DEFAULT,
   PROGRESS_MS_DEFAULT,
 } from '../../core/limits/limits.js';
+import { ABORTED_TRANSACTIONS_MAX } from '../../core/limits/read-limits.js';
 import { checkSegmentFormat, SEGMENT_FORMATS } from '../../segment/formats.js';
+import type { AbortedTransaction } from '../../segment/frame.js';
 import type { ListedPartition } from '../../source/files/listed-partition.js';
 import type { FilterEntryInput, ScanRequest, SegmentInput, StartInput } from '../../wire/scan-request.js';
 import { frameFormatOf } from '../open-segment.js';
@@ -27,7 +29,6 @@ import { offsetOf } from './plan-offset.js';
 import { logStateOf, planPartition } from './plan-partition.js';
 import { planSchemas } from './plan-schemas.js';
 import { planTime, UNTIL_FIELD } from './plan-times.js';
-import { checkAbortedCount, planAborted } from './plan-transactions.js';
 import type { Budgets, FilterEntrySpec, ReplyEncoding, ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
 /** Length limits of names in UTF-8 bytes (docs/contract/scan-protocol.md §1). The schema can only count characters. */
@@ -120,7 +121,7 @@ export function planSource(source: ScanRequest['source']): Pick<ScanSpec, 'strea
  * Returns the budgets that apply: the requested or default values, lowered to the caps. `pages: 0` (no limit) stays 0,
  * because the other budgets and the deadline bound such a response.
  */
-export function effectiveBudgets(request: ScanRequest, caps: Budgets): Budgets {
+function effectiveBudgets(request: ScanRequest, caps: Budgets): Budgets {
   return {
     count: lowered(request.count, COUNT_DEFAULT, caps.count),
     max_reply_bytes: lowered(request.max_reply_bytes, MAX_REPLY_BYTES_DEFAULT, caps.max_reply_bytes),
@@ -349,4 +350,53 @@ function checkBytes(text: string, limit: number, field: string): void {
       limit,
       given,
     });
+}
+
+const PRODUCER_ID_MAX = 2n ** 63n - 1n;
+
+/**
+ * Plans the aborted transactions that a request lists for one segment (docs/contract/logs.md §2). Kafka keeps them in
+ * separate files, so a segment that is sent alone needs this list. Throws `invalid_request` for numbers that can't
+ * occur in Kafka.
+ */
+function planAborted(inputs: NonNullable<SegmentInput['aborted']>, field: string): AbortedTransaction[] {
+  return inputs.map((input, index) => {
+    const producerId = BigInt(input.producer_id);
+    const firstOffset = offsetOf(input.first_offset, `${field}/${index}/first_offset`);
+    const lastOffset = offsetOf(input.last_offset, `${field}/${index}/last_offset`);
+    if (producerId > PRODUCER_ID_MAX) {
+      refuse('invalid_request', `\`producer_id\` ${producerId} is too large. Kafka's highest is ${PRODUCER_ID_MAX}.`, {
+        field: `${field}/${index}/producer_id`,
+        limit: String(PRODUCER_ID_MAX),
+        given: String(producerId),
+      });
+    }
+    if (lastOffset < firstOffset) {
+      refuse(
+        'invalid_request',
+        `The transaction's \`last_offset\` (${lastOffset}) must not be below its \`first_offset\` (${firstOffset}).`,
+        {
+          field: `${field}/${index}/last_offset`,
+          limit: firstOffset,
+          given: lastOffset,
+        },
+      );
+    }
+    return { producerId, firstOffset, lastOffset };
+  });
+}
+
+/** Throws `too_large` if the segments together list more than ABORTED_TRANSACTIONS_MAX transactions. */
+function checkAbortedCount(segments: readonly { readonly aborted?: readonly AbortedTransaction[] }[]): void {
+  const given = segments.reduce((sum, { aborted = [] }) => sum + aborted.length, 0);
+  if (given <= ABORTED_TRANSACTIONS_MAX) return;
+  refuse(
+    'too_large',
+    `The segments list ${given} aborted transactions, but the limit is ${ABORTED_TRANSACTIONS_MAX}. Scan fewer segments at a time.`,
+    {
+      field: '/segments',
+      limit: ABORTED_TRANSACTIONS_MAX,
+      given,
+    },
+  );
 }

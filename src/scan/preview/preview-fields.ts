@@ -2,13 +2,20 @@
  * Finds the fields of an expression that no record of a preview has, and the names that were probably meant
  * (docs/contract/scan-protocol.md §2). Once each field has been seen, records cost nothing here.
  */
-import { HINTED_FIELDS_MAX, HINTED_KEY_LENGTH_MAX, HINTED_KEYS_MAX } from '../../core/limits/expression-limits.js';
 import type { Path } from '../../core/record/path.js';
 import { sourceText } from '../../filter/advice/labels.js';
 import { nearKey } from '../../filter/dialect/nearest-word.js';
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../filter/ir.js';
 import type { EvaluatedRecord, Evaluator, Reading } from '../../filter/oracle/evaluate.js';
 import type { UnseenField } from '../task.js';
+
+/**
+ * The fields that a preview looks for in each record, and the keys that it keeps for each to suggest a name. They bound
+ * the work per record, and the state that goes from slice to slice at 512K characters.
+ */
+const HINTED_FIELDS_MAX = 32;
+const HINTED_KEYS_MAX = 256;
+const HINTED_KEY_LENGTH_MAX = 64;
 
 /** The fields to look for. A filter in a JSON language gets no hints. */
 export function fieldsOf({ root, spans }: LoweredFilter): UnseenField[] {

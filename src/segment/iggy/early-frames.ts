@@ -1,18 +1,35 @@
 /**
  * Reads segments of Iggy 0.5 and 0.6. Their frames are like those in `frames.ts`, but the header has 56 bytes and no
- * reserved field, and header entries have no key kind (`early-headers.ts`).
+ * reserved field, and header entries have no key kind.
  *
- * They must be converted to plain frames, so a span of them is treated as a batch. Columns keep the positions
- * of batches, so a span's end depends only on the frames, not on where reading began or how much is loaded. It ends before
+ * They must be converted to plain frames, so a span of them is treated as a batch. Columns keep the positions of
+ * batches, so a span's end depends only on the frames, not on where reading began or how much is loaded. It ends before
  * every 32nd offset, a gap or a damaged frame, and a large frame stands alone.
  */
 import type { Batch } from '../batch.js';
 import { Frame, FRAME_NEEDS_BYTES, FRAME_OK, type FrameFault, type FrameStatus, type ReaderOptions } from '../frame.js';
 import { readU53, ViewOfBytes } from '../little-endian.js';
-import { EARLY_HEADERS } from './early-headers.js';
-import { FrameCopier, type FrameShape } from './frame-copier.js';
+import { FrameCopier, type FrameShape, type HeaderShape } from './frame-copier.js';
 import { EARLY_HEADER_BYTES, FrameRules } from './frames.js';
 import type { CountableReader } from './polled.js';
+
+const TEXT_KIND = 2;
+const NO_KIND = 0;
+/** In front of a value: its kind and its length. */
+const VALUE_PREFIX_BYTES = 5;
+const KEY_PREFIX_BYTES = 4;
+
+/**
+ * Converts early header blocks. Their entries have no key kind, because keys were always text:
+ *
+ *   key length u32 | key | value kind u8 | value length u32 | value
+ *
+ * Plain frames use the later layout (docs/contract/formats.md §3), so each entry gets a leading byte that means "text".
+ * The second byte is always zero in an early block, and never in a later one.
+ *
+ * A block that ends inside an entry must stay malformed, so that entry gets the invalid key kind 0.
+ */
+const EARLY_HEADERS: HeaderShape = { grownBytes, write };
 
 /** Kept small compared to a slice, because a span is read again if a slice ends inside it. */
 const SPAN_FRAMES_MAX = 32;
@@ -110,4 +127,36 @@ class IggyEarlyReader implements CountableReader {
     }
     return FRAME_OK;
   }
+}
+
+/** A block grows by one byte per entry, including a broken one. */
+function grownBytes(view: DataView, start: number, end: number): number {
+  let entries = 0;
+  for (let at = start; at < end; entries += 1) {
+    const next = entryEnd(view, at, end);
+    at = next < 0 ? end : next;
+  }
+  return entries;
+}
+
+/** Writes a block as later servers do: see `HeaderShape.write`. */
+function write(view: DataView, start: number, end: number, into: Uint8Array, shift: number, to: number): number {
+  for (let at = start; at < end;) {
+    const next = entryEnd(view, at, end);
+    const copied = next < 0 ? end : next;
+    into[to] = next < 0 ? NO_KIND : TEXT_KIND;
+    into.copyWithin(to + 1, at + shift, copied + shift);
+    to += 1 + copied - at;
+    at = copied;
+  }
+  return to;
+}
+
+/** Where the entry at `at` ends; −1 if the block breaks off inside it. */
+function entryEnd(view: DataView, at: number, end: number): number {
+  if (end - at < KEY_PREFIX_BYTES) return -1;
+  const valueAt = at + KEY_PREFIX_BYTES + view.getUint32(at, true);
+  if (valueAt + VALUE_PREFIX_BYTES > end) return -1;
+  const next = valueAt + VALUE_PREFIX_BYTES + view.getUint32(valueAt + 1, true);
+  return next > end ? -1 : next;
 }

@@ -10,7 +10,7 @@
  * more data follows, and so is any fault in a batch with a correct checksum.
  */
 import { BATCH_BYTES_MAX, FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
-import type { Batch, BatchReader } from '../batch.js';
+import type { Batch, BatchDetails, BatchReader } from '../batch.js';
 import { crc32Of, crc32cOf } from '../checksum.js';
 import {
   FRAME_CORRUPT,
@@ -25,7 +25,6 @@ import {
 import { ViewOfBytes } from '../little-endian.js';
 import { BatchRecords } from './batch-records.js';
 import { unpackRecords } from './codecs.js';
-import { describeKafkaBatch } from './describe.js';
 import {
   BASE_TIMESTAMP_AT,
   BATCH_ATTRIBUTES_AT,
@@ -47,12 +46,13 @@ import {
   RECORD_COUNT_AT,
   RECORDS_AT,
   TRANSACTIONAL_BIT,
+  writeLong,
 } from './layout.js';
 import { MessageSet, OWN_TIMESTAMPS, readMessageFields } from './message-set.js';
+import { messageEndByFields } from './recognise.js';
 import type { RecordSet } from './record-set.js';
 import { PlainFrameWriter, plainFrameBytes, StoredRecord } from './stored-record.js';
 import { AbortedBatches } from './transactions.js';
-import { hasWrongLength } from './wrong-length.js';
 import { UnpackedBytes } from '../unpacked-bytes.js';
 
 const NO_RECORDS: RecordSet = { fault: '', next: () => false };
@@ -307,4 +307,65 @@ function corrupt(batch: Batch, fault: FrameFault): FrameStatus {
 function isZero(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = start; at < end; at += 1) if (bytes[at] !== 0) return false;
   return true;
+}
+
+/** Bounds the work. Each try checksums the batch, and a payload may contain the searched bytes any number of times. */
+const ENDS_TRIED_MAX = 16;
+
+/**
+ * True if `bytes`, which begin with a batch that seems unfinished, contain all of that batch and more.
+ *
+ * No checksum covers the length. If damage has made it larger, the batch seems to reach past the end of the file, just
+ * as an unfinished one does, and hides every batch after it. But the damaged batch is all there, so its checksum
+ * fits at its true end.
+ */
+function hasWrongLength(bytes: Uint8Array): boolean {
+  if (bytes.length < MESSAGE_BYTES_MIN) return false;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (view.getUint8(MAGIC_AT) >= 2) return bytes.length > RECORDS_AT && endsBeforeNextOffset(bytes, view);
+  const end = messageEndByFields(view);
+  return end > 0 && end < bytes.length && crc32Of(bytes, MAGIC_AT, end) === view.getUint32(MESSAGE_CRC_AT);
+}
+
+/** The next batch begins with the next offset, so each occurrence of that number is a possible end. */
+function endsBeforeNextOffset(bytes: Uint8Array, view: DataView): boolean {
+  const nextOffset = new Uint8Array(8);
+  writeLong(new DataView(nextOffset.buffer), 0, readLong(view, 0) + view.getInt32(LAST_OFFSET_DELTA_AT) + 1);
+  const searched = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  let end = searched.indexOf(nextOffset, RECORDS_AT);
+  for (let tried = 0; end >= 0 && tried < ENDS_TRIED_MAX; tried += 1) {
+    if (crc32cOf(bytes, BATCH_ATTRIBUTES_AT, end) === view.getUint32(BATCH_CRC_AT)) return true;
+    end = searched.indexOf(nextOffset, end + 1);
+  }
+  return false;
+}
+
+const CODEC_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
+
+/**
+ * Position of a control record's type in its batch. The record's length, attributes, two deltas and key length take one
+ * byte each, and the key begins with an i16 version.
+ */
+const CONTROL_TYPE_AT = RECORDS_AT + 7;
+const COMMIT = 1;
+
+/** Describes the batch at `batch.start` for `winnow inspect`. Its header was checked. */
+function describeKafkaBatch(bytes: Uint8Array, { start, next }: Batch): BatchDetails {
+  const view = new DataView(bytes.buffer, bytes.byteOffset + start, next - start);
+  const magic = view.getUint8(MAGIC_AT);
+  if (magic < 2) return { magic, codec: codecOf(view.getUint8(MESSAGE_ATTRIBUTES_AT)) };
+  const attributes = view.getInt16(BATCH_ATTRIBUTES_AT);
+  const details = { magic, codec: codecOf(attributes), records: view.getInt32(RECORD_COUNT_AT) };
+  if ((attributes & TRANSACTIONAL_BIT) === 0) return details;
+  return { ...details, transaction: { producerId: view.getBigInt64(PRODUCER_ID_AT), part: partOf(view, attributes) } };
+}
+
+function partOf(view: DataView, attributes: number): 'records' | 'commit' | 'abort' {
+  if ((attributes & CONTROL_BIT) === 0) return 'records';
+  return view.byteLength > CONTROL_TYPE_AT + 1 && view.getInt16(CONTROL_TYPE_AT) === COMMIT ? 'commit' : 'abort';
+}
+
+function codecOf(attributes: number): string {
+  const codec = attributes & CODEC_BITS;
+  return CODEC_NAMES[codec] ?? `unknown (${codec})`;
 }

@@ -6,8 +6,14 @@
  */
 import { type Dirent, lstatSync, opendirSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
-import { STORE_ENTRIES_JUDGED, STORE_FOLDERS_JUDGED } from '../../core/limits/read-limits.js';
 import type { StoreLayout } from '../../core/store-root.js';
+
+/**
+ * How many entries of a store's folder, and how many subfolders, are inspected to recognise its layout. Kafka keeps
+ * little but partitions there, so the first few are enough. Our own layout may have 100,000 folders, one per stream.
+ */
+const STORE_ENTRIES_JUDGED = 256;
+const STORE_FOLDERS_JUDGED = 8;
 
 /** Kafka writes the first before it makes a topic, the second some seconds after; a copied folder may lack both. */
 const KAFKA_FILES = ['meta.properties', 'replication-offset-checkpoint'];

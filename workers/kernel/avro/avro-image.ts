@@ -34,7 +34,7 @@ export const PRUNED: i32 = 33;
 export const HIDDEN: i32 = 34;
 
 /** The address of word 0 of the program. */
-export const CODE_AT: usize = AVRO_IMAGE_AT + 32;
+const CODE_AT: usize = AVRO_IMAGE_AT + 32;
 
 /** The most values in a datum of `bytes` bytes. It is less than `bytes` only if the datum is over the payload limit. */
 export function budgetFor(bytes: i32): i32 {

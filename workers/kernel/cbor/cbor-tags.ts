@@ -57,7 +57,7 @@ export function pastTags(start: usize, end: usize): usize {
   return p;
 }
 
-/** As in `src/codec/cbor/tags.ts`. */
+/** As in `src/codec/cbor/decode.ts`. */
 function isReference(tag: u64): bool {
   return (
     tag == 6 || tag == 25 || tag == 29 || tag == 51 || tag == 105 || tag == 113 || (tag >= 0xdff9 && tag <= 0xe0ff)

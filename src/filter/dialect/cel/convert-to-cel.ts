@@ -10,7 +10,6 @@
  * | `net` and `iii`, which also select a missing field | `!has(mode) || mode != "safe"` |
  */
 import { refuse } from '../../../core/error-codes.js';
-import { CONVERTED_PATHS_MAX } from '../../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
 import { labelOf, literalText } from '../../advice/labels.js';
 import type { CompareLeaf, Leaf, Literal, Predicate, SomeLeaf, Step, TextLeaf, ValueLeaf } from '../../ir.js';
@@ -38,6 +37,9 @@ import {
   OTHER_PATTERNS,
   ROUNDED_FROM,
 } from './convert-rules.js';
+
+/** The paths that one converted test may become. Each step that is both a key and an index doubles them. */
+const CONVERTED_PATHS_MAX = 16;
 
 const SIGNS = { lt: '<', lte: '<=', gt: '>', gte: '>=' } as const;
 const METHODS = { prefix: 'startsWith', suffix: 'endsWith', contains: 'contains' } as const;

@@ -2,9 +2,11 @@
  * Rewrites a pattern from RE2's syntax, which CEL uses, to that of our regex engine. The two mostly agree, but in RE2
  * `\d`, `\w`, `\s` and `\b` are ASCII, classes neither nest nor have `&&`, and a `{` that starts no count is itself.
  */
-import { RE2_REPEAT_MAX } from '../../../core/limits/expression-limits.js';
 import type { RefuseAt } from '../../../core/text-place.js';
 import { matchAt } from '../../text/pattern-classes.js';
+
+/** RE2's own bound on the counts in `x{n,m}`. */
+const RE2_REPEAT_MAX = 1000;
 
 const ASCII_CLASSES: Readonly<Record<string, string>> = { d: '0-9', w: '0-9A-Za-z_', s: '\\t\\n\\f\\r ' };
 const CONTROLS: Readonly<Record<string, number>> = { a: 7, t: 9, n: 10, v: 11, f: 12, r: 13 };

@@ -1,5 +1,4 @@
 /** Warns about probable mistakes in a valid expression. Each warning has the position of the part that it is about. */
-import { CONTRADICTION_ITEMS_MAX } from '../../../core/limits/expression-limits.js';
 import { FILTER_WARNINGS_MAX, PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { byteOffset } from '../../../core/text-place.js';
 import { isHeavyLeaf } from '../../advice/cost.js';
@@ -15,6 +14,12 @@ import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
 import { canonicalText } from './canonical.js';
 import type { LoweredCel } from './lower.js';
 import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
+
+/**
+ * The tests and list items that `validate` compares with each other to find contradictions. The work grows with their
+ * square: five lists of 1,000 items would take seconds.
+ */
+const CONTRADICTION_ITEMS_MAX = 256;
 
 /** A warning at a UTF-16 index of the text. */
 export interface Finding {

@@ -2,11 +2,26 @@
  * Compares an `iii` filter with the limits of the language itself, which are lower than ours
  * (docs/contract/iii-filter.md §6). The filter is already within our limits, and those bound the recursion.
  */
-import { III_LANGUAGE_LIMITS } from './limits.js';
 import type { JsonNode } from '../../../core/json/json-node.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { FilterReader, Spot } from '../filter-reader.js';
 import type { IiiFilter, IiiOperator } from './tree.js';
+
+/** The limits that the language sets for every engine. Only those that are lower than `III_LIMITS` are here. */
+const III_LANGUAGE_LIMITS = {
+  /** The size of the filter without white space, in UTF-8. A normal form is exempt. */
+  sourceBytes: 8192,
+  /** The outer filter is 1. Each `$or` member, `$not` and `$any` operand adds one. */
+  depth: 8,
+  /** `$eq` … `$any`, `$or` and `$not`. Paths and `$and` are free. */
+  operators: 64,
+  /** Segments of a path after its root. */
+  pathSteps: 16,
+  /** Levels of arrays and objects in one literal. */
+  literalDepth: 32,
+  /** Levels of arrays and objects in the whole text. This is what bounds nested `$and`s. */
+  jsonDepth: 120,
+} as const;
 
 type LimitName = keyof typeof III_LANGUAGE_LIMITS;
 

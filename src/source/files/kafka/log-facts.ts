@@ -5,7 +5,6 @@
  * name.
  */
 import { refuse } from '../../../core/error-codes.js';
-import { CHECKPOINT_BYTES_MAX } from '../../../core/limits/read-limits.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import {
   type LeaderEpoch,
@@ -17,6 +16,9 @@ import type { FileFolder } from '../file-folder.js';
 import { fileNameOf } from '../segment-name.js';
 import { type KafkaFiles, walking } from './batch-walk.js';
 import { placeOfOffset } from './places.js';
+
+/** The largest Kafka checkpoint file: enough for 40,000 partitions with names of 90 characters. */
+const CHECKPOINT_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface LogFacts {
   /** 22 characters of base64url. Absent if the broker is older than such ids (Kafka 2.8). */

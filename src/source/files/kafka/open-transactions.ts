@@ -7,16 +7,20 @@
  * the last one ended.
  */
 import { refuse } from '../../../core/error-codes.js';
-import {
-  OPEN_TRANSACTIONS_MAX,
-  PRODUCER_SNAPSHOT_BYTES_MAX,
-  SNAPSHOTS_TRIED,
-} from '../../../core/limits/read-limits.js';
 import { readOpenTransactions } from '../../../segment/kafka/side-files.js';
 import type { TransactionsSeen } from '../listed-partition.js';
 import { fileNameOf, offsetsNamed } from '../segment-name.js';
 import { type BatchPlace, type BatchWalk, type KafkaFiles, walking } from './batch-walk.js';
 import { placeOfMark, placeOfOffset } from './places.js';
+
+/** Bytes of a `.snapshot` file, 46 for each producer of the last day: a million producers. */
+const PRODUCER_SNAPSHOT_BYTES_MAX = 46 * 1024 * 1024;
+
+/** How many snapshots are tried, newest first, before all batches are read instead. */
+const SNAPSHOTS_TRIED = 3;
+
+/** The most open transactions in a partition. They cross threads with each listing, at about a microsecond each. */
+const OPEN_TRANSACTIONS_MAX = 10_000;
 
 /** The state from which the next search continues. */
 interface TransactionsFound extends TransactionsSeen {
