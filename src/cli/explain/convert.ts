@@ -1,6 +1,6 @@
 /**
  * `winnow convert --from net --to cel [FILE]` translates a filter into another language, if the meaning stays exactly
- * the same. The result goes to standard output and notes go to standard error.
+ * the same. The result goes to standard output and notes and warnings go to standard error.
  *
  * Exit codes: 0 converted, 1 the filter is invalid or can't be expressed in the other language, 2 unreadable file or
  * wrong command line. No worker is needed, because no record is read.
@@ -11,6 +11,7 @@ import { problemOf, refuse } from '../../core/error-codes.js';
 import { FILTER_TEXT_BYTES_MAX } from '../../core/limits/limits.js';
 import { type CommandOutput, guarded, problemLines, readWhole, STANDARD_OUTPUT } from '../command-output.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
+import { warningLines } from './validate.js';
 
 const EXIT_CONVERTED = 0;
 const EXIT_REFUSED = 1;
@@ -54,9 +55,15 @@ async function runConvert(file: string | undefined, options: ConvertArguments, o
   const { rustRegexEngine } = await import('../../filter/text/rust-regex.js');
   const regex = rustRegexEngine((await loadModules('walker')).regex);
   try {
-    const { text, notes } = convert(filterText(bytes), { netCompat, document, regex });
+    const given = filterText(bytes);
+    const { text, notes } = convert(given, { netCompat, document, regex });
     output.out(text);
     for (const note of notes) output.error(`note: ${note}`);
+    if (from === EXPRESSION_DIALECT || options.to === EXPRESSION_DIALECT) {
+      const expression = from === EXPRESSION_DIALECT ? given : text;
+      const { re2Warnings } = await import('./re2-warnings.js');
+      for (const line of re2Warnings(expression).flatMap((one) => warningLines(one, expression))) output.error(line);
+    }
     return EXIT_CONVERTED;
   } catch (thrown) {
     const problem = problemOf(thrown);

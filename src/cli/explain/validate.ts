@@ -1,5 +1,6 @@
 /**
- * `winnow validate FILTER` checks a filter and prints its digest, the fields that it reads, and its cost.
+ * `winnow validate FILTER` checks a filter and prints its digest, the fields that it reads, and its cost. It also
+ * warns about a CEL pattern that RE2 refuses, which a service doesn't.
  *
  * Exit codes: 0 accepted, 1 refused, 2 unreadable file or wrong command line.
  */
@@ -8,7 +9,7 @@ import { problemOf } from '../../core/error-codes.js';
 import { caretLines } from '../../core/text-place.js';
 import type { ValidateReply } from '../../wire/filter-request.js';
 import { type CommandOutput, guarded, problemLines, readText, STANDARD_OUTPUT } from '../command-output.js';
-import { type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
+import { EXPRESSION_DIALECT, type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
 import { schemaDepsOf } from '../schemas-option.js';
 
 const EXIT_ACCEPTED = 0;
@@ -52,6 +53,8 @@ export async function runValidate(
   return withLocalEngine(schemaDepsOf(options), async ({ runner, clock }) => {
     try {
       const reply = await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
+      if (request.dialect === EXPRESSION_DIALECT)
+        reply.warnings.push(...(await import('./re2-warnings.js')).re2Warnings(request.filter_text));
       for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply, request.filter_text))
         output.out(line);
       return EXIT_ACCEPTED;
@@ -75,7 +78,11 @@ function replyLines(reply: ValidateReply, text: string): string[] {
   ];
 }
 
-function warningLines({ pointer, position, reason, hint }: ValidateReply['warnings'][number], text: string): string[] {
+/** Formats a warning about the filter `text`, with a caret under its place. */
+export function warningLines(
+  { pointer, position, reason, hint }: ValidateReply['warnings'][number],
+  text: string,
+): string[] {
   if (position === undefined) return [`warning   ${pointer}: ${reason}. ${hint}`];
   const place = caretLines(text, Buffer.from(text).toString('utf8', 0, position).length).split('\n');
   return [`warning   ${reason}. ${hint}`, ...place.map((line) => `          ${line}`)];
