@@ -28,9 +28,15 @@ export function recordOptions(command: Command): Command {
 }
 
 /** Builds the record from the options. Refuses a malformed `--header`. */
-export function recordOf({ payload, header, key, offset, timestamp }: RecordArguments): TestRecord {
+export function recordOf({
+  payload,
+  header,
+  key,
+  offset,
+  timestamp,
+}: RecordArguments): TestRecord & { payload: Buffer } {
   return {
-    payload: payload === undefined ? new Uint8Array() : readWhole(payload),
+    payload: payload === undefined ? Buffer.alloc(0) : readWhole(payload),
     headers: header.map(headerOf),
     ...(key !== undefined && { key_text: key }),
     ...(offset !== undefined && { offset }),

@@ -1,5 +1,6 @@
 /**
- * `winnow test FILTER --payload FILE` runs a filter on one record and explains every node.
+ * `winnow test FILTER --payload FILE` runs a filter on one record and explains every node. For a CBOR
+ * filter, the payload may be given as JSON.
  *
  * Exit codes: 0 selected, 1 rejected, 2 the filter couldn't evaluate the record or the command failed.
  */
@@ -8,13 +9,18 @@ import { wireText } from '../../client/wire-text.js';
 import type { TestReply } from '../../wire/filter-request.js';
 import { type CommandOutput, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { explanationLines } from './explanation-text.js';
-import { type FilterArguments, filterOf, filterOptions } from '../filter-options.js';
+import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
 import { type RecordArguments, recordOf, recordOptions } from './record-options.js';
 import { schemaDepsOf } from '../schemas-option.js';
 import { withDetail } from '../terminal-text.js';
 
 const EXIT_SELECTED = 0;
 const EXIT_REJECTED = 1;
+
+const EXAMPLES = `
+Examples:
+  winnow test --where 'mode == "safe"' --payload record.json
+  winnow test --where 'mode == "safe"' --payload record.json --codec cbor   # a JSON object or array is converted`;
 
 interface TestArguments extends FilterArguments, RecordArguments {
   readonly json?: boolean;
@@ -26,6 +32,7 @@ export function register(program: Command): void {
     .description('run a filter on one record and explain every node')
     .argument('[filter]', 'filter file')
     .option('--json', 'print the reply as one JSON object')
+    .addHelpText('after', EXAMPLES)
     .action(async (file: string | undefined, options: TestArguments) => {
       process.exitCode = await guarded('test', STANDARD_OUTPUT, () => runTest(file, options, STANDARD_OUTPUT));
     });
@@ -37,12 +44,27 @@ export async function runTest(
   options: TestArguments,
   output: CommandOutput,
 ): Promise<number> {
-  const request = { ...filterOf(file, options), record: wireText(recordOf(options)) };
+  const filter = filterOf(file, options);
+  const record = recordOf(options);
+  const { converted, note } =
+    codecOf(filter) === 'cbor' ? (await import('./cbor-sample.js')).cborSample(record.payload) : {};
+  const request = { ...filter, record: wireText({ ...record, payload: converted ?? record.payload }) };
   const { withLocalEngine } = await import('../local-engine.js');
   const reply = await withLocalEngine(schemaDepsOf(options), ({ runner, clock }) =>
     runner.test(request, 'cli', clock.nowMs(), new AbortController().signal),
   );
-  return printTest(reply, options, output);
+  if (note !== undefined) output.error(`note: ${note}`);
+  return printTest({ ...reply, ...(converted && { payload_converted_from: 'json' }) }, options, output);
+}
+
+/** Only a `laser` document names its own codec. One that isn't a JSON object is refused later, with the reason. */
+function codecOf({ codec, dialect = 'laser', filter_text: text }: GivenFilter): unknown {
+  try {
+    return dialect === 'laser' ? JSON.parse(text)?.codec : codec;
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError) return undefined;
+    throw thrown;
+  }
 }
 
 /** Prints the verdict and its explanation, and returns the exit code. */
