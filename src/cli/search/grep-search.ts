@@ -10,7 +10,7 @@ import { filterOf, type GivenFilter } from '../filter-options.js';
 import type { LineChunk } from '../input/lines.js';
 import type { Place } from '../input/list.js';
 import type { LocalEngine } from '../local-engine.js';
-import { BUDGETS, NORMAL_STOPS, respond, responses, type ScanResponse } from './responses.js';
+import { BUDGETS, NORMAL_STOPS, responses, type ScanResponse } from './responses.js';
 
 type LogRecord = Extract<PageFrame['records'], unknown[]>[number];
 
@@ -98,8 +98,8 @@ export class Search {
   async sample(place: Place): Promise<Found[]> {
     const budgets = { max_examined: SAMPLE_RECORDS_MAX, max_examined_bytes: SAMPLE_BYTES_MAX };
     const request = this.requestOf({ ...place, filters: [EVERY_RECORD], ...budgets });
-    const { pages } = await respond(this.engine, { request });
-    return recordsOf(pages).map((record) => foundOf(record, undefined));
+    const { value: first } = await responses(this.engine, { request }).next();
+    return recordsOf(first!.pages).map((record) => foundOf(record, undefined));
   }
 
   private requestOf(members: Omit<ScanRequest, 'v'>): ScanRequest {

@@ -1,5 +1,5 @@
 /**
- * `winnow scan FILE --filter F.json` scans a segment file, or a partition on a Kafka broker, and prints the matching
+ * `winnow scan FILE --where EXPRESSION` scans a segment file, or a partition on a Kafka broker, and prints the matching
  * records and exact counts. It uses the same runner as the service and follows continuations to the end.
  *
  * Exit codes, as in grep: 0 some record matched, 1 none did, 2 the scan couldn't finish (a fault under the policy
