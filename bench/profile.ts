@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type CpuProfile, profileMarkdown, type ProfileRow, profileRows } from './cpu-profile.js';
-import { readGroup } from './demo/read-group.js';
+import { readGroup } from './read-group.js';
 import type { Engine } from './harness.js';
 import { inlineBody, PageReader, STORED_JOB } from './macro/loads.js';
 import { ScanClient } from './macro/scan-client.js';

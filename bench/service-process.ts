@@ -14,6 +14,14 @@ export interface ServiceProcess {
   stop(): Promise<void>;
 }
 
+/** For runs that check results. On a busy machine, production's timers would refuse scans and kill healthy workers. */
+export const PATIENT_SETTINGS: Readonly<Record<string, string>> = {
+  WINNOW_ADMISSION_LOOP_DELAY_MAX: '0ms',
+  WINNOW_HTTP_HEADERS_TIMEOUT: '1m',
+  WINNOW_HTTP_IDLE_TIMEOUT: '1h',
+  WINNOW_SLICE_KILL_AFTER: '1m',
+};
+
 /** Longest wait for the listening line: a cold start compiles and warms the workers. */
 const START_TIMEOUT_MS = 60_000;
 

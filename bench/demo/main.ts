@@ -1,94 +1,49 @@
 /**
- * The main job on real data, end to end: write two logs, start the service on a free loopback port, read them as
- * eight consumer groups over HTTP, and check every group's offsets against the independent evaluator. A ninth group reads a
- * log that a Kafka broker wrote, and is checked against what the official consumer returned. Where Java is installed, an
- * ordinary consumer then reads from a real broker, without and with the Kafka listener.
+ * `npm run demo` shows what a filter does for one consumer, and checks every record that arrives. It needs only Node.
  *
- * Exits 0 when all agree, 1 when one differs or anything fails. Options: `--orbit N`, `--webhooks N` and
- * `--broker N` records. `--broker 0` starts no broker.
+ *   --orbit N      records in the topic
+ *   --folder DIR   where the topic is written; it stays there for the commands that the demo suggests
+ *   --webhooks N   also checks nine groups on three logs, one of which has N of GitHub's example webhooks
+ *   --broker N     also sends N records through a real Kafka broker and the listener, which needs Java
+ *
+ * It exits with 1 if a record differs or anything fails.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import type { Dataset } from '../datasets/dataset.js';
-import { ORBIT_GROUPS } from '../datasets/orbit-filters.js';
-import { orbitDataset } from '../datasets/orbit.js';
-import { WEBHOOK_GROUPS } from '../datasets/webhook-groups.js';
-import { webhooksDataset } from '../datasets/webhooks.js';
-import { writeSegmentFile } from '../datasets/write.js';
-import { oracleOffsets } from '../oracle-offsets.js';
-import { startService } from '../service-process.js';
-import { layOutKafkaLog } from './kafka-log.js';
+import { checkGroups } from './groups.js';
 import { showListener } from './listener.js';
-import { readGroup } from './read-group.js';
-import { renderReport, type CheckedGroup } from './report.js';
+import { showNextCommands, tellStory } from './story.js';
 
-interface Log {
-  readonly dataset: Dataset;
-  readonly count: number;
-  readonly groups: readonly { readonly name: string; readonly filter: unknown }[];
-}
-
-const { values: options } = parseArgs({
-  options: {
-    orbit: { type: 'string', default: '50000' },
-    webhooks: { type: 'string', default: '3290' },
-    broker: { type: 'string', default: '20000' },
-  },
-});
-
-const logs: readonly Log[] = [
-  { dataset: webhooksDataset(), count: Number(options.webhooks), groups: WEBHOOK_GROUPS },
-  { dataset: orbitDataset(), count: Number(options.orbit), groups: ORBIT_GROUPS },
-];
-
-const folder = mkdtempSync(join(tmpdir(), 'winnow-demo-'));
 try {
-  process.exitCode = (await demo(folder)) && (await showListener(Number(options.broker))) ? 0 : 1;
-} finally {
-  rmSync(folder, { recursive: true });
+  const { values: options } = parseArgs({
+    options: {
+      orbit: { type: 'string', default: '10000' },
+      folder: { type: 'string', default: fileURLToPath(new URL('../../demo', import.meta.url)) },
+      webhooks: { type: 'string', default: '0' },
+      broker: { type: 'string', default: '0' },
+    },
+  });
+  const records = countOf('orbit', options.orbit, 1);
+  const webhooks = countOf('webhooks', options.webhooks, 0);
+  const brokerRecords = countOf('broker', options.broker, 0);
+  const folder = resolve(options.folder);
+  await tellStory(folder, records);
+  if (webhooks > 0) await checkGroups(records, webhooks);
+  if (brokerRecords > 0) await showListener(brokerRecords);
+  showNextCommands(folder);
+} catch (thrown) {
+  console.error(`The demo failed: ${reasonOf(thrown)}`);
+  process.exitCode = 1;
 }
 
-async function demo(storeRoot: string): Promise<boolean> {
-  for (const { dataset, count } of logs) {
-    const bytes = writeSegmentFile(dataset, 'iggy', count, join(storeRoot, `${dataset.name}.log`));
-    console.log(
-      `wrote ${dataset.name}: ${count.toLocaleString('en')} records, ${(bytes / 1024 / 1024).toFixed(1)} MiB`,
-    );
-  }
-  const kafka = layOutKafkaLog(join(storeRoot, 'kafka'));
-  console.log(`copied ${kafka.name}, the folder of a Kafka partition, with what the official consumer read from it`);
-  const service = await startService({ WINNOW_STORES_DATA: storeRoot, WINNOW_STORES_KAFKA: join(storeRoot, 'kafka') });
-  const checked: CheckedGroup[] = [];
-  try {
-    console.log(`service at ${service.address}; nine groups read their log over HTTP`);
-    for (const { dataset, count, groups } of logs) {
-      const from = {
-        source: { stream: 'demo', topic: dataset.name },
-        segments: [{ store: 'data', path: `${dataset.name}.log`, sealed: true }],
-      };
-      const jobs = groups.map((group) => ({ ...group, from }));
-      for (const job of jobs) {
-        const result = await readGroup(service.address, job);
-        const expected = oracleOffsets(dataset, count, job.filter);
-        const agrees =
-          expected.length === result.offsets.length && expected.every((offset, at) => offset === result.offsets[at]);
-        checked.push({ ...result, log: dataset.name, agrees: agrees && result.examined === count });
-      }
-    }
-    const result = await readGroup(service.address, kafka.job);
-    const isSame = result.offsets.join() === kafka.selected.join() && result.examined === kafka.records;
-    checked.push({ ...result, log: kafka.name, agrees: isSame });
-  } finally {
-    await service.stop();
-  }
-  console.log(`\n${renderReport(checked)}\n`);
-  const differing = checked.filter((group) => !group.agrees).map((group) => group.name);
-  console.log(
-    differing.length === 0
-      ? 'Every group received exactly the records that the independent evaluator, or the recorded consumer, selects.'
-      : `These groups received other records than they should: ${differing.join(', ')}`,
-  );
-  return differing.length === 0;
+function countOf(option: string, text: string, min: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= min) return Number(text);
+  throw new Error(`--${option} takes a number of records, ${min} or more, but got "${text}".`);
+}
+
+/** Adds the causes, because `fetch` itself only says "fetch failed". */
+function reasonOf(thrown: unknown): string {
+  if (!(thrown instanceof Error)) return String(thrown);
+  return thrown.cause === undefined ? thrown.message : `${thrown.message} (${reasonOf(thrown.cause)})`;
 }

@@ -7,7 +7,7 @@ import { freePorts, startKafkaBroker } from '../../test/support/kafka/kafka-brok
 import { orbitDataset } from '../datasets/orbit.js';
 import { writeSegmentFile } from '../datasets/write.js';
 import { JavaConsumer } from '../java-consumer.js';
-import { startService } from '../service-process.js';
+import { PATIENT_SETTINGS, startService } from '../service-process.js';
 
 /** About 15 kB, which fills a producer's default `batch.size`. */
 export const BATCH_RECORDS = 25;
@@ -50,6 +50,7 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
     const [port, nodePort] = await freePorts(2);
     const listener = `127.0.0.1:${port}`;
     const service = await startService({
+      ...PATIENT_SETTINGS,
       WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
       WINNOW_KAFKA_LISTEN: listener,
       WINNOW_KAFKA_BROKER: broker.address,

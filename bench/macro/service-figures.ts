@@ -3,7 +3,7 @@
  * throughput for inline segments, latency of a page of 1,000 records, and peak memory.
  */
 import { ORBIT_GROUPS } from '../datasets/orbit-filters.js';
-import { readGroup } from '../demo/read-group.js';
+import { readGroup } from '../read-group.js';
 import { type Figure, figure } from '../figures.js';
 import { type Engine, spreadOf } from '../harness.js';
 import { type ProcessUsage, usageOf } from './process-usage.js';

@@ -42,7 +42,7 @@ it(
       /^A narrow scan beside 16 wide ones .*: p99 [\d.]+ ms .* worst gap between progress frames [\d.]+ ms/m,
     );
 
-    const compared = await runBuilt([join(DIST, 'bench/compare.js'), json, json]);
+    const compared = await runBuilt([join(DIST, 'bench/compare.js'), json, json, '--band', '5']);
     const [verdicts] = tablesIn(compared.out);
     expect(verdicts).toHaveLength(cases!.length + figures!.length);
     for (const verdict of verdicts!) expect(verdict).toMatch(/ \| \+0\.0 % \| ±\d+\.\d % \| same \|$/);
@@ -78,11 +78,4 @@ it('the consumer keeps the same records alone and behind the listener', { timeou
   expect(costs).toHaveLength(6);
   for (const row of costs!) expect(row).toMatch(/ \| [0-9a-f]{8} \|$/);
   expect(latencies).toHaveLength(4);
-});
-
-it('the demo shows a Kafka consumer without and with the listener', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--orbit', '100', '--webhooks', '10', '--broker', '2000'];
-  const { out } = await runBuilt([join(DIST, 'bench/demo/main.js'), ...small], BENCHMARKS_MS_MAX);
-  expect(out).toMatch(/\(Kafka\) +2,000 +[\d,]+ +2,000$/m);
-  expect(out).toContain('Through Winnow the consumer received exactly the matching records');
 });

@@ -1,19 +1,63 @@
-/** Runs the demo on a small data set. */
-import { expect, it } from 'vitest';
+/** Runs the demo as a user does, and then the commands that it suggests. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { blocksOf, ROOT } from '../docs/pages.js';
 import { runBuilt } from '../support/built-program.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
+import { Terminal } from './docs/terminal.js';
 
-it('the demo serves every group exactly what the independent evaluator selects', async () => {
-  const { out, error } = await runBuilt([
-    'dist/bench/demo/main.js',
-    '--orbit',
-    '2000',
-    '--webhooks',
-    '329',
-    '--broker',
-    '0',
-  ]);
+const folders = mkdtempSync(join(tmpdir(), 'winnow-demo-test-'));
+
+afterAll(() => rmSync(folders, { recursive: true }));
+
+function demo(folder: string, ...options: string[]): ReturnType<typeof runBuilt> {
+  return runBuilt(['dist/bench/demo/main.js', '--folder', join(folders, folder), ...options], 280_000);
+}
+
+it('prints what the README shows, and three commands that work when pasted', async () => {
+  const terminal = new Terminal(ROOT, { PATH: process.env['PATH']!, WINNOW_HTTP_PORT: '0', WINNOW_POOL_WORKERS: '1' });
+  onTestFinished(() => terminal.close());
+  const out = await terminal.run(`node dist/bench/demo/main.js --folder "${join(folders, "a user's folder")}"`);
+  const shown = blocksOf('README.md').find(({ language }) => language === 'text')!;
+  expect(out.split('\n')).toEqual(expect.arrayContaining(shown.text.split('\n')));
+
+  const commands = out.split('Try next:')[1]!.match(/^ +[^ #].*$/gm)!;
+  expect(commands).toHaveLength(3);
+  const [grep, preview, serve] = commands as [string, string, string];
+  const fuels = (await terminal.run(grep)).split('\n').map((line) => JSON.parse(line).after.fuel as number);
+  expect(fuels.map((fuel) => fuel < 10)).toEqual([true, true, true]);
+  expect(await terminal.run(preview)).toContain('rejected most: after.mode == "safe"');
+  await expect(terminal.runUntil(serve, '"msg":"listening"')).resolves.toBe('');
+});
+
+it('fails if the consumer receives a record that it should not', async () => {
+  const partition = join(folders, 'stray/fleet-0');
+  mkdirSync(partition, { recursive: true });
+  const stray = kafkaBatch({ baseOffset: 100, records: [{ value: '{"after": {"mode": "safe"}}' }] });
+  writeFileSync(join(partition, '00000000000000000100.log'), stray);
+  await expect(demo('stray', '--orbit', '100')).rejects.toThrow(
+    /ended with 1:.*\nThe demo failed: The consumer received offset 100 where it should receive nothing more\.\n$/s,
+  );
+});
+
+it('ends with one plain line if it cannot run', async () => {
+  writeFileSync(join(folders, 'file'), '');
+  await expect(demo('file', '--orbit', '1')).rejects.toThrow(/ended with 1:\nThe demo failed: ENOTDIR.*\n$/);
+  await expect(demo('none', '--orbit', 'ten')).rejects.toThrow(/ended with 1:\nThe demo failed: --orbit takes .*\n$/);
+});
+
+it('serves nine groups exactly what the oracle or the recorded consumer selects', async () => {
+  const { out, error } = await demo('groups', '--orbit', '2000', '--webhooks', '329', '--broker', '0');
   expect(error).toBe('');
   // Four groups on each of two logs, and one on the Kafka partition.
   expect(out.match(/ equal$/gm)).toHaveLength(9);
   expect(out).not.toContain('DIFFERS');
+});
+
+it('shows a Kafka consumer without and with the listener', { timeout: 300_000 }, async () => {
+  const { out } = await demo('broker', '--orbit', '100', '--broker', '2000');
+  expect(out).toMatch(/\(Kafka\) +2,000 +[\d,]+ +2,000$/m);
+  expect(out).toContain('Through Winnow the consumer received exactly the matching records');
 });

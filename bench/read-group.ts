@@ -3,7 +3,7 @@
  *
  * It checks that every stream has an `end` frame, that every page's counts add up, and that offsets keep rising.
  */
-import { decodeMsgpackFrames } from '../../src/wire/msgpack.js';
+import { decodeMsgpackFrames } from '../src/wire/msgpack.js';
 
 export interface GroupJob {
   readonly name: string;
@@ -18,9 +18,6 @@ export interface GroupResult {
   readonly examined: number;
   readonly examinedBytes: number;
   readonly returnedBytes: number;
-  readonly pages: number;
-  readonly requests: number;
-  readonly elapsedMs: number;
 }
 
 interface PageFrame {
@@ -43,12 +40,10 @@ const PAGES_PER_REQUEST = 64;
 /** Reads one group to the end of its log. Throws at the first thing that does not add up. */
 export async function readGroup(address: string, job: GroupJob): Promise<GroupResult> {
   const offsets: number[] = [];
-  const totals = { examined: 0, examinedBytes: 0, returnedBytes: 0, pages: 0, requests: 0 };
-  const from = performance.now();
+  const totals = { examined: 0, examinedBytes: 0, returnedBytes: 0 };
   let start: unknown = 'first';
   for (let stop = ''; stop !== 'end_of_visible';) {
     const frames = await scan(address, job, start);
-    totals.requests++;
     for (const frame of frames) {
       if (frame.frame !== 'page') continue;
       take(frame, offsets, totals, job.name);
@@ -60,19 +55,18 @@ export async function readGroup(address: string, job: GroupJob): Promise<GroupRe
     }
     start = { continue: end.continuation };
   }
-  return { name: job.name, offsets, ...totals, elapsedMs: performance.now() - from };
+  return { name: job.name, offsets, ...totals };
 }
 
 function take(
   page: PageFrame,
   offsets: number[],
-  totals: { examined: number; examinedBytes: number; returnedBytes: number; pages: number },
+  totals: { examined: number; examinedBytes: number; returnedBytes: number },
   name: string,
 ): void {
   if (page.examined !== page.matched + page.rejected + page.unevaluated_count + page.dropped) {
     throw new Error(`${name}: a page examined ${page.examined} records but accounts for others`);
   }
-  totals.pages++;
   totals.examined += page.examined;
   totals.examinedBytes += page.examined_bytes;
   totals.returnedBytes += page.records!.bytes.length;
