@@ -25,8 +25,6 @@ export interface SoakCounts {
   pages: number;
   examined: number;
   matched: number;
-  /** Passes over the whole log that delivered exactly what they had to. */
-  passes: number;
   hangUps: number;
   /** Requests answered with 429, or 408 where the machine is busy otherwise; they come again. */
   refused: number;
@@ -61,10 +59,13 @@ interface Reading {
 
 /** Clients of one shard: half of what a shard may run, so that one that hung up finds a place again. */
 const SCANS_PER_SHARD = 8;
-/** Pause of a slow reader after each piece of a reply, in ms. */
+/** Pause of a slow reader after each frame of a reply, in ms. */
 const SLOW_PAUSE_MS = 20;
-/** Frames after which a fickle client hangs up. */
-const FICKLE_FRAMES = 5;
+/**
+ * Pages after which a fickle client hangs up. The first ends at the first match, so only the second gets far. Progress
+ * frames don't count: on a busy machine they would end every request before that page, and the client would crawl.
+ */
+const FICKLE_PAGES = 2;
 const COPIES_OF_MANY = 4;
 
 export class EndlessScan {
@@ -82,10 +83,10 @@ export class EndlessScan {
     this.reply = (['offsets', 'records', 'count'] as const)[Math.floor(index / MANNERS.length) % 3]!;
   }
 
-  /** Runs until the target's signal. Rejects with the first thing that does not add up. */
-  async run(): Promise<void> {
+  /** Runs until the target's signal, and returns its complete passes. Rejects at the first thing that doesn't add up. */
+  async run(): Promise<number> {
     const { stop } = this.target;
-    while (!stop.aborted) {
+    for (let passes = 0; ; passes += 1) {
       const readings = this.readings();
       while (!stop.aborted && readings.some(({ isDone }) => !isDone)) {
         try {
@@ -94,11 +95,10 @@ export class EndlessScan {
           if (!stop.aborted) throw thrown;
         }
       }
-      if (stop.aborted) return;
+      if (stop.aborted) return passes;
       for (const { id, matched, wanted } of readings) {
         if (matched !== wanted) throw new Error(`${id} was delivered ${matched} records of ${wanted}`);
       }
-      this.counts.passes += 1;
     }
   }
 
@@ -152,16 +152,18 @@ export class EndlessScan {
     }
     if (response.status !== 200) throw new Error(`answered ${response.status}: ${await response.text()}`);
     const byId = new Map(readings.map((reading) => [reading.id, reading]));
-    let frames = 0;
+    let pages = 0;
     let last = '';
     for await (const frame of framesOf(response.body!)) {
       last = frame.frame;
-      if (last === 'page') this.takePage(byId.get(frame.id)!, frame);
+      if (last === 'page') {
+        this.takePage(byId.get(frame.id)!, frame);
+        pages += 1;
+      }
       if (last === 'end') takeEnd(byId, frame);
       if (last === 'error') throw new Error(`a stream ended with ${frame.problem?.detail}`);
-      frames += 1;
       if (this.manner === 'slow') await after(SLOW_PAUSE_MS, undefined, { signal: stop });
-      if (this.manner === 'fickle' && frames === FICKLE_FRAMES && last !== 'end') {
+      if (this.manner === 'fickle' && pages === FICKLE_PAGES) {
         this.counts.hangUps += 1;
         // Leaving the loop closes the connection.
         return;

@@ -3,8 +3,8 @@
  * of its own; its memory must stay under 400 MiB and must not grow.
  *
  * `--seconds N`, `--mib N` (size of the segment), `--scans N`, `--engine NAME`, `--workers N`, `--growth MIB` (allowed),
- * `--json FILE`. Prints one
- * paragraph; exits 1 where the bar is missed, a worker was lost, or a client was told anything that does not add up.
+ * `--json FILE`. It prints one paragraph, and exits with 1 if memory is over a bound, a worker was lost, or a page
+ * doesn't add up. It also fails if a client completed no pass, because only a whole pass shows that no record was lost.
  */
 import { setMaxListeners } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { setTimeout as after } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ORBIT_BLOCK, orbitDataset } from '../datasets/orbit.js';
 import { segmentBytes, writeSegmentFile } from '../datasets/write.js';
-import { startService } from '../service-process.js';
+import { PATIENT_SETTINGS, startService } from '../service-process.js';
 import { EndlessScan, type SoakCounts } from './endless-scan.js';
 import { judged, type Sample, sampleOf, statsOf, total } from './memory.js';
 
@@ -54,15 +54,14 @@ async function soak(): Promise<void> {
   const records = ORBIT_BLOCK * Math.ceil((Number(options.mib) * MIB) / blockBytes);
   const bytes = writeSegmentFile(dataset, 'iggy', records, join(folder, LOG));
   const service = await startService({
+    ...PATIENT_SETTINGS,
     WINNOW_STORES_DATA: folder,
     WINNOW_POOL_ENGINE: options.engine,
     WINNOW_POOL_WORKERS: options.workers,
-    // Beside other work a slice may wait longer for a processor than it runs; one that is stuck shows all the same.
-    WINNOW_SLICE_KILL_AFTER: '30s',
   });
   const { address } = service;
   const samples: Sample[] = [];
-  const counts: SoakCounts = { requests: 0, pages: 0, examined: 0, matched: 0, passes: 0, hangUps: 0, refused: 0 };
+  const counts: SoakCounts = { requests: 0, pages: 0, examined: 0, matched: 0, hangUps: 0, refused: 0 };
   const from = performance.now();
   const stop = new AbortController();
   // Each client waits on it, several times.
@@ -72,20 +71,19 @@ async function soak(): Promise<void> {
     const clients = Promise.all(
       Array.from({ length: scans }, (_, index) => new EndlessScan(target, counts, index).run()),
     );
-    await Promise.race([clients, watch(address, from, samples)]);
+    await Promise.race([clients, takeSamples(address, from, samples)]);
     stop.abort();
-    await clients;
+    const passes = await clients;
     const { engine } = (await (await fetch(`${address}/v1/capabilities`)).json()) as { engine: string };
     const rest = await drained(address, from);
-    report({ records, bytes, engine, counts, samples, ...rest });
+    report({ records, bytes, engine, counts, passes, samples, ...rest });
   } finally {
     stop.abort();
     await service.stop();
   }
 }
 
-/** Takes samples until the time is over. */
-async function watch(address: string, from: number, samples: Sample[]): Promise<void> {
+async function takeSamples(address: string, from: number, samples: Sample[]): Promise<void> {
   for (let sample = 1; sample <= SAMPLES; sample += 1) {
     await after(Math.max(0, from + (seconds * 1000 * sample) / SAMPLES - performance.now()));
     samples.push(sampleOf(await statsOf(address), performance.now() - from));
@@ -115,6 +113,8 @@ interface Outcome {
   readonly bytes: number;
   readonly engine: string;
   readonly counts: SoakCounts;
+  /** How often each client read the whole log, and received exactly what it had to. */
+  readonly passes: readonly number[];
   readonly samples: readonly Sample[];
   readonly idle: Sample;
   readonly restarts: number;
@@ -123,7 +123,7 @@ interface Outcome {
 }
 
 function report(outcome: Outcome): void {
-  const { bytes, engine, counts, samples, idle, restarts, scanned } = outcome;
+  const { bytes, engine, counts, passes, samples, idle, restarts, scanned } = outcome;
   const memory = judged(samples);
   const isFlat = memory.peak <= PEAK_MIB_MAX * MIB && memory.growth <= growthMibMax * MIB && restarts === 0;
   const mib = (value: number): string => `${(value / MIB).toFixed(0)} MiB`;
@@ -134,12 +134,18 @@ function report(outcome: Outcome): void {
       `${mib(memory.last)} in the last, grown by ${mib(memory.growth)} (at most ${growthMibMax}), ` +
       `${mib(idle.resident)} at rest; ${mib(scanned)} passed over, ${figure(counts.examined)} pairs examined, ` +
       `${figure(counts.matched)} delivered on ${figure(counts.pages)} pages of ${figure(counts.requests)} requests, ` +
-      `${counts.passes} passes complete, ${figure(counts.hangUps)} hang-ups, ${counts.refused} refused, ` +
+      `${passes.reduce((sum, count) => sum + count)} passes complete, ${figure(counts.hangUps)} hang-ups, ${counts.refused} refused, ` +
       `${restarts} workers lost: ${isFlat ? 'flat' : 'NOT FLAT'}.`,
   );
   if (options.json !== undefined) {
     const versions = { node: process.version, processor: cpus()[0]?.model, seconds, scans };
     writeFileSync(options.json, `${JSON.stringify({ ...versions, ...outcome, memory, isFlat }, null, 1)}\n`);
   }
-  if (!isFlat) process.exitCode = 1;
+  const unfinished = passes.filter((count) => count === 0).length;
+  if (unfinished > 0) {
+    console.error(
+      `This result doesn't count: ${unfinished} of ${scans} clients completed no pass. Raise --seconds or lower --mib.`,
+    );
+  }
+  if (!isFlat || unfinished > 0) process.exitCode = 1;
 }

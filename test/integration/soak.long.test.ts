@@ -9,3 +9,11 @@ it('64 scans at once for two minutes leave memory flat, and every page adds up',
   expect(error).toBe('');
   expect(out).toMatch(/^64 scans at once .* passes complete, \d+ hang-ups, \d+ refused, 0 workers lost: flat\.$/m);
 });
+
+it('fails if a client completes no pass', async () => {
+  // The soak ends after its 300 samples, long before one slow engine has scanned 64 times 64 MiB.
+  const options = ['--seconds', '0', '--mib', '64', '--engine', 'walker', '--workers', '1'];
+  await expect(runBuilt(['dist/bench/soak/main.js', ...options])).rejects.toThrow(
+    /This result doesn't count: \d+ of 64 clients completed no pass/,
+  );
+});
