@@ -24,7 +24,7 @@ const { values: options, positionals } = parseArgs({
     only: { type: 'string', default: '' },
     engine: { type: 'string', default: '' },
     rounds: { type: 'string', default: '5' },
-    filterGroup: { type: 'string', default: '5' },
+    band: { type: 'string', default: '5' },
     smoke: { type: 'boolean', default: false },
   },
 });
@@ -33,10 +33,10 @@ const [a, b] = positionals;
 if (a === undefined || b === undefined || positionals.length > 2) {
   throw new Error('give two built checkouts, or two JSON results of the benchmarks');
 }
-const filterGroup = Number(options.filterGroup) / 100;
+const band = Number(options.band) / 100;
 const compared: readonly Compared[] = statSync(a).isDirectory()
-  ? compareTurns(turns(a, b, Number(options.rounds)), filterGroup)
-  : compareReports(readReport(a), readReport(b), filterGroup);
+  ? compareTurns(turns(a, b, Number(options.rounds)), band)
+  : compareReports(readReport(a), readReport(b), band);
 console.log(comparedMarkdown(compared));
 
 function turns(first: string, second: string, rounds: number): Turn[] {

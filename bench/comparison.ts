@@ -20,18 +20,18 @@ export interface Compared {
 }
 
 /** Compares the time per record of judged sides, each turn's fastest round; at least two turns, for the noise. */
-export function compareTurns(turns: readonly Turn[], filterGroup: number): Compared[] {
+export function compareTurns(turns: readonly Turn[], band: number): Compared[] {
   const keys = turns[0]!.a.results.map(keyOf).filter((key) => turns.every(({ b }) => timeOf(b, key) !== undefined));
   return keys.map((key) => {
     const times = turns.map(({ a, b }) => ({ a: timeOf(a, key)!, b: timeOf(b, key)! }));
     const change = spreadOf(times.map((time) => time.b / time.a)).median;
-    const noise = Math.max(filterGroup, unrest(times.map((time) => time.a)), unrest(times.map((time) => time.b)));
+    const noise = Math.max(band, unrest(times.map((time) => time.a)), unrest(times.map((time) => time.b)));
     return { key, change, noise, verdict: verdictOn(change, noise, 'less is better') };
   });
 }
 
 /** Compares the ratios and figures that both results have. */
-export function compareReports(a: BenchReport, b: BenchReport, filterGroup: number): Compared[] {
+export function compareReports(a: BenchReport, b: BenchReport, band: number): Compared[] {
   const after = new Map([...b.results, ...b.figures].map((one) => [keyOf(one), one]));
   return [...a.results, ...a.figures].flatMap((before): Compared[] => {
     const key = keyOf(before);
@@ -39,7 +39,7 @@ export function compareReports(a: BenchReport, b: BenchReport, filterGroup: numb
     if (other === undefined) return [];
     const [from, to] = [valueOf(before), valueOf(other)];
     const change = to.median / from.median;
-    const noise = Math.max(filterGroup, halfWidth(from) + halfWidth(to));
+    const noise = Math.max(band, halfWidth(from) + halfWidth(to));
     return [{ key, change, noise, verdict: verdictOn(change, noise, goodOf(before)) }];
   });
 }

@@ -1,5 +1,5 @@
 /**
- * The Kafka listener's trimming, on a real worker but without sockets: what eight groups save by sharing passes, and
+ * The Kafka listener's filtering of fetches, on a real worker but without sockets: what eight groups save by sharing passes, and
  * what one group costs. Each filter selects about 5 %. The times are processor times of the whole process.
  */
 import { compressFrameSync } from 'lz4-napi';
@@ -31,11 +31,11 @@ const SHAPES = [
 type Shape = (typeof SHAPES)[number];
 
 const nameOf = ({ batches, records }: Shape): string =>
-  `Trimming for ${GROUPS} groups, fetches of ${batches * records}`;
+  `Filtering fetches of ${batches * records} for ${GROUPS} groups`;
 
-export function trimPart(scale: number): Part {
+export function fetchFilterPart(scale: number): Part {
   return {
-    key: 'kernel: trimming',
+    key: 'kernel: fetch filter',
     names: SHAPES.map(nameOf),
     async run({ rounds, warmups, only }) {
       const runtime = await startRuntime({
@@ -83,7 +83,7 @@ function sharingCase({ fetchFilter }: Runtime, groups: readonly ResolvedEntry[],
       for (const [index, records] of fetches.entries()) {
         for (let group = 0; group < readers; group += 1) {
           const partition = isShared ? 0 : group;
-          const order = {
+          const request = {
             stream: '',
             topic: name,
             partition,
@@ -93,10 +93,10 @@ function sharingCase({ fetchFilter }: Runtime, groups: readonly ResolvedEntry[],
             bytesMax: 2 ** 20,
             keepsCodec,
           };
-          const trimmed = (await fetchFilter.trim([order], STAYS))[0]!;
-          if ('problem' in trimmed) throw new Error(trimmed.problem.detail);
-          sum.add(trimmed.counts.matched);
-          sum.add(trimmed.lastOffset);
+          const filtered = (await fetchFilter.trim([request], STAYS))[0]!;
+          if ('problem' in filtered) throw new Error(filtered.problem.detail);
+          sum.add(filtered.counts.matched);
+          sum.add(filtered.lastOffset);
         }
       }
       return sum.value;

@@ -4,7 +4,7 @@
  *
  * A real broker writes the logs, 500 records of some 600 bytes in each batch. Both sides read the same ones, checksums
  * compared, and both are timed by the processor time of their whole process: the broker's own is in neither. A consumer that
- * stops at the field it looks for stands beside; it does not notice a payload that is broken behind it.
+ * stops at the field it looks for is timed too; it does not notice a payload that is broken behind it.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -78,7 +78,7 @@ export function scanNaive(
   }
 }
 
-/** `JSON.parse` alone over the same payloads, printed beside the baseline; returns the number parsed. */
+/** `JSON.parse` alone over the same payloads, printed with the baseline; returns the number parsed. */
 export function parseOnly(bytes: Utf8Bytes, positions: Int32Array): number {
   let parsed = 0;
   for (let at = 0; at < positions.length; at += 2) {

@@ -1,5 +1,5 @@
 /**
- * Lays out spans of bytes (payloads, header blocks or both) for in-process benchmarks and feeds them to an engine. The
+ * Arranges spans of bytes (payloads, header blocks or both) for in-process benchmarks and feeds them to an engine. The
  * walker reads them in place. The kernel gets them through its window in batches, as it gets a segment, and the time
  * includes that copy.
  */
@@ -36,8 +36,8 @@ export type StretchPart = 'payloads' | 'header blocks' | { readonly headerBytes:
 /** What brings all stretches before `take` in order; for the kernel each is that part of the current row. */
 export function bringerOf(engine: Engine, stretches: Stretches, part: StretchPart = 'payloads'): (take: Take) => void {
   if (engine === 'kernel') {
-    const pieces = new WindowPieces(theKernel(), stretches);
-    return (take) => pieces.forEachStretch(part, take);
+    const chunks = new WindowChunks(theKernel(), stretches);
+    return (take) => chunks.forEachStretch(part, take);
   }
   const { bytes, positions, count } = stretches;
   return (take) => {
@@ -46,7 +46,7 @@ export function bringerOf(engine: Engine, stretches: Stretches, part: StretchPar
 }
 
 /** One fill of the window: stretches from number `first` on, which are bytes `from`…`to`. */
-interface Piece {
+interface Chunk {
   readonly first: number;
   readonly from: number;
   readonly to: number;
@@ -55,21 +55,21 @@ interface Piece {
   readonly ends: Int32Array;
 }
 
-export class WindowPieces {
+export class WindowChunks {
   private readonly kernel: Kernel;
   private readonly bytes: Uint8Array;
-  private readonly pieces: readonly Piece[];
+  private readonly chunks: readonly Chunk[];
 
   /** Every stretch fits in the window. */
   constructor(kernel: Kernel, stretches: Stretches) {
     this.kernel = kernel;
     this.bytes = stretches.bytes;
-    this.pieces = piecesOf(stretches, WINDOW_BYTES);
+    this.chunks = chunksOf(stretches, WINDOW_BYTES);
   }
 
-  /** Fills the window with one piece after another; `take` learns how many bytes of it are in use. */
-  forEachPiece(take: (bytes: number) => void): void {
-    for (const { from, to } of this.pieces) {
+  /** Fills the window with one chunk after another; `take` learns how many bytes of it are in use. */
+  forEachChunk(take: (bytes: number) => void): void {
+    for (const { from, to } of this.chunks) {
       this.kernel.window.set(this.bytes.subarray(from, to));
       take(to - from);
     }
@@ -80,7 +80,7 @@ export class WindowPieces {
     const { payloadStarts, payloadEnds, frameEnds } = frames;
     const startColumn = part === 'header blocks' ? payloadEnds : payloadStarts;
     const endColumn = part === 'payloads' ? payloadEnds : frameEnds;
-    for (const { first, from, to, starts, ends } of this.pieces) {
+    for (const { first, from, to, starts, ends } of this.chunks) {
       window.set(this.bytes.subarray(from, to));
       for (let batch = 0; batch < starts.length; batch += frames.rows) {
         const rows = Math.min(frames.rows, starts.length - batch);
@@ -99,8 +99,8 @@ export class WindowPieces {
   }
 }
 
-function piecesOf({ positions, count }: Stretches, windowBytes: number): Piece[] {
-  const pieces: Piece[] = [];
+function chunksOf({ positions, count }: Stretches, windowBytes: number): Chunk[] {
+  const chunks: Chunk[] = [];
   for (let first = 0; first < count;) {
     const from = positions[first * 2]!;
     let last = first;
@@ -109,8 +109,8 @@ function piecesOf({ positions, count }: Stretches, windowBytes: number): Piece[]
     const places = positions.subarray(first * 2, last * 2).map((at) => at - from);
     const starts = places.filter((_, index) => index % 2 === 0);
     const ends = places.filter((_, index) => index % 2 === 1);
-    pieces.push({ first, from, to: from + ends.at(-1)!, starts, ends });
+    chunks.push({ first, from, to: from + ends.at(-1)!, starts, ends });
     first = last;
   }
-  return pieces;
+  return chunks;
 }

@@ -2,7 +2,7 @@
  * Filters over `orbit` of every shape that the cost score tells apart: headers alone, one path and many, shallow and
  * deep, texts and regexes, cheap tests in front and behind, selective and not.
  *
- * They are written for variety of work, not to fit the score: each kind of leaf stands alone, in company, in front and
+ * They are written for variety of work, not to fit the score: each kind of leaf stands alone, with others, in front and
  * behind, and the groups are those of the other benchmarks.
  */
 import { ORBIT_GROUPS, selectivityFilter, type FilterDocument } from './orbit-filters.js';

@@ -6,7 +6,7 @@ import type { FilterDocument } from './orbit-filters.js';
 import { ORBIT_SLOTS } from './orbit.js';
 import { Random } from './random.js';
 
-/** A filter and what stands beside it in a request. */
+/** A filter and its options in a request. */
 export interface FilterEntry {
   readonly dialect: 'net' | 'iii' | 'cel';
   readonly filter_text: string;

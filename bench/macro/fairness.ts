@@ -112,14 +112,14 @@ class WideScan {
   async run(): Promise<void> {
     while (!this.stop.aborted) {
       try {
-        await this.skipRejected();
+        await this.scanOnce();
       } catch (thrown) {
         if (!this.stop.aborted) throw thrown;
       }
     }
   }
 
-  private async skipRejected(): Promise<void> {
+  private async scanOnce(): Promise<void> {
     const reply = await fetch(`${this.address}/v1/scan`, {
       method: 'POST',
       signal: this.stop,

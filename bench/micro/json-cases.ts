@@ -99,7 +99,7 @@ function costsNoMore(
   };
 }
 
-/** What validating costs beside moving the bytes once: a copy's time ÷ the walk's time. The bar is the kernel's. */
+/** What validating costs compared with moving the bytes once: a copy's time ÷ the walk's time. The bar is the kernel's. */
 function validation(engine: Engine, orbit: () => Payloads): Case {
   return {
     size: () => sizeOf(orbit()),

@@ -1,5 +1,5 @@
 /**
- * `net`, `iii` and `cel` over the dataset `orbit`: what a typical filter costs beside the same one in `laser`, what
+ * `net`, `iii` and `cel` over the dataset `orbit`: what a typical filter costs against the same one in `laser`, what
  * a condition on the elements of an array adds, and thousands of filters that each ask for a value of their own.
  */
 import { busEvents, celEntry, EVENT_CODES, iiiEntry, netEntry, tenantEntries } from '../datasets/other-languages.js';

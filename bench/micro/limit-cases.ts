@@ -1,5 +1,5 @@
 /**
- * How close to the limit: one filter against a pass that only validates, and beside it passes that only find a needle,
+ * How close to the limit: one filter against a pass that only validates, and also passes that only find a needle,
  * only sum the bytes, only copy them. All of them bring the same payloads through the kernel's window.
  */
 import { readFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { type Case, once, type Side } from '../harness.js';
 import { copySide, engineSide, type Payloads, payloadsOf } from './payloads.js';
 import { validateSide } from './walker-cases.js';
 import { ENGINES, theKernel } from '../programs.js';
-import { WindowPieces } from '../stretches.js';
+import { WindowChunks } from '../stretches.js';
 import { type FilterDocument, selectivityFilter } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { REVIEW_QUEUE } from '../datasets/webhook-groups.js';
@@ -59,13 +59,13 @@ function limits(name: string, payloads: () => Payloads, filter: FilterDocument, 
 function sumSide(payloads: Payloads): Side {
   const kernel = theKernel();
   const passes = bytePasses();
-  const pieces = new WindowPieces(kernel, payloads);
+  const chunks = new WindowChunks(kernel, payloads);
   const from = kernel.exports.WINDOW_AT.value;
   return {
     name: 'sum bytes',
     run() {
       let total = 0;
-      pieces.forEachPiece((bytes) => {
+      chunks.forEachChunk((bytes) => {
         for (let at = 0; at < bytes; at += CALL_BYTES) {
           total = (total + passes.sum(from + at, from + Math.min(at + CALL_BYTES, bytes))) | 0;
         }
@@ -78,7 +78,7 @@ function sumSide(payloads: Payloads): Side {
 function needleSide(payloads: Payloads, { text, first, second }: Needle): Side {
   const kernel = theKernel();
   const passes = bytePasses();
-  const pieces = new WindowPieces(kernel, payloads);
+  const chunks = new WindowChunks(kernel, payloads);
   const from = kernel.exports.WINDOW_AT.value;
   const needleAt = from + WINDOW_BYTES + NEEDLE_DISTANCE;
   new Uint8Array(kernel.buffer, needleAt).set(Buffer.from(text));
@@ -86,7 +86,7 @@ function needleSide(payloads: Payloads, { text, first, second }: Needle): Side {
     name: `find ${text}`,
     run() {
       let count = 0;
-      pieces.forEachPiece((bytes) => {
+      chunks.forEachChunk((bytes) => {
         for (let at = 0; at < bytes; at += CALL_BYTES) {
           // What begins in this stretch may end in the next.
           const end = Math.min(at + CALL_BYTES + text.length - 1, bytes);

@@ -21,7 +21,7 @@ import { mixedCases } from './mixed-cases.js';
 import { tapeCases } from './tape-cases.js';
 import { walkerCases } from './walker-cases.js';
 import { ENGINES } from '../programs.js';
-import { trimPart } from '../fetch-filter.js';
+import { fetchFilterPart } from '../fetch-filter.js';
 
 export interface RunOptions {
   /** 1 is the real size. */
@@ -55,7 +55,7 @@ export function partsAt(scale: number): Part[] {
     ...ENGINES.map((engine) => servicePart(engine, scale)),
     columnsPart(scale),
     kafkaPart(scale),
-    trimPart(scale),
+    fetchFilterPart(scale),
     catalogPart(scale),
   ];
 }

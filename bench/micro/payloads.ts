@@ -1,5 +1,5 @@
 /**
- * Lays out a dataset's payloads for in-process benchmarks, and runs the program (on either engine) or the baseline on
+ * Arranges a dataset's payloads for in-process benchmarks, and runs the program (on either engine) or the baseline on
  * them. All sides read the same bytes at the same positions and compute the same checksum.
  */
 import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
@@ -56,7 +56,7 @@ export function parseSide(payloads: Payloads): Side {
   return { name: 'JSON.parse alone', isAside: true, run: () => parseOnly(payloads.bytes, payloads.positions) };
 }
 
-/** Moves the bytes through `window` in pieces of its size, as reading a segment does, and does nothing with them. */
+/** Moves the bytes through `window` in chunks of its size, as reading a segment does, and does nothing with them. */
 export function copySide({ bytes }: Payloads, window: Uint8Array): Side {
   return {
     name: 'copy',

@@ -1,5 +1,5 @@
 /**
- * Laying JSON values, by itself: on the kernel's tape, against copying them out in parts as large values need. What the
+ * Writing JSON values to the kernel's tape, against copying them out in parts as large values need. What the
  * tables call a record is a cell here.
  */
 import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
@@ -16,10 +16,10 @@ import { ValueTape } from '../../src/core/record/value-tape.js';
 
 /** Elements of a wide array. */
 const WIDE = 10_000;
-/** Bytes that one run lays at the real size. */
+/** Bytes that one run writes at the real size. */
 const RUN_BYTES = 16 << 20;
 
-/** What fills the window, and where the arrays and objects stand in it that are laid. */
+/** What fills the window, and where the arrays and objects to write are in it. */
 interface Values {
   readonly bytes: Uint8Array;
   readonly ranges: Int32Array;
@@ -33,11 +33,11 @@ export function tapeCases(scale: number): Case[] {
   const orbit = () => Array.from({ length: 1500 }, (_, index) => orbitDataset().record(index).payload);
   const webhooks = () => Array.from({ length: 90 }, (_, index) => webhooksDataset().record(index).payload);
   return [
-    laying('the short array of an orbit record', scale, () => valuesOf(orbit(), ['changed'])),
-    laying('whole orbit records', scale, () => valuesOf(orbit(), [])),
-    laying('whole webhooks', scale, () => valuesOf(webhooks(), [])),
+    tapeCase('the short array of an orbit record', scale, () => valuesOf(orbit(), ['changed'])),
+    tapeCase('whole orbit records', scale, () => valuesOf(orbit(), [])),
+    tapeCase('whole webhooks', scale, () => valuesOf(webhooks(), [])),
     ...Object.entries(ELEMENTS).map(([name, elementOf]) =>
-      laying(`an array of ${WIDE.toLocaleString('en')} ${name}`, scale, () => valuesOf([wideArray(elementOf)], [])),
+      tapeCase(`an array of ${WIDE.toLocaleString('en')} ${name}`, scale, () => valuesOf([wideArray(elementOf)], [])),
     ),
   ];
 }
@@ -77,16 +77,16 @@ function valuesOf(payloads: readonly Uint8Array[], path: Path): Values {
   return { bytes: bytes.slice(0, at), ranges: Int32Array.from(ranges), cells: tape.count };
 }
 
-function laying(name: string, scale: number, make: () => Values): Case {
+function tapeCase(name: string, scale: number, make: () => Values): Case {
   const values = once(make);
-  const laidBytes = once(() =>
+  const valueBytes = once(() =>
     values().ranges.reduce((sum, place, index) => sum + (index % 2 === 0 ? -place : place), 0),
   );
-  const passes = once(() => Math.max(1, Math.round((RUN_BYTES * scale) / laidBytes())));
+  const passes = once(() => Math.max(1, Math.round((RUN_BYTES * scale) / valueBytes())));
   return {
-    name: `${name}, laid on a tape, against laying in parts`,
+    name: `${name}, written to a tape, against writing in parts`,
     engine: 'kernel',
-    size: () => ({ records: values().cells * passes(), bytes: laidBytes() * passes() }),
+    size: () => ({ records: values().cells * passes(), bytes: valueBytes() * passes() }),
     ratio: 'speedup',
     sides: () => {
       const { window, exports } = theKernel();
@@ -94,8 +94,8 @@ function laying(name: string, scale: number, make: () => Values): Case {
       const parts = new TapeParts(theKernel(), exports.writeJsonTapePart);
       const tape = new ValueTape();
       return [
-        laySide('kernel', values(), passes(), (start) => exports.writeJsonTape(start, 0)),
-        laySide('in parts', values(), passes(), (start) => {
+        tapeSide('kernel', values(), passes(), (start) => exports.writeJsonTape(start, 0)),
+        tapeSide('in parts', values(), passes(), (start) => {
           tape.clear();
           exports.beginJsonValue(start);
           parts.writeTape(tape);
@@ -107,7 +107,7 @@ function laying(name: string, scale: number, make: () => Values): Case {
 }
 
 /** `writeTape` puts the value at `start` of the window on an empty tape and returns how many cells it takes. */
-function laySide(name: string, { ranges }: Values, passes: number, writeTape: (start: number) => number): Side {
+function tapeSide(name: string, { ranges }: Values, passes: number, writeTape: (start: number) => number): Side {
   return {
     name,
     run() {

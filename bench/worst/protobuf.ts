@@ -92,10 +92,10 @@ export const PROTOBUF_CASES: WorstCase[] = [
     nested(7, repeated(bytes, [16, 0]), (inner) => sized(6, sized(2, inner))),
   ),
   worst('sparse field numbers', contains('f0'), (bytes) => repeated(bytes, [...varint(800), 0, ...varint(808), 0])),
-  worst('a required field in the last piece', { present: 'needy.id' }, (bytes) =>
+  worst('a required field in the last chunk', { present: 'needy.id' }, (bytes) =>
     Buffer.concat([repeated(bytes, sized(8, [])), sized(8, [8, 1])]),
   ),
-  worst('required fields in deep pieces', { present: 'needy.id' }, (bytes) =>
+  worst('required fields in deep chunks', { present: 'needy.id' }, (bytes) =>
     repeated(
       bytes,
       sized(
@@ -110,15 +110,15 @@ export const PROTOBUF_CASES: WorstCase[] = [
   worst('one key whose values lack a required field', { present: 'needy_map.0' }, (bytes) =>
     repeated(bytes, sized(9, [])),
   ),
-  worst('scattered elements, laid', contains('numbers'), (bytes) => repeated(bytes, [24, 0, 16, 0])),
-  worst('packed elements, laid', contains('numbers'), (bytes) => sized(3, Buffer.alloc(bytes))),
-  worst('bytes, laid', contains('raw'), (bytes) => sized(5, Buffer.alloc(bytes))),
-  worst('empty messages, laid', contains('many'), (bytes) => repeated(bytes, sized(4, []))),
-  worst('lists in lists, laid', contains('many'), (bytes) =>
+  worst('scattered elements, on a tape', contains('numbers'), (bytes) => repeated(bytes, [24, 0, 16, 0])),
+  worst('packed elements, on a tape', contains('numbers'), (bytes) => sized(3, Buffer.alloc(bytes))),
+  worst('bytes, on a tape', contains('raw'), (bytes) => sized(5, Buffer.alloc(bytes))),
+  worst('empty messages, on a tape', contains('many'), (bytes) => repeated(bytes, sized(4, []))),
+  worst('lists in lists, on a tape', contains('many'), (bytes) =>
     repeated(
       bytes,
       nested(60, Buffer.alloc(0), (inner) => sized(4, inner)),
     ),
   ),
-  worst('empty map entries, laid', contains('many'), (bytes) => sized(4, repeated(bytes, sized(6, [])))),
+  worst('empty map entries, on a tape', contains('many'), (bytes) => sized(4, repeated(bytes, sized(6, [])))),
 ];
