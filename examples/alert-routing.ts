@@ -1,5 +1,5 @@
 /** Sends each alert to the team named in its headers. The filter reads only headers, so any payload works. */
-import { Commit, laser, type Winnow, type WinnowRecord } from 'winnow/client';
+import { cel, Commit, type Winnow, type WinnowRecord } from 'winnow/client';
 
 export type Pager = (alert: WinnowRecord) => Promise<void>;
 
@@ -10,8 +10,7 @@ export async function routeAlerts(
   signal: AbortSignal,
 ): Promise<void> {
   const group = winnow.stream('fleet').topic('telemetry', { store: 'data' }).consumerGroup('alerts');
-  const isSevere = laser.header('severity', 'gte', laser.int(3));
-  await group.create({ filter: { filter: laser.laserText({ codec: 'headers_only', expr: isSevere }) } });
+  await group.create({ filter: cel`int(headers.severity) >= 3` });
   // Commit each alert before sending the next one, so that a crash repeats at most one.
   const consumer = group.consumer({ partitions: [0], commit: Commit.each });
   await consumer.run((alert) => (pagers.get(String(alert.header('team'))) ?? fallback)(alert), signal);

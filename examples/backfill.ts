@@ -2,7 +2,7 @@
  * Fills an index from the start of a partition. The checkpoint is stored in the index, in the same transaction as the
  * records, so an interrupted backfill resumes at the first page that wasn't written.
  */
-import { laser, type Winnow, type WinnowRecord } from 'winnow/client';
+import { cel, type Winnow, type WinnowRecord } from 'winnow/client';
 
 export interface Index {
   /** Returns the last checkpoint written, if there is one. */
@@ -13,7 +13,7 @@ export interface Index {
 
 export async function backfill(winnow: Winnow, index: Index): Promise<void> {
   const group = winnow.stream('fleet').topic('telemetry', { store: 'data' }).consumerGroup('backfill');
-  await group.create({ filter: { filter: laser.laserText({ codec: 'json', expr: laser.present('mode') }) } });
+  await group.create({ filter: cel`has(mode)` });
   const continuation = await index.checkpoint();
   const reader = group
     .reader()

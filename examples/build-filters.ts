@@ -1,4 +1,4 @@
-/** Builds one filter in each language. The entries can be sent as the `filters` of a scan. */
+/** Builds a filter in each JSON language, as the `filters` of a scan. New filters are shorter with the `cel` template. */
 import { iii, laser, net } from 'winnow/client';
 
 export const entries = [

@@ -1,4 +1,4 @@
-/** Reads the documentation for the tests in this folder: pages, their sections and their code blocks. */
+/** Reads the documentation for its tests: pages, their sections and their code blocks. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -16,7 +16,7 @@ export interface Block {
 const BLOCK = /^```(\w*)(?: file=(\S+))?(?: source=(\S+))?\n([\s\S]*?)^```$/gm;
 
 /** The pages whose examples run. The contract is left out, because its blocks are grammars and fragments. */
-export const GUIDES: readonly string[] = ['README.md', ...pagesIn('docs')];
+export const GUIDES: readonly string[] = ['README.md', 'bench/README.md', ...pagesIn('docs')];
 export const PAGES: readonly string[] = [...GUIDES, 'CHANGELOG.md', ...pagesIn('docs/contract')];
 
 function pagesIn(folder: string): string[] {

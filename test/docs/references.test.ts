@@ -32,12 +32,18 @@ it.each(PAGES)('%s links to files and headings that exist', (page) => {
   expect(broken).toEqual([]);
 });
 
-describe.each(GUIDES)('%s', (page) => {
-  it('is linked from another page', () => {
-    const links = GUIDES.filter((other) => other !== page).flatMap(linksOf);
-    expect(links.map(({ path }) => path)).toContain(page);
-  });
+it.each(PAGES)("%s never fetches the stranger's package that is named winnow on the npm registry", (page) => {
+  const fetches = /\b(?:npx|npm (?:exec|x|install|i|add))\s+(?:-\S*\s+)*winnow(?![\w.-])/g;
+  expect(read(page).match(fetches)).toBeNull();
+});
 
+// The package leaves out bench/, so its pages can't link there.
+it.each(GUIDES.filter((page) => !page.startsWith('bench/')))('%s is linked from another page', (page) => {
+  const links = GUIDES.filter((other) => other !== page).flatMap(linksOf);
+  expect(links.map(({ path }) => path)).toContain(page);
+});
+
+describe.each(GUIDES)('%s', (page) => {
   it('names files and npm scripts that exist', () => {
     const paths = captures(proseOf(page), /`((?:src|test|bench|workers|examples|\.ci)\/[a-z0-9./-]*)`/g);
     expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);

@@ -103,16 +103,18 @@ describe('the documentation', () => {
     expect(names.filter((name) => !(name in METRICS))).toEqual([]);
   });
 
-  it('shows a filter of each cost class with its score, and how many filters the benchmark ranks', () => {
+  it('shows a filter of each cost class with its score', () => {
     const section = sectionOf(FILTERS, 'What a filter costs');
-    const rows = [...section.matchAll(/^\| `([a-z]+)` \| .* \| `(\{.*\})` \| (\d+) \|$/gm)];
+    const rows = [...section.matchAll(/^\| `([a-z]+)` \| .* \| `(.*)` \| (\d+) \|$/gm)];
     expect(rows.map(([, costClass]) => costClass)).toEqual(['headers', 'indexed', 'decode', 'heavy']);
-    for (const [, costClass, expr, score] of rows) {
-      const text = `{"v":1,"evaluator_version":1,"codec":"json","expr":${expr}}`;
-      const { cost } = compileLaser(text, { strict: true, regex: cachedRegexEngine }).summary;
+    for (const [, costClass, text, score] of rows) {
+      const { cost } = compileFilter('cel', text!, { strict: true, regex: cachedRegexEngine }).summary;
       expect(cost).toMatchObject({ class: costClass, score: Number(score) });
     }
-    expect(Number(/measures (\d+) filters/.exec(section)![1])).toBe(COST_FILTERS.length);
+  });
+
+  it('says how many filters the benchmark of cost scores ranks', () => {
+    expect(sectionOf('bench/README.md', 'Select cases')).toContain(`of ${COST_FILTERS.length} filters`);
   });
 
   it('lists every reason for a warning, and no other', () => {

@@ -2,15 +2,15 @@
  * Runs the shell blocks of each page against the built program, and compares the output with what the page shows.
  * The conventions are in docs/development.md "Examples in the documentation".
  *
- * Commands run as written, except that addresses and folders are replaced with the test's own, and `npx` is left out.
+ * Commands run as written, except that addresses and folders are replaced with the test's own.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { KafkaClient } from '../support/kafka/kafka-broker-client.js';
-import { freePorts, startKafkaBroker } from '../support/kafka/kafka-broker.js';
-import { blocksOf, GUIDES, isNpmBlock, read, ROOT } from './pages.js';
+import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
+import { freePorts, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { blocksOf, GUIDES, isNpmBlock, read, ROOT } from '../../docs/pages.js';
 import { Terminal } from './terminal.js';
 
 interface Step {
@@ -71,7 +71,6 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
   const kafka = used.some(({ text }) => text.includes(KAFKA_ADDRESS)) ? await (sharedKafka ??= startKafka()) : [];
   const [port, listenerPort, nodePort] = await freePorts(3);
   const replacements: readonly Replacement[] = [
-    ['npx winnow', 'winnow'],
     ['127.0.0.1:7373', `127.0.0.1:${port}`],
     ['127.0.0.1:9192', `127.0.0.1:${listenerPort}`],
     ['127.0.0.1:9194', `127.0.0.1:${nodePort}`],
@@ -101,6 +100,7 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
   const terminal = openTerminal();
   let service: Terminal | undefined;
   for (const { commands, shown } of steps) {
+    expect(commands, 'npx would fetch a package and run it').not.toContain('npx ');
     if (commands.includes('winnow serve')) {
       await service?.close();
       service = openTerminal();
