@@ -22,8 +22,7 @@ import { FetchedSchemas } from './run/fetched-schemas.js';
 import { warmUpTask } from './run/warm-up.js';
 import { Runner, type RunnerOptions } from './run/runner.js';
 import { FetchFilter } from './listener/filtering/fetch-filter.js';
-import { TurnsAwaited } from './run/turns-awaited.js';
-import type { WorkerModules, WorkerTask } from './scan/task.js';
+import { TURNS_AWAITED, TURNS_CELLS, type WorkerModules, type WorkerTask } from './scan/task.js';
 
 export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
@@ -64,8 +63,13 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const brokers = clustersOf(config.brokers);
   const registry = options.registry && new SchemaRegistry(options.registry, PROCESS_CLOCK);
   const fetched = registry && new FetchedSchemas(registry, schemas, PROCESS_CLOCK);
-  const turns = new TurnsAwaited();
-  const admission = createAdmission({ ...config.admission, workers }, (waiting) => turns.note(waiting));
+  // Workers see how many tasks wait for a turn. While none does, a scan with nothing to send needn't return to the main
+  // thread between slices. The count is in shared memory, because a busy worker reads no messages.
+  const turns = new Int32Array(new SharedArrayBuffer(TURNS_CELLS * Int32Array.BYTES_PER_ELEMENT));
+  const admission = createAdmission(
+    { ...config.admission, workers },
+    (waiting) => void Atomics.store(turns, TURNS_AWAITED, waiting),
+  );
   const pageMemory = new PageMemory();
   const setup = {
     pageMemory: pageMemory.memory,
@@ -75,7 +79,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     payloadBytesMax: config.limits.max_payload_bytes,
     batchBytesMax: config.limits.batch_bytes_max,
     modules,
-    turns: turns.cells,
+    turns: turns.buffer,
     columns,
   };
   // Workers compile user input, so they refuse to start without this flag.

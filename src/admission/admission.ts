@@ -1,9 +1,9 @@
 /**
- * The four gates of admission (docs/contract/scan-protocol.md §4).
+ * The four semaphores of admission (docs/contract/scan-protocol.md §4).
  *
  * A scan takes a slot when its headers arrive, inline bytes once its body is read, and a turn before every slice.
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
- * `validate`, go through the `tasks` gate before they wait for a turn.
+ * `validate`, go through the `tasks` semaphore before they wait for a turn.
  */
 import { ADMISSION_QUEUE_MAX } from '../core/limits/service-limits.js';
 import { FairSemaphore } from './fair-semaphore.js';
@@ -18,7 +18,7 @@ export interface AdmissionCaps {
   readonly workers: number;
 }
 
-/** The gates are independent. A scan that is refused at one must release its holds on the others. */
+/** The semaphores are independent. A scan that is refused at one must release its permits on the others. */
 export interface Admission {
   /** Units: scans. A full shard is refused at once unless `queue_per_shard` lets it wait. */
   readonly slots: FairSemaphore;
@@ -30,7 +30,7 @@ export interface Admission {
   readonly turns: FairSemaphore;
 }
 
-/** Creates the gates. `onTurnsAwaited` is called whenever the number of waiters for a turn changes. */
+/** Creates the semaphores. `onTurnsAwaited` is called whenever the number of waiters for a turn changes. */
 export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: number) => void): Admission {
   const anyShard = { holdersPerShard: Number.MAX_SAFE_INTEGER / 2, queuePerShard: 0 };
   return {

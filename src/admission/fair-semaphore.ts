@@ -1,20 +1,28 @@
 /**
  * Shares one bounded resource between shards. It decides who gets some now, who waits and who is refused
- * (docs/contract/scan-protocol.md §4). Scan slots, inline bytes and turns on a worker each have a gate.
+ * (docs/contract/scan-protocol.md §4). Scan slots, inline bytes and turns on a worker each have a semaphore.
  *
- * A gate is only counters, with no timers or promises. Callers pass the time in, and waiters get a callback.
+ * A semaphore is only counters, with no timers or promises. Callers pass the time in, and waiters get a callback.
  *
  * Invariants:
  * - A refused or withdrawn request leaves every counter as it was.
- * - A hold gives back what it took exactly once, through `Hold.release`, whatever state it is in.
+ * - A permit gives back what it took exactly once, through `Permit.release`, whatever state it is in.
  * - Shards are served in rotation, and the waiters of one shard by deadline. The shard that was served last goes behind
  *   all others, so no shard is served twice while another waits.
  * - A shard at its own cap is skipped. A waiter that is merely too big for the free units isn't, or it would starve.
  * - A shard without holders or waiters leaves no trace, so shard names can't fill memory.
  */
-import { DrainRate } from './drain-rate.js';
 
-/** Bounds of a gate, in its own unit (scans, bytes, turns). */
+/** Releases remembered: enough to smooth a burst, few enough to follow a change within a few dozen scans. */
+const RELEASES_KEPT = 32;
+
+/**
+ * Shortest and longest `Retry-After` in seconds: whole seconds are all the header carries; no deadline exceeds 60 s.
+ */
+const RETRY_AFTER_S_MIN = 1;
+const RETRY_AFTER_S_MAX = 60;
+
+/** Bounds of a semaphore, in its own unit (scans, bytes, turns). */
 export interface SemaphoreCaps {
   /** Units in use at once over all shards. */
   readonly units: number;
@@ -28,7 +36,7 @@ export interface SemaphoreCaps {
 
 /**
  * Why a request was refused; also the label of `admission_refused_total`. `event_loop` comes from load shedding
- * (`loop-delay.ts`), not from a gate.
+ * (`loop-delay.ts`), not from a semaphore.
  */
 export const REFUSAL_REASONS = ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop'] as const;
 
@@ -40,7 +48,7 @@ export interface SemaphoreRefusal {
 
 export interface SemaphoreRequest {
   readonly shard: string;
-  /** From 1 to the gate's `units`. The caller must refuse larger requests, which would wait forever. */
+  /** From 1 to the semaphore's `units`. The caller must refuse larger requests, which would wait forever. */
   readonly units: number;
   readonly nowMs: number;
   /** Instant at which waiting ends in a refusal. */
@@ -50,7 +58,7 @@ export interface SemaphoreRequest {
 /** Called once when a wait ends, with `null` if the units were granted. */
 export type Settle = (refusal: SemaphoreRefusal | null) => void;
 
-/** What a request got. `held`: go on. `waiting`: `settle` will be called unless the hold is released before. */
+/** What a request got. `held`: go on. `waiting`: `settle` will be called unless the permit is released before. */
 export type SemaphoreDecision =
   | { readonly state: 'held' | 'waiting'; readonly permit: Permit }
   | { readonly state: 'refused'; readonly refusal: SemaphoreRefusal };
@@ -223,7 +231,7 @@ export class FairSemaphore {
       }
       granted.push(entry);
     }
-    // Callbacks last: they may come back into the gate, which is consistent by now.
+    // Callbacks last: they may come back into the semaphore, which is consistent by now.
     for (const entry of granted) if (entry.state === 'held') entry.settle(null);
   }
 
@@ -245,3 +253,27 @@ export class FairSemaphore {
 }
 
 function ignore(): void {}
+
+/** Estimates `Retry-After` from the latest release times. It is only a hint, not a reservation. */
+class DrainRate {
+  private readonly releasedAtMs: number[] = [];
+
+  /** Notes that one holder gave its units back at `nowMs`. */
+  note(nowMs: number): void {
+    this.releasedAtMs.push(nowMs);
+    if (this.releasedAtMs.length > RELEASES_KEPT) this.releasedAtMs.shift();
+  }
+
+  /**
+   * Estimates the seconds until `ahead + 1` more releases, within 1…60. Returns 1 if nothing has been released yet,
+   * since the service has only just become busy.
+   */
+  retryAfterS(ahead: number, nowMs: number): number {
+    const first = this.releasedAtMs[0];
+    if (first === undefined) return RETRY_AFTER_S_MIN;
+    // Measure up to now, not to the last release. An old rate says little about capacity that is stuck now.
+    const spanMs = Math.max(nowMs - first, 1);
+    const seconds = Math.ceil((((ahead + 1) / this.releasedAtMs.length) * spanMs) / 1000);
+    return Math.min(Math.max(seconds, RETRY_AFTER_S_MIN), RETRY_AFTER_S_MAX);
+  }
+}

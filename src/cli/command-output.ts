@@ -2,10 +2,9 @@
  * Input and output that all commands share: printing lines, reading files, and turning refusals into an exit code.
  */
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { readFileSync, readSync } from 'node:fs';
 import { problemOf, refuse, type Problem } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
-import { readToEnd } from './input/read-to-end.js';
 
 /** Exit code of a command that failed, as in grep. */
 export const EXIT_TROUBLE = 2;
@@ -89,4 +88,31 @@ export function countOf(text: string, option: string): number {
     refuse('invalid_request', `${option} takes an integer from 0 to ${OFFSET_MAX}, not ${JSON.stringify(text)}.`);
   }
   return value;
+}
+
+/** What a pipe holds on Linux. */
+const PIPE_BYTES = 65_536;
+
+/** The pause before the next attempt. Nobody notices it, and waiting costs almost no CPU time. */
+const PAUSE_MS = 5;
+
+/**
+ * Blocks the thread until the input ends, even if it is in non-blocking mode. Standard input is, if another program that
+ * shares the pipe or terminal has set that mode. `readFileSync` then fails with EAGAIN whenever the writer pauses, and
+ * loses what it read.
+ */
+function readToEnd(descriptor: number): Buffer {
+  const chunks: Buffer[] = [];
+  const chunk = Buffer.allocUnsafe(PIPE_BYTES);
+  const neverNotified = new Int32Array(new SharedArrayBuffer(4));
+  for (;;) {
+    try {
+      const length = readSync(descriptor, chunk);
+      if (length === 0) return Buffer.concat(chunks);
+      chunks.push(Buffer.from(chunk.subarray(0, length)));
+    } catch (thrown) {
+      if ((thrown as NodeJS.ErrnoException).code !== 'EAGAIN') throw thrown;
+      Atomics.wait(neverNotified, 0, 0, PAUSE_MS);
+    }
+  }
 }

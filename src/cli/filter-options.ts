@@ -1,6 +1,6 @@
 /**
- * The options of every command that takes a filter: an expression or the language of a file, and the settings that
- * stand beside a filter, such as the codec (docs/contract/scan-protocol.md §1 "Request").
+ * The options of every command that takes a filter: an expression or the language of a file, and the filter's own
+ * options, such as the codec (docs/contract/scan-protocol.md §1 "Request").
  */
 import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';

@@ -12,7 +12,7 @@ export function taskBuffers(task: WorkerTask): ArrayBuffer[] {
   return task.kind !== 'slice' || task.state === null ? [] : stateBuffers(task.state);
 }
 
-/** Returns a reply's buffers: the finished pages, the progress table and the open pages, or trimmed batches. */
+/** Returns a reply's buffers: the finished pages, the progress table and the open pages, or filtered batches. */
 export function replyBuffers(reply: WorkerReply<unknown>): ArrayBuffer[] {
   if ('ok' in reply && isFetchTaskReply(reply.ok)) return fetchBuffers(reply.ok);
   if (!('ok' in reply) || !isSliceReply(reply.ok)) return [];

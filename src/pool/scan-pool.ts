@@ -147,7 +147,7 @@ export class ScanPool {
     await Promise.all([...this.lanes].map(({ ended }) => ended));
   }
 
-  /** Runs `warmUp` on a lane once it is ready, with no timeout. Rejects if the thread can't start or the probe fails. */
+  /** Runs `warmUp` on a lane once it is ready, with no timeout. Rejects if the thread can't start or that task fails. */
   private async tryOut(lane: Lane, warmUp: WorkerTask): Promise<void> {
     const fault = await Promise.race([lane.ready, lane.ended]);
     if (fault !== undefined) throw fault;

@@ -1,6 +1,6 @@
 /**
- * Lets callers await a gate (docs/contract/scan-protocol.md §4). The gates themselves are plain counters; this file
- * adds the timers and promises.
+ * Lets callers await a semaphore (docs/contract/scan-protocol.md §4). The semaphores themselves are plain counters;
+ * this file adds the timers and promises.
  */
 import type { FairSemaphore, SemaphoreRefusal, Permit } from '../admission/fair-semaphore.js';
 import type { Clock } from '../core/clock.js';
@@ -9,7 +9,7 @@ import { refuse } from '../core/error-codes.js';
 /** The longest delay that `setTimeout` accepts, in ms. A longer one fires immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** What a request asks of a gate. */
+/** What a request asks of a semaphore. */
 export interface PermitRequest {
   readonly shard: string;
   readonly units: number;
@@ -18,8 +18,8 @@ export interface PermitRequest {
 }
 
 /**
- * Resolves with the hold once the gate grants it, or with the refusal. When `signal` aborts while waiting, the place in
- * the queue is given up and the promise resolves with `null`.
+ * Resolves with the permit once the semaphore grants it, or with the refusal. When `signal` aborts while waiting, the
+ * place in the queue is given up and the promise resolves with `null`.
  */
 export function acquire(
   semaphore: FairSemaphore,
@@ -49,7 +49,7 @@ export function acquire(
       decision.permit.release(clock.nowMs());
       settle(null);
     };
-    // A timer can fire slightly early, so set it again until the gate has answered.
+    // A timer can fire slightly early, so set it again until the semaphore has answered.
     const awaitDeadline = (): void => {
       const leftMs = Math.min(Math.max(ask.deadlineAtMs - clock.nowMs(), 1), TIMER_MS_MAX);
       timer = setTimeout(() => {
@@ -62,7 +62,7 @@ export function acquire(
   });
 }
 
-/** Turns a gate's refusal into the contract's problem: `capacity_exhausted`, or `unavailable` while draining. */
+/** Turns a semaphore's refusal into the contract's problem: `capacity_exhausted`, or `unavailable` while draining. */
 export function refusePermit(refusal: SemaphoreRefusal): never {
   const details = {
     shard_full: 'This shard has reached its limit of concurrent scans. Try again later, or run fewer at once.',

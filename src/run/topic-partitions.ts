@@ -36,13 +36,13 @@ interface PartitionsDeps {
 type AskWorker = (task: TopicTask, shard: string) => Promise<number[]>;
 
 export class TopicPartitions {
-  readonly #means: PartitionsDeps;
+  readonly #deps: PartitionsDeps;
   readonly #stopped: AbortSignal;
   readonly #askWorker: AskWorker;
   readonly #listings = new RecentlyUsed<Listing>(TOPICS_LISTED, Infinity);
 
   constructor(deps: PartitionsDeps, stopped: AbortSignal, askWorker: AskWorker) {
-    this.#means = deps;
+    this.#deps = deps;
     this.#stopped = stopped;
     this.#askWorker = askWorker;
   }
@@ -58,7 +58,7 @@ export class TopicPartitions {
   }
 
   #listing(wanted: WantedTopic, shard: string): Listing {
-    const { clock } = this.#means;
+    const { clock } = this.#deps;
     const key = JSON.stringify([wanted.stream, wanted.topic, wanted.log]);
     const last = this.#listings.get(key);
     if (last !== undefined && clock.nowMs() < last.staleAtMs) return last;
@@ -79,7 +79,7 @@ export class TopicPartitions {
   async #find({ log, ...source }: WantedTopic, shard: string): Promise<number[]> {
     if ('store' in log) return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source) }, shard);
     checkBrokerStream(log.broker, source.stream);
-    const cluster = clusterNamed(this.#means.brokers, log.broker);
+    const cluster = clusterNamed(this.#deps.brokers, log.broker);
     const length = await partitionCount(cluster, source.topic, this.#stopped);
     return Array.from({ length }, (_, id) => id);
   }

@@ -11,7 +11,7 @@ import { firstSliceTask, sharedCopyOf } from './slice-driver.js';
 const FILTER = '{"v":1,"evaluator_version":1,"expr":{"present":"a"},"codec":"json"}';
 const SEGMENT = '{"a":1}\n{"b":1}\n';
 
-/** Builds the probe's task. It succeeds only if the worker can produce a page. */
+/** Builds the scan's task. It succeeds only if the worker can produce a page. */
 export function warmUpTask(clock: Clock): SliceTask {
   const { spec, inline, deadlineAtMs } = planScan({
     request: {

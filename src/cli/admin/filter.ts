@@ -8,11 +8,11 @@ import type { FilterObject, Revision } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import { refuse } from '../../core/error-codes.js';
 import { countOf } from '../command-output.js';
-import { type DropArguments, dropFilter, groupMembers } from './filter-drop.js';
 import { type FilterArguments, filterOptions } from '../filter-options.js';
 import { definitionOf, everyFilter, everyRevision, filterIdOf } from './saved-filter.js';
 import {
   EXIT_DONE,
+  type Member,
   memberLines,
   type ServiceAccess,
   type ServiceArguments,
@@ -41,6 +41,11 @@ interface ReviseArguments extends ServiceArguments, FilterArguments {
 
 interface ShowArguments extends ServiceArguments {
   readonly revision?: string;
+}
+
+interface DropArguments extends ServiceArguments {
+  readonly unused?: boolean;
+  readonly yes?: boolean;
 }
 
 /** Adds the command to the program. */
@@ -215,4 +220,54 @@ function stateOf({ enabled }: Revision): string {
 /** Returns the group that owns the filter, or an empty string. */
 function ownerText({ owner }: FilterObject): string {
   return owner === undefined ? '' : shown(`${owner.stream}/${owner.topic}/${owner.group}`);
+}
+
+/** Asks the person at a terminal before it releases groups. Scripts are never asked. */
+async function dropFilter(
+  { winnow: { filters }, output }: ServiceAccess,
+  id: number,
+  { unused = false, yes = false }: DropArguments,
+): Promise<FilterObject> {
+  if (unused || yes || !canAsk()) return filters.drop(id, { unused });
+  // Looking first would miss a group that is bound between the look and the drop.
+  const dropped = await unless('conflict', filters.drop(id, { unused: true }));
+  if (dropped !== undefined) return dropped;
+  // A key may be allowed to drop filters but not to read them.
+  const filter = await unless('forbidden', filters.one(id));
+  if (filter !== undefined) for (const line of memberLines(groupMembers(filter))) output.error(line);
+  if (await confirm(`The groups that run filter ${id} will receive every record. Drop it?`)) return filters.drop(id);
+  return refuse('conflict', `Filter ${id} was not dropped.`);
+}
+
+/** One row for each group that runs the filter, or that its drop released. */
+function groupMembers({ state, groups = [], group_count = 0 }: FilterObject): Member[] {
+  const names = groups.map(({ stream, topic, group }) => `${stream}/${topic}/${group}`);
+  if (group_count > groups.length) names.push(`${group_count - groups.length} not listed`);
+  return names.map((name) => [state === 'dropped' ? 'released' : 'used by', name]);
+}
+
+/** Turns one kind of refusal into `undefined`. */
+async function unless<T>(code: 'conflict' | 'forbidden', reply: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reply;
+  } catch (error) {
+    const { ServiceError } = await import('../../client/errors.js');
+    if (error instanceof ServiceError && error.problem.code === code) return undefined;
+    throw error;
+  }
+}
+
+/** True if somebody can both see a question and answer it. */
+function canAsk(): boolean {
+  return process.stderr.isTTY && process.stdin.isTTY;
+}
+
+/** Asks on standard error. Anything but `y` or `yes` means no, and so does the end of the input. */
+async function confirm(question: string): Promise<boolean> {
+  const { createInterface } = await import('node:readline');
+  const lines = createInterface({ input: process.stdin });
+  process.stderr.write(`${question} [y/N] `);
+  const answer = await new Promise<string>((resolve) => lines.once('line', resolve).once('close', () => resolve('')));
+  lines.close();
+  return /^y(es)?$/i.test(answer.trim());
 }

@@ -6,19 +6,18 @@
  * test` and `winnow preview`.
  */
 import { statSync } from 'node:fs';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { GroupObject } from '../../client/change.js';
+import { WinnowError } from '../../client/errors.js';
 import { pathNamed } from '../../client/group-address.js';
 import type { GroupPreview } from '../../client/group-filter.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
 import { refuse } from '../../core/error-codes.js';
 import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
 import { checkSegmentFormat } from '../../segment/formats.js';
+import type { GroupStatus, PartitionStatus } from '../../wire/group-status.js';
 import { countOf, readWhole } from '../command-output.js';
 import { type FilterArguments, filterOptions, hasFilter, refuseWithoutFilter } from '../filter-options.js';
-import { listCommand } from './group-list.js';
-import { listenerMembers } from './group-listener.js';
-import { skipCommand } from './group-skip.js';
 import { printPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
 import { type BoundsArguments, boundsOf, boundsOptions } from '../explain/range.js';
 import { type RecordArguments, recordOf, recordOptions } from '../explain/record-options.js';
@@ -33,7 +32,7 @@ import {
   timeText,
   withService,
 } from './service-command.js';
-import { aligned } from '../terminal-text.js';
+import { aligned, shown } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
 
 /** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
@@ -336,4 +335,117 @@ async function acknowledge(
       : `partition ${partition_id} is done up to ${offset}`,
   );
   return EXIT_DONE;
+}
+
+const LIST_HEADINGS = ['group', 'partition', 'done up to', 'end', 'lag', 'matches left', 'state'];
+
+type Name = string | undefined;
+
+/** `winnow group list` shows each group's lag and faults, one partition a line (docs/contract/catalog.md §8). */
+function listCommand(parent: Command): void {
+  serviceCommand(parent, 'list', 'list groups with their lag and what stops them')
+    .argument('[stream]')
+    .argument('[topic]')
+    .argument('[group]')
+    .action((stream: Name, topic: Name, group: Name, options: ServiceArguments) =>
+      withService('group list', options, async ({ winnow, output }) => {
+        const rows = [LIST_HEADINGS];
+        for await (const status of winnow.groups({ stream, topic, group })) {
+          if (options.json === true) output.out(JSON.stringify(status));
+          else if (status.partitions.length === 0) rows.push(listRow(status, {}));
+          else for (const partition of status.partitions) rows.push(listRow(status, partition));
+        }
+        if (options.json !== true) for (const line of aligned(rows, [0, LIST_HEADINGS.length - 1])) output.out(line);
+        return EXIT_DONE;
+      }),
+    );
+}
+
+function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): string[] {
+  const { partition_id, stored_offset, end_offset, lag, estimated_matches_left, stuck, last_fault: fault } = partition;
+  const problem = partition.problem ?? (lag === undefined ? status.problem : undefined);
+  const notes: string[] = [];
+  if (fault !== undefined) {
+    const state = stuck === true ? 'stuck' : 'last fault';
+    notes.push(`${state} at ${fault.offset}: ${fault.reason} (${timeText(fault.at_micros)})`);
+  }
+  if (status.offsets_in_kafka === true) notes.push('offsets and lag are in Kafka');
+  if (problem !== undefined) notes.push(problem.detail);
+  return [
+    shown(`${status.stream}/${status.topic}/${status.group}`),
+    ...[partition_id, stored_offset, end_offset, lag, estimated_matches_left].map((value) => String(value ?? '-')),
+    notes.length === 0 ? 'ok' : shown(notes.join('; ')),
+  ];
+}
+
+interface SkipArguments extends ServiceArguments {
+  readonly partition: string;
+  readonly offset: string;
+  readonly store?: string;
+  readonly broker?: string;
+  readonly isolation?: 'committed' | 'uncommitted';
+}
+
+/** Completes a command that already takes a stream, a topic and a group. */
+function skipCommand(command: Command): void {
+  command
+    .requiredOption('--partition <id>', 'the partition')
+    .requiredOption('--offset <offset>', 'the record to skip; it must be the next one of the group')
+    .option('--store <name>', "store that has the partition; default: the stream's broker, or the only store")
+    .option('--broker <name>', 'broker that has the partition')
+    .addOption(
+      new Option('--isolation <level>', 'how the group reads Kafka; default: committed').choices([
+        'committed',
+        'uncommitted',
+      ]),
+    )
+    .action((stream: string, topic: string, name: string, options: SkipArguments) =>
+      withService('group skip', options, async ({ winnow, output }) => {
+        const partition_id = countOf(options.partition, '--partition');
+        const group = winnow.stream(stream).topic(topic, options).consumerGroup(name);
+        const offset = await group.skip(partition_id, countOf(options.offset, '--offset'));
+        output.out(
+          options.json === true
+            ? JSON.stringify({ partition_id, offset })
+            : `partition ${partition_id} goes on at offset ${offset + 1}`,
+        );
+        return EXIT_DONE;
+      }),
+    );
+}
+
+/**
+ * The lines of `winnow group show` for a group that reads through the Kafka listener. Returns none if the status isn't
+ * available. For example, an administrator may see a group but not its status.
+ */
+async function listenerMembers(
+  { winnow }: ServiceAccess,
+  { stream, topic, group }: GroupObject,
+): Promise<[string, string][]> {
+  try {
+    for await (const status of winnow.groups({ stream, topic, group })) return membersOf(status);
+  } catch (thrown) {
+    if (!(thrown instanceof WinnowError)) throw thrown;
+  }
+  return [];
+}
+
+function membersOf({ offsets_in_kafka, listener, partitions }: GroupStatus): [string, string][] {
+  if (offsets_in_kafka !== true) return [];
+  const members: [string, string][] = [['offsets', 'in Kafka: it reads through the listener']];
+  if (listener !== undefined) {
+    members.push(
+      ['records', `${listener.records_examined} examined, ${listener.records_matched} matched`],
+      [
+        'bytes',
+        `${listener.bytes_examined} examined, ${listener.bytes_returned} sent, ${listener.bytes_avoided} avoided`,
+      ],
+    );
+    for (const { partition_id, offset } of listener.last_offsets)
+      members.push(['judged', `partition ${partition_id} up to ${offset}`]);
+  }
+  for (const { stuck, last_fault: fault } of partitions) {
+    if (stuck) members.push(['stuck', `partition ${fault!.partition_id} at ${fault!.offset}: ${fault!.reason}`]);
+  }
+  return members;
 }

@@ -12,9 +12,9 @@ import { schemasOf } from '../schemas-option.js';
 
 /** Reads the filter of `--where` or in `file` for saving, with the options and the registry's schemas. */
 export function definitionOf(file: string | undefined, options: FilterArguments): FilterDefinition {
-  const { filter_text: filter, ...beside } = filterOf(file, options);
+  const { filter_text: filter, ...filterOptions } = filterOf(file, options);
   const schemas = sentSchemasOf(options);
-  return { ...beside, filter, ...(schemas.length === 0 ? {} : { schemas }) };
+  return { ...filterOptions, filter, ...(schemas.length === 0 ? {} : { schemas }) };
 }
 
 /** Reads the schemas of `--schemas` in the form that a request carries. */

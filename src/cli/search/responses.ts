@@ -67,7 +67,8 @@ export interface ScanResponse {
 export async function* responses(engine: LocalEngine, reading: Reading): AsyncGenerator<ScanResponse, void, void> {
   const { request, sink, follows, signal } = reading;
   let { filters } = request;
-  while (signal?.aborted !== true && sink?.left !== 0) {
+  for (;;) {
+    if (signal?.aborted === true || sink?.left === 0) return;
     const budgets = sink && budgetsFor(sink.left);
     const response = await inTurn(() => respond(engine, { ...reading, request: { ...request, filters, ...budgets } }));
     yield response;

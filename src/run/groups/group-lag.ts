@@ -2,7 +2,7 @@
  * Measures how far groups are behind (docs/contract/catalog.md §8). It reads the log itself, so the figures don't
  * depend on a consumer being alive or on what this replica has served.
  *
- * One survey serves one list or scrape. It runs one small scan at a time, and finds each partition's range only once.
+ * One measurement serves one list or scrape. It runs one small scan at a time, and finds each partition's range only once.
  */
 import type { LogPlace, Progress, StoredOffset } from '../../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
@@ -19,7 +19,7 @@ import { scanPage } from '../scan-page.js';
 /** Surveys have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
 
-/** The ids of a survey's pages, which nobody acknowledges. */
+/** The ids of a measurement's pages, which nobody acknowledges. */
 const NO_GROUP = { group_id: 0, policy_generation: 0 };
 const UNFILTERED: ResolvedEntry = { policy: { group: NO_GROUP }, definition: null };
 
@@ -58,7 +58,7 @@ export class LagMeasurement {
     // An embedded catalog answers on this thread, and thousands of groups may need no scan.
     await new Promise((resolve) => setImmediate(resolve));
     const endsAtMs = clock.nowMs() + groupMsMax;
-    const topic = await this.#topic(progress).catch(obstacleOf);
+    const topic = await this.#topic(progress).catch(problemFor);
     const ids = new Set([...('ids' in topic ? topic.ids : []), ...offsets.keys(), ...faults.keys()]);
     const partitions: PartitionStatus[] = [];
     for (const id of [...ids].toSorted((a, b) => a - b)) {
@@ -117,7 +117,7 @@ export class LagMeasurement {
       figures.lag = Math.max(end - left.start, 0);
       return { ...figures, ...(await this.#sample(request, entryOf(progress, stored), left)) };
     } catch (thrown) {
-      const { problem } = obstacleOf(thrown);
+      const { problem } = problemFor(thrown);
       // An offset of another log says nothing about this one.
       if (problem.code === 'source_changed') delete figures.lag;
       return { ...figures, problem };
@@ -190,7 +190,7 @@ function totalsOf(partitions: readonly PartitionStatus[]): Figures {
   return totals;
 }
 
-function obstacleOf(thrown: unknown): { readonly problem: Obstacle } {
+function problemFor(thrown: unknown): { readonly problem: Obstacle } {
   if (!(thrown instanceof Refusal)) throw thrown;
   return { problem: { code: thrown.code, detail: thrown.problem.detail } };
 }
