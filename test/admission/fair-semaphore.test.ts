@@ -1,10 +1,11 @@
-/** The gate behind every admission decision: caps, fairness, deadlines, and that everything is released exactly once. */
+/** The semaphore of admission: caps, fairness, deadlines, and that everything is released exactly once. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';
 import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
 import type { SemaphoreCaps, SemaphoreDecision, SemaphoreRefusal, Permit } from '../../src/admission/fair-semaphore.js';
 import { ADMISSION_QUEUE_MAX } from '../../src/core/limits/service-limits.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 
 const WIDE: SemaphoreCaps = { units: 100, holdersPerShard: 16, queuePerShard: 0, queue: 10 };
 
@@ -17,7 +18,7 @@ function ask(semaphore: FairSemaphore, shard: string, deadlineAtMs = 1_000, unit
 }
 
 function held(decision: SemaphoreDecision): Permit {
-  if (decision.state !== 'held') throw new Error(`expected a hold, got ${decision.state}`);
+  if (decision.state !== 'held') throw new Error(`expected a permit, got ${decision.state}`);
   return decision.permit;
 }
 
@@ -81,12 +82,12 @@ describe('the shared queue', () => {
   it('serves shards in rotation however many waiters each has', () => {
     const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const holds = [held(ask(semaphore, 'x'))];
-    for (const name of ['a1', 'a2', 'a3']) holds.push(queue(semaphore, log, name, 'a'));
-    for (const name of ['b1', 'c1']) holds.push(queue(semaphore, log, name, name[0]!));
+    const permits = [held(ask(semaphore, 'x'))];
+    for (const name of ['a1', 'a2', 'a3']) permits.push(queue(semaphore, log, name, 'a'));
+    for (const name of ['b1', 'c1']) permits.push(queue(semaphore, log, name, name[0]!));
     for (const name of ['', 'a1', 'b1', 'c1', 'a2']) {
       const at = ['', 'a1', 'a2', 'a3', 'b1', 'c1'].indexOf(name);
-      holds[at]!.release(1);
+      permits[at]!.release(1);
     }
     expect(log).toEqual(['a1', 'b1', 'c1', 'a2', 'a3']);
   });
@@ -94,29 +95,29 @@ describe('the shared queue', () => {
   it('a shard that was served last stands behind one that begins to wait after it', () => {
     const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const holds = [
+    const permits = [
       held(ask(semaphore, 'wide')),
       queue(semaphore, log, 'wide 1', 'wide'),
       queue(semaphore, log, 'wide 2', 'wide'),
     ];
-    holds.push(queue(semaphore, log, 'narrow', 'narrow'));
-    holds[0]!.release(1);
+    permits.push(queue(semaphore, log, 'narrow', 'narrow'));
+    permits[0]!.release(1);
     expect(log).toEqual(['narrow']);
-    holds[3]!.release(2);
+    permits[3]!.release(2);
     // It comes back before the wide shard's turn is over, and again before its next.
-    holds.push(queue(semaphore, log, 'narrow again', 'narrow'));
-    holds[1]!.release(3);
+    permits.push(queue(semaphore, log, 'narrow again', 'narrow'));
+    permits[1]!.release(3);
     expect(log).toEqual(['narrow', 'wide 1', 'narrow again']);
   });
 
   it('shards that come new all the time do not keep an old one waiting', () => {
     const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
-    const holds = new Map([['', held(ask(semaphore, 'old'))]]);
-    holds.set('old', queue(semaphore, log, 'old', 'old'));
+    const permits = new Map([['', held(ask(semaphore, 'old'))]]);
+    permits.set('old', queue(semaphore, log, 'old', 'old'));
     for (let count = 0; count < 5; count += 1) {
-      for (const one of [`new ${count}.1`, `new ${count}.2`]) holds.set(one, queue(semaphore, log, one, one));
-      holds.get(log.at(-1) ?? '')!.release(1);
+      for (const one of [`new ${count}.1`, `new ${count}.2`]) permits.set(one, queue(semaphore, log, one, one));
+      permits.get(log.at(-1) ?? '')!.release(1);
     }
     expect(log.indexOf('old')).toBe(2);
   });
@@ -125,14 +126,14 @@ describe('the shared queue', () => {
     const semaphore = new FairSemaphore({ ...WIDE, units: 1 });
     const log: string[] = [];
     const first = held(ask(semaphore, 'x'));
-    const holds = [
+    const permits = [
       queue(semaphore, log, 'late', 'a', 900),
       queue(semaphore, log, 'soon', 'a', 100),
       queue(semaphore, log, 'soon too', 'a', 100),
     ];
     first.release(1);
-    holds[1]!.release(2);
-    holds[2]!.release(3);
+    permits[1]!.release(2);
+    permits[2]!.release(3);
     expect(log).toEqual(['soon', 'soon too', 'late']);
   });
 
@@ -256,22 +257,22 @@ describe('under any sequence of requests, releases and expiries', () => {
       fc.property(steps, (sequence) => {
         const caps = { units: 7, holdersPerShard: 3, queuePerShard: 2, queue: 5 };
         const semaphore = new FairSemaphore(caps);
-        const holds: Permit[] = [];
+        const permits: Permit[] = [];
         const running = new Map<number, { shard: string; units: number }>();
         const settled = new Set<number>();
         for (const step of sequence) {
           if (step[0] === 'take') {
-            const id = holds.length;
+            const id = permits.length;
             const one = { shard: `s${step[1]}`, units: step[2] };
             const decision = semaphore.take({ ...one, nowMs: 0, deadlineAtMs: step[3] + 1 }, (outcome) => {
               expect(settled.has(id)).toBe(false);
               settled.add(id);
               if (outcome === null) running.set(id, one);
             });
-            if (decision.state !== 'refused') holds.push(decision.permit);
+            if (decision.state !== 'refused') permits.push(decision.permit);
             if (decision.state === 'held') running.set(id, one);
           } else if (step[0] === 'release') {
-            const permit = holds[step[1]];
+            const permit = permits[step[1]];
             if (permit !== undefined) {
               running.delete(step[1]);
               permit.release(step[1]);
@@ -287,15 +288,15 @@ describe('under any sequence of requests, releases and expiries', () => {
             expect(holders).toBeLessThanOrEqual(caps.holdersPerShard);
           }
         }
-        for (const permit of holds) permit.release(1_000);
+        for (const permit of permits) permit.release(1_000);
         expect([semaphore.used, semaphore.waiting]).toEqual([0, 0]);
       }),
-      { seed: 20261130, numRuns: 500 },
+      { seed: fuzzSeed(20261130), numRuns: fuzzScale(500) },
     );
   });
 });
 
-describe('the gates of a service', () => {
+describe('the semaphores of a service', () => {
   it('slots count per shard, inline bytes and turns only in total', () => {
     const caps = { scans_per_shard: 1, scans_total: 2, queue_per_shard: 0, inline_bytes_max: 100, workers: 2 };
     const { slots, inlineBytes, turns, tasks } = createAdmission(caps);
@@ -315,7 +316,7 @@ describe('the gates of a service', () => {
   });
 });
 
-it('whoever watches a gate knows how many wait, whichever way they leave', () => {
+it('whoever watches a semaphore knows how many wait, whichever way they leave', () => {
   const seen: number[] = [];
   const semaphore = new FairSemaphore({ ...WIDE, units: 1 }, (waiting) => seen.push(waiting));
   const first = held(ask(semaphore, 'a'));

@@ -36,7 +36,7 @@ const runtime = await startRuntime({
   schemas: [],
   continuationKeys: KEYS,
   metrics: NO_METRICS,
-  startPool: (options, probe) =>
+  startPool: (options, warmUp) =>
     ScanPool.start(
       {
         ...options,
@@ -45,7 +45,7 @@ const runtime = await startRuntime({
         onRestart: (reason) => expect.unreachable(reason),
         onFault: (fault) => expect.unreachable(fault.message),
       },
-      probe,
+      warmUp,
     ),
 });
 const engine = { runner: runtime.runner, clock: PROCESS_CLOCK, replyBytesMax: REPLY_BYTES };

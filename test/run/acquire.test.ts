@@ -1,4 +1,4 @@
-/** Waiting at a gate with real timers: granted, refused at the deadline, given up; and what a refusal turns into. */
+/** Waiting at a semaphore with real timers: granted, refused at the deadline, given up; and what a refusal turns into. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { FairSemaphore } from '../../src/admission/fair-semaphore.js';
 import { problemOf } from '../../src/core/error-codes.js';
@@ -24,7 +24,7 @@ it('the first is let through at once, the second when the first is done', async 
   const one = semaphore();
   const first = await acquire(one, ask(), CLOCK, NEVER);
   const second = acquire(one, ask(), CLOCK, NEVER);
-  if (first === null || !('permit' in first)) throw new Error('expected a hold');
+  if (first === null || !('permit' in first)) throw new Error('expected a permit');
   first.permit.release(CLOCK.nowMs());
   expect(await second).toHaveProperty('permit');
 });

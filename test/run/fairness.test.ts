@@ -1,6 +1,6 @@
 /**
  * Who runs next: between two slices of a shard with sixteen wide scans, whatever another shard has waiting has run. Real
- * scans and the real gates; the worker is the test, which lets one slice end at a time and so sees the order.
+ * scans and the real semaphores; the worker is the test, which lets one slice end at a time and so sees the order.
  */
 import { expect, it } from 'vitest';
 import { createAdmission } from '../../src/admission/admission.js';

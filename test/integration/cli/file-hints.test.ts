@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { transactionNotes, unsealedHints } from '../../src/cli/input/file-hints.js';
-import { winnow } from '../support/command.js';
+import { transactionNotes, unsealedHints } from '../../../src/cli/input/file-hints.js';
+import { winnow } from '../../support/command.js';
 
 const ACTIVE = 'test/fixtures/kafka/preallocated-active/00000000000000000030.log';
 const TRANSACTIONS = 'test/fixtures/kafka/transactions-open-at-end/00000000000000000013.log';

@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { winnow } from '../support/command.js';
+import { encodeHeaders } from '../../../src/segment/header-encode.js';
+import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
+import { winnow } from '../../support/command.js';
 
 const SIGHTING = '{"type":"record","name":"Sighting","fields":[{"name":"count","type":"int"}]}';
 const ABOVE_TEN = { pred: { field: 'count', op: 'gt', value: { kind: 'int', value: 10 } } };

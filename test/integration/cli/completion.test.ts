@@ -1,7 +1,7 @@
 /** What the shell offers after `winnow completion bash`: the script runs in a real one. */
 import { execFileSync } from 'node:child_process';
 import { beforeAll, expect, it } from 'vitest';
-import { winnow } from '../support/command.js';
+import { winnow } from '../../support/command.js';
 
 let script: string;
 beforeAll(async () => {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { winnow as run } from '../support/command.js';
+import { winnow as run } from '../../support/command.js';
 
 let folder: string;
 

@@ -6,7 +6,7 @@ import { mkdtemp, open, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { MAIN } from '../support/command.js';
+import { MAIN } from '../../support/command.js';
 
 function configWith(key: string): string {
   const entry = `${key} sha256:${createHash('sha256').update(key).digest('hex')} scan admin stream:*/*`;

@@ -4,17 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { register as catalog } from '../../src/cli/admin/catalog.js';
-import { register as index } from '../../src/cli/admin/column-index.js';
-import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
-import { register as filter } from '../../src/cli/admin/filter.js';
-import { register as group } from '../../src/cli/admin/group.js';
-import { cel, type ConsumerGroup, Winnow } from '../../src/client/client.js';
-import { FilterGuard } from '../../src/guard/filter-guard.js';
-import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { winnow } from '../support/command.js';
-import { serviceWith, stopServices } from '../support/http-service.js';
-import { cachedRegexEngine } from '../support/filter/regex-engine.js';
+import { register as catalog } from '../../../src/cli/admin/catalog.js';
+import { register as index } from '../../../src/cli/admin/column-index.js';
+import { STANDARD_OUTPUT } from '../../../src/cli/command-output.js';
+import { register as filter } from '../../../src/cli/admin/filter.js';
+import { register as group } from '../../../src/cli/admin/group.js';
+import { cel, type ConsumerGroup, Winnow } from '../../../src/client/client.js';
+import { FilterGuard } from '../../../src/guard/filter-guard.js';
+import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
+import { winnow } from '../../support/command.js';
+import { serviceWith, stopServices } from '../../support/http-service.js';
+import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 
 const LINES =
   '{"mode":"sûr","a":2,"b":1}\n{"mode":"off","a":2,"b":1}\n{"mode":"sûr","a":1,"b":1}\n{"mode":"sûr","a":9,"b":1}\n';
