@@ -69,6 +69,8 @@ const FICKLE_PAGES = 2;
 const COPIES_OF_MANY = 4;
 
 export class EndlessScan {
+  /** Passes over the whole log that delivered exactly what they had to. */
+  passes = 0;
   private readonly target: SoakTarget;
   private readonly counts: SoakCounts;
   private readonly index: number;
@@ -83,10 +85,10 @@ export class EndlessScan {
     this.reply = (['offsets', 'records', 'count'] as const)[Math.floor(index / MANNERS.length) % 3]!;
   }
 
-  /** Runs until the target's signal, and returns its complete passes. Rejects at the first thing that doesn't add up. */
-  async run(): Promise<number> {
+  /** Runs until the target's signal. Rejects with the first thing that does not add up. */
+  async run(): Promise<void> {
     const { stop } = this.target;
-    for (let passes = 0; ; passes += 1) {
+    for (; ; this.passes += 1) {
       const readings = this.readings();
       while (!stop.aborted && readings.some(({ isDone }) => !isDone)) {
         try {
@@ -95,7 +97,7 @@ export class EndlessScan {
           if (!stop.aborted) throw thrown;
         }
       }
-      if (stop.aborted) return passes;
+      if (stop.aborted) return;
       for (const { id, matched, wanted } of readings) {
         if (matched !== wanted) throw new Error(`${id} was delivered ${matched} records of ${wanted}`);
       }

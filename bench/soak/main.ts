@@ -21,6 +21,8 @@ import { judged, type Sample, sampleOf, statsOf, total } from './memory.js';
 const MIB = 1024 * 1024;
 const PEAK_MIB_MAX = 400;
 const SAMPLES = 300;
+/** On a slow machine the soak goes on until every client has completed a pass, for up to three times as long. */
+const SAMPLES_MAX = 3 * SAMPLES;
 /** Longest time until the last scan has ended after its client went. */
 const DRAIN_MS_MAX = 10_000;
 const LOG = 'orbit.log';
@@ -68,12 +70,12 @@ async function soak(): Promise<void> {
   setMaxListeners(0, stop.signal);
   try {
     const target = { address, records, path: LOG, stop: stop.signal };
-    const clients = Promise.all(
-      Array.from({ length: scans }, (_, index) => new EndlessScan(target, counts, index).run()),
-    );
-    await Promise.race([clients, takeSamples(address, from, samples)]);
+    const clients = Array.from({ length: scans }, (_, index) => new EndlessScan(target, counts, index));
+    const running = Promise.all(clients.map((client) => client.run()));
+    await Promise.race([running, takeSamples(address, from, samples, clients)]);
     stop.abort();
-    const passes = await clients;
+    await running;
+    const passes = clients.map((client) => client.passes);
     const { engine } = (await (await fetch(`${address}/v1/capabilities`)).json()) as { engine: string };
     const rest = await drained(address, from);
     report({ records, bytes, engine, counts, passes, samples, ...rest });
@@ -83,8 +85,14 @@ async function soak(): Promise<void> {
   }
 }
 
-async function takeSamples(address: string, from: number, samples: Sample[]): Promise<void> {
-  for (let sample = 1; sample <= SAMPLES; sample += 1) {
+async function takeSamples(
+  address: string,
+  from: number,
+  samples: Sample[],
+  clients: readonly EndlessScan[],
+): Promise<void> {
+  for (let sample = 1; sample <= SAMPLES_MAX; sample += 1) {
+    if (sample > SAMPLES && clients.every(({ passes }) => passes > 0)) return;
     await after(Math.max(0, from + (seconds * 1000 * sample) / SAMPLES - performance.now()));
     samples.push(sampleOf(await statsOf(address), performance.now() - from));
   }
@@ -113,7 +121,7 @@ interface Outcome {
   readonly bytes: number;
   readonly engine: string;
   readonly counts: SoakCounts;
-  /** How often each client read the whole log, and received exactly what it had to. */
+  /** The complete passes of each client. */
   readonly passes: readonly number[];
   readonly samples: readonly Sample[];
   readonly idle: Sample;
@@ -129,7 +137,7 @@ function report(outcome: Outcome): void {
   const mib = (value: number): string => `${(value / MIB).toFixed(0)} MiB`;
   const figure = (value: number): string => value.toLocaleString('en');
   console.log(
-    `${scans} scans at once over a segment of ${mib(bytes)} for ${seconds} s, engine ${engine}: ` +
+    `${scans} scans at once over a segment of ${mib(bytes)} for ${Math.round(samples.at(-1)!.atMs / 1000)} s, engine ${engine}: ` +
       `peak ${mib(memory.peak)} resident (at most ${PEAK_MIB_MAX}), median ${mib(memory.second)} in the second quarter, ` +
       `${mib(memory.last)} in the last, grown by ${mib(memory.growth)} (at most ${growthMibMax}), ` +
       `${mib(idle.resident)} at rest; ${mib(scanned)} passed over, ${figure(counts.examined)} pairs examined, ` +
