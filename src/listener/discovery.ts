@@ -4,12 +4,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../kafka/client/cluster.js';
-import { MessageWriter } from '../kafka/protocol/message-writer.js';
-import { METADATA } from '../kafka/protocol/requests.js';
+import { OUTLINE } from '../kafka/client/questions.js';
 import type { BrokerSettings } from '../config/broker-url.js';
 import { BROKER_PAUSE_MS_MAX } from '../core/limits/broker-limits.js';
 import { DISCOVERY_PAUSE_MS_MAX } from './limits.js';
-import { type ClusterView, rewriteAddresses } from './reply-addresses.js';
+import { advertise, type ClusterView } from './replies.js';
 
 export interface DiscoveryOptions {
   readonly broker: BrokerSettings;
@@ -51,16 +50,8 @@ export class Discovery {
   }
 
   private async ask(): Promise<void> {
-    await this.cluster.ask(undefined, METADATA, writeNoTopics, ({ buffer, position }, version) =>
-      rewriteAddresses({ name: 'Metadata', version, isFlexible: true }, buffer.subarray(position), this.options.view),
-    );
+    const { nodes } = await this.cluster.ask(undefined, OUTLINE);
+    const brokers = [...nodes].map(([nodeId, address]) => ({ nodeId, ...address }));
+    await advertise(brokers, this.options.view);
   }
-}
-
-/** Metadata request: no topics, and "no" to its two or three flags. */
-function writeNoTopics(version: number): MessageWriter {
-  return new MessageWriter()
-    .compactCount(0)
-    .raw(new Uint8Array(version < 11 ? 3 : 2))
-    .noTags();
 }

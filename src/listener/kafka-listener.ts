@@ -1,6 +1,6 @@
 /** The Kafka listener (docs/contract/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
 import type { Socket } from 'node:net';
-import { BrokenReply } from '../kafka/protocol/message-reader.js';
+import { BrokenMessage } from '../kafka/protocol/message-reader.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
@@ -75,7 +75,7 @@ export class KafkaListener {
       onFault: (fault, address, clientId) => {
         const fields = { address, client_id: clientId?.slice(0, SHOWN_LENGTH_MAX) };
         if (fault instanceof ConnectionFault) this.warn(CLOSED, fault.message, fields);
-        else if (fault instanceof BrokenReply)
+        else if (fault instanceof BrokenMessage)
           this.warn(CLOSED, 'a request or its reply breaks the protocol', { ...fields, found: fault.message });
         else options.onFault(fault);
       },

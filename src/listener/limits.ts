@@ -37,10 +37,7 @@ export const TOPIC_NAME_CHARACTERS_MAX = 16 * KIB * KIB;
 /** Groups kept for a connection, and for the closed connections of a client. Two already make it unclear. */
 export const GROUPS_KEPT_MAX = 2;
 
-/** Groups read from one request. Consumers name one, and a list of millions would block the main thread. */
-export const GROUPS_READ_MAX = 16;
-
-/** Tagged fields in a request's header. Kafka defines none, and millions would block the main thread. */
+/** Tagged fields in a request's header. Kafka defines none. */
 export const HEADER_TAGS_MAX = 64;
 
 /** A warning is repeated after this time at the earliest, in ms, because clients retry many times a second. */

@@ -10,16 +10,15 @@
 import type { Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
+import { LOGIN_APIS } from '../kafka/protocol/apis.js';
 import { SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from './limits.js';
-import { askOlderVersion, capVersions } from './api-versions.js';
-import { LOGIN_APIS } from './apis.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { FetchCall, FetchHandler } from './exchange.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 import { MessageSocket, type Transfer } from './message-socket.js';
 import type { Route } from './ports.js';
 import { Link, type Readers } from './readers.js';
-import { type ClusterView, rewriteAddresses } from './reply-addresses.js';
+import { askOlderVersion, type ClusterView, rewriteReply } from './replies.js';
 import { emptyQuestion, groupsNamed, hasReply, readRequest, replyBody, replyHeader, type Request } from './request.js';
 import type { Dial } from './transport.js';
 
@@ -148,7 +147,7 @@ export class Relay {
   ): Promise<readonly Uint8Array[] | undefined> {
     const { name, version, clientId, body } = request;
     const { cluster, readers, handleFetch } = this.context;
-    if (request.isTooNew) return [askOlderVersion()];
+    if (request.isTooNew) return askOlderVersion();
     if (this.route.isStandIn && !LOGIN_APIS.has(name)) {
       if (name !== 'Metadata' && name !== 'FindCoordinator')
         throw new ConnectionFault("this port's broker isn't known yet");
@@ -176,8 +175,7 @@ export class Relay {
     const broker = await this.pass(request, body);
     message.release();
     if (!isAnswered) return undefined;
-    const reply = await this.receive(broker, request, link, groups);
-    return name === 'ApiVersions' ? capVersions(reply, request.isFlexible) : rewriteAddresses(request, reply, cluster);
+    return rewriteReply(request, await this.receive(broker, request, link, groups), cluster);
   }
 
   /**
@@ -191,7 +189,7 @@ export class Relay {
     (await broker.read())?.release();
   }
 
-  private async pass({ header }: Request, body: Uint8Array): Promise<MessageSocket> {
+  private async pass({ header }: { header: Uint8Array }, body: Uint8Array): Promise<MessageSocket> {
     // Waiting for memory while holding some could block all connections for good.
     this.reply?.release();
     const broker = this.broker ?? (await this.connect());

@@ -1,20 +1,21 @@
-/**
- * Reads what the listener must know of a request: its header, the groups that it names, and whether it has a reply.
- *
- *   header: key i16, version i16, correlation id i32, client id (never compact), tagged fields if flexible
- */
-import { MessageReader } from '../kafka/protocol/message-reader.js';
-import { MessageWriter } from '../kafka/protocol/message-writer.js';
-import { METADATA } from '../kafka/protocol/requests.js';
-import { GROUPS_READ_MAX, HEADER_TAGS_MAX } from './limits.js';
-import { type ApiName, PASSED_APIS } from './apis.js';
+/** Reads what the listener must know of a request: its header, the groups that it names, and whether it has a reply. */
+import { type ApiName, APIS, APIS_BY_KEY, headerVersions } from '../kafka/protocol/apis.js';
+import {
+  FIND_COORDINATOR_REQUEST,
+  MEMBER_REQUESTS,
+  METADATA_REQUEST,
+  OFFSET_FETCH_REQUEST,
+  PRODUCE_REQUEST,
+  REPLY_HEADER,
+  REQUEST_HEADER,
+  REQUEST_START,
+} from '../kafka/protocol/messages.js';
 import { ConnectionFault } from './connection-fault.js';
-import { FieldWalk } from './field-walk.js';
+import { HEADER_TAGS_MAX } from './limits.js';
 
 export interface Request {
   readonly name: ApiName;
   readonly version: number;
-  readonly isFlexible: boolean;
   /** Only for ApiVersions, where the protocol has an answer to a version that is too new. */
   readonly isTooNew: boolean;
   readonly correlationId: number;
@@ -29,21 +30,10 @@ const GROUP_KEY = 0;
 /** Kafka's limit on any string. */
 const STRING_LENGTH_MAX = 0x7fff;
 
-/** Their bodies begin with the sender's group. */
-const MEMBER_APIS: ReadonlySet<ApiName> = new Set([
-  'JoinGroup',
-  'SyncGroup',
-  'Heartbeat',
-  'OffsetCommit',
-  'ConsumerGroupHeartbeat',
-  'StreamsGroupHeartbeat',
-]);
-
-/** Throws if the request is broken, or isn't in the table. */
+/** Throws if the request is broken, or isn't in the table of APIs. */
 export function readRequest(message: Buffer): Request {
-  const reader = new MessageReader(message);
-  const [key, version, correlationId] = [reader.int16(), reader.int16(), reader.int32()];
-  const api = PASSED_APIS.get(key);
+  const { key, version, correlationId } = REQUEST_START.read(message, 0);
+  const api = APIS_BY_KEY.get(key);
   if (api === undefined) throw new ConnectionFault(`requests with key ${key} aren't supported`);
   const { name } = api;
   const isTooNew = version > api.newest;
@@ -51,68 +41,59 @@ export function readRequest(message: Buffer): Request {
   if (version < api.oldest || (isTooNew && name !== 'ApiVersions') || (name === 'SaslHandshake' && version === 0)) {
     throw new ConnectionFault(`version ${version} of ${name} isn't supported`);
   }
-  const clientId = reader.text();
-  const isFlexible = version >= api.flexibleFrom;
-  const tags = isFlexible && !isTooNew ? reader.varint() : 0;
-  if (tags > HEADER_TAGS_MAX) throw new ConnectionFault(`a header has more than ${HEADER_TAGS_MAX} tagged fields`);
-  for (let tag = 0; tag < tags; tag += 1) {
-    reader.varint();
-    reader.take(reader.varint());
+  const [{ clientId, tags }, body] = REQUEST_HEADER.split(message, headerVersions(api, isTooNew ? 0 : version).request);
+  if (tags !== undefined && tags.length > HEADER_TAGS_MAX) {
+    throw new ConnectionFault(`a header has more than ${HEADER_TAGS_MAX} tagged fields`);
   }
-  const [header, body] = [message.subarray(0, reader.position), message.subarray(reader.position)];
-  return { name, version, isFlexible, isTooNew, correlationId, clientId, header, body };
+  const header = message.subarray(0, message.length - body.length);
+  return { name, version, isTooNew, correlationId, clientId, header, body };
 }
 
 /** A request in the same client's name that needs no rights and changes nothing: Metadata 4 for no topics. */
-export function emptyQuestion({ correlationId, clientId }: Request): Request {
-  const header = new MessageWriter().int16(METADATA.key).int16(4).int32(correlationId).text(clientId);
-  return readRequest(Buffer.from(header.int32(0).int8(0).finish()));
+export function emptyQuestion({ correlationId, clientId }: Request): { header: Uint8Array; body: Uint8Array } {
+  const [api, version] = [APIS.Metadata, 4];
+  return {
+    header: REQUEST_HEADER.write(
+      { key: api.key, version, correlationId, clientId },
+      headerVersions(api, version).request,
+    ),
+    body: METADATA_REQUEST.write({ topics: [], createsTopics: false }, version),
+  };
 }
 
 /** Checks that a reply belongs to the request, and returns its body. */
-export function replyBody(request: Request, reply: Buffer): Buffer {
-  const reader = new MessageReader(reply);
-  if (reader.int32() !== request.correlationId) throw new ConnectionFault('the broker answered another request');
-  if (hasReplyTags(request)) reader.skipTags();
-  return reply.subarray(reader.position);
+export function replyBody({ name, version, correlationId }: Request, reply: Buffer): Buffer {
+  const [header, body] = REPLY_HEADER.split(reply, headerVersions(APIS[name], version).reply);
+  if (header.correlationId !== correlationId) throw new ConnectionFault('the broker answered another request');
+  return body;
 }
 
-export function replyHeader(request: Request): Buffer {
-  const header = Buffer.alloc(hasReplyTags(request) ? 5 : 4);
-  header.writeInt32BE(request.correlationId);
-  return header;
-}
-
-function hasReplyTags({ name, isFlexible }: Request): boolean {
-  return isFlexible && name !== 'ApiVersions';
+export function replyHeader({ name, version, correlationId }: Request): Uint8Array {
+  return REPLY_HEADER.write({ correlationId }, headerVersions(APIS[name], version).reply);
 }
 
 /** False for a Produce with acks=0. */
-export function hasReply({ name, version, isFlexible, body }: Request): boolean {
-  if (name !== 'Produce') return true;
-  const walk = new FieldWalk(body, isFlexible);
-  if (version >= 3) walk.string();
-  return walk.int16() !== 0;
+export function hasReply({ name, version, body }: Request): boolean {
+  return name !== 'Produce' || PRODUCE_REQUEST.read(body, version).acks !== 0;
 }
 
 /** The groups for which the sender of this request may be reading. */
 export function groupsNamed(request: Request): readonly string[] {
-  const groups = readGroups(request, new FieldWalk(request.body, request.isFlexible));
+  const groups = readGroups(request);
   if (groups.some((group) => group.length > STRING_LENGTH_MAX)) throw new ConnectionFault("a group's name is too long");
   return groups.filter((group) => group !== '');
 }
 
-function readGroups({ name, version }: Request, walk: FieldWalk): readonly string[] {
-  if (MEMBER_APIS.has(name)) return [walk.string()];
+function readGroups({ name, version, body }: Request): readonly string[] {
   if (name === 'OffsetFetch') {
+    const { group, groups } = OFFSET_FETCH_REQUEST.read(body, version);
     // Only tools ask for several groups at once, and they don't read for them.
-    return version < 8 || walk.listLength() === 1 ? [walk.string()] : [];
+    return [group, ...(groups.length === 1 ? groups.items.map((one) => one.group) : [])];
   }
-  if (name !== 'FindCoordinator') return [];
-  if (version < 4) {
-    const key = walk.string();
-    return version === 0 || walk.int8() === GROUP_KEY ? [key] : [];
+  if (name === 'FindCoordinator') {
+    const { key, keyType, keys } = FIND_COORDINATOR_REQUEST.read(body, version);
+    return keyType === GROUP_KEY ? [key, ...keys.items] : [];
   }
-  if (walk.int8() !== GROUP_KEY) return [];
-  return Array.from({ length: Math.min(walk.listLength(), GROUPS_READ_MAX) }, () => walk.string());
+  const message = MEMBER_REQUESTS.get(name);
+  return message === undefined ? [] : [message.read(body, version).group];
 }

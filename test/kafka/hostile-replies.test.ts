@@ -7,9 +7,9 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
 import { chunkOf } from '../../src/kafka/client/log-chunk.js';
-import { MessageReader } from '../../src/kafka/protocol/message-reader.js';
-import { MessageWriter } from '../../src/kafka/protocol/message-writer.js';
-import { FETCH, METADATA, readFetch, readMetadata } from '../../src/kafka/protocol/requests.js';
+import { batchesFrom, OUTLINE, placeOfPartition } from '../../src/kafka/client/questions.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { RawWriter } from '../support/kafka/raw-writer.js';
 import { Seeded } from '../support/random/seeded.js';
 
 let server: Server | undefined;
@@ -31,14 +31,14 @@ async function serverOf(...replies: readonly Uint8Array[]): Promise<{ host: stri
   return { host: '127.0.0.1', port: (server.address() as { port: number }).port };
 }
 
-function framed(id: number, body: MessageWriter): Uint8Array {
-  const bytes = new MessageWriter().int32(id).raw(body.finish()).finish();
-  return new MessageWriter().bytes(bytes).finish();
+function framed(id: number, body: RawWriter): Uint8Array {
+  const bytes = new RawWriter().int32(id).raw(body.finish()).finish();
+  return new RawWriter().bytes(bytes).finish();
 }
 
 /** A reply to ApiVersions: Fetch, ListOffsets and Metadata in the versions that are spoken here. */
 function versions(): Uint8Array {
-  const body = new MessageWriter().int16(0).int32(3);
+  const body = new RawWriter().int16(0).int32(3);
   for (const key of [1, 2, 3]) body.int16(key).int16(0).int16(13);
   return framed(1, body);
 }
@@ -47,14 +47,14 @@ const NO_LOGIN = { tls: undefined, login: undefined };
 
 describe('a connection', () => {
   it.each([
-    ['a length beyond all bounds', new MessageWriter().int32(0x7fff_ffff).finish(), /2147483647 bytes/],
-    ['a negative length', new MessageWriter().int32(-5).finish(), /-5 bytes/],
+    ['a length beyond all bounds', new RawWriter().int32(0x7fff_ffff).finish(), /2147483647 bytes/],
+    ['a negative length', new RawWriter().int32(-5).finish(), /-5 bytes/],
     ['a page of HTTP', Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'), /the port of a Kafka broker/],
     ['an alert of TLS', Buffer.from('15030300020246', 'hex'), /speaks TLS/],
-    ['the answer to another request', framed(9, new MessageWriter().int16(0).int32(0)), /another request/],
-    ['a reply that is cut', framed(1, new MessageWriter().int16(0).int32(1).int16(3)), /ends after/],
-    ['a list of a billion versions', framed(1, new MessageWriter().int16(0).int32(1_000_000_000)), /1000000000 items/],
-    ['no versions', framed(1, new MessageWriter().int16(0).int32(0)), /doesn't know Metadata/],
+    ['the answer to another request', framed(9, new RawWriter().int16(0).int32(0)), /another request/],
+    ['a reply that is cut', framed(1, new RawWriter().int16(0).int32(1).int16(3)), /ends after/],
+    ['a list of a billion versions', framed(1, new RawWriter().int16(0).int32(1_000_000_000)), /1000000000 items/],
+    ['no versions', framed(1, new RawWriter().int16(0).int32(0)), /doesn't know Metadata/],
     ['a closed connection', new Uint8Array(0), /closed the connection/],
   ])('ends at %s', async (_, reply, why) => {
     const address = await serverOf(...(reply.length === 0 ? [] : [reply]));
@@ -62,13 +62,9 @@ describe('a connection', () => {
   });
 
   it('that was replaced answers the request that waits, and then closes', async () => {
-    const reply = framed(2, new MessageWriter().noTags().int32(7));
+    const reply = framed(2, new RawWriter().noTags().int32(7));
     const connection = await BrokerConnection.open(await serverOf(versions(), reply), NO_LOGIN);
-    const asked = connection.ask(
-      METADATA,
-      () => new MessageWriter(),
-      (body) => body.int32(),
-    );
+    const asked = connection.ask({ ...OUTLINE, read: (body) => body.readInt32BE() });
     connection.closeWhenIdle();
     expect(await asked).toBe(7);
     expect(connection.isUsable).toBe(false);
@@ -76,15 +72,10 @@ describe('a connection', () => {
 
   it('fails all requests that wait when one reply is broken', async () => {
     const connection = await BrokerConnection.open(
-      await serverOf(versions(), framed(2, new MessageWriter().varint(200))),
+      await serverOf(versions(), framed(2, new RawWriter().varint(200))),
       NO_LOGIN,
     );
-    const ask = () =>
-      connection.ask(
-        METADATA,
-        () => new MessageWriter(),
-        (reply) => readMetadata(reply, 0),
-      );
+    const ask = () => connection.ask(placeOfPartition('orders', 0));
     const answers = await Promise.allSettled([ask(), ask(), ask()]);
     expect(answers.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
     expect(connection.isUsable).toBe(false);
@@ -93,27 +84,29 @@ describe('a connection', () => {
 
 describe('a reply', () => {
   it('is read, or refused, whatever stands in it', () => {
-    const random = new Seeded(20_261_224);
+    const random = new Seeded(fuzzSeed(20_261_224));
+    const rounds = fuzzScale(20_000);
+    const fetch = batchesFrom({ topic: 'orders', topicId: 'B'.repeat(22), partition: 0, isCommitted: true }, 0, 1000);
     let refused = 0;
-    for (let round = 0; round < 20_000; round += 1) {
+    for (let round = 0; round < rounds; round += 1) {
       const bytes = Buffer.from(
         Array.from({ length: 40 + random.below(80) }, () => random.below(random.below(256) + 1)),
       );
       for (const read of [
-        (reply: MessageReader) => readMetadata(reply, 0),
-        (reply: MessageReader) => {
-          const fetched = readFetch(reply, FETCH.newest);
+        () => placeOfPartition('orders', 0).read(bytes, 12),
+        () => {
+          const fetched = fetch.read(bytes, 13);
           if ('records' in fetched) chunkOf(fetched, 0, true);
         },
       ]) {
         try {
-          read(new MessageReader(bytes));
+          read();
         } catch (thrown) {
-          expect(['BrokenReply', 'BrokerFault']).toContain((thrown as Error).name);
+          expect(['BrokenMessage', 'BrokerFault']).toContain((thrown as Error).name);
           refused += 1;
         }
       }
     }
-    expect(refused).toBeGreaterThan(10_000);
+    expect(refused).toBeGreaterThan(rounds / 2);
   });
 });

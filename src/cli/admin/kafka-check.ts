@@ -2,25 +2,24 @@
  * Follows a client's way for `winnow kafka check`: to the listener, and on to each address that it advertises. The
  * broker is asked directly too, to tell which of the two is at fault. A step that fails is a finding, and the rest go on.
  */
-import { askGroups, askOutline, type ClusterOutline, type KafkaGroup } from '../../kafka/protocol/admin-requests.js';
 import { BrokerFault } from '../../kafka/client/broker-fault.js';
 import { Cluster } from '../../kafka/client/cluster.js';
-import { MessageWriter } from '../../kafka/protocol/message-writer.js';
 import {
-  API_VERSIONS,
   type Ask,
-  KAFKA_ERRORS,
-  METADATA,
-  readApiVersions,
-  readMetadata,
-  writeMetadata,
-} from '../../kafka/protocol/requests.js';
+  askGroups,
+  type ClusterOutline,
+  type KafkaGroup,
+  OUTLINE,
+  placeOfPartition,
+  VERSIONS,
+} from '../../kafka/client/questions.js';
+import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import type { Winnow } from '../../client/winnow.js';
 import { type BrokerAddress, type BrokerSettings, readBrokerUrl } from '../../config/broker-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
-import { PASSED_APIS } from '../../listener/apis.js';
 import { checkReaders } from './kafka-readers.js';
 import type { CheckReport, Findings } from './kafka-report.js';
 
@@ -93,7 +92,7 @@ async function outlineOfBroker(
   broker: Cluster,
   [first, ...others]: readonly BrokerAddress[],
 ): Promise<ClusterOutline | BrokerFault> {
-  const outline = await orFault(askOutline(askAt(broker, first)));
+  const outline = await orFault(broker.ask(first, OUTLINE));
   return outline instanceof BrokerFault && others.length > 0 ? outlineOfBroker(broker, others) : outline;
 }
 
@@ -103,7 +102,7 @@ async function outlineOfListener(
   { problems }: Findings,
 ): Promise<ClusterOutline | undefined> {
   const ask = askAt(listener, address);
-  const outline = await orFault(isListener(ask).then((isOurs) => (isOurs ? askOutline(ask) : undefined)));
+  const outline = await orFault(isListener(ask).then((isOurs) => (isOurs ? ask(OUTLINE) : undefined)));
   if (outline instanceof BrokerFault) {
     const advice = outline.message.includes('ECONNREFUSED')
       ? 'Start "winnow serve" with this configuration.'
@@ -121,7 +120,7 @@ async function visitNode(
   nodeId: number,
   address: BrokerAddress,
   { problems, warnings }: Findings,
-): Promise<KafkaGroup[]> {
+): Promise<readonly KafkaGroup[]> {
   const ask = askAt(listener, address);
   const isOurs = await orFault(isListener(ask));
   if (isOurs instanceof BrokerFault) {
@@ -138,14 +137,7 @@ async function visitNode(
 }
 
 async function checkTopic(listener: Cluster, topic: string, { warnings }: Findings): Promise<void> {
-  const place = await orFault(
-    listener.ask(
-      undefined,
-      METADATA,
-      (version) => writeMetadata(topic, version),
-      (reply) => readMetadata(reply, 0),
-    ),
-  );
+  const place = await orFault(listener.ask(undefined, placeOfPartition(topic, 0)));
   if (place instanceof BrokerFault) warnings.push(`The topic ${topic} wasn't checked: the listener ${place.message}.`);
   else if (place.error === KAFKA_ERRORS.unknownTopic || place.error === KAFKA_ERRORS.invalidTopic) {
     warnings.push(`Kafka has no topic ${topic}. If that name is misspelt, its groups read the real topic unfiltered.`);
@@ -154,8 +146,7 @@ async function checkTopic(listener: Cluster, topic: string, { warnings }: Findin
 
 /** A broker offers requests that the listener never passes on, such as those between brokers. */
 async function isListener(ask: Ask): Promise<boolean> {
-  const offered = await ask(API_VERSIONS, () => new MessageWriter(), readApiVersions);
-  return [...offered.keys()].every((key) => PASSED_APIS.has(key));
+  return [...(await ask(VERSIONS)).keys()].every((key) => APIS_BY_KEY.has(key));
 }
 
 function bypassAt(address: BrokerAddress): string {
@@ -163,7 +154,7 @@ function bypassAt(address: BrokerAddress): string {
 }
 
 function askAt(cluster: Cluster, address: BrokerAddress | undefined): Ask {
-  return (...request) => cluster.ask(address, ...request);
+  return (question) => cluster.ask(address, question);
 }
 
 async function orFault<Result>(work: Promise<Result>): Promise<Result | BrokerFault> {

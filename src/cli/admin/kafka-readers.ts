@@ -3,7 +3,7 @@
  *
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
-import type { KafkaGroup } from '../../kafka/protocol/admin-requests.js';
+import type { KafkaGroup } from '../../kafka/client/questions.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { Winnow } from '../../client/winnow.js';
@@ -56,7 +56,7 @@ async function groupReaders(
     else if (status.binding !== undefined) otherStreams.set(name, status.stream);
   }
   const inCatalog = new Set(readers.map(({ name }) => name));
-  for (const { name } of inKafka.filter((group) => !inCatalog.has(group.name))) {
+  for (const { group: name } of inKafka.filter(({ group }) => !inCatalog.has(group))) {
     readers.push({ kind: 'group', name, receives: 'everything' });
     const other = otherStreams.get(name);
     if (other !== undefined) {
@@ -121,9 +121,9 @@ async function revisionDelivery(
 /** Only a warning: the broker sees every client of the listener at one address, even if the listener can tell them apart. */
 function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSettings['clients']): string[] {
   const uses = new Map<string, { readonly clientId: string; readonly names: Set<string> }>();
-  for (const { name, members } of groups) {
-    for (const { clientId, host } of members) {
-      const key = `${host} ${clientId}`;
+  for (const { group: name, members } of groups) {
+    for (const { clientId, clientHost } of members) {
+      const key = `${clientHost} ${clientId}`;
       uses.set(key, { clientId, names: (uses.get(key)?.names ?? new Set<string>()).add(name) });
     }
   }
@@ -136,7 +136,7 @@ function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSetting
 }
 
 function overriddenGroups(groups: readonly KafkaGroup[], clients: ListenerSettings['clients']): string[] {
-  return groups.flatMap(({ name, members }) =>
+  return groups.flatMap(({ group: name, members }) =>
     [...new Set(members.map(({ clientId }) => clientId))]
       .filter((clientId) => clients.has(clientId))
       .map((clientId) => `Client ${clientId} is in the group ${name}, but kafka.clients decides what it receives.`),

@@ -25,6 +25,18 @@ export const BROKER_CHUNK_GROWTH = 4;
  */
 export const BROKER_REPLY_BYTES_MAX = BATCH_BYTES_MAX + BROKER_CHUNK_BYTES;
 
+/**
+ * The items of all lists and the tagged fields in one request. A broker leads a few thousand partitions, and this many
+ * items take the main thread about 50 ms.
+ */
+export const REQUEST_ITEMS_MAX = 65_536;
+
+/** The items in one reply. The 55 MiB that a broker sends at most have room for 850,000 aborted transactions. */
+export const REPLY_ITEMS_MAX = 1_048_576;
+
+/** Groups read from one request. Consumers name one, and a list of millions would block the main thread. */
+export const GROUPS_READ_MAX = 16;
+
 /** The timeout for connecting, including TLS and login, in ms. */
 export const BROKER_CONNECT_MS_MAX = 5_000;
 

@@ -1,14 +1,5 @@
 /** The limits of fetches through the Kafka listener, each with its reason (docs/contract/kafka-listener.md). */
 
-/**
- * The topics, partitions, acknowledgments and tagged fields in one request. A broker leads a few thousand partitions,
- * and this many items take the main thread about 50 ms.
- */
-export const FETCH_REQUEST_ITEMS_MAX = 65_536;
-
-/** The items in one reply. The 55 MiB that a broker sends at most have room for 850,000 aborted transactions. */
-export const FETCH_REPLY_ITEMS_MAX = 1_048_576;
-
 /** How long a partition that can't be served is left out. Each new try costs a lookup and a read at the broker. */
 export const PAUSE_MS = 1000;
 

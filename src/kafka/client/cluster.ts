@@ -13,7 +13,7 @@ import { BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN, BROKER_RETRY_MS_MAX } from '.
 import { refuse } from '../../core/error-codes.js';
 import { BrokerFault } from './broker-fault.js';
 import { BrokerConnection, type ConnectionOptions } from './connection.js';
-import type { Api, ReadBody, WriteBody } from '../protocol/requests.js';
+import type { Question } from './questions.js';
 
 export class Cluster {
   readonly name: string;
@@ -33,16 +33,11 @@ export class Cluster {
   }
 
   /** Sends a request to `address`, or to a configured broker if it is undefined. Throws a {@link BrokerFault}. */
-  async ask<Reply>(
-    address: BrokerAddress | undefined,
-    api: Api,
-    write: WriteBody,
-    read: ReadBody<Reply>,
-  ): Promise<Reply> {
+  async ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>): Promise<Answer> {
     const { host, port } = address ?? this.addresses[this.preferred % this.addresses.length]!;
     try {
       const connection = await this.connection({ host, port });
-      return await connection.ask(api, write, read);
+      return await connection.ask(question);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       if (address === undefined) this.preferred += 1;

@@ -17,19 +17,12 @@ import {
   BROKER_REPLY_BYTES_MAX,
 } from '../../core/limits/broker-limits.js';
 import { copyBytes } from '../../core/copy-bytes.js';
+import { type Api, headerVersions } from '../protocol/apis.js';
+import { BrokenMessage } from '../protocol/message-reader.js';
+import { REPLY_HEADER, REQUEST_HEADER } from '../protocol/messages.js';
 import { BrokerFault } from './broker-fault.js';
 import { login } from './login.js';
-import { BrokenReply, MessageReader } from '../protocol/message-reader.js';
-import { MessageWriter } from '../protocol/message-writer.js';
-import {
-  type Api,
-  API_VERSIONS,
-  APIS_NEEDED,
-  type ReadBody,
-  readApiVersions,
-  sharedVersion,
-  type WriteBody,
-} from '../protocol/requests.js';
+import { APIS_NEEDED, type Question, VERSIONS, type Versions } from './questions.js';
 
 /** The TLS and login settings, with the TLS files already read. */
 export interface ConnectionOptions {
@@ -59,7 +52,7 @@ export class BrokerConnection {
   private readonly socket: Socket;
   private readonly clientId: string;
   private readonly waiting: Waiting[] = [];
-  private versions: ReadonlyMap<number, readonly [number, number]> = new Map();
+  private versions: Versions = new Map();
   private lastId = 0;
   private isReplaced = false;
   private fault: BrokerFault | undefined;
@@ -87,10 +80,10 @@ export class BrokerConnection {
     const late = new BrokerFault(`doesn't answer within ${BROKER_CONNECT_MS_MAX} ms`);
     const timer = setTimeout(() => connection.end(late), BROKER_CONNECT_MS_MAX);
     try {
-      connection.versions = await connection.ask(API_VERSIONS, () => new MessageWriter(), readApiVersions);
+      connection.versions = await connection.ask(VERSIONS);
       for (const api of APIS_NEEDED) connection.versionOf(api);
       if (options.login !== undefined) {
-        const lifeMs = await login((...request) => connection.ask(...request), options.login);
+        const lifeMs = await login((question) => connection.ask(question), options.login);
         // Asking for a new connection early enough is simpler than logging in again on this one.
         if (lifeMs > 0) connection.endsAtMs = PROCESS_CLOCK.nowMs() + lifeMs * 0.8;
       }
@@ -109,19 +102,19 @@ export class BrokerConnection {
   }
 
   /** Sends a request in the newest version that both sides speak, and reads its reply. Throws a {@link BrokerFault}. */
-  async ask<Reply>(api: Api, write: WriteBody, read: ReadBody<Reply>): Promise<Reply> {
+  async ask<Answer>({ api, write, read }: Question<Answer>): Promise<Answer> {
     const version = this.versionOf(api);
+    const headers = headerVersions(api, version);
     const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);
-    const header = new MessageWriter().int16(api.key).int16(version).int32(id).text(this.clientId);
-    if (api.isFlexible) header.noTags();
-    const request = header.raw(write(version).finish()).finish();
-    const reply = new MessageReader(await this.exchange(id, request));
+    const header = { key: api.key, version, correlationId: id, clientId: this.clientId };
+    const reply = await this.exchange(
+      id,
+      Buffer.concat([REQUEST_HEADER.write(header, headers.request), write(version)]),
+    );
     try {
-      reply.int32();
-      if (api.isFlexible) reply.skipTags();
-      return read(reply, version);
+      return read(REPLY_HEADER.split(reply, headers.reply)[1], version);
     } catch (thrown) {
-      if (!(thrown instanceof BrokenReply)) throw thrown;
+      if (!(thrown instanceof BrokenMessage)) throw thrown;
       throw this.end(new BrokerFault(`sent an invalid reply to ${api.name}: ${thrown.message}`));
     }
   }
@@ -137,12 +130,13 @@ export class BrokerConnection {
     if (this.waiting.length === 0) this.close();
   }
 
+  /** The highest version that both sides speak. */
   private versionOf(api: Api): number {
-    if (api === API_VERSIONS) return api.newest;
-    const version = sharedVersion(api, this.versions);
-    if (version !== undefined) return version;
-    const [lowest, highest] = this.versions.get(api.key) ?? [0, -1];
-    const theirs = highest < 0 ? "doesn't know" : `speaks versions ${lowest} to ${highest} of`;
+    if (api === VERSIONS.api) return api.newest;
+    const { oldest, newest } = this.versions.get(api.key) ?? { oldest: 0, newest: -1 };
+    const version = Math.min(api.newest, newest);
+    if (version >= Math.max(api.oldest, oldest)) return version;
+    const theirs = newest < 0 ? "doesn't know" : `speaks versions ${oldest} to ${newest} of`;
     const ours = `${api.oldest} to ${api.newest}`;
     throw new BrokerFault(`${theirs} ${api.name}, but Winnow speaks ${ours} and needs Kafka 3.0 or later`, true);
   }

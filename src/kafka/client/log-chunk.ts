@@ -2,7 +2,7 @@
 import type { LogChunk } from '../../source/log-chunk.js';
 import { BrokerFault } from './broker-fault.js';
 import { FetchedBatches } from './fetched-batches.js';
-import type { Fetched } from '../protocol/requests.js';
+import type { Fetched } from './questions.js';
 
 /** Builds the piece for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
 export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {

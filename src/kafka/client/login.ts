@@ -3,10 +3,9 @@
  * machine.
  */
 import type { BrokerSettings } from '../../config/broker-url.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault } from './broker-fault.js';
-import type { MessageReader } from '../protocol/message-reader.js';
-import { MessageWriter } from '../protocol/message-writer.js';
-import { type Ask, KAFKA_ERRORS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../protocol/requests.js';
+import { type Ask, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './questions.js';
 import { ScramFault, scramLogin } from './scram.js';
 
 /** Returns how many ms the login is valid, or 0 if it doesn't expire. Throws a {@link BrokerFault}. */
@@ -15,23 +14,19 @@ export async function login(
   { mechanism, user, password }: NonNullable<BrokerSettings['login']>,
 ): Promise<number> {
   const name = mechanism.toUpperCase();
-  const { error, known } = await ask(SASL_HANDSHAKE, () => new MessageWriter().text(name), readHandshake);
+  const { error, mechanisms } = await ask(SASL_HANDSHAKE.question({ mechanism: name }, (reply) => reply));
   if (error !== KAFKA_ERRORS.none) {
-    throw new BrokerFault(`doesn't accept logins with ${name}. It accepts: ${known.join(', ') || 'none'}`, true);
+    throw new BrokerFault(`doesn't accept logins with ${name}. It accepts: ${mechanisms.join(', ') || 'none'}`, true);
   }
   let lifeMs = 0;
   const exchange = async (message: string): Promise<string> => {
-    const answer = await ask(
-      SASL_AUTHENTICATE,
-      () => new MessageWriter().bytes(Buffer.from(message)),
-      readAuthentication,
-    );
+    const answer = await ask(SASL_AUTHENTICATE.question({ bytes: Buffer.from(message) }, (reply) => reply));
     if (answer.error === KAFKA_ERRORS.wrongPassword) {
       throw new BrokerFault(`refuses the user ${user} or the password. Check both in the broker's URL`, true);
     }
     if (answer.error !== KAFKA_ERRORS.none) throw new BrokerFault(`can't log in ${user} (error ${answer.error})`);
-    lifeMs = answer.lifeMs;
-    return answer.text;
+    lifeMs = Number(answer.lifeMs);
+    return Buffer.from(answer.bytes).toString();
   };
   if (mechanism === 'plain') {
     await exchange(`\0${user}\0${password}`);
@@ -44,20 +39,4 @@ export async function login(
     throw new BrokerFault(`can't be trusted: ${thrown.message}`, true);
   }
   return lifeMs;
-}
-
-/** SaslHandshake reply: error i16, [mechanism] */
-function readHandshake(reply: MessageReader): { readonly error: number; readonly known: readonly string[] } {
-  return { error: reply.int16(), known: reply.array(() => reply.text()) };
-}
-
-/** SaslAuthenticate reply: error i16, message, bytes, lifetime in ms i64 */
-function readAuthentication(reply: MessageReader): {
-  readonly error: number;
-  readonly text: string;
-  readonly lifeMs: number;
-} {
-  const error = reply.int16();
-  reply.text();
-  return { error, text: reply.bytes().toString('utf8'), lifeMs: Number(reply.int64()) };
 }

@@ -7,26 +7,19 @@
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { LogChunk } from '../../source/log-chunk.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { chunkOf } from './log-chunk.js';
 import {
-  FETCH,
-  FETCH_BY_NAME,
-  KAFKA_ERRORS,
-  LIST_OFFSETS,
+  batchesFrom,
   LOCAL_START,
   LOG_END,
   LOG_START,
-  METADATA,
+  offsetAtTime,
   type PartitionName,
-  readFetch,
-  readListOffsets,
-  readMetadata,
-  writeFetch,
-  writeListOffsets,
-  writeMetadata,
-} from '../protocol/requests.js';
+  placeOfPartition,
+} from './questions.js';
 
 export class PartitionLog {
   /** As Kafka prints it; empty if the cluster gives topics none. */
@@ -88,9 +81,7 @@ export class PartitionLog {
   /** Undefined if the log doesn't hold that offset. */
   private async fetch(leader: BrokerAddress, fromOffset: number, bytesMax: number): Promise<LogChunk | undefined> {
     const { cluster, name, topicId } = this;
-    const ask = { ...name, topicId, fromOffset, bytesMax };
-    const api = topicId === '' ? FETCH_BY_NAME : FETCH;
-    const fetched = await cluster.ask(leader, api, (version) => writeFetch(ask, version), readFetch);
+    const fetched = await cluster.ask(leader, batchesFrom({ ...name, topicId }, fromOffset, bytesMax));
     if (fetched.error === KAFKA_ERRORS.offsetOutOfRange) return undefined;
     if (fetched.throttleMs > 0 && !('records' in fetched && fetched.records.length > 0)) {
       throw new BrokerFault(`holds records back for ${fetched.throttleMs} ms, because Winnow's quota is used up`);
@@ -105,8 +96,7 @@ export class PartitionLog {
   }
 
   private async listOffsets(leader: BrokerAddress, time: number, name: PartitionName = this.name): Promise<number> {
-    const write = () => writeListOffsets(name, time);
-    const { error, offset } = await this.cluster.ask(leader, LIST_OFFSETS, write, readListOffsets);
+    const { error, offset } = await this.cluster.ask(leader, offsetAtTime(name, time));
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return offset;
   }
@@ -136,27 +126,18 @@ export class PartitionLog {
 /** Returns how many partitions a topic has. They are numbered from 0. A topic that isn't there yet has none. */
 export function partitionCount(cluster: Cluster, topic: string, signal: AbortSignal): Promise<number> {
   return cluster.settled(signal, async () => {
-    const { error, partitions } = await metadataOf(cluster, topic, 0);
+    const { error, partitions } = await cluster.ask(undefined, placeOfPartition(topic, 0));
     if (error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic) return 0;
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return partitions;
   });
 }
 
-function metadataOf(cluster: Cluster, topic: string, partition: number): Promise<ReturnType<typeof readMetadata>> {
-  return cluster.ask(
-    undefined,
-    METADATA,
-    (version) => writeMetadata(topic, version),
-    (reply) => readMetadata(reply, partition),
-  );
-}
-
 async function placeOf(
   cluster: Cluster,
   { topic, partition }: PartitionName,
 ): Promise<{ readonly topicId: string; readonly leader: BrokerAddress }> {
-  const { error, topicId, partitions, leader } = await metadataOf(cluster, topic, partition);
+  const { error, topicId, partitions, leader } = await cluster.ask(undefined, placeOfPartition(topic, partition));
   if (error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic) {
     refuse('not_found', `Broker ${cluster.name} has no topic ${topic}.`, { field: '/source/topic' });
   }

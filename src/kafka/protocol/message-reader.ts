@@ -1,28 +1,27 @@
 /**
- * Reads the primitive types of the Kafka protocol. `message-writer.ts` describes their encoding.
+ * Reads the primitive types of Kafka's protocol. Numbers are big-endian.
  *
- * Invariant: every length and count is checked against the remaining bytes, so a broken or hostile reply throws
- * `BrokenReply` before it can allocate memory.
+ * Invariant: lengths are checked against the remaining bytes, and counts against a limit, so a broken or hostile message
+ * throws `BrokenMessage` before it can allocate memory.
  */
 
-/** A reply that breaks the protocol. */
-export class BrokenReply extends Error {
-  override readonly name = 'BrokenReply';
+/** A request or a reply that breaks the protocol. */
+export class BrokenMessage extends Error {
+  override readonly name = 'BrokenMessage';
 }
 
-const UUID_BYTES = 16;
+/** How a string, bytes or a list says its length, which is −1 for null. `compact` is a varint of the length + 1. */
+export type LengthType = 'int16' | 'int32' | 'compact';
 
 export class MessageReader {
   readonly buffer: Buffer;
-  private at = 0;
+  position = 0;
+  /** How many more items all lists and tagged fields may have together. */
+  itemsLeft: number;
 
-  constructor(buffer: Buffer) {
+  constructor(buffer: Buffer, itemsMax: number) {
     this.buffer = buffer;
-  }
-
-  /** How many bytes have been read. */
-  get position(): number {
-    return this.at;
+    this.itemsLeft = itemsMax;
   }
 
   int8(): number {
@@ -41,84 +40,43 @@ export class MessageReader {
     return this.buffer.readBigInt64BE(this.take(8));
   }
 
-  /** An int64 that is an offset, or −1. */
-  offset(): number {
-    const offset = Number(this.int64());
-    if (!Number.isSafeInteger(offset)) throw new BrokenReply(`an offset of ${offset}`);
-    return offset;
-  }
-
   varint(): number {
     let value = 0;
     for (let factor = 1; factor <= 2 ** 28; factor *= 128) {
-      const byte = this.buffer.readUInt8(this.take(1));
+      const byte = this.buffer[this.take(1)]!;
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
     }
-    throw new BrokenReply('a length of more than 32 bits');
+    throw new BrokenMessage('a length of more than 32 bits');
   }
 
-  /** 16 bytes as Kafka prints them: base64 for URLs, without padding. */
-  uuid(): string {
-    const at = this.take(UUID_BYTES);
-    return this.buffer.toString('base64url', at, at + UUID_BYTES);
+  length(type: LengthType): number {
+    if (type === 'compact') return this.varint() - 1;
+    return type === 'int16' ? this.int16() : this.int32();
   }
 
-  /** Returns '' for null. */
-  text(): string {
-    return this.utf8(this.int16());
+  text(bytes: number, encoding: 'utf8' | 'hex'): string {
+    return this.buffer.toString(encoding, this.take(bytes), this.position);
   }
 
-  bytes(): Buffer {
-    return this.slice(this.int32());
+  /** Doesn't copy. */
+  slice(bytes: number): Buffer {
+    return this.buffer.subarray(this.take(bytes), this.position);
   }
 
-  /** Returns '' for null. */
-  compactText(): string {
-    return this.utf8(this.varint() - 1);
+  items<Item>(count: number, read: (reader: MessageReader) => Item): Item[] {
+    this.itemsLeft -= count;
+    if (this.itemsLeft < 0) throw new BrokenMessage(`a list of ${count} items, which is too many`);
+    const items: Item[] = [];
+    while (items.length < count) items.push(read(this));
+    return items;
   }
 
-  compactBytes(): Buffer {
-    return this.slice(this.varint() - 1);
-  }
-
-  array<Item>(readItem: () => Item): Item[] {
-    return this.items(this.int32(), readItem);
-  }
-
-  compactArray<Item>(readItem: () => Item): Item[] {
-    return this.items(this.varint() - 1, readItem);
-  }
-
-  /** Skips the tagged fields at the end of a flexible structure. */
-  skipTags(): void {
-    for (let left = this.varint(); left > 0; left -= 1) {
-      this.varint();
-      this.take(this.varint());
-    }
-  }
-
-  /** An array that is null is empty here. */
-  private items<Item>(count: number, readItem: () => Item): Item[] {
-    // Each item has at least one byte.
-    if (count > this.buffer.length - this.at) throw new BrokenReply(`${count} items in ${this.buffer.length} bytes`);
-    return Array.from({ length: Math.max(count, 0) }, readItem);
-  }
-
-  private utf8(length: number): string {
-    return this.slice(length).toString('utf8');
-  }
-
-  private slice(length: number): Buffer {
-    const at = this.take(Math.max(length, 0));
-    return this.buffer.subarray(at, this.at);
-  }
-
-  /** Skips `bytes`, and returns where they begin. */
+  /** Skips `bytes`, or nothing for the length of a null, and returns where they begin. */
   take(bytes: number): number {
-    const at = this.at;
-    if (bytes > this.buffer.length - at) throw new BrokenReply(`a reply that ends after ${this.buffer.length} bytes`);
-    this.at = at + bytes;
-    return at;
+    const { buffer, position } = this;
+    if (bytes > buffer.length - position) throw new BrokenMessage(`a reply that ends after ${buffer.length} bytes`);
+    if (bytes > 0) this.position += bytes;
+    return position;
   }
 }

@@ -1,84 +1,76 @@
-/**
- * Writes the types of the Kafka protocol one after another (numbers are big-endian).
- *
- * Newer versions of messages are "flexible": their texts and arrays begin with a length + 1 as an unsigned varint
- * (`compact…`), and every structure ends with tagged fields, of which this client sends none.
- */
+/** Writes the primitive types of Kafka's protocol. Large bytes, such as records, aren't copied but become a part. */
+import { BrokenMessage, type LengthType } from './message-reader.js';
 
-/** The initial buffer size. A request for one partition has about 100 bytes, and a login may need more. */
+/** A request for one partition has about 100 bytes. */
 const BYTES_FIRST = 256;
 
+/** Bytes up to this size are copied, which costs less than another part for the socket. */
+const COPIED_BYTES_MAX = 4096;
+
 export class MessageWriter {
-  private buffer = Buffer.allocUnsafe(BYTES_FIRST);
-  private length = 0;
+  readonly #parts: Uint8Array[] = [];
+  #buffer = Buffer.allocUnsafe(BYTES_FIRST);
+  /** The span of the buffer that is written, but in no part yet. */
+  #start = 0;
+  #end = 0;
 
-  int8(value: number): this {
-    return this.put(1, (buffer, at) => buffer.writeInt8(value, at));
+  int8(value: number): void {
+    this.#end = this.#room(1).writeInt8(value, this.#end);
   }
 
-  int16(value: number): this {
-    return this.put(2, (buffer, at) => buffer.writeInt16BE(value, at));
+  int16(value: number): void {
+    this.#end = this.#room(2).writeInt16BE(value, this.#end);
   }
 
-  int32(value: number): this {
-    return this.put(4, (buffer, at) => buffer.writeInt32BE(value, at));
+  int32(value: number): void {
+    this.#end = this.#room(4).writeInt32BE(value, this.#end);
   }
 
-  int64(value: number | bigint): this {
-    return this.put(8, (buffer, at) => buffer.writeBigInt64BE(BigInt(value), at));
+  int64(value: bigint): void {
+    this.#end = this.#room(8).writeBigInt64BE(value, this.#end);
   }
 
-  varint(value: number): this {
-    let left = value;
-    while (left > 0x7f) {
-      this.put(1, (buffer, at) => buffer.writeUInt8((left & 0x7f) | 0x80, at));
-      left >>>= 7;
+  varint(value: number): void {
+    const buffer = this.#room(5);
+    for (; value > 0x7f; value >>>= 7) buffer[this.#end++] = (value & 0x7f) | 0x80;
+    buffer[this.#end++] = value;
+  }
+
+  length(type: LengthType, length: number): void {
+    if (type === 'compact') this.varint(length + 1);
+    else if (type === 'int32') this.int32(length);
+    else if (length <= 0x7fff) this.int16(length);
+    else throw new BrokenMessage(`a string of ${length} bytes`);
+  }
+
+  /** `bytes` must be the encoded length of `value`. */
+  text(value: string, bytes: number, encoding: 'utf8' | 'hex'): void {
+    if (bytes > 0 && this.#room(bytes).write(value, this.#end, bytes, encoding) < bytes) {
+      throw new RangeError(`"${value}" has less than ${bytes} bytes.`);
     }
-    return this.put(1, (buffer, at) => buffer.writeUInt8(left, at));
+    this.#end += bytes;
   }
 
-  /** Bytes without a length: a topic's id, for example. */
-  raw(bytes: Uint8Array): this {
-    return this.put(bytes.length, (buffer, at) => buffer.set(bytes, at));
-  }
-
-  text(value: string): this {
-    const bytes = Buffer.from(value);
-    return this.int16(bytes.length).raw(bytes);
-  }
-
-  bytes(value: Uint8Array): this {
-    return this.int32(value.length).raw(value);
-  }
-
-  compactText(value: string): this {
-    const bytes = Buffer.from(value);
-    return this.varint(bytes.length + 1).raw(bytes);
-  }
-
-  /** The length of an array, whose elements follow. */
-  compactCount(count: number): this {
-    return this.varint(count + 1);
-  }
-
-  /** The end of a flexible structure. */
-  noTags(): this {
-    return this.varint(0);
-  }
-
-  /** What was written. */
-  finish(): Uint8Array {
-    return this.buffer.subarray(0, this.length);
-  }
-
-  private put(bytes: number, write: (buffer: Buffer, at: number) => void): this {
-    if (this.length + bytes > this.buffer.length) {
-      const larger = Buffer.allocUnsafe((this.length + bytes) * 2);
-      larger.set(this.buffer.subarray(0, this.length));
-      this.buffer = larger;
+  raw(bytes: Uint8Array): void {
+    if (bytes.length > COPIED_BYTES_MAX) this.parts().push(bytes);
+    else if (bytes.length > 0) {
+      this.#room(bytes.length).set(bytes, this.#end);
+      this.#end += bytes.length;
     }
-    write(this.buffer, this.length);
-    this.length += bytes;
-    return this;
+  }
+
+  /** All that was written. */
+  parts(): Uint8Array[] {
+    if (this.#end > this.#start) this.#parts.push(this.#buffer.subarray(this.#start, this.#end));
+    this.#start = this.#end;
+    return this.#parts;
+  }
+
+  #room(bytes: number): Buffer {
+    if (this.#end + bytes <= this.#buffer.length) return this.#buffer;
+    const larger = Buffer.allocUnsafe(2 * (this.#end + bytes));
+    this.#end = this.#buffer.copy(larger, 0, this.#start, this.#end);
+    this.#start = 0;
+    return (this.#buffer = larger);
   }
 }

@@ -7,9 +7,14 @@
  * - Every partition of a reply starts out empty, and gets records only from a selection.
  * - A partition that can't be served is held: it is left out of requests for a while. Otherwise the broker would
  *   answer at once with the same records, and the client would spin.
+ * - A paused partition gets no error, because clients have no common code for "try again later". kafkajs discards a whole
+ *   reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few retries.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { BrokenReply } from '../../kafka/protocol/message-reader.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { NO_BYTES } from '../../kafka/protocol/fields.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
+import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
 import type { Problem } from '../../core/error-codes.js';
 import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
@@ -19,17 +24,9 @@ import { stopOf } from '../filtering/group-stops.js';
 import type { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import type { Filtered, KnownReader, Selections } from '../filtering/selections.js';
-import {
-  encodingOf,
-  readFetchReply,
-  readFetchRequest,
-  unfetched,
-  writeFetchReply,
-  writeFetchRequest,
-} from './fetch-messages.js';
-import type { AskedPartition, FetchedPartition, FetchRequest } from './fetch-messages.js';
-import { advertise, keyOf, NO_BYTES } from './fields.js';
-import { KAFKA_ERRORS } from './kafka-errors.js';
+import { advertise } from '../replies.js';
+import { keyOf, readFetchReply, readFetchRequest, writeFetchReply, writeFetchRequest } from './messages.js';
+import type { Answered, AskedPartition, FetchedPartition, FetchRequest, PartitionName } from './messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import type { TimedCall } from './timed-call.js';
 
@@ -67,13 +64,11 @@ export class Fetches {
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
     const { version } = call;
     const request = readFetchRequest(call.body, version);
-    if (request.isIncremental) {
-      const error = KAFKA_ERRORS.fetchSessionIdNotFound;
-      return writeFetchReply({ throttleMs: 0, error, partitions: [], endpoints: [] }, version);
-    }
+    // Such a request lists only what changed in a session.
+    if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
     const reader = call.reader();
     const isKnown = reader.is === 'group' || reader.is === 'named';
-    const { wanted, left } = isKnown ? this.#sort({ call, reader, request }) : leaveAll(request, reader.is, version);
+    const { wanted, left } = isKnown ? this.#sort({ call, reader, request }) : leaveAll(request, reader.is);
     const waitMs = left.length > 0 ? Math.min(request.waitMs, PAUSE_MS) : request.waitMs;
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
     const body = writeFetchRequest({ ...request, waitMs, partitions: this.#turnsOf(call).toAsk(wanted) }, version);
@@ -84,20 +79,20 @@ export class Fetches {
     const isSame = isKnown && isDeepStrictEqual(reader, call.reader());
     const served = isSame ? await this.#serve({ call, reader, request }, pieces) : undefined;
     const partitions = reply.partitions.map((one) => served?.get(one) ?? withRecords(one, NO_BYTES));
-    const endpoints = await advertise(reply.endpoints, call);
+    const endpoints = reply.endpoints && (await advertise(reply.endpoints, call));
     // Java discards a reply that lacks one of the partitions that it asked for.
-    return writeFetchReply({ ...reply, partitions: [...partitions, ...left], endpoints }, version);
+    return writeFetchReply({ ...reply, endpoints }, [...partitions, ...left], version);
   }
 
   /** Separates the partitions to ask the broker for from those that are answered here. */
   #sort({ call, reader, request }: Reading): Sorted {
     const { wanted, left }: Sorted = { wanted: new Map(), left: [] };
-    const { hasTopicIds } = encodingOf(call.version);
+    const hasTopicIds = call.version >= FETCH_TOPIC_IDS_FROM;
     const holds = this.#holdsOf(reader);
     for (const asked of request.partitions) {
       const topicName = hasTopicIds ? call.topicNamed(asked.topic) : asked.topic;
-      if (topicName === undefined) left.push(unfetched(asked, KAFKA_ERRORS.unknownTopicId, call.version));
-      else if (holds?.has(holdKey(asked, asked.offset))) left.push(unfetched(asked, KAFKA_ERRORS.none, call.version));
+      if (topicName === undefined) left.push(unfetched(asked, KAFKA_ERRORS.unknownTopicId));
+      else if (holds?.has(holdKey(asked, Number(asked.offset)))) left.push(unfetched(asked, KAFKA_ERRORS.none));
       else wanted.set(keyOf(asked), { ...asked, topicName });
     }
     if (left.some(({ error }) => error === KAFKA_ERRORS.unknownTopicId)) this.#obstacles.noTopic(call);
@@ -161,7 +156,7 @@ export class Fetches {
   #withhold({ call, reader }: Reading, wanted: Wanted, problem: Problem): void {
     if (call.gone.aborted) return;
     this.#obstacles.problem(call, reader, wanted.topicName, problem);
-    this.#hold(call, reader, wanted, wanted.offset);
+    this.#hold(call, reader, wanted, Number(wanted.offset));
   }
 
   #turnsOf({ gone }: FetchCall): PartitionTurns {
@@ -188,18 +183,22 @@ export class Fetches {
 
 interface Sorted {
   readonly wanted: Map<string, Wanted>;
-  readonly left: FetchedPartition[];
+  readonly left: Answered<FetchedPartition>[];
 }
 
-function leaveAll({ partitions }: FetchRequest, group: 'unknown' | 'unclear', version: number): Sorted {
+function leaveAll({ partitions }: FetchRequest, group: 'unknown' | 'unclear'): Sorted {
   const error = group === 'unclear' ? KAFKA_ERRORS.invalidGroupId : KAFKA_ERRORS.none;
-  return { wanted: new Map(), left: partitions.map((asked) => unfetched(asked, error, version)) };
+  return { wanted: new Map(), left: partitions.map((asked) => unfetched(asked, error)) };
+}
+
+function unfetched({ topic, index }: PartitionName, error: number): Answered<FetchedPartition> {
+  return { topic, index, error };
 }
 
 function piecesOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<string, Wanted>): Piece[] {
   return partitions.flatMap((fetched) => {
     const wanted = asked.get(keyOf(fetched));
-    if (wanted === undefined) throw new BrokenReply('a partition that was not asked for');
+    if (wanted === undefined) throw new BrokenMessage('a partition that was not asked for');
     return fetched.error === KAFKA_ERRORS.none && fetched.records.length > 0 ? [{ wanted, fetched }] : [];
   });
 }
@@ -216,7 +215,8 @@ function orderOf(
     ...order,
     partition: wanted.index,
     records: fetched.records,
-    from: wanted.offset,
+    // An offset beyond 2^53 is rounded here. The broker gets it unchanged, and answers that it is out of range.
+    from: Number(wanted.offset),
     aborted: request.isCommitted ? fetched.aborted : undefined,
     skips: stops?.skipsIn(wanted.index),
     bytesMax: Math.max(Math.min(wanted.bytesMax, share), 0),

@@ -2,7 +2,7 @@
  * Keeps the partitions of one connection from starving each other. A broker fills a reply in the order of the request,
  * and a client has no reason to change the place of a partition from which it got nothing.
  */
-import { keyOf, type PartitionName } from './fields.js';
+import { keyOf, type PartitionName } from './messages.js';
 
 export class PartitionTurns {
   /** Since the last reply in which none was held, the latest last. */

@@ -8,8 +8,11 @@
  *   delivery, and gives a record up after a few.
  * - Acknowledgments and the session's epoch reach the broker unchanged.
  */
-import { BrokenReply } from '../../kafka/protocol/message-reader.js';
-import { FETCH_REQUEST_ITEMS_MAX, FILTERED_BYTES_MAX, SHARE_FAULTS_MAX } from '../../core/limits/fetch-limits.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { NO_BYTES } from '../../kafka/protocol/fields.js';
+import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
+import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
+import { FILTERED_BYTES_MAX, SHARE_FAULTS_MAX } from '../../core/limits/fetch-limits.js';
 import type { FetchFilterRequest } from '../filtering/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { type Stop, stopOf } from '../filtering/group-stops.js';
@@ -17,23 +20,15 @@ import type { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import { FilterChecks } from '../filtering/filter-checks.js';
 import type { Filtered, KnownReader, Selection, Selections } from '../filtering/selections.js';
-import { advertise, keyOf, NO_BYTES, type PartitionName } from './fields.js';
-import { KAFKA_ERRORS } from './kafka-errors.js';
-import {
-  readShareReply,
-  readShareRequest,
-  refusedShareReply,
-  unacquired,
-  writeShareReply,
-  writeShareRequest,
-} from './share-messages.js';
-import type { AcquiredPartition, AcquiredRange, ShareRequest } from './share-messages.js';
+import { advertise } from '../replies.js';
+import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from './messages.js';
+import type { AcquiredPartition, AcquiredRange, Answered, PartitionName, ShareRequest } from './messages.js';
 import type { TimedCall } from './timed-call.js';
 
 /** The session as the client believes it to be. The broker's lacks the partitions that are held. */
 interface Session {
-  readonly group: string;
-  readonly member: string;
+  readonly group: string | null;
+  readonly member: string | null;
   readonly partitions: Map<string, PartitionName>;
 }
 
@@ -63,30 +58,31 @@ export class ShareFetches {
   }
 
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
-    const request = readShareRequest(call.body, call.version);
+    const { version } = call;
+    const request = readShareRequest(call.body, version);
     const asked = this.#partitionsAfter(request, call);
-    if (asked === undefined) return writeShareReply(refusedShareReply(KAFKA_ERRORS.shareSessionNotFound));
-    const reading: Reading = { call, reader: { is: 'group', group: request.group } };
+    if (asked === undefined) return writeShareReply({ error: KAFKA_ERRORS.shareSessionNotFound }, [], version);
+    const reading: Reading = { call, reader: { is: 'group', group: request.group ?? '' } };
     const before = await this.#select(reading, 'ofAsked', asked);
     const wanted: PartitionName[] = [];
     const held: PartitionName[] = [];
     for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : held).push(one);
-    const reply = readShareReply(await timed.forward(writeShareRequest(requestFor(request, wanted, held))));
+    const reply = readShareReply(await timed.forward(requestFor(request, wanted, held, version)), version);
     if (wanted.length === 0 && held.length > 0) await timed.idle(request.waitMs);
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
     const after = await this.#select(reading, 'ofFetched', filled);
     const bytesMax = Math.floor(FILTERED_BYTES_MAX / filled.length);
-    const partitions = new Map<string, AcquiredPartition>();
+    const partitions = new Map<string, Answered<AcquiredPartition>>();
     for (const one of held) {
-      if (!before.has(one.topic)) partitions.set(keyOf(one), unacquired(one, KAFKA_ERRORS.unknownTopicId));
+      if (!before.has(one.topic)) partitions.set(keyOf(one), { ...one, error: KAFKA_ERRORS.unknownTopicId });
     }
     if (partitions.size > 0) this.#obstacles.noTopic(call);
     for (const one of reply.partitions) {
       partitions.set(keyOf(one), await this.#serve(reading, one, after.get(one.topic), bytesMax));
     }
     const endpoints = await advertise(reply.endpoints, call);
-    return writeShareReply({ ...reply, partitions: [...partitions.values()], endpoints });
+    return writeShareReply({ ...reply, endpoints }, [...partitions.values()], version);
   }
 
   /** Applies a request to its session. Returns undefined if the session wasn't opened on this connection. */
@@ -99,8 +95,8 @@ export class ShareFetches {
     if (epoch < 0) return [];
     const { partitions } = session;
     for (const { topic, index } of request.partitions) partitions.set(keyOf({ topic, index }), { topic, index });
-    for (const one of request.forgotten) partitions.delete(keyOf(one));
-    if (partitions.size > FETCH_REQUEST_ITEMS_MAX) throw new BrokenReply(`a session of ${partitions.size} partitions`);
+    for (const one of request.dropped) partitions.delete(keyOf(one));
+    if (partitions.size > REQUEST_ITEMS_MAX) throw new BrokenMessage(`a session of ${partitions.size} partitions`);
     return [...partitions.values()];
   }
 
@@ -204,11 +200,12 @@ function requestFor(
   request: ShareRequest,
   wanted: readonly PartitionName[],
   held: readonly PartitionName[],
-): ShareRequest {
-  const acknowledged = request.partitions.filter(({ acknowledgments }) => acknowledgments !== undefined);
+  version: number,
+): Uint8Array {
+  const acknowledged = request.partitions.filter(({ acknowledgments }) => acknowledgments.length > 0);
   const partitions = new Map([...wanted, ...acknowledged].map((one) => [keyOf(one), one]));
-  const forgotten = request.epoch === 0 ? request.forgotten : [...request.forgotten, ...held];
-  return { ...request, partitions: [...partitions.values()], forgotten };
+  const dropped = request.epoch === 0 ? request.dropped : [...request.dropped, ...held];
+  return writeShareRequest(request, [...partitions.values()], dropped, version);
 }
 
 function within(ranges: readonly AcquiredRange[], first: number, last: number): AcquiredRange[] {

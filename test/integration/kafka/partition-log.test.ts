@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { partitionCount, PartitionLog } from '../../../src/kafka/client/partition-log.js';
-import { METADATA, writeMetadata } from '../../../src/kafka/protocol/requests.js';
+import { OUTLINE } from '../../../src/kafka/client/questions.js';
 import { BROKER_CHUNK_BYTES } from '../../../src/core/limits/broker-limits.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -163,12 +163,7 @@ describe('a login', () => {
     const { address, ca } = broker.secure!;
     await expect(topicSeenBy(`kafka://${address}`)).rejects.toThrow(/speaks TLS: write kafkas:/);
     const withoutTls = clusterAt(`kafkas://${broker.address}`);
-    const asked = withoutTls.ask(
-      undefined,
-      METADATA,
-      (version) => writeMetadata('guarded', version),
-      () => 0,
-    );
+    const asked = withoutTls.ask(undefined, OUTLINE);
     await expect(asked).rejects.toThrow(/If it doesn't use TLS, write kafka:/);
     await expect(topicSeenBy(`kafkas://${address}`)).rejects.toThrow(/certificate that isn't trusted/);
     const byAddress = address.replace('localhost', '127.0.0.1');

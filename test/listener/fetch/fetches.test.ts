@@ -1,5 +1,6 @@
 /** What a client sees in replies to Fetch (docs/contract/kafka-listener.md). */
 import { readFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
 import { GROUP, refusalOf } from '../../support/catalog/catalog-scene.js';
@@ -84,7 +85,7 @@ describe('the table "Never widened"', () => {
     expect(await stage.read(0)).toEqual([[1, 3]]);
     await cases[name]!(stage);
     for (let round = 0; round < 2; round++) {
-      expect(partitionsOf(await stage.fetch([0]))).toMatchObject([{ ErrorCode: codes[sees], Records: Buffer.of() }]);
+      expect(partitionsOf(await stage.fetch([0]))).toMatchObject([{ error: codes[sees], records: Buffer.of() }]);
     }
     expect(partitionsOf(stage.forwarded.at(-1)!), 'the broker is not asked again at once').toEqual([]);
     const counted = (await stage.metrics.snapshot())['winnow_kafka_withheld_total']!.filter(({ value }) => value! > 0);
@@ -99,7 +100,7 @@ describe('which filter applies', () => {
     for (let version = 4; version <= 18; version++) {
       stage.reader = { is: 'unknown' };
       expect(partitionsOf(await stage.fetch([2], {}, version))).toMatchObject([
-        { HighWatermark: -1, LastStableOffset: -1 },
+        { highWatermark: -1n, lastStableOffset: -1n },
       ]);
       stage.reader = { is: 'group', group: GROUP.group };
       expect(await seenIn(await stage.fetch([2], {}, version))).toEqual([[3]]);
@@ -114,8 +115,8 @@ describe('which filter applies', () => {
   ] as const)('is none for %j', async (reader) => {
     const stage = await FetchStage.open();
     stage.reader = reader;
-    stage.more = { AbortedTransactions: [{ ProducerId: 7, FirstOffset: 0 }], Records: Buffer.from(stage.logs[0]!) };
-    expect(partitionsOf(await stage.fetch([0], { IsolationLevel: 1 }))).toMatchObject([stage.more]);
+    stage.more = { aborted: [{ producerId: 7n, firstOffset: 0 }], records: Buffer.from(stage.logs[0]!) };
+    expect(partitionsOf(await stage.fetch([0], { isCommitted: true }))).toMatchObject([stage.more]);
   });
 
   it('is one that was bound while the broker waited', async () => {
@@ -138,32 +139,33 @@ describe('which filter applies', () => {
 describe('a reply', () => {
   it("has the broker's errors, and the listener's addresses", async () => {
     const stage = await FetchStage.open();
-    stage.more = { ErrorCode: 6, CurrentLeader: { LeaderId: 2, LeaderEpoch: 9 } };
+    // Tag 1 names the current leader.
+    stage.more = { error: 6, tags: [{ tag: 1, bytes: Buffer.from('000000020000000900', 'hex') }] };
     const reply = await stage.fetch([0]);
-    expect(partitionsOf(reply)).toMatchObject([{ ...stage.more, Records: Buffer.of() }]);
-    expect(reply['NodeEndpoints']).toEqual([{ NodeId: 2, Host: 'listener', Port: 9195, Rack: 'r' }]);
+    expect(partitionsOf(reply)).toMatchObject([{ ...stage.more, records: Buffer.of() }]);
+    expect(reply['endpoints']).toEqual([{ nodeId: 2, host: 'listener', port: 9195, rack: 'r' }]);
   });
 
   it('ends a session that the client had with the broker', async () => {
     const stage = await FetchStage.open();
-    expect(await stage.fetch([], { SessionId: 5, SessionEpoch: 3 })).toMatchObject({ ErrorCode: 70, Responses: [] });
+    expect(await stage.fetch([], { sessionId: 5, sessionEpoch: 3 })).toMatchObject({ error: 70, topics: [] });
   });
 
   it('has neither aborted records nor their list', async () => {
     const stage = await FetchStage.open();
     stage.logs = [Buffer.concat([batchOf('x', { producerId: 7n, attributes: 0x10 }), batchOf('x', { baseOffset: 1 })])];
-    stage.more = { AbortedTransactions: [{ ProducerId: 7, FirstOffset: 0 }] };
-    const reply = await stage.fetch([0], { IsolationLevel: 1 });
+    stage.more = { aborted: [{ producerId: 7n, firstOffset: 0 }] };
+    const reply = await stage.fetch([0], { isCommitted: true });
     expect(await seenIn(reply)).toEqual([[1]]);
-    expect(partitionsOf(reply)).toMatchObject([{ AbortedTransactions: [] }]);
+    expect(partitionsOf(reply)).toMatchObject([{ aborted: [] }]);
   });
 
   it('shares its limit among partitions whose records grow, and exceeds it only to move on', async () => {
     const stage = await FetchStage.open();
     stage.logs = [0, 1].map(() => batchOf('x'.repeat(200), { codec: [1, gzipSync] }));
-    const sizes = partitionsOf(await stage.fetch([0, 0], { MaxBytes: 2000 })).map(({ Records }) => Records.length);
+    const sizes = partitionsOf(await stage.fetch([0, 0], { bytesMax: 2000 })).map(({ records }) => records.length);
     expect(sizes.map((size) => size > 800 && size <= 1000)).toEqual([true, true]);
-    expect(await seenIn(await stage.fetch([0, 0], { MaxBytes: 10 }))).toEqual([[0], []]);
+    expect(await seenIn(await stage.fetch([0, 0], { bytesMax: 10 }))).toEqual([[0], []]);
   });
 
   it('lets partitions take turns to exceed its limit, even if the client keeps their order', async () => {
@@ -171,7 +173,7 @@ describe('a reply', () => {
     stage.logs = [0, 1, 2].map(() => batchOf('xxxxxx'));
     const offsets = [0, 0, 0];
     for (let round = 0; round < 6; round++) {
-      const seen = await seenIn(await stage.fetch(offsets, { MaxBytes: 10 }));
+      const seen = await seenIn(await stage.fetch(offsets, { bytesMax: 10 }));
       for (const [partition, got] of seen.entries()) offsets[partition]! += (got as number[]).length;
     }
     expect(offsets).toEqual([2, 2, 2]);
@@ -180,8 +182,8 @@ describe('a reply', () => {
   it('has a limit even if the client asks for 2 GiB', async () => {
     const stage = await FetchStage.open();
     const trim = vi.spyOn(stage.trims.fetchFilter, 'trim');
-    const Topics = [{ ...TOPIC, Partitions: [{ PartitionMaxBytes: 2 ** 31 - 1 }] }];
-    await stage.fetch([], { Topics, MaxBytes: 2 ** 31 - 1 });
+    const topics = [{ ...TOPIC, partitions: [{ bytesMax: 2 ** 31 - 1 }] }];
+    await stage.fetch([], { topics, bytesMax: 2 ** 31 - 1 });
     expect(trim.mock.lastCall![0][0]!.bytesMax).toBe(64 * 2 ** 20);
     trim.mockRestore();
   });
@@ -189,9 +191,12 @@ describe('a reply', () => {
   it('is not sent at once if all partitions wait', async () => {
     const stage = await FetchStage.open();
     stage.reader = { is: 'unknown' };
-    const startedAtMs = performance.now();
-    await stage.fetch([0], { MaxWaitMs: 100 });
-    expect(performance.now() - startedAtMs).toBeGreaterThan(50);
+    let isSent = false;
+    const sent = stage.fetch([0], { waitMs: 100 }).then(() => (isSent = true));
+    // Timers fire in the order in which they are due, however busy the machine is.
+    await setTimeout(1);
+    expect([stage.forwarded.length, isSent]).toEqual([1, false]);
+    await sent;
   });
 });
 
@@ -215,13 +220,13 @@ describe('a fault', () => {
   it("doesn't starve another partition if the broker fills each reply from the first, and holds run out", async () => {
     const stage = await FetchStage.open();
     const logs = [batchOf('!'), batchOf('!'), batchOf('x')];
-    const Topics = [{ ...TOPIC, Partitions: logs.map((_, Partition) => ({ Partition })) }];
+    const topics = [{ ...TOPIC, partitions: logs.map((_, index) => ({ index })) }];
     const filled: number[] = [];
     for (let round = 0; round < 4; round++) {
-      await stage.exchange('Fetch', 17, { Topics }, (asked) => {
-        const { Partition } = partitionsOf(asked)[0]!;
-        filled.push(Partition);
-        return [{ PartitionIndex: Partition, Records: logs[Partition] }];
+      await stage.exchange('Fetch', 17, { topics }, (asked) => {
+        const { index } = partitionsOf(asked)[0]!;
+        filled.push(index);
+        return [{ index, records: logs[index] }];
       });
       stage.endHolds();
     }

@@ -2,12 +2,11 @@
 import { expect, it, vi } from 'vitest';
 import { SHARE_FAULTS_MAX } from '../../../src/core/limits/fetch-limits.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
-import type { Message } from './definitions.js';
-import { batchOf, FetchStage, partitionsOf, seenIn, TOPIC } from './stage.js';
+import { batchOf, FetchStage, type Message, partitionsOf, seenIn, TOPIC } from './stage.js';
 
 const ACKNOWLEDGED = {
-  PartitionIndex: 0,
-  AcknowledgementBatches: [{ FirstOffset: 0, LastOffset: 4, AcknowledgeTypes: [1] }],
+  index: 0,
+  acknowledgments: [{ first: 0n, last: 4n, types: Buffer.of(1) }],
 };
 
 /** Opens a session on one partition. While the broker's session has it, every fetch acquires all its records. */
@@ -15,26 +14,21 @@ async function share(pattern: string) {
   const stage = await FetchStage.open();
   const broker = { hasPartition: false, deliveries: 0 };
   const acquire = (asked: Message): Message[] => {
-    broker.hasPartition &&= asked['ShareSessionEpoch'] > 0;
+    broker.hasPartition &&= asked['epoch'] > 0;
     broker.hasPartition ||= partitionsOf(asked).length > 0;
-    broker.hasPartition &&= asked['ForgottenTopicsData'].length === 0;
+    broker.hasPartition &&= asked['forgotten'].length === 0;
     if (!broker.hasPartition) return [];
-    const range = { FirstOffset: 0, LastOffset: pattern.length - 1, DeliveryCount: ++broker.deliveries };
-    return [{ Records: batchOf(pattern), AcquiredRecords: [range] }];
+    const range = { first: 0, last: pattern.length - 1, deliveries: ++broker.deliveries };
+    return [{ records: batchOf(pattern), acquired: [range] }];
   };
-  const fetch = async (ShareSessionEpoch: number, more: Message = {}) => {
-    const Topics = ShareSessionEpoch === 0 ? [{ ...TOPIC, Partitions: [{}] }] : [];
-    const reply = await stage.exchange(
-      'ShareFetch',
-      2,
-      { GroupId: GROUP.group, ShareSessionEpoch, Topics, ...more },
-      acquire,
-    );
-    const ranges: Message[] = partitionsOf(reply).flatMap(({ AcquiredRecords }) => AcquiredRecords);
+  const fetch = async (epoch: number, more: Message = {}) => {
+    const topics = epoch === 0 ? [{ ...TOPIC, partitions: [{}] }] : [];
+    const reply = await stage.exchange('ShareFetch', 2, { group: GROUP.group, epoch, topics, ...more }, acquire);
+    const ranges: Message[] = partitionsOf(reply).flatMap(({ acquired }) => acquired);
     return {
       reply,
       seen: await seenIn(reply),
-      acquired: ranges.map(({ FirstOffset, LastOffset }) => `${FirstOffset}-${LastOffset}`),
+      acquired: ranges.map(({ first, last }) => `${first}-${last}`),
     };
   };
   return { stage, broker, fetch };
@@ -42,11 +36,11 @@ async function share(pattern: string) {
 
 it('leaves rejected records acquired, and names no broker', async () => {
   const { fetch } = await share('.x.x.');
-  const reply = { NodeEndpoints: [{ Host: 'listener', Port: 9195 }] };
+  const reply = { endpoints: [{ host: 'listener', port: 9195 }] };
   expect(await fetch(0)).toMatchObject({ seen: [[1, 3]], acquired: ['0-4'], reply });
-  expect(await fetch(1, { ForgottenTopicsData: [{ ...TOPIC, Partitions: [0] }] })).toMatchObject({ seen: [] });
+  expect(await fetch(1, { forgotten: [{ ...TOPIC, partitions: [0] }] })).toMatchObject({ seen: [] });
   expect(await fetch(2)).toMatchObject({ seen: [] });
-  expect(await fetch(0, { GroupId: 'other' })).toMatchObject({ seen: [[0, 1, 2, 3, 4]] });
+  expect(await fetch(0, { group: 'other' })).toMatchObject({ seen: [[0, 1, 2, 3, 4]] });
 });
 
 it('acquires nothing while the filter is paused, but passes acknowledgments on', async () => {
@@ -54,9 +48,9 @@ it('acquires nothing while the filter is paused, but passes acknowledgments on',
   stage.whileBrokerWaits = () => stage.pause();
   expect(await fetch(0)).toMatchObject({ seen: [[]], acquired: [] });
   stage.whileBrokerWaits = () => undefined;
-  const Topics = [{ TopicId: TOPIC.TopicId, Partitions: [ACKNOWLEDGED] }];
-  await fetch(1, { Topics });
-  expect(stage.forwarded.at(-1)).toMatchObject({ ShareSessionEpoch: 1, Topics });
+  const topics = [{ id: TOPIC.id, partitions: [ACKNOWLEDGED] }];
+  await fetch(1, { topics });
+  expect(stage.forwarded.at(-1)).toMatchObject({ epoch: 1, topics });
   expect(broker.deliveries).toBe(1);
   await stage.pause(false);
   expect(await fetch(2)).toMatchObject({ seen: [[1, 3]] });
@@ -67,7 +61,7 @@ it('withholds only faults, and acquires no more until the skip, also after a res
   expect(await fetch(0)).toMatchObject({ seen: [[0, 3]], acquired: ['0-1', '3-3'] });
   await fetch(1);
   stage.restart();
-  expect(await fetch(2)).toMatchObject({ reply: { ErrorCode: 122 } });
+  expect(await fetch(2)).toMatchObject({ reply: { error: 122 } });
   await fetch(0);
   expect(broker.deliveries).toBe(1);
   await stage.skip(2);

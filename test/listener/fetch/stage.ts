@@ -2,6 +2,13 @@
 import { onTestFinished } from 'vitest';
 import type { Definition as Saved, FaultEvent } from '../../../src/catalog/catalog.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
+import type { Message as Declared } from '../../../src/kafka/protocol/fields.js';
+import {
+  FETCH_REPLY,
+  FETCH_REQUEST,
+  SHARE_FETCH_REPLY,
+  SHARE_FETCH_REQUEST,
+} from '../../../src/kafka/protocol/messages.js';
 import type { FetchCall, FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { createFetchHandler } from '../../../src/listener/fetch/handler.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
@@ -11,9 +18,16 @@ import { type CatalogScene, GROUP, openScene } from '../../support/catalog/catal
 import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka/kafka-writer.js';
 import { offsetsIn } from '../../support/kafka/kafkajs-batches.js';
 import { TrimStage } from '../../support/kafka/fetch-filter-stage.js';
-import { Definition, type Message } from './definitions.js';
 
-export const TOPIC = { Topic: GROUP.topic, TopicId: 'ab'.repeat(16) };
+// oxlint-disable-next-line no-explicit-any
+export type Message = Record<string, any>;
+
+const MESSAGES: Record<FetchCall['kind'], readonly [Declared<Message>, Declared<Message>]> = {
+  Fetch: [FETCH_REQUEST, FETCH_REPLY],
+  ShareFetch: [SHARE_FETCH_REQUEST, SHARE_FETCH_REPLY],
+};
+
+export const TOPIC = { name: GROUP.topic, id: 'ab'.repeat(16) };
 const VALUES: Record<string, string> = { x: '{"n":1}', '.': '{"n":0}', '!': '{"n":' };
 
 /** One record for each character: `x` matches, `.` doesn't, and `!` is a fault. */
@@ -21,15 +35,15 @@ export function batchOf(pattern: string, more: Partial<KafkaBatchInput> = {}): U
   return kafkaBatch({ ...more, records: pattern.split('').map((mark) => ({ value: VALUES[mark]! })) });
 }
 
-export function partitionsOf({ Topics, Responses }: Message): Message[] {
-  return (Topics ?? Responses).flatMap(({ Partitions }: Message) => Partitions);
+export function partitionsOf({ topics }: Message): Message[] {
+  return topics.flatMap(({ partitions }: Message) => partitions);
 }
 
 /** By partition: its error, or else the offsets that a consumer gets. */
 export async function seenIn(reply: Message): Promise<(number | number[])[]> {
   const seen: (number | number[])[] = [];
-  for (const { PartitionIndex, ErrorCode, Records } of partitionsOf(reply)) {
-    seen[PartitionIndex] = ErrorCode === 0 ? await offsetsIn({ records: Records }) : ErrorCode;
+  for (const { index, error, records } of partitionsOf(reply)) {
+    seen[index] = error === 0 ? await offsetsIn({ records: records }) : error;
   }
   return seen;
 }
@@ -117,12 +131,12 @@ export class FetchStage {
 
   /** `offsets` are by partition. Each partition is its own entry, as `@platformatic/kafka` sends them. */
   fetch(offsets: readonly number[], request: Message = {}, version = 17): Promise<Message> {
-    const Topics = offsets.map((FetchOffset, Partition) => ({
+    const topics = offsets.map((offset, index) => ({
       ...TOPIC,
-      Partitions: [{ Partition, FetchOffset, PartitionMaxBytes: 2 ** 20 }],
+      partitions: [{ index, offset: BigInt(offset), bytesMax: 2 ** 20 }],
     }));
-    return this.exchange('Fetch', version, { Topics, ...request }, (asked) =>
-      partitionsOf(asked).map(({ Partition }) => ({ PartitionIndex: Partition, Records: this.logs[Partition] })),
+    return this.exchange('Fetch', version, { topics, ...request }, (asked) =>
+      partitionsOf(asked).map(({ index }) => ({ index, records: this.logs[index] })),
     );
   }
 
@@ -132,25 +146,25 @@ export class FetchStage {
     request: Message,
     broker: (asked: Message) => Message[],
   ): Promise<Message> {
-    const [requests, replies] = [new Definition(`${kind}Request`, version), new Definition(`${kind}Response`, version)];
+    const [requests, replies] = MESSAGES[kind];
     const parts = await this.#handle({
       kind,
       version,
       clientId: 'till',
-      body: requests.encode(request),
+      body: Buffer.from(requests.write(request, version)),
       gone: this.#gone,
       reader: () => this.reader,
       topicNamed: () => this.topicName,
       advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),
       forward: async (body) => {
-        this.forwarded.push(requests.decode(body));
+        this.forwarded.push(requests.read(Buffer.from(body), version));
         await this.whileBrokerWaits();
-        const Partitions = broker(this.forwarded.at(-1)!).map((one) => ({ ...one, ...this.more }));
-        const NodeEndpoints = [{ NodeId: 2, Host: 'broker', Port: 9092, Rack: 'r' }];
-        return replies.encode({ Responses: [{ ...TOPIC, Partitions }], NodeEndpoints });
+        const partitions = broker(this.forwarded.at(-1)!).map((one) => ({ ...one, ...this.more }));
+        const endpoints = [{ nodeId: 2, host: 'broker', port: 9092, rack: 'r' }];
+        return Buffer.from(replies.write({ topics: [{ ...TOPIC, partitions }], endpoints }, version));
       },
     });
     await this.#watch.saved();
-    return replies.decode(...parts);
+    return replies.read(Buffer.concat(parts), version);
   }
 }

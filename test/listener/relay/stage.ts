@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, createServer as createTls, type TlsOptions } from 'node:tls';
 import { expect, onTestFinished, vi } from 'vitest';
-import { MessageReader } from '../../../src/kafka/protocol/message-reader.js';
-import { MessageWriter } from '../../../src/kafka/protocol/message-writer.js';
+import { METADATA_REPLY } from '../../../src/kafka/protocol/messages.js';
+import { RawWriter } from '../../support/kafka/raw-writer.js';
 import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { type ApiName, PASSED_APIS } from '../../../src/listener/apis.js';
+import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { KafkaListener } from '../../../src/listener/kafka-listener.js';
 import { readRequest, replyBody, replyHeader, type Request } from '../../../src/listener/request.js';
@@ -20,11 +20,11 @@ export function until(check: () => unknown): Promise<unknown> {
 }
 
 export function int32(value: number): Uint8Array {
-  return new MessageWriter().int32(value).finish();
+  return new RawWriter().int32(value).finish();
 }
 
 export function text(value: string): Uint8Array {
-  return new MessageWriter().text(value).finish();
+  return new RawWriter().text(value).finish();
 }
 
 export function framed(message: Uint8Array): Buffer {
@@ -32,8 +32,8 @@ export function framed(message: Uint8Array): Buffer {
 }
 
 export function requestOf(name: ApiName, version: number, body: Uint8Array, clientId = 'app', id = 1): Buffer {
-  const [key, { flexibleFrom }] = [...PASSED_APIS].find(([, api]) => api.name === name)!;
-  const header = new MessageWriter().int16(key).int16(version).int32(id).text(clientId);
+  const { key, flexibleFrom } = APIS[name];
+  const header = new RawWriter().int16(key).int16(version).int32(id).text(clientId);
   return Buffer.concat([(version >= flexibleFrom ? header.noTags() : header).finish(), body]);
 }
 
@@ -63,12 +63,12 @@ export class MockBroker {
   /** Without an entry, a request gets its own body back. */
   readonly answers: Partial<Record<ApiName, Answer>> = {
     ApiVersions: () => {
-      const body = new MessageWriter().int16(0).int32(5);
+      const body = new RawWriter().int16(0).int32(5);
       for (const key of [1, 2, 3, 17, 36]) body.int16(key).int16(0).int16(99);
       return body.finish();
     },
     Metadata: () => {
-      const body = new MessageWriter().int32(0).compactCount(this.nodes.size);
+      const body = new RawWriter().int32(0).compactCount(this.nodes.size);
       for (const [node, port] of this.nodes) body.int32(node).compactText(HOST).int32(port).varint(0).noTags();
       return body.varint(0).int32(1).compactCount(0).noTags().finish();
     },
@@ -151,11 +151,8 @@ export class RawClient {
 
   /** `HOST:PORT` by node id. */
   async brokers(): Promise<Record<number, string>> {
-    const reader = new MessageReader((await this.ask('Metadata', 12))!);
-    reader.int32();
-    return Object.fromEntries(
-      reader.compactArray(() => [reader.int32(), `${reader.compactText()}:${reader.int32()}`, reader.int16()]),
-    );
+    const { brokers } = METADATA_REPLY.read((await this.ask('Metadata', 12))!, 12);
+    return Object.fromEntries(brokers.map(({ nodeId, host, port }) => [nodeId, `${host}:${port}`]));
   }
 }
 

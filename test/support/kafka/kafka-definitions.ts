@@ -19,6 +19,7 @@ export interface Definition {
   readonly validVersions: string;
   readonly flexibleVersions: string;
   readonly fields: readonly Field[];
+  readonly commonStructs?: readonly { readonly name: string; readonly fields: readonly Field[] }[];
 }
 
 export function readDefinitions(): ReadonlyMap<string, Definition> {

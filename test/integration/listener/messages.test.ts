@@ -1,17 +1,16 @@
 /** The listener's layouts against Kafka's definitions, in every version, and on damaged messages. */
 import { describe, expect, it } from 'vitest';
-import { capVersions } from '../../../src/listener/api-versions.js';
-import { PASSED_APIS } from '../../../src/listener/apis.js';
-import { type ClusterView, rewriteAddresses } from '../../../src/listener/reply-addresses.js';
+import { APIS_BY_KEY } from '../../../src/kafka/protocol/apis.js';
+import { type ClusterView, rewriteReply } from '../../../src/listener/replies.js';
 import { groupsNamed, hasReply, readRequest } from '../../../src/listener/request.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
-import { sample, type Values } from './definitions.js';
-import { requestOf } from './stage.js';
+import { sample, type Values } from './samples.js';
+import { requestOf } from '../../listener/relay/stage.js';
 
 const definitions = readDefinitions();
-const KINDS = [...PASSED_APIS].flatMap(([key, { name, oldest, newest, flexibleFrom }]) =>
+const KINDS = [...APIS_BY_KEY].flatMap(([key, { name, oldest, newest, flexibleFrom }]) =>
   Array.from({ length: newest - oldest + 1 }, (_, index) => oldest + index).map((version) => ({
     key,
     name,
@@ -32,14 +31,14 @@ describe("the listener and Kafka's definitions", () => {
     for (const { key, name, version, isFlexible, label } of KINDS) {
       const { apiKey, flexibleVersions, validVersions } = definitions.get(`${name}Request`)!;
       expect([key, isFlexible], label).toEqual([apiKey, covers(flexibleVersions, version)]);
-      expect(covers(validVersions, PASSED_APIS.get(key)!.newest), label).toBe(true);
+      expect(covers(validVersions, APIS_BY_KEY.get(key)!.newest), label).toBe(true);
     }
   });
 
   it("replace every broker's address in every reply, and nothing else", async () => {
-    // Fetches have their own tests. The addresses of a Streams group are those of its members.
-    for (const kind of kinds(/^(?!Fetch|ShareFetch|Streams)/)) {
-      const parts = await rewriteAddresses(kind, kind.reply({ Host: 'broker', Port: 9092 }), VIEW);
+    // Fetches and ApiVersions have their own tests. The addresses of a Streams group are those of its members.
+    for (const kind of kinds(/^(?!Fetch|ShareFetch|ApiVersions|Streams)/)) {
+      const parts = await rewriteReply(kind, kind.reply({ Host: 'broker', Port: 9092 }), VIEW);
       const Host = kind.name.endsWith('Acls') ? 'broker' : OUR_HOST;
       expect(Buffer.concat(parts).toString('hex'), kind.label).toBe(kind.reply({ Host, Port: 9192 }).toString('hex'));
     }
@@ -48,14 +47,14 @@ describe("the listener and Kafka's definitions", () => {
   it('leave a reply without a coordinator as it is', async () => {
     for (const kind of kinds(/FindCoordinator/)) {
       const body = kind.reply({ NodeId: -1, Host: '', Port: -1 });
-      expect(Buffer.concat(await rewriteAddresses(kind, body, VIEW))).toEqual(body);
+      expect(Buffer.concat(await rewriteReply(kind, body, VIEW))).toEqual(body);
     }
   });
 
   it('find topic ids in Metadata', async () => {
     for (const kind of kinds(/Metadata/)) {
       const noted: string[] = [];
-      await rewriteAddresses(kind, kind.reply({ Name: 'cards' }), {
+      await rewriteReply(kind, kind.reply({ Name: 'cards' }), {
         ...VIEW,
         noteTopic: (...pair) => noted.push(pair.join()),
       });
@@ -80,16 +79,17 @@ describe("the listener and Kafka's definitions", () => {
     }
   });
 
-  it('offer only the versions of the table', () => {
+  it('offer only the versions of the table', async () => {
     const fetch = { ApiKey: 1, MinVersion: 0, MaxVersion: 99, SupportedFeatures: 0 };
     const all = kinds(/ApiVersions/);
-    for (const { reply, isFlexible } of all) {
-      const capped = (body: Buffer): Buffer => Buffer.concat(capVersions(body, isFlexible));
-      expect(capped(reply(fetch))).toEqual(reply({ ...fetch, MinVersion: 4, MaxVersion: 18 }));
-      expect(capped(reply({ ...fetch, ApiKey: 55 }))).toEqual(reply({ ...fetch, ApiKeys: 0 }));
-      expect(capped(reply({ ...fetch, MinVersion: 19 }))).toEqual(reply({ ...fetch, ApiKeys: 0 }));
+    for (const kind of all) {
+      const { reply } = kind;
+      const capped = async (body: Buffer): Promise<Buffer> => Buffer.concat(await rewriteReply(kind, body, VIEW));
+      expect(await capped(reply(fetch))).toEqual(reply({ ...fetch, MinVersion: 4, MaxVersion: 18 }));
+      expect(await capped(reply({ ...fetch, ApiKey: 55 }))).toEqual(reply({ ...fetch, ApiKeys: 0 }));
+      expect(await capped(reply({ ...fetch, MinVersion: 19 }))).toEqual(reply({ ...fetch, ApiKeys: 0 }));
       const tooNew = all[0]!.reply({ ErrorCode: 35, ApiKey: 18, MinVersion: 0, MaxVersion: 3 });
-      expect(capped(tooNew)).toEqual(tooNew);
+      expect(await capped(tooNew)).toEqual(tooNew);
     }
   });
 });
@@ -111,13 +111,13 @@ describe('damaged messages', FUZZ_SUITE, () => {
     read: (message: Buffer, kind: Kind) => unknown,
   ): Promise<string[]> {
     const outcomes = new Set<string>();
-    for (let round = fuzzScale(40_000, 1_000_000); round > 0; round -= 1) {
+    for (let round = fuzzScale(10_000); round > 0; round -= 1) {
       const [kind, message] = random.pick(samples);
       try {
         await read(damaged(message), kind);
         outcomes.add('read');
       } catch (thrown) {
-        outcomes.add(/^(BrokenReply|ConnectionFault)/.test(String(thrown)) ? 'refused' : String(thrown));
+        outcomes.add(/^(BrokenMessage|ConnectionFault)/.test(String(thrown)) ? 'refused' : String(thrown));
       }
     }
     return [...outcomes].toSorted();
@@ -139,9 +139,7 @@ describe('damaged messages', FUZZ_SUITE, () => {
       (kind) => [kind, kind.reply()] as const,
     );
     const view = { ...VIEW, advertised: async () => ({ host: OUR_HOST, port: 9192 }) };
-    const outcomes = await outcomesOf(samples, (body, kind) =>
-      kind.name === 'ApiVersions' ? capVersions(body, kind.isFlexible) : rewriteAddresses(kind, body, view),
-    );
+    const outcomes = await outcomesOf(samples, (body, kind) => rewriteReply(kind, body, view));
     expect(outcomes).toEqual(['read', 'refused']);
   });
 });

@@ -1,9 +1,9 @@
 /** The layouts of Fetch and ShareFetch against Kafka's definitions, and what damaged messages do. */
 import { describe, expect, it } from 'vitest';
-import { BrokenReply } from '../../../src/kafka/protocol/message-reader.js';
-import { FETCH_REQUEST_ITEMS_MAX } from '../../../src/core/limits/fetch-limits.js';
-import * as fetches from '../../../src/listener/fetch/fetch-messages.js';
-import * as shares from '../../../src/listener/fetch/share-messages.js';
+import { BrokenMessage } from '../../../src/kafka/protocol/message-reader.js';
+import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
+import { readFetchRequest } from '../../../src/listener/fetch/messages.js';
+import { REWRITES } from '../../listener/fetch/rewrites.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { Definition, type Message } from './definitions.js';
@@ -11,13 +11,6 @@ import { Definition, type Message } from './definitions.js';
 const FETCH_VERSIONS = Array.from({ length: 15 }, (_, index) => 4 + index);
 const CONSUMER = { ReplicaId: -1, ReplicaState: undefined };
 const NO_SESSION = { SessionId: 0, SessionEpoch: -1, ForgottenTopicsData: [] };
-
-const REWRITES: Record<string, (body: Buffer, version: number) => Uint8Array[]> = {
-  FetchRequest: (body, version) => [fetches.writeFetchRequest(fetches.readFetchRequest(body, version), version)],
-  FetchResponse: (body, version) => fetches.writeFetchReply(fetches.readFetchReply(body, version), version),
-  ShareFetchRequest: (body, version) => [shares.writeShareRequest(shares.readShareRequest(body, version))],
-  ShareFetchResponse: (body) => shares.writeShareReply(shares.readShareReply(body)),
-};
 
 describe.each(Object.entries(REWRITES))('%s', FUZZ_SUITE, (name, rewrite) => {
   const isShared = name.startsWith('Share');
@@ -41,7 +34,7 @@ describe.each(Object.entries(REWRITES))('%s', FUZZ_SUITE, (name, rewrite) => {
     for (let round = 0; round < fuzzScale(2000, 200_000); round++) {
       const [version, definition] = random.pick(versions);
       const body = definition.encode({ ...definition.random(random), ...CONSUMER });
-      expect(() => rewrite(body.subarray(0, random.below(body.length)), version)).toThrow(BrokenReply);
+      expect(() => rewrite(body.subarray(0, random.below(body.length)), version)).toThrow(BrokenMessage);
       for (let changes = 0; changes < 4; changes++) {
         const at = random.below(Math.min(body.length, random.pick([150, Infinity])));
         body.fill(
@@ -53,7 +46,7 @@ describe.each(Object.entries(REWRITES))('%s', FUZZ_SUITE, (name, rewrite) => {
           rewrite(body, version);
           outcomes.add('read');
         } catch (thrown) {
-          outcomes.add(thrown instanceof BrokenReply ? 'refused' : `${String(thrown)}: ${body.toString('hex')}`);
+          outcomes.add(thrown instanceof BrokenMessage ? 'refused' : `${String(thrown)}: ${body.toString('hex')}`);
         }
       }
     }
@@ -69,9 +62,7 @@ it.each<[string, number, Message]>([
   ['replica 0', 15, { ReplicaState: { ReplicaId: 0 } }],
   ['listed twice', 11, { Topics: [1, 2].map((count) => ({ Topic: 't', Partitions: partitions(count) })) }],
   ['250 characters', 12, { Topics: [{ Topic: 't'.repeat(250) }] }],
-  ['too many', 11, { ForgottenTopicsData: [{ Partitions: Array.from({ length: FETCH_REQUEST_ITEMS_MAX }) }] }],
+  ['too many', 11, { ForgottenTopicsData: [{ Partitions: Array.from({ length: REQUEST_ITEMS_MAX }) }] }],
 ])('a request is refused with "%s"', (words, version, message) => {
-  expect(() => fetches.readFetchRequest(new Definition('FetchRequest', version).encode(message), version)).toThrow(
-    words,
-  );
+  expect(() => readFetchRequest(new Definition('FetchRequest', version).encode(message), version)).toThrow(words);
 });

@@ -1,5 +1,5 @@
 /** Writes sample messages from the definitions in Kafka's own jar, as a second opinion on the listener's layouts. */
-import { MessageWriter } from '../../../src/kafka/protocol/message-writer.js';
+import { RawWriter } from '../../support/kafka/raw-writer.js';
 import { covers, type Definition, type Field } from '../../support/kafka/kafka-definitions.js';
 
 /** By field name. For a list, the number of its items. */
@@ -19,18 +19,18 @@ const WIDTHS: Record<string, number> = {
 /** Unless `values` says otherwise, lists have two items, strings hold their field's name, and other bytes are 7. */
 export function sample(definition: Definition, version: number, values: Values = {}): Buffer {
   const isFlexible = covers(definition.flexibleVersions, version);
-  const writeStructure = (out: MessageWriter, fields: readonly Field[]): MessageWriter => {
+  const writeStructure = (out: RawWriter, fields: readonly Field[]): RawWriter => {
     const present = fields.filter(({ versions }) => covers(versions, version));
     const tagged = present.filter(({ tag }) => tag !== undefined);
     for (const field of present) if (field.tag === undefined) write(out, field);
     if (isFlexible) out.varint(tagged.length);
     for (const field of tagged) {
-      const bytes = write(new MessageWriter(), field).finish();
+      const bytes = write(new RawWriter(), field).finish();
       out.varint(field.tag!).varint(bytes.length).raw(bytes);
     }
     return out;
   };
-  const write = (out: MessageWriter, field: Field): MessageWriter => {
+  const write = (out: RawWriter, field: Field): RawWriter => {
     const { name, type } = field;
     const value = values[name];
     if (type.startsWith('[]')) {
@@ -48,5 +48,5 @@ export function sample(definition: Definition, version: number, values: Values =
     if (typeof value === 'number') bytes.writeIntBE(value, 0, bytes.length);
     return out.raw(bytes);
   };
-  return Buffer.from(writeStructure(new MessageWriter(), definition.fields).finish());
+  return Buffer.from(writeStructure(new RawWriter(), definition.fields).finish());
 }

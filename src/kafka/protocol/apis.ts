@@ -1,6 +1,7 @@
 /**
- * The requests that the listener passes on, and their versions. Anything else is refused, because its reply could carry
- * records or a broker's address past the filter. Requests between brokers and to the quorum are left out on purpose.
+ * Kafka's APIs, as far as Winnow knows them. The listener passes on exactly these versions. It refuses anything else,
+ * because the reply could carry records or a broker's address past the filter. Requests between brokers and to the
+ * quorum are left out on purpose.
  *
  * Before you raise a version, read its definition: a test compares this table with Kafka's own.
  */
@@ -80,16 +81,24 @@ const ROWS = [
 
 export type ApiName = (typeof ROWS)[number][1];
 
-export interface PassedApi {
+export interface Api {
+  readonly key: number;
   readonly name: ApiName;
   readonly oldest: number;
   readonly newest: number;
   readonly flexibleFrom: number;
 }
 
-export const PASSED_APIS: ReadonlyMap<number, PassedApi> = new Map(
-  ROWS.map(([key, name, oldest, newest, flexibleFrom]) => [key, { name, oldest, newest, flexibleFrom }]),
+export const APIS_BY_KEY: ReadonlyMap<number, Api> = new Map(
+  ROWS.map(([key, name, oldest, newest, flexibleFrom]) => [key, { key, name, oldest, newest, flexibleFrom }]),
 );
+
+export const APIS = Object.fromEntries([...APIS_BY_KEY.values()].map((api) => [api.name, api])) as Record<ApiName, Api>;
 
 /** The only requests that a broker answers before a client has logged in. */
 export const LOGIN_APIS: ReadonlySet<ApiName> = new Set(['ApiVersions', 'SaslHandshake', 'SaslAuthenticate']);
+
+/** The versions of the headers. A reply to ApiVersions has the old one, so that any client can read it. */
+export function headerVersions({ name, flexibleFrom }: Api, version: number): { request: number; reply: number } {
+  return version < flexibleFrom ? { request: 1, reply: 0 } : { request: 2, reply: name === 'ApiVersions' ? 0 : 1 };
+}

@@ -1,0 +1,191 @@
+/** What Winnow's own client asks brokers. A question is a request, and what its sender wants to know from the reply. */
+import type { BrokerAddress } from '../../config/broker-url.js';
+import { type Api, APIS } from '../protocol/apis.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { type Given, type Message, NO_UUID, offsetOf } from '../protocol/fields.js';
+import * as messages from '../protocol/messages.js';
+import { BrokerFault } from './broker-fault.js';
+
+export interface Question<Answer> {
+  /** With the versions in which the question may be asked. */
+  readonly api: Api;
+  write(version: number): Uint8Array;
+  read(body: Buffer, version: number): Answer;
+}
+
+/** Sends a request and reads its reply. */
+export type Ask = <Answer>(question: Question<Answer>) => Promise<Answer>;
+
+/** Narrows an API to some versions, and makes questions in them. */
+function speak<Request, Reply>(
+  api: Api,
+  oldest: number,
+  newest: number,
+  request: Message<Request>,
+  reply: Message<Reply>,
+) {
+  const spoken = { ...api, oldest, newest };
+  const question = <Answer>(value: Given<Request>, answer: (reply: Reply) => Answer): Question<Answer> => ({
+    api: spoken,
+    write: (version) => request.write(value, version),
+    read: (body, version) => answer(reply.read(body, version)),
+  });
+  return { api: spoken, question };
+}
+
+// Every broker from 3.0 on supports these versions. Raise one only if you need one of its fields.
+const API_VERSIONS = speak(APIS.ApiVersions, 0, 0, messages.API_VERSIONS_REQUEST, messages.API_VERSIONS_REPLY);
+const METADATA = speak(APIS.Metadata, 10, 12, messages.METADATA_REQUEST, messages.METADATA_REPLY);
+const LIST_OFFSETS = speak(APIS.ListOffsets, 6, 8, messages.LIST_OFFSETS_REQUEST, messages.LIST_OFFSETS_REPLY);
+const FETCH_BY_NAME = speak(APIS.Fetch, 12, 12, messages.FETCH_REQUEST, messages.FETCH_REPLY);
+/** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
+const FETCH = speak(APIS.Fetch, 12, 13, messages.FETCH_REQUEST, messages.FETCH_REPLY);
+const LIST_GROUPS = speak(APIS.ListGroups, 2, 2, messages.LIST_GROUPS_REQUEST, messages.LIST_GROUPS_REPLY);
+const DESCRIBE_GROUPS = speak(
+  APIS.DescribeGroups,
+  2,
+  2,
+  messages.DESCRIBE_GROUPS_REQUEST,
+  messages.DESCRIBE_GROUPS_REPLY,
+);
+export const SASL_HANDSHAKE = speak(
+  APIS.SaslHandshake,
+  1,
+  1,
+  messages.SASL_HANDSHAKE_REQUEST,
+  messages.SASL_HANDSHAKE_REPLY,
+);
+export const SASL_AUTHENTICATE = speak(
+  APIS.SaslAuthenticate,
+  1,
+  1,
+  messages.SASL_AUTHENTICATE_REQUEST,
+  messages.SASL_AUTHENTICATE_REPLY,
+);
+
+/** What every broker has to speak. */
+export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETCH.api];
+
+/** By key. */
+export type Versions = ReadonlyMap<number, { readonly oldest: number; readonly newest: number }>;
+
+/** A broker that is too new for version 0 answers with an error, and with the list all the same. */
+export const VERSIONS: Question<Versions> = API_VERSIONS.question(
+  {},
+  ({ apis }) => new Map(apis.map((api) => [api.key, api])),
+);
+
+export interface ClusterOutline {
+  readonly id: string;
+  readonly nodes: ReadonlyMap<number, BrokerAddress>;
+}
+
+export const OUTLINE: Question<ClusterOutline> = METADATA.question({ topics: [], createsTopics: false }, (reply) => ({
+  id: reply.clusterId ?? '',
+  nodes: new Map(reply.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
+}));
+
+export interface TopicPlace {
+  readonly error: number;
+  /** Undefined while the partition has none. */
+  readonly leader: BrokerAddress | undefined;
+  /** As Kafka prints it: base64 for URLs. Empty if the cluster has none. */
+  readonly topicId: string;
+  readonly partitions: number;
+}
+
+export function placeOfPartition(name: string, partition: number): Question<TopicPlace> {
+  return METADATA.question({ topics: [{ name }], createsTopics: false }, ({ brokers, topics: [topic] }) => {
+    if (topic === undefined) return { error: KAFKA_ERRORS.unknownTopic, topicId: '', partitions: 0, leader: undefined };
+    const leaders = new Map(topic.partitions.decode().map(({ index, leaderId }) => [index, leaderId]));
+    const leader = brokers.findLast(({ nodeId }) => nodeId === (leaders.get(partition) ?? -1));
+    return {
+      error: topic.error,
+      topicId: topic.id === NO_UUID ? '' : Buffer.from(topic.id, 'hex').toString('base64url'),
+      partitions: leaders.size,
+      leader: leader && { host: leader.host, port: leader.port },
+    };
+  });
+}
+
+/** A partition, and whether only its committed records are visible. */
+export interface PartitionName {
+  readonly topic: string;
+  readonly partition: number;
+  readonly isCommitted: boolean;
+}
+
+/** Instead of a time: the first offset that exists, and the one past the last that may be seen. */
+export const LOG_START = -2;
+export const LOG_END = -1;
+/**
+ * The first offset that lies on the broker's own disk, not in remote storage (KIP-405). Brokers before version 8 have
+ * no such storage, and answer as for a time: with the first offset.
+ */
+export const LOCAL_START = -4;
+
+export function offsetAtTime(
+  { topic, partition, isCommitted }: PartitionName,
+  timeMs: number,
+): Question<{ readonly error: number; readonly offset: number }> {
+  return LIST_OFFSETS.question(
+    { isCommitted, topics: [{ name: topic, partitions: [{ index: partition, timeMs: BigInt(timeMs) }] }] },
+    ({ topics }) => topics[0]?.partitions[0] ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 },
+  );
+}
+
+export interface Fetched {
+  readonly error: number;
+  readonly highWatermark: number;
+  readonly lastStableOffset: number;
+  readonly logStart: number;
+  /** Transactions that were aborted; the broker doesn't say where they end. */
+  readonly aborted: readonly { readonly producerId: bigint; readonly firstOffset: number }[];
+  /** Batches as they are stored; the last one may be cut. */
+  readonly records: Uint8Array;
+}
+
+/**
+ * Doesn't wait, because a scan wants only the records that exist now. `throttleMs` is above 0 if a quota is used up. The
+ * reply is then usually empty, even if the log has records.
+ */
+export function batchesFrom(
+  { topic, topicId, partition, isCommitted }: PartitionName & Pick<TopicPlace, 'topicId'>,
+  fromOffset: number,
+  bytesMax: number,
+): Question<(Fetched | { readonly error: number }) & { readonly throttleMs: number }> {
+  const id = Buffer.from(topicId, 'base64url').toString('hex');
+  const asked = { name: topic, id, partitions: [{ index: partition, offset: BigInt(fromOffset), bytesMax }] };
+  const api = topicId === '' ? FETCH_BY_NAME : FETCH;
+  return api.question({ bytesMax, isCommitted, topics: [asked] }, ({ throttleMs, error, topics }) => {
+    const fetched = topics[0]?.partitions[0];
+    if (fetched === undefined) return { throttleMs, error: error || KAFKA_ERRORS.unknownTopic };
+    return {
+      ...fetched,
+      throttleMs,
+      highWatermark: offsetOf(fetched.highWatermark),
+      lastStableOffset: offsetOf(fetched.lastStableOffset),
+      logStart: offsetOf(fetched.logStart),
+    };
+  });
+}
+
+export interface KafkaGroup {
+  readonly group: string;
+  /** Only the classic protocol lists its members here. `clientHost` is the address that the broker sees. */
+  readonly members: readonly { readonly clientId: string; readonly clientHost: string }[];
+}
+
+/** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */
+const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', ''];
+
+/** Returns the groups that this broker coordinates, as far as the user may see them. */
+export async function askGroups(ask: Ask): Promise<readonly KafkaGroup[]> {
+  const groups = await ask(
+    LIST_GROUPS.question({}, ({ error, groups: listed }) => {
+      if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
+      return listed.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType)).map(({ group }) => group);
+    }),
+  );
+  return groups.length === 0 ? [] : ask(DESCRIBE_GROUPS.question({ groups }, (reply) => reply.groups));
+}

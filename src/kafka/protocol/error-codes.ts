@@ -1,0 +1,18 @@
+/** The error codes of Kafka that Winnow reads or sends. */
+export const KAFKA_ERRORS = {
+  none: 0,
+  offsetOutOfRange: 1,
+  unknownTopic: 3,
+  invalidTopic: 17,
+  /** No client expects this from a fetch, so each hands it to the application. */
+  invalidGroupId: 24,
+  topicForbidden: 29,
+  unsupportedVersion: 35,
+  wrongPassword: 58,
+  /** The client then sends a full request. */
+  fetchSessionIdNotFound: 70,
+  /** The client then asks for metadata, which tells the listener the topic's name. */
+  unknownTopicId: 100,
+  /** The client then opens a new session. */
+  shareSessionNotFound: 122,
+} as const;

@@ -1,0 +1,348 @@
+/**
+ * Every Kafka message that Winnow reads or writes. To add a field, add its line; `fields.ts` explains the notation.
+ *
+ * Fields have the order and the versions of Kafka's own definitions, and a test compares the two. Names are ours, and the
+ * same everywhere: a topic has `name`, `id` and `partitions`, and a broker has `nodeId`, `host` and `port`. A message
+ * ends in `rest` where Winnow reads no further. Some structures that the listener changes drop unknown tags, because
+ * those could contradict the change or hold a broker's address.
+ */
+import { GROUPS_READ_MAX, REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
+import { type ApiName, APIS } from './apis.js';
+import { boolean, bytes, int8, int16, int32, int64, offset, string, uuid } from './fields.js';
+import { type Field, lazy, list, listStart, Message, neverCompact, rest, struct, tagged } from './fields.js';
+
+function request<Value>(name: ApiName, field: Field<Value>): Message<Value> {
+  return new Message(field, APIS[name].flexibleFrom, REQUEST_ITEMS_MAX);
+}
+
+function reply<Value>(name: ApiName, field: Field<Value>): Message<Value> {
+  return new Message(field, APIS[name].flexibleFrom, REPLY_ITEMS_MAX);
+}
+
+const API = { key: int16(), version: int16(), correlationId: int32() };
+const ADDRESS = { nodeId: int32(), host: string(), port: int32() };
+const ENDPOINTS = list(struct({ ...ADDRESS, rack: string('0+', null) }));
+const LEADER = struct({ nodeId: int32('0+', -1), epoch: int32('0+', -1) });
+const OUTCOME = { error: int16(), errorMessage: string('0+', null) };
+
+/** The start of a request's header, which tells the version of the whole. */
+export const REQUEST_START = new Message(struct(API), Infinity, 0);
+export const REQUEST_HEADER = new Message(struct({ ...API, clientId: neverCompact(string()) }), 2, REQUEST_ITEMS_MAX);
+export const REPLY_HEADER = new Message(struct({ correlationId: int32() }), 1, REPLY_ITEMS_MAX);
+
+// Connecting
+
+export const API_VERSIONS_REQUEST = request('ApiVersions', struct({ rest: rest() }));
+export const API_VERSIONS_REPLY = reply(
+  'ApiVersions',
+  struct({
+    error: int16(),
+    apis: list(struct({ key: int16(), oldest: int16(), newest: int16() }, 'drop')),
+    rest: rest(),
+  }),
+);
+
+export const SASL_HANDSHAKE_REQUEST = request('SaslHandshake', struct({ mechanism: string() }));
+export const SASL_HANDSHAKE_REPLY = reply('SaslHandshake', struct({ error: int16(), mechanisms: list(string()) }));
+
+export const SASL_AUTHENTICATE_REQUEST = request('SaslAuthenticate', struct({ bytes: bytes() }));
+export const SASL_AUTHENTICATE_REPLY = reply(
+  'SaslAuthenticate',
+  struct({ ...OUTCOME, bytes: bytes(), lifeMs: int64('1+') }),
+);
+
+// The cluster
+
+export const METADATA_REQUEST = request(
+  'Metadata',
+  struct({
+    /** Null asks for all. */
+    topics: list(struct({ id: uuid('10+'), name: string('0+', null) }), '0+', null),
+    createsTopics: boolean('4+', true),
+    wantsClusterOperations: boolean('8-10'),
+    wantsTopicOperations: boolean('8+'),
+  }),
+);
+
+const METADATA_BROKERS = { throttleMs: int32('3+'), brokers: list(struct({ ...ADDRESS, rack: string('1+', null) })) };
+const METADATA_PARTITION = struct({
+  error: int16(),
+  index: int32(),
+  leaderId: int32(),
+  leaderEpoch: int32('7+', -1),
+  replicas: list(int32()),
+  inSyncReplicas: list(int32()),
+  offlineReplicas: list(int32(), '5+'),
+});
+const METADATA_TOPIC = struct({
+  error: int16(),
+  name: string('0+', null),
+  id: uuid('10+'),
+  isInternal: boolean('1+'),
+  partitions: lazy(list(METADATA_PARTITION)),
+  operations: int32('8+', -(2 ** 31)),
+});
+/** The topics can have many MB, and stay bytes here. */
+export const METADATA_REPLY_START = reply('Metadata', struct({ ...METADATA_BROKERS, rest: rest() }));
+export const METADATA_REPLY = reply(
+  'Metadata',
+  struct({
+    ...METADATA_BROKERS,
+    clusterId: string('2+', null),
+    controllerId: int32('1+', -1),
+    topics: list(METADATA_TOPIC),
+    rest: rest(),
+  }),
+);
+
+export const DESCRIBE_CLUSTER_REPLY = reply(
+  'DescribeCluster',
+  struct({
+    throttleMs: int32(),
+    ...OUTCOME,
+    endpointType: int8('1+', 1),
+    clusterId: string(),
+    controllerId: int32('0+', -1),
+    brokers: list(struct({ ...ADDRESS, rack: string('0+', null), isFenced: int8('2+') })),
+    rest: rest(),
+  }),
+);
+
+// Groups
+
+export const FIND_COORDINATOR_REQUEST = request(
+  'FindCoordinator',
+  struct({ key: string('0-3'), keyType: int8('1+'), keys: listStart(string(), GROUPS_READ_MAX, '4+'), rest: rest() }),
+);
+export const FIND_COORDINATOR_REPLY = reply(
+  'FindCoordinator',
+  struct({
+    throttleMs: int32('1+'),
+    error: int16('0-3'),
+    errorMessage: string('1-3', null),
+    nodeId: int32('0-3', -1),
+    host: string('0-3'),
+    port: int32('0-3'),
+    coordinators: list(struct({ key: string(), ...ADDRESS, ...OUTCOME }), '4+'),
+    rest: rest(),
+  }),
+);
+
+const GROUP_FIRST = struct({ group: string(), rest: rest() });
+export const OFFSET_FETCH_REQUEST = request(
+  'OffsetFetch',
+  struct({ group: string('0-7'), groups: listStart(GROUP_FIRST, 1, '8+'), rest: rest() }),
+);
+
+const MEMBER_APIS: readonly ApiName[] = [
+  'JoinGroup',
+  'SyncGroup',
+  'Heartbeat',
+  'OffsetCommit',
+  'ConsumerGroupHeartbeat',
+  'StreamsGroupHeartbeat',
+];
+/** The requests that begin with the sender's group. */
+export const MEMBER_REQUESTS = new Map(MEMBER_APIS.map((name) => [name, request(name, GROUP_FIRST)]));
+
+export const LIST_GROUPS_REQUEST = request(
+  'ListGroups',
+  struct({ states: list(string(), '4+'), types: list(string(), '5+') }),
+);
+export const LIST_GROUPS_REPLY = reply(
+  'ListGroups',
+  struct({
+    throttleMs: int32('1+'),
+    error: int16(),
+    groups: list(struct({ group: string(), protocolType: string(), state: string('4+'), type: string('5+') })),
+  }),
+);
+
+export const DESCRIBE_GROUPS_REQUEST = request(
+  'DescribeGroups',
+  struct({ groups: list(string()), wantsOperations: boolean('3+') }),
+);
+const GROUP_MEMBER = struct({
+  memberId: string(),
+  instanceId: string('4+', null),
+  clientId: string(),
+  clientHost: string(),
+  metadata: bytes(),
+  assignment: bytes(),
+});
+const GROUP = struct({
+  error: int16(),
+  errorMessage: string('6+', null),
+  group: string(),
+  state: string(),
+  protocolType: string(),
+  protocol: string(),
+  members: list(GROUP_MEMBER),
+  operations: int32('3+', -(2 ** 31)),
+});
+export const DESCRIBE_GROUPS_REPLY = reply('DescribeGroups', struct({ throttleMs: int32('1+'), groups: list(GROUP) }));
+
+// Records
+
+/** Topics with their partitions. Later versions have a topic's id in place of its name. */
+function topics<Partition>(partition: Field<Partition>, idsFrom = Infinity, versions = '0+') {
+  const topic = {
+    name: string(idsFrom === 0 ? 'none' : `0-${idsFrom - 1}`),
+    id: uuid(`${idsFrom}+`),
+    partitions: list(partition),
+  };
+  return list(struct(topic), versions);
+}
+
+export const PRODUCE_REQUEST = request(
+  'Produce',
+  struct({ transactionalId: string('3+', null), acks: int16(), rest: rest() }),
+);
+const PRODUCED_PARTITION = struct({
+  index: int32(),
+  error: int16(),
+  baseOffset: int64(),
+  appendedAtMs: int64('2+', -1n),
+  logStart: int64('5+', -1n),
+  recordErrors: list(struct({ batchIndex: int32(), errorMessage: string('0+', null) }), '8+'),
+  errorMessage: string('8+', null),
+});
+export const PRODUCE_REPLY = reply(
+  'Produce',
+  struct({ topics: lazy(topics(PRODUCED_PARTITION, 13)), throttleMs: int32('1+'), endpoints: tagged(0, ENDPOINTS) }),
+);
+
+/** Version 0, which brokers dropped with Kafka 4.0, has other fields and isn't declared. */
+export const LIST_OFFSETS_REQUEST = request(
+  'ListOffsets',
+  struct({
+    replicaId: int32('0+', -1),
+    isCommitted: boolean('2+'),
+    topics: topics(struct({ index: int32(), leaderEpoch: int32('4+', -1), timeMs: int64() })),
+    timeoutMs: int32('10+'),
+  }),
+);
+const LISTED_PARTITION = struct({
+  index: int32(),
+  error: int16(),
+  timeMs: int64('1+', -1n),
+  offset: offset('1+', -1),
+  leaderEpoch: int32('4+', -1),
+});
+export const LIST_OFFSETS_REPLY = reply(
+  'ListOffsets',
+  struct({ throttleMs: int32('2+'), topics: topics(LISTED_PARTITION) }),
+);
+
+export const FETCH_TOPIC_IDS_FROM = 13;
+const ASKED_PARTITION = struct({
+  index: int32(),
+  leaderEpoch: int32('9+', -1),
+  offset: int64(),
+  lastFetchedEpoch: int32('12+', -1),
+  logStart: int64('5+', -1n),
+  bytesMax: int32(),
+});
+/** The defaults are those of a consumer without a session. */
+export const FETCH_REQUEST = request(
+  'Fetch',
+  struct({
+    replicaId: int32('0-14', -1),
+    waitMs: int32(),
+    bytesMin: int32(),
+    bytesMax: int32('3+', 2 ** 31 - 1),
+    isCommitted: boolean('4+'),
+    sessionId: int32('7+'),
+    sessionEpoch: int32('7+', -1),
+    topics: topics(ASKED_PARTITION, FETCH_TOPIC_IDS_FROM),
+    forgotten: topics(int32(), FETCH_TOPIC_IDS_FROM, '7+'),
+    rack: string('11+'),
+    replica: tagged(1, struct({ replicaId: int32(), rest: rest() })),
+  }),
+);
+const FETCHED_PARTITION = struct({
+  index: int32(),
+  error: int16(),
+  highWatermark: int64('0+', -1n),
+  lastStableOffset: int64('4+', -1n),
+  logStart: int64('5+', -1n),
+  aborted: list(struct({ producerId: int64(), firstOffset: offset() }, 'drop'), '4+'),
+  preferredReplica: int32('11+', -1),
+  records: bytes(),
+});
+export const FETCH_REPLY = reply(
+  'Fetch',
+  struct(
+    {
+      throttleMs: int32('1+'),
+      error: int16('7+'),
+      sessionId: int32('7+'),
+      topics: topics(FETCHED_PARTITION, FETCH_TOPIC_IDS_FROM),
+      endpoints: tagged(0, ENDPOINTS),
+    },
+    'drop',
+  ),
+);
+
+// Share groups
+
+const ACKNOWLEDGMENTS = list(struct({ first: int64(), last: int64(), types: bytes() }));
+export const SHARE_FETCH_REQUEST = request(
+  'ShareFetch',
+  struct(
+    {
+      group: string('0+', null),
+      member: string('0+', null),
+      /** 0 opens a session, and −1 closes it. */
+      epoch: int32(),
+      waitMs: int32(),
+      bytesMin: int32(),
+      bytesMax: int32(),
+      recordsMax: int32('1+'),
+      batchSize: int32('1+'),
+      acquireMode: int8('2+'),
+      isRenewal: int8('2+'),
+      topics: topics(struct({ index: int32(), acknowledgments: ACKNOWLEDGMENTS }, 'drop'), 0),
+      forgotten: topics(int32(), 0),
+    },
+    'drop',
+  ),
+);
+const ACQUIRED_PARTITION = struct(
+  {
+    index: int32(),
+    ...OUTCOME,
+    acknowledgeError: int16(),
+    acknowledgeErrorMessage: string('0+', null),
+    leader: LEADER,
+    records: bytes(),
+    /** `last` is included. */
+    acquired: list(struct({ first: offset(), last: offset(), deliveries: int16() }, 'drop')),
+  },
+  'drop',
+);
+export const SHARE_FETCH_REPLY = reply(
+  'ShareFetch',
+  struct(
+    {
+      throttleMs: int32(),
+      ...OUTCOME,
+      lockMs: int32('1+'),
+      topics: topics(ACQUIRED_PARTITION, 0),
+      endpoints: ENDPOINTS,
+    },
+    'drop',
+  ),
+);
+
+export const SHARE_ACKNOWLEDGE_REPLY = reply(
+  'ShareAcknowledge',
+  struct({
+    throttleMs: int32(),
+    ...OUTCOME,
+    lockMs: int32('2+'),
+    topics: lazy(topics(struct({ index: int32(), ...OUTCOME, leader: LEADER }), 0)),
+    endpoints: ENDPOINTS,
+    rest: rest(),
+  }),
+);

@@ -1,0 +1,151 @@
+/**
+ * Reads and writes Fetch and ShareFetch with one flat list of partitions in place of their lists of topics.
+ *
+ * Invariant: a message names each partition only once, so a partition's key identifies its entry.
+ */
+import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
+import type { Given, ValueOf } from '../../kafka/protocol/fields.js';
+import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
+import {
+  FETCH_REPLY,
+  FETCH_REQUEST,
+  FETCH_TOPIC_IDS_FROM,
+  SHARE_FETCH_REPLY,
+  SHARE_FETCH_REQUEST,
+} from '../../kafka/protocol/messages.js';
+
+const CONSUMER_ID = -1;
+const NO_SESSION = { sessionId: 0, sessionEpoch: -1, forgotten: [] };
+
+/** `topic` is a name, or 32 hex digits in versions that have topic ids. */
+export interface PartitionName {
+  readonly topic: string;
+  readonly index: number;
+}
+
+interface Topic<Partition> {
+  readonly name: string;
+  readonly id: string;
+  readonly partitions: readonly Partition[];
+}
+
+type PartitionOf<Of> = ValueOf<Of> extends { topics: readonly Topic<infer One>[] } ? One & PartitionName : never;
+type Flat<Of> = ValueOf<Of> & { readonly partitions: readonly PartitionOf<Of>[] };
+
+export type FetchRequest = Flat<typeof FETCH_REQUEST>;
+export type AskedPartition = PartitionOf<typeof FETCH_REQUEST>;
+export type FetchedPartition = PartitionOf<typeof FETCH_REPLY>;
+export type ShareRequest = Flat<typeof SHARE_FETCH_REQUEST> & { readonly dropped: readonly PartitionName[] };
+export type AcquiredPartition = PartitionOf<typeof SHARE_FETCH_REPLY>;
+export type AcquiredRange = AcquiredPartition['acquired'][number];
+/** A partition to write. One that the broker wasn't asked for has only a name and an error. */
+export type Answered<Partition> = Given<Partition> & PartitionName;
+
+export function keyOf({ topic, index }: PartitionName): string {
+  return `${index} ${topic}`;
+}
+
+/** Throws for the fetch of a replica, which would store a filtered log as if it were whole. */
+export function readFetchRequest(body: Buffer, version: number): FetchRequest {
+  const request = FETCH_REQUEST.read(body, version);
+  for (const { replicaId } of [request, request.replica ?? request]) {
+    if (replicaId !== CONSUMER_ID)
+      throw new BrokenMessage(`a fetch of replica ${replicaId}, which must use the broker`);
+  }
+  const hasIds = version >= FETCH_TOPIC_IDS_FROM;
+  if (request.forgotten.length > 0) flattenForgotten(request.forgotten, hasIds);
+  return Object.assign(request, { partitions: flatten(request.topics, hasIds) });
+}
+
+/** Asks for no session. The client then lists all its offsets in every request. */
+export function writeFetchRequest(request: FetchRequest, version: number): Uint8Array {
+  return FETCH_REQUEST.write({ ...request, ...NO_SESSION, topics: topicsOf(request.partitions) }, version);
+}
+
+export function readFetchReply(body: Buffer, version: number): Flat<typeof FETCH_REPLY> {
+  const reply = FETCH_REPLY.read(body, version);
+  return Object.assign(reply, { partitions: flatten(reply.topics, version >= FETCH_TOPIC_IDS_FROM) });
+}
+
+/** The offsets of an unasked partition default to −1, so no client believes that it has read it all. */
+export function writeFetchReply(
+  { throttleMs, error, endpoints }: Given<ValueOf<typeof FETCH_REPLY>>,
+  partitions: readonly Answered<FetchedPartition>[],
+  version: number,
+): Uint8Array[] {
+  const topics = topicsOf(partitions);
+  return FETCH_REPLY.parts(
+    { throttleMs, error, topics, endpoints: endpoints?.length ? endpoints : undefined },
+    version,
+  );
+}
+
+/** `dropped` has the partitions of `forgotten`. */
+export function readShareRequest(body: Buffer, version: number): ShareRequest {
+  const request = SHARE_FETCH_REQUEST.read(body, version);
+  return { ...request, partitions: flatten(request.topics, true), dropped: flattenForgotten(request.forgotten, true) };
+}
+
+export function writeShareRequest(
+  request: ShareRequest,
+  partitions: readonly PartitionName[],
+  dropped: readonly PartitionName[],
+  version: number,
+): Uint8Array {
+  const forgotten = topicsOf(byTopic(dropped)).map((one) => ({
+    ...one,
+    partitions: one.partitions.map(({ index }) => index),
+  }));
+  return SHARE_FETCH_REQUEST.write({ ...request, topics: topicsOf(byTopic(partitions)), forgotten }, version);
+}
+
+export function readShareReply(body: Buffer, version: number): Flat<typeof SHARE_FETCH_REPLY> {
+  const reply = SHARE_FETCH_REPLY.read(body, version);
+  return { ...reply, partitions: flatten(reply.topics, true) };
+}
+
+export function writeShareReply(
+  reply: Given<ValueOf<typeof SHARE_FETCH_REPLY>>,
+  partitions: readonly Answered<AcquiredPartition>[],
+  version: number,
+): Uint8Array[] {
+  return SHARE_FETCH_REPLY.parts({ ...reply, topics: topicsOf(byTopic(partitions)) }, version);
+}
+
+/** Adds `topic` to each partition. A topic may come several times. */
+function flatten<One extends { readonly index: number }>(
+  topics: readonly Topic<One>[],
+  hasIds: boolean,
+): (One & PartitionName)[] {
+  const all: (One & PartitionName)[] = [];
+  for (const { name, id, partitions } of topics) {
+    if (name.length > TOPIC_NAME_CHARS_MAX) throw new BrokenMessage(`a topic name of ${name.length} characters`);
+    const named = { topic: hasIds ? id : name };
+    for (const one of partitions) all.push(Object.assign(one, named));
+  }
+  if (new Set(all.map(keyOf)).size < all.length) throw new BrokenMessage('a partition that is listed twice');
+  return all;
+}
+
+function flattenForgotten(topics: readonly Topic<number>[], hasIds: boolean): PartitionName[] {
+  return flatten(
+    topics.map((one) => ({ ...one, partitions: one.partitions.map((index) => ({ index })) })),
+    hasIds,
+  );
+}
+
+/** Keeps the order, because a broker fills a reply in that order. Neighbours of one topic share an entry. */
+function topicsOf<One extends PartitionName>(partitions: readonly One[]): Topic<One>[] {
+  const topics: (Topic<One> & { partitions: One[] })[] = [];
+  for (const one of partitions) {
+    // A version has either the name or the id, and the other isn't written.
+    if (topics.at(-1)?.name === one.topic) topics.at(-1)!.partitions.push(one);
+    else topics.push({ name: one.topic, id: one.topic, partitions: [one] });
+  }
+  return topics;
+}
+
+/** Topics are the keys of a map in ShareFetch, so each may come only once. */
+function byTopic<One extends PartitionName>(partitions: readonly One[]): One[] {
+  return partitions.toSorted((a, b) => Number(a.topic > b.topic) - Number(a.topic < b.topic));
+}

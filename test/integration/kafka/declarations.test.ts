@@ -1,0 +1,45 @@
+/** Each declared message against the definition in Kafka's own jar, in every version that both know. */
+import { expect, it } from 'vitest';
+import { type Api, APIS_BY_KEY } from '../../../src/kafka/protocol/apis.js';
+import type { Lazy, Message } from '../../../src/kafka/protocol/fields.js';
+import * as messages from '../../../src/kafka/protocol/messages.js';
+import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
+import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { Definition } from '../listener/definitions.js';
+
+const DEFINITIONS = readDefinitions();
+const BY_NAME = new Map([...APIS_BY_KEY.values()].map((api) => [api.name.toUpperCase(), api]));
+
+/** `LIST_OFFSETS_REPLY` is Kafka's `ListOffsetsResponse`. */
+const DECLARED = Object.entries(messages).flatMap(([name, message]): [string, Api, Message<unknown>][] => {
+  const [, words, side] = /^(\w+)_(REQUEST|REPLY)(_START)?$/.exec(name) ?? [];
+  if (words === undefined) return [];
+  const api = BY_NAME.get(words.replaceAll('_', ''))!;
+  return [[api.name + (side === 'REPLY' ? 'Response' : 'Request'), api, message as Message<unknown>]];
+});
+for (const [name, message] of messages.MEMBER_REQUESTS) {
+  DECLARED.push([`${name}Request`, BY_NAME.get(name.toUpperCase())!, message]);
+}
+
+/** Decodes the lazy fields, which would otherwise be written as their bytes. */
+function decoded(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  if (Array.isArray(value)) return value.map(decoded);
+  if ('decode' in value) return { decode: (value as Lazy<unknown>).decode };
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, decoded(member)]));
+}
+
+it.each(DECLARED)('%s is read to its end, and written with the same bytes', (name, { oldest, newest }, message) => {
+  const random = new Seeded(fuzzSeed(24));
+  for (let version = oldest; version <= newest; version += 1) {
+    if (!covers(DEFINITIONS.get(name)!.validVersions, version)) continue;
+    const definition = new Definition(name, version);
+    for (let round = 0; round < 20; round += 1) {
+      const sent = definition.encode(definition.random(random));
+      const [value, left] = message.split(sent, version);
+      const written = Buffer.from(message.write(decoded(value) as object, version));
+      expect([written.toString('hex'), left.length], `version ${version}`).toEqual([sent.toString('hex'), 0]);
+    }
+  }
+});

@@ -1,0 +1,87 @@
+/** Writes messages by the definitions in Kafka's own jar, so no layout in these tests is ours. */
+import { RawWriter } from '../../support/kafka/raw-writer.js';
+import {
+  covers,
+  type Definition as Layout,
+  type Field,
+  readDefinitions,
+} from '../../support/kafka/kafka-definitions.js';
+import type { Seeded } from '../../support/random/seeded.js';
+
+// oxlint-disable-next-line no-explicit-any
+export type Message = Record<string, any>;
+
+const DEFINITIONS = readDefinitions();
+
+export class Definition {
+  readonly #fields: readonly Field[];
+  readonly #shared: NonNullable<Layout['commonStructs']>;
+  readonly #version: number;
+  readonly #isFlexible: boolean;
+
+  constructor(name: string, version: number) {
+    const { fields, flexibleVersions, commonStructs = [] } = DEFINITIONS.get(name)!;
+    this.#fields = fields;
+    this.#shared = commonStructs;
+    this.#version = version;
+    this.#isFlexible = covers(flexibleVersions, this.#version);
+  }
+
+  /** Missing fields get their defaults. */
+  encode(message: Message): Buffer {
+    return Buffer.from(this.#writeAll(new RawWriter(), this.#fields, message).finish());
+  }
+
+  /** Lists have one or two items, and topic ids ascend. */
+  random(random: Seeded): Message {
+    let ids = 0;
+    const all = (fields: readonly Field[]): Message =>
+      Object.fromEntries(
+        this.#present(fields)
+          .filter(({ tag }) => tag === undefined || random.chance(0.5))
+          .map((field) => [field.name, one(field, field.type)]),
+      );
+    const one = (field: Field, type: string): unknown => {
+      if (type.startsWith('[]')) return Array.from({ length: 1 + random.below(2) }, () => one(field, type.slice(2)));
+      if (field.fields !== undefined) return all(field.fields);
+      if (type === 'uuid' || type === 'string') return String(++ids).padStart(32, '0');
+      if (type === 'records' || type === 'bytes') return Buffer.alloc(random.pick([0, 3, 200, 5000]), ++ids);
+      return random.below({ int16: 2 ** 15, int32: 2 ** 31, int64: 2 ** 40 }[type] ?? 2);
+    };
+    return all(this.#fields);
+  }
+
+  #writeAll(writer: RawWriter, fields: readonly Field[], message: Message): RawWriter {
+    const present = this.#present(fields);
+    for (const field of present)
+      if (field.tag === undefined) this.#write(writer, field, field.type, message[field.name]);
+    const tagged = present.filter(({ tag, name }) => tag !== undefined && message[name] !== undefined);
+    if (this.#isFlexible) writer.varint(tagged.length);
+    for (const field of tagged) {
+      const bytes = this.#write(new RawWriter(), field, field.type, message[field.name]).finish();
+      writer.varint(field.tag!).varint(bytes.length).raw(bytes);
+    }
+    return writer;
+  }
+
+  #write(writer: RawWriter, field: Field, type: string, value: Message[string]): RawWriter {
+    if (type.startsWith('[]') || type === 'records' || type === 'bytes') {
+      writer[this.#isFlexible ? 'compactCount' : 'int32'](value?.length ?? 0);
+      if (!type.startsWith('[]')) return writer.raw(value ?? Buffer.of());
+      for (const item of value ?? []) this.#write(writer, field, type.slice(2), item);
+      return writer;
+    }
+    if (field.fields !== undefined) return this.#writeAll(writer, field.fields, value ?? {});
+    if (type === 'uuid') return writer.raw(Buffer.from(value, 'hex'));
+    if (type === 'string') return writer[this.#isFlexible ? 'compactText' : 'text'](value ?? '');
+    return type === 'bool'
+      ? writer.int8(value ?? 0)
+      : writer[type.replace('uint', 'int') as 'int8'](value ?? Number(field.default ?? 0));
+  }
+
+  #present(fields: readonly Field[]): Field[] {
+    return fields
+      .filter(({ versions }) => covers(versions, this.#version))
+      .map((field) => ({ ...this.#shared.find(({ name }) => name === field.type.replace('[]', '')), ...field }));
+  }
+}

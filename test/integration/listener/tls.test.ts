@@ -1,0 +1,58 @@
+/** TLS on both sides of the listener, with mock brokers and certificates from openssl. */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { HOST, listenTo, MIB, MockBroker, portOf, RawClient } from '../../listener/relay/stage.js';
+
+describe('TLS', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'winnow-tls-'));
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  function identity(name: string) {
+    const [tls_cert, tls_key] = [join(folder, `${name}.pem`), join(folder, `${name}.key`)];
+    const how = `req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=${name} -addext subjectAltName=IP:${HOST}`;
+    execFileSync('openssl', [...how.split(' '), '-out', tls_cert, '-keyout', tls_key], { stdio: 'ignore' });
+    return { files: { tls_cert, tls_key }, pem: { cert: readFileSync(tls_cert), key: readFileSync(tls_key) } };
+  }
+  const [ours, theirs] = [identity('listener'), identity('others')];
+
+  it('works on both sides and all ports, and checks the certificates of clients', async () => {
+    const broker = await MockBroker.start({ ...theirs.pem, ca: ours.pem.cert, requestCert: true });
+    const { tls_cert, tls_key } = ours.files;
+    const url = `kafkas://${HOST}:${broker.port}?ca=${theirs.files.tls_cert}&cert=${tls_cert}&key=${tls_key}`;
+    const { port } = await listenTo(broker, { ...ours.files, tls_ca: theirs.files.tls_cert, broker: url });
+    const ca = ours.pem.cert;
+    const own = portOf((await new RawClient(port, { ca, ...theirs.pem }).brokers())[1]);
+    const body = Buffer.alloc(2 * MIB, 'records');
+    expect((await new RawClient(own, { ca, ...theirs.pem }).ask('Fetch', 4, body))?.equals(body)).toBe(true);
+    for (const tls of [undefined, { ca }, { ca, ...ours.pem }]) {
+      expect(await new RawClient(own, tls).ask('Fetch', 4)).toBeUndefined();
+    }
+    expect(broker.requests).toHaveLength(2);
+  });
+
+  it("sends nothing to a broker that it doesn't trust", async () => {
+    const broker = await MockBroker.start(theirs.pem);
+    const { port, warnings } = await listenTo(broker, { broker: `kafkas://${HOST}:${broker.port}` });
+    expect([await new RawClient(port).ask('Fetch', 4), broker.requests]).toEqual([undefined, []]);
+    expect(warnings.join()).toMatch(/SELF_SIGNED/);
+  });
+
+  it('ends a handshake that never begins', async () => {
+    const { port, warnings } = await listenTo(await MockBroker.start(), { ...ours.files, transfer_timeout: '10ms' });
+    await once(connect(port, HOST), 'close');
+    expect(warnings.join()).toMatch(/HANDSHAKE_TIMEOUT/);
+  });
+
+  it('names a client that expects it in vain, and a key that does not fit', async () => {
+    const broker = await MockBroker.start();
+    const { port, warnings } = await listenTo(broker);
+    await new RawClient(port, {}).closed;
+    expect(warnings.join()).toMatch(/client speaks TLS/);
+    await expect(listenTo(broker, { ...ours.files, tls_key: theirs.files.tls_key })).rejects.toThrow(/kafka.tls_cert/);
+  });
+});
