@@ -28,7 +28,7 @@ export class MessageMemory {
   private readonly bytesMax: number;
   private readonly waiters = new Set<Waiter>();
   private readonly arena: SharedArrayBuffer;
-  /** The lent parts of the arena, in ascending order. */
+  /** The parts of the arena that are in use, in ascending order. */
   private readonly spans: { readonly from: number; readonly to: number }[] = [];
   private readonly idle: SharedArrayBuffer[] = [];
   private counted = 0;

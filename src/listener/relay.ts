@@ -37,7 +37,7 @@ export interface RelayContext {
 }
 
 /** When a transfer was first seen, and when it last made a step. */
-interface Watch {
+interface Progress {
   readonly transfer: Transfer;
   readonly sinceMs: number;
   step: { readonly atMs: number; readonly moved: number };
@@ -58,7 +58,7 @@ export class Relay {
   /** The request in flight, and the memory of the broker's reply to it. */
   private request: Request | undefined;
   private reply: PooledBuffer | undefined;
-  private watch: Watch | undefined;
+  private progress: Progress | undefined;
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
   private isLoggingIn = false;
@@ -113,13 +113,13 @@ export class Relay {
     const transfer = this.broker?.transfer ?? this.client.transfer ?? (this.link ? wait : FIRST_REQUEST);
     if (transfer === undefined) return;
     const step = { atMs: nowMs, moved: transfer.moved };
-    if (this.watch?.transfer !== transfer) this.watch = { transfer, sinceMs: nowMs, step };
-    if (step.moved - this.watch.step.moved >= TRANSFER_STEP_BYTES) this.watch.step = step;
+    if (this.progress?.transfer !== transfer) this.progress = { transfer, sinceMs: nowMs, step };
+    if (step.moved - this.progress.step.moved >= TRANSFER_STEP_BYTES) this.progress.step = step;
     const peer = transfer === this.broker?.transfer || transfer === LAST_REPLIES ? 'broker' : 'client';
     const isInTheWay = transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce);
-    if (nowMs - this.watch.sinceMs >= settings.transfer_timeout) {
+    if (nowMs - this.progress.sinceMs >= settings.transfer_timeout) {
       this.end(new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`));
-    } else if (isInTheWay && nowMs - this.watch.step.atMs >= TRANSFER_STEP_MS_MAX) {
+    } else if (isInTheWay && nowMs - this.progress.step.atMs >= TRANSFER_STEP_MS_MAX) {
       this.end(new ConnectionFault(`the ${peer} stalled in a message while kafka.buffer_max was used up`));
     }
   }
@@ -221,9 +221,9 @@ export class Relay {
   }
 
   private send(parts: readonly Uint8Array[]): Promise<void> {
-    const lent = this.reply?.bytes.buffer;
+    const pooled = this.reply?.bytes.buffer;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
-    const newBytes = parts.reduce((sum, part) => sum + (part.buffer === lent ? 0 : part.length), 0);
+    const newBytes = parts.reduce((sum, part) => sum + (part.buffer === pooled ? 0 : part.length), 0);
     // A few bytes that wait for the client mustn't keep a large buffer.
     const isCopied = length <= SMALL_MESSAGE_BYTES;
     const sent = this.context.replies.counting(newBytes, this.client.write(isCopied ? [Buffer.concat(parts)] : parts));

@@ -11,7 +11,7 @@ type Recorder = (name: MetricName, labels: Record<string, string>, amount: numbe
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 type Counts = Record<(typeof FETCH_COUNTS)[number], number>;
 
-/** What became of one partition of a fetch; the trimmer's result has this shape. */
+/** What became of one partition of a fetch; the fetch filter's result has this shape. */
 interface FetchFilterFigures {
   readonly records: Uint8Array;
   readonly lastOffset: number;

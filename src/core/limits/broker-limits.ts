@@ -7,12 +7,12 @@ const MIB = 1024 * 1024;
 
 /**
  * Bytes fetched from a partition at a time, which takes a broker about 3 ms. A slice reads 1 MiB by default, so one
- * piece lasts several slices. All running scans together hold at most `scans_total` pieces, 256 MiB by default.
+ * chunk lasts several slices. All running scans together hold at most `scans_total` chunks, 256 MiB by default.
  */
 export const BROKER_CHUNK_BYTES = 4 * MIB;
 
 /**
- * The size of a scan's first piece. Each further piece is four times larger, up to BROKER_CHUNK_BYTES. Most scans
+ * The size of a scan's first chunk. Each further chunk is four times larger, up to BROKER_CHUNK_BYTES. Most scans
  * follow the end of a log and want only a few records; a long scan reaches full size after 1.3 MiB.
  */
 export const BROKER_FIRST_CHUNK_BYTES = 64 * 1024;

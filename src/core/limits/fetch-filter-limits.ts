@@ -1,4 +1,4 @@
-/** Bounds on trimming fetched batches for the Kafka listener, and on sharing that work between groups. */
+/** Bounds on filtering fetched batches for the Kafka listener, and on sharing that work between groups. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

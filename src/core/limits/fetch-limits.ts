@@ -3,7 +3,7 @@
 /** How long a partition that can't be served is left out. Each new try costs a lookup and a read at the broker. */
 export const PAUSE_MS = 1000;
 
-/** The held partitions and recent warnings that are remembered. One that is forgotten is only tried or logged early. */
+/** The paused partitions and recent warnings that are remembered. One that is forgotten is only tried or logged early. */
 export const PAUSES_KEPT = 65_536;
 
 /** The characters in their names. Clients choose those, and one can have 32 KiB. */

@@ -1,10 +1,10 @@
-/** Turns a Fetch reply into a piece for a scan: the complete batches, the log's bounds and the aborted transactions. */
+/** Turns a Fetch reply into a chunk for a scan: the complete batches, the log's bounds and the aborted transactions. */
 import type { LogChunk } from '../../source/log-chunk.js';
 import { BrokerFault } from './broker-fault.js';
 import { FetchedBatches } from './fetched-batches.js';
 import type { Fetched } from './questions.js';
 
-/** Builds the piece for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
+/** Builds the chunk for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
 export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {
   const { records, logStart, highWatermark, lastStableOffset } = fetched;
   const { bytes, isBroken, lastOffset, aborted } = new FetchedBatches(records, fetched.aborted);
@@ -21,7 +21,7 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
   };
 }
 
-/** True if some batch of the piece that begins below `end` has a visible record. */
+/** True if some batch of the chunk that begins below `end` has a visible record. */
 export function hasRecordsBelow({ bytes, aborted, logStart }: LogChunk, end: number): boolean {
   const batches = new FetchedBatches(bytes, aborted);
   for (let at = 0; at < bytes.length && batches.firstOffsetOf(at) < end; at = batches.endOf(at)) {

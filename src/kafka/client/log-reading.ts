@@ -1,7 +1,7 @@
 /**
- * Reads a broker's partition for one scan. It finds the start and then fetches pieces on demand.
+ * Reads a broker's partition for one scan. It finds the start and then fetches chunks on demand.
  *
- * Invariants: the first reply fixes the end of the log, so a busy producer can't keep a scan going forever. Pieces
+ * Invariants: the first reply fixes the end of the log, so a busy producer can't keep a scan going forever. Chunks
  * start at BROKER_FIRST_CHUNK_BYTES and grow, but exceed what the scan can use by at most one batch.
  */
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH } from '../../core/limits/broker-limits.js';
@@ -24,7 +24,7 @@ export class LogReading {
     this.log = log;
   }
 
-  /** Fetches the next piece, which is empty past the end of the log. Refuses like `PartitionLog.read`. */
+  /** Fetches the next chunk, which is empty past the end of the log. Refuses like `PartitionLog.read`. */
   async next(wanted: ChunkWanted, signal: AbortSignal): Promise<LogChunk> {
     const from = await this.place(wanted, signal);
     if (from >= this.end) return nothing(from, this.end);

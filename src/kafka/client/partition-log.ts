@@ -1,7 +1,7 @@
 /**
- * Reads one partition of a Kafka cluster: its start, its end, and its batches in pieces.
+ * Reads one partition of a Kafka cluster: its start, its end, and its batches in chunks.
  *
- * Invariant: all pieces come from the same topic. If it is deleted and recreated, further reads are refused with
+ * Invariant: all chunks come from the same topic. If it is deleted and recreated, further reads are refused with
  * `source_changed`, because the old offsets mean nothing in the new topic.
  */
 import type { BrokerAddress } from '../../config/broker-url.js';

@@ -68,8 +68,8 @@ export function offsetOf(value: bigint): number {
   return number;
 }
 
-function fixed<Value>(bytes: number, zero: Value, read: Codec<Value>['read'], write: Codec<Value>['write']) {
-  const codec: Codec<Value> = { read, write, skip: (reader) => reader.take(bytes) };
+function fixed<Value>(width: number, zero: Value, read: Codec<Value>['read'], write: Codec<Value>['write']) {
+  const codec: Codec<Value> = { read, write, skip: (reader) => reader.take(width) };
   return (versions = '0+', fallback = zero): Field<Value> => ({ versions, fallback, compile: () => codec });
 }
 

@@ -13,6 +13,9 @@ export class BrokenMessage extends Error {
 /** How a string, bytes or a list says its length, which is −1 for null. `compact` is a varint of the length + 1. */
 export type LengthType = 'int16' | 'int32' | 'compact';
 
+/** Converts between an int64 and its halves. `Buffer` does that with arithmetic on bigints, which allocates several. */
+export const HALVES = new DataView(new ArrayBuffer(8));
+
 export class MessageReader {
   readonly buffer: Buffer;
   position = 0;
@@ -37,7 +40,9 @@ export class MessageReader {
   }
 
   int64(): bigint {
-    return this.buffer.readBigInt64BE(this.take(8));
+    HALVES.setInt32(0, this.int32());
+    HALVES.setInt32(4, this.int32());
+    return HALVES.getBigInt64(0);
   }
 
   varint(): number {

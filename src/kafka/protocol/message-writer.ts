@@ -1,5 +1,5 @@
 /** Writes the primitive types of Kafka's protocol. Large bytes, such as records, aren't copied but become a part. */
-import { BrokenMessage, type LengthType } from './message-reader.js';
+import { BrokenMessage, HALVES, type LengthType } from './message-reader.js';
 
 /** A request for one partition has about 100 bytes. */
 const BYTES_FIRST = 256;
@@ -27,7 +27,9 @@ export class MessageWriter {
   }
 
   int64(value: bigint): void {
-    this.#end = this.#room(8).writeBigInt64BE(value, this.#end);
+    HALVES.setBigInt64(0, value);
+    this.int32(HALVES.getInt32(0));
+    this.int32(HALVES.getInt32(4));
   }
 
   varint(value: number): void {

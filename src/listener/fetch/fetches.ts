@@ -5,7 +5,7 @@
  * - The group and its filter are looked up after the broker has answered. So a record that was written after a change
  *   of the filter is never judged by the old one, however long the broker waited for it.
  * - Every partition of a reply starts out empty, and gets records only from a selection.
- * - A partition that can't be served is held: it is left out of requests for a while. Otherwise the broker would
+ * - A partition that can't be served is paused: it is left out of requests for a while. Otherwise the broker would
  *   answer at once with the same records, and the client would spin.
  * - A paused partition gets no error, because clients have no common code for "try again later". kafkajs discards a whole
  *   reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few retries.
@@ -27,7 +27,6 @@ import type { Filtered, KnownReader, Selections } from '../filtering/selections.
 import { advertise } from '../replies.js';
 import { keyOf, readFetchReply, readFetchRequest, writeFetchReply, writeFetchRequest } from './messages.js';
 import type { Answered, AskedPartition, FetchedPartition, FetchRequest, PartitionName } from './messages.js';
-import { PartitionTurns } from './partition-turns.js';
 import type { TimedCall } from './timed-call.js';
 
 interface Wanted extends AskedPartition {
@@ -35,7 +34,7 @@ interface Wanted extends AskedPartition {
 }
 
 /** A partition for which the broker sent records. */
-interface Piece {
+interface Chunk {
   readonly wanted: Wanted;
   readonly fetched: FetchedPartition;
 }
@@ -49,16 +48,16 @@ interface Reading {
 export class Fetches {
   readonly #options: FilteringOptions;
   readonly #selections: Selections;
-  readonly #obstacles: Warnings;
-  /** By reader, then by partition and offset: when the hold ends. A client that seeks elsewhere is served at once. */
-  readonly #holds = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
+  readonly #warnings: Warnings;
+  /** By reader, then by partition and offset: when the pause ends. A client that seeks elsewhere is served at once. */
+  readonly #pauses = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
   /** By connection. */
   readonly #turns = new WeakMap<FetchCall['gone'], PartitionTurns>();
 
   constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
     this.#options = options;
     this.#selections = selections;
-    this.#obstacles = warnings;
+    this.#warnings = warnings;
   }
 
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
@@ -73,11 +72,11 @@ export class Fetches {
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
     const body = writeFetchRequest({ ...request, waitMs, partitions: this.#turnsOf(call).toAsk(wanted) }, version);
     const reply = readFetchReply(await timed.forward(body), version);
-    const pieces = piecesOf(reply.partitions, wanted);
-    if (!isKnown) this.#obstacles.noGroup(call, reader);
+    const chunks = chunksOf(reply.partitions, wanted);
+    if (!isKnown) this.#warnings.noGroup(call, reader);
     if (wanted.size === 0 && left.length > 0) await timed.idle(waitMs);
     const isSame = isKnown && isDeepStrictEqual(reader, call.reader());
-    const served = isSame ? await this.#serve({ call, reader, request }, pieces) : undefined;
+    const served = isSame ? await this.#serve({ call, reader, request }, chunks) : undefined;
     const partitions = reply.partitions.map((one) => served?.get(one) ?? withRecords(one, NO_BYTES));
     const endpoints = reply.endpoints && (await advertise(reply.endpoints, call));
     // Java discards a reply that lacks one of the partitions that it asked for.
@@ -88,36 +87,36 @@ export class Fetches {
   #sort({ call, reader, request }: Reading): Sorted {
     const { wanted, left }: Sorted = { wanted: new Map(), left: [] };
     const hasTopicIds = call.version >= FETCH_TOPIC_IDS_FROM;
-    const holds = this.#holdsOf(reader);
+    const pauses = this.#pausesOf(reader);
     for (const asked of request.partitions) {
       const topicName = hasTopicIds ? call.topicNamed(asked.topic) : asked.topic;
       if (topicName === undefined) left.push(unfetched(asked, KAFKA_ERRORS.unknownTopicId));
-      else if (holds?.has(holdKey(asked, Number(asked.offset)))) left.push(unfetched(asked, KAFKA_ERRORS.none));
+      else if (pauses?.has(pauseKey(asked, Number(asked.offset)))) left.push(unfetched(asked, KAFKA_ERRORS.none));
       else wanted.set(keyOf(asked), { ...asked, topicName });
     }
-    if (left.some(({ error }) => error === KAFKA_ERRORS.unknownTopicId)) this.#obstacles.noTopic(call);
+    if (left.some(({ error }) => error === KAFKA_ERRORS.unknownTopicId)) this.#warnings.noTopic(call);
     return { wanted, left };
   }
 
   /** Returns what the client gets in place of each fetched partition. */
-  async #serve(reading: Reading, sent: readonly Piece[]): Promise<Map<FetchedPartition, FetchedPartition>> {
+  async #serve(reading: Reading, sent: readonly Chunk[]): Promise<Map<FetchedPartition, FetchedPartition>> {
     const { call, reader, request } = reading;
     const { fetchFilter, metrics } = this.#options;
     const turns = this.#turnsOf(call);
-    const pieces = turns.toServe(new Map(sent.map((piece) => [keyOf(piece.wanted), piece])));
+    const chunks = turns.toServe(new Map(sent.map((chunk) => [keyOf(chunk.wanted), chunk])));
     const selections = await this.#selections.ofFetched(
       reader,
-      pieces.map(({ wanted }) => wanted.topicName),
+      chunks.map(({ wanted }) => wanted.topicName),
     );
-    const bytesFetched = pieces.reduce((sum, { fetched }) => sum + fetched.records.length, 0);
-    const orders = pieces.flatMap((piece) => {
-      const selection = selections.get(piece.wanted.topicName)!;
-      return selection.is === 'filtered' ? [orderOf(piece, selection, request, bytesFetched)] : [];
+    const bytesFetched = chunks.reduce((sum, { fetched }) => sum + fetched.records.length, 0);
+    const filterRequests = chunks.flatMap((chunk) => {
+      const selection = selections.get(chunk.wanted.topicName)!;
+      return selection.is === 'filtered' ? [filterRequestOf(chunk, selection, request, bytesFetched)] : [];
     });
-    const results = (orders.length === 0 ? [] : await fetchFilter.trim(orders, call.gone)).values();
+    const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
     const served = new Map<FetchedPartition, FetchedPartition>();
     let bytesServed = 0;
-    const add = ({ wanted, fetched }: Piece, partition: FetchedPartition): boolean => {
+    const add = ({ wanted, fetched }: Chunk, partition: FetchedPartition): boolean => {
       const { length } = partition.records;
       // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
       if (bytesServed > 0 && length > Math.max(Math.min(wanted.bytesMax, request.bytesMax - bytesServed), 0)) {
@@ -128,35 +127,35 @@ export class Fetches {
       served.set(fetched, partition);
       return true;
     };
-    for (const piece of pieces) {
-      const { wanted, fetched } = piece;
+    for (const chunk of chunks) {
+      const { wanted, fetched } = chunk;
       const selection = selections.get(wanted.topicName)!;
       if (selection.is === 'problem') this.#withhold(reading, wanted, selection.problem);
       else if (selection.is === 'everything') {
-        if (add(piece, fetched)) metrics.fetches.recordUnfiltered(fetched.records.length);
+        if (add(chunk, fetched)) metrics.fetches.recordUnfiltered(fetched.records.length);
       } else {
-        const trimmed = results.next().value!;
-        if ('problem' in trimmed) this.#withhold(reading, wanted, trimmed.problem);
-        else if (add(piece, withRecords(fetched, trimmed.records))) this.#note(reading, wanted, selection, trimmed);
+        const filtered = results.next().value!;
+        if ('problem' in filtered) this.#withhold(reading, wanted, filtered.problem);
+        else if (add(chunk, withRecords(fetched, filtered.records))) this.#note(reading, wanted, selection, filtered);
       }
     }
     return served;
   }
 
-  #note({ call, reader }: Reading, wanted: Wanted, { stops }: Filtered, trimmed: FilteredRecords): void {
-    this.#options.metrics.fetches.recordFiltered(stops?.reader.group, wanted.index, trimmed);
-    stops?.noteProgress(wanted.index, trimmed.lastOffset);
-    const stop = stopOf(trimmed);
+  #note({ call, reader }: Reading, wanted: Wanted, { stops }: Filtered, filtered: FilteredRecords): void {
+    this.#options.metrics.fetches.recordFiltered(stops?.reader.group, wanted.index, filtered);
+    stops?.noteProgress(wanted.index, filtered.lastOffset);
+    const stop = stopOf(filtered);
     if (stop === undefined) return;
     stops?.noteStop(wanted.index, stop);
-    this.#obstacles.stuck(call, reader, wanted.topicName, wanted.index, stop);
-    this.#hold(call, reader, wanted, trimmed.lastOffset + 1);
+    this.#warnings.stuck(call, reader, wanted.topicName, wanted.index, stop);
+    this.#pause(call, reader, wanted, filtered.lastOffset + 1);
   }
 
   #withhold({ call, reader }: Reading, wanted: Wanted, problem: Problem): void {
     if (call.gone.aborted) return;
-    this.#obstacles.problem(call, reader, wanted.topicName, problem);
-    this.#hold(call, reader, wanted, Number(wanted.offset));
+    this.#warnings.problem(call, reader, wanted.topicName, problem);
+    this.#pause(call, reader, wanted, Number(wanted.offset));
   }
 
   #turnsOf({ gone }: FetchCall): PartitionTurns {
@@ -164,20 +163,20 @@ export class Fetches {
     return this.#turns.get(gone)!;
   }
 
-  #hold(call: FetchCall, reader: KnownReader, wanted: Wanted, offset: number): void {
-    this.#turnsOf(call).noteHeld(wanted);
+  #pause(call: FetchCall, reader: KnownReader, wanted: Wanted, offset: number): void {
+    this.#turnsOf(call).notePaused(wanted);
     const name = JSON.stringify(reader);
-    const key = holdKey(wanted, offset);
-    const holds = this.#holds.get(name) ?? new Map<string, number>();
-    holds.set(key, this.#options.clock.nowMs() + PAUSE_MS);
-    this.#holds.set(name, holds, name.length + holds.size * key.length);
+    const key = pauseKey(wanted, offset);
+    const pauses = this.#pauses.get(name) ?? new Map<string, number>();
+    pauses.set(key, this.#options.clock.nowMs() + PAUSE_MS);
+    this.#pauses.set(name, pauses, name.length + pauses.size * key.length);
   }
 
-  #holdsOf(reader: KnownReader): ReadonlyMap<string, number> | undefined {
-    const holds = this.#holds.get(JSON.stringify(reader));
+  #pausesOf(reader: KnownReader): ReadonlyMap<string, number> | undefined {
+    const pauses = this.#pauses.get(JSON.stringify(reader));
     const nowMs = this.#options.clock.nowMs();
-    for (const [key, endsAtMs] of holds ?? []) if (endsAtMs <= nowMs) holds!.delete(key);
-    return holds;
+    for (const [key, endsAtMs] of pauses ?? []) if (endsAtMs <= nowMs) pauses!.delete(key);
+    return pauses;
   }
 }
 
@@ -195,7 +194,7 @@ function unfetched({ topic, index }: PartitionName, error: number): Answered<Fet
   return { topic, index, error };
 }
 
-function piecesOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<string, Wanted>): Piece[] {
+function chunksOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<string, Wanted>): Chunk[] {
   return partitions.flatMap((fetched) => {
     const wanted = asked.get(keyOf(fetched));
     if (wanted === undefined) throw new BrokenMessage('a partition that was not asked for');
@@ -203,16 +202,16 @@ function piecesOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<st
   });
 }
 
-function orderOf(
-  { wanted, fetched }: Piece,
-  { order, stops }: Filtered,
+function filterRequestOf(
+  { wanted, fetched }: Chunk,
+  { common, stops }: Filtered,
   request: FetchRequest,
   bytesFetched: number,
 ): FetchFilterRequest {
   // Records can grow when they lose their compression. Each partition gets the share that it had in the broker's reply.
   const share = Math.floor(Math.min(request.bytesMax, FILTERED_BYTES_MAX) * (fetched.records.length / bytesFetched));
   return {
-    ...order,
+    ...common,
     partition: wanted.index,
     records: fetched.records,
     // An offset beyond 2^53 is rounded here. The broker gets it unchanged, and answers that it is out of range.
@@ -227,6 +226,50 @@ function withRecords(fetched: FetchedPartition, records: Uint8Array): FetchedPar
   return { ...fetched, records, aborted: [] };
 }
 
-function holdKey(asked: AskedPartition, offset: number): string {
+function pauseKey(asked: AskedPartition, offset: number): string {
   return `${offset} ${keyOf(asked)}`;
+}
+
+/**
+ * Keeps the partitions of one connection from starving each other. A broker fills a reply in the order of the request,
+ * and a client has no reason to change the place of a partition from which it got nothing.
+ */
+class PartitionTurns {
+  /** Since the last reply in which none was paused, the latest last. */
+  readonly #paused = new Set<string>();
+  #wasAnyPaused = false;
+  /** In the last reply, the longest wait first. */
+  readonly #passedOver = new Set<string>();
+
+  notePaused(partition: PartitionName): void {
+    this.#paused.delete(keyOf(partition));
+    this.#paused.add(keyOf(partition));
+    this.#wasAnyPaused = true;
+  }
+
+  notePassedOver(partition: PartitionName): void {
+    this.#passedOver.add(keyOf(partition));
+  }
+
+  /** Call it once for each request. Partitions that were paused go last, or their records could fill every reply. */
+  toAsk<One>(byKey: ReadonlyMap<string, One>): One[] {
+    if (!this.#wasAnyPaused) this.#paused.clear();
+    this.#wasAnyPaused = false;
+    const { listed, others } = split(byKey, this.#paused);
+    return [...others, ...listed];
+  }
+
+  /** Call it once for each reply. Partitions that didn't fit go first, because only the first may exceed the limits. */
+  toServe<One>(byKey: ReadonlyMap<string, One>): One[] {
+    const { listed, others } = split(byKey, this.#passedOver);
+    this.#passedOver.clear();
+    return [...listed, ...others];
+  }
+}
+
+function split<One>(byKey: ReadonlyMap<string, One>, keys: ReadonlySet<string>): { listed: One[]; others: One[] } {
+  return {
+    listed: [...keys].flatMap((key) => byKey.get(key) ?? []),
+    others: [...byKey].flatMap(([key, one]) => (keys.has(key) ? [] : [one])),
+  };
 }

@@ -1,4 +1,4 @@
-/** Puts messages, policies and the trimmer together into the one function that connections call for a fetch. */
+/** Puts messages, policies and the fetch filter together into the one function that connections call for a fetch. */
 import type { FetchHandler } from '../exchange.js';
 import { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';

@@ -11,21 +11,29 @@
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
+import type { Problem } from '../../core/error-codes.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
-import { FILTERED_BYTES_MAX, SHARE_FAULTS_MAX } from '../../core/limits/fetch-limits.js';
+import {
+  FILTERED_BYTES_MAX,
+  PAUSE_MS,
+  PAUSES_KEPT,
+  SHARE_CHECK_BYTES_KEPT,
+  SHARE_FAULTS_MAX,
+} from '../../core/limits/fetch-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { sharedCopyOf } from '../../run/slice-driver.js';
 import type { FetchFilterRequest } from '../filtering/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { type Stop, stopOf } from '../filtering/group-stops.js';
 import type { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
-import { FilterChecks } from '../filtering/filter-checks.js';
 import type { Filtered, KnownReader, Selection, Selections } from '../filtering/selections.js';
 import { advertise } from '../replies.js';
 import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from './messages.js';
 import type { AcquiredPartition, AcquiredRange, Answered, PartitionName, ShareRequest } from './messages.js';
 import type { TimedCall } from './timed-call.js';
 
-/** The session as the client believes it to be. The broker's lacks the partitions that are held. */
+/** The session as the client believes it to be. The broker's lacks the partitions that are paused. */
 interface Session {
   readonly group: string | null;
   readonly member: string | null;
@@ -45,16 +53,16 @@ interface Selected {
 export class ShareFetches {
   readonly #options: FilteringOptions;
   readonly #selections: Selections;
-  readonly #obstacles: Warnings;
-  readonly #probes: FilterChecks;
+  readonly #warnings: Warnings;
+  readonly #checks: FilterChecks;
   /** By connection. A broker also ends a session with its connection. */
   readonly #sessions = new WeakMap<FetchCall['gone'], Session>();
 
   constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
     this.#options = options;
     this.#selections = selections;
-    this.#obstacles = warnings;
-    this.#probes = new FilterChecks(options);
+    this.#warnings = warnings;
+    this.#checks = new FilterChecks(options);
   }
 
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
@@ -65,19 +73,19 @@ export class ShareFetches {
     const reading: Reading = { call, reader: { is: 'group', group: request.group ?? '' } };
     const before = await this.#select(reading, 'ofAsked', asked);
     const wanted: PartitionName[] = [];
-    const held: PartitionName[] = [];
-    for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : held).push(one);
-    const reply = readShareReply(await timed.forward(requestFor(request, wanted, held, version)), version);
-    if (wanted.length === 0 && held.length > 0) await timed.idle(request.waitMs);
+    const paused: PartitionName[] = [];
+    for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : paused).push(one);
+    const reply = readShareReply(await timed.forward(requestFor(request, wanted, paused, version)), version);
+    if (wanted.length === 0 && paused.length > 0) await timed.idle(request.waitMs);
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
     const after = await this.#select(reading, 'ofFetched', filled);
     const bytesMax = Math.floor(FILTERED_BYTES_MAX / filled.length);
     const partitions = new Map<string, Answered<AcquiredPartition>>();
-    for (const one of held) {
+    for (const one of paused) {
       if (!before.has(one.topic)) partitions.set(keyOf(one), { ...one, error: KAFKA_ERRORS.unknownTopicId });
     }
-    if (partitions.size > 0) this.#obstacles.noTopic(call);
+    if (partitions.size > 0) this.#warnings.noTopic(call);
     for (const one of reply.partitions) {
       partitions.set(keyOf(one), await this.#serve(reading, one, after.get(one.topic), bytesMax));
     }
@@ -130,8 +138,8 @@ export class ShareFetches {
         return false;
       }
     }
-    const problem = selection.is === 'problem' ? selection.problem : await this.#probes.check(selection, call.gone);
-    if (problem !== undefined) this.#obstacles.problem(call, reader, topic, problem);
+    const problem = selection.is === 'problem' ? selection.problem : await this.#checks.check(selection, call.gone);
+    if (problem !== undefined) this.#warnings.problem(call, reader, topic, problem);
     return problem === undefined;
   }
 
@@ -143,9 +151,9 @@ export class ShareFetches {
   ): Promise<AcquiredPartition> {
     if (selected === undefined || fetched.acquired.length === 0) return emptied(fetched);
     const { topic, selection } = selected;
-    if (selection.is === 'filtered') return this.#trim(reading, fetched, selection, bytesMax);
+    if (selection.is === 'filtered') return this.#filter(reading, fetched, selection, bytesMax);
     if (selection.is === 'problem') {
-      this.#obstacles.problem(reading.call, reading.reader, topic, selection.problem);
+      this.#warnings.problem(reading.call, reading.reader, topic, selection.problem);
       return emptied(fetched);
     }
     this.#options.metrics.fetches.recordUnfiltered(fetched.records.length);
@@ -153,7 +161,7 @@ export class ShareFetches {
   }
 
   /** Goes on behind a fault. A share group keeps no order, and good records would lose a delivery for each bad one. */
-  async #trim(
+  async #filter(
     reading: Reading,
     fetched: AcquiredPartition,
     selection: Filtered,
@@ -167,44 +175,44 @@ export class ShareFetches {
     for (let faults = 0; acquired.length > 0; faults++) {
       const from = acquired[0]!.first;
       const skips = stops?.skipsIn(partition);
-      const order: FetchFilterRequest = { ...selection.order, partition, records, from, acquired, skips, bytesMax };
-      const trimmed = (await fetchFilter.trim([order], call.gone))[0]!;
-      if ('problem' in trimmed) {
-        if (!call.gone.aborted) this.#probes.keep(order, trimmed.problem);
-        this.#obstacles.problem(call, reader, order.topic, trimmed.problem);
+      const request: FetchFilterRequest = { ...selection.common, partition, records, from, acquired, skips, bytesMax };
+      const filtered = (await fetchFilter.filter([request], call.gone))[0]!;
+      if ('problem' in filtered) {
+        if (!call.gone.aborted) this.#checks.keep(request, filtered.problem);
+        this.#warnings.problem(call, reader, request.topic, filtered.problem);
         break;
       }
-      const stop = stopOf(trimmed);
+      const stop = stopOf(filtered);
       if (stop !== undefined && faults === 0) this.#stop(reading, selection, partition, stop);
-      if (trimmed.fault === undefined || faults === SHARE_FAULTS_MAX) {
-        metrics.fetches.recordFiltered(stops?.reader.group, partition, trimmed);
-        return { ...fetched, records: trimmed.records, acquired: within(acquired, from, trimmed.lastOffset) };
+      if (filtered.fault === undefined || faults === SHARE_FAULTS_MAX) {
+        metrics.fetches.recordFiltered(stops?.reader.group, partition, filtered);
+        return { ...fetched, records: filtered.records, acquired: within(acquired, from, filtered.lastOffset) };
       }
-      const { offset } = trimmed.fault;
+      const { offset } = filtered.fault;
       acquired = [...within(acquired, from, offset - 1), ...within(acquired, offset + 1, Infinity)];
     }
     return emptied(fetched);
   }
 
-  #stop({ call, reader }: Reading, { stops, order }: Filtered, partition: number, stop: Stop): void {
+  #stop({ call, reader }: Reading, { stops, common }: Filtered, partition: number, stop: Stop): void {
     stops?.noteStop(partition, stop);
-    this.#obstacles.stuck(call, reader, order.topic, partition, stop);
+    this.#warnings.stuck(call, reader, common.topic, partition, stop);
   }
 }
 
 /**
- * Lists every wanted partition and forgets every held one, so it doesn't matter what the broker's session had before.
- * A held partition with acknowledgments is in both lists. The broker takes those, and then forgets it.
+ * Lists every wanted partition and forgets every paused one, so it doesn't matter what the broker's session had before.
+ * A paused partition with acknowledgments is in both lists. The broker takes those, and then forgets it.
  */
 function requestFor(
   request: ShareRequest,
   wanted: readonly PartitionName[],
-  held: readonly PartitionName[],
+  paused: readonly PartitionName[],
   version: number,
 ): Uint8Array {
   const acknowledged = request.partitions.filter(({ acknowledgments }) => acknowledgments.length > 0);
   const partitions = new Map([...wanted, ...acknowledged].map((one) => [keyOf(one), one]));
-  const dropped = request.epoch === 0 ? request.dropped : [...request.dropped, ...held];
+  const dropped = request.epoch === 0 ? request.dropped : [...request.dropped, ...paused];
   return writeShareRequest(request, [...partitions.values()], dropped, version);
 }
 
@@ -216,4 +224,48 @@ function within(ranges: readonly AcquiredRange[], first: number, last: number): 
 
 function emptied(fetched: AcquiredPartition): AcquiredPartition {
   return { ...fetched, records: NO_BYTES, acquired: [] };
+}
+
+interface FilterCheck {
+  readonly request: FetchFilterRequest;
+  readonly problem: Problem;
+  dueAtMs: number;
+}
+
+/**
+ * Finds out when a share group's filter runs again, for example once the schema registry is back. It tries a copy of
+ * the records on which the filter failed, because acquiring them anew would use up their deliveries.
+ */
+class FilterChecks {
+  readonly #options: FilteringOptions;
+  /** One for each group and topic, so that an outage costs one copy however many partitions there are. */
+  readonly #checks = new RecentlyUsed<FilterCheck | undefined>(PAUSES_KEPT, SHARE_CHECK_BYTES_KEPT);
+
+  constructor(options: FilteringOptions) {
+    this.#options = options;
+  }
+
+  keep(request: FetchFilterRequest, problem: Problem): void {
+    // Otherwise every try would make a shared copy, and V8 is slow to collect those.
+    const records = new Uint8Array(sharedCopyOf(request.records));
+    const check = { request: { ...request, records }, problem, dueAtMs: this.#options.clock.nowMs() + PAUSE_MS };
+    this.#checks.set(checkKeyOf(request), check, records.length);
+  }
+
+  /** Returns why the filter still can't run, if it can't. */
+  async check({ common }: Filtered, gone: AbortSignal): Promise<Problem | undefined> {
+    const { clock, fetchFilter } = this.#options;
+    const check = this.#checks.get(checkKeyOf(common));
+    if (check === undefined || clock.nowMs() < check.dueAtMs) return check?.problem;
+    check.dueAtMs = Infinity;
+    const filtered = (await fetchFilter.filter([check.request], gone))[0]!;
+    check.dueAtMs = clock.nowMs() + PAUSE_MS;
+    if ('problem' in filtered) return filtered.problem;
+    this.#checks.set(checkKeyOf(common), undefined, 0);
+    return undefined;
+  }
+}
+
+function checkKeyOf({ topic, entry }: Filtered['common']): string {
+  return JSON.stringify([topic, entry.policy]);
 }

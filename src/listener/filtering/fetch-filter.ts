@@ -1,11 +1,11 @@
 /**
- * Drives the trimming of fetches for the Kafka listener (docs/contract/kafka-listener.md).
+ * Filters fetches for the Kafka listener (docs/contract/kafka-listener.md).
  *
  * Invariants:
  * - A fetch uses one worker at a time, and waits for a turn like a slice. All fetches are one shard, so scans keep
  *   their share however many consumers there are.
  * - The partitions of a fetch travel in one task, and take turns to come first in it.
- * - An order gets a worker's problem only after it has failed in a task of its own.
+ * - A request gets a worker's problem only after it has failed in a task of its own.
  */
 import { FairSemaphore, type Permit } from '../../admission/fair-semaphore.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
@@ -13,15 +13,18 @@ import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import {
   FETCH_FILTER_JOBS_MAX,
   FETCH_FILTER_MS_MAX,
-  FETCH_TASK_BYTES,
+  FETCH_FILTER_REST_MS_MAX,
+  FETCH_FILTER_REST_MS_MIN,
   FETCH_FILTER_TURNS_MAX,
+  FETCH_FILTERS_MAX,
+  FETCH_TASK_BYTES,
 } from '../../core/limits/fetch-filter-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
 import { CONTROL_CELLS, type WorkerReply } from '../../scan/task.js';
 import type { FetchTaskReply } from '../../scan/fetch/fetch-task.js';
 import { acquire, refusePermit, refuseClientGone } from '../../run/acquire.js';
 import type { RunnerOptions } from '../../run/runner.js';
 import { PlannedFilters } from './planned-filters.js';
-import { WorkerLosses } from './worker-losses.js';
 import type { Filtered, FetchFilterRequest, FiltersFetches } from './filter-request.js';
 import { FilterRun } from './filter-run.js';
 import { type LedPass, SharedPasses } from './shared-passes.js';
@@ -57,13 +60,13 @@ export class FetchFilter implements FiltersFetches {
     return this.sharing.bytes;
   }
 
-  async trim(orders: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]> {
+  async filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]> {
     const endsAtMs = this.options.clock.nowMs() + FETCH_FILTER_MS_MAX;
     const begun: (FilterRun | Filtered)[] = [];
-    for (const order of orders) {
+    for (const request of requests) {
       try {
-        const filter = this.filters.find(order.entry) ?? (await this.filters.plan(order.entry, endsAtMs, gone));
-        begun.push(new FilterRun(order, filter));
+        const filter = this.filters.find(request.entry) ?? (await this.filters.plan(request.entry, endsAtMs, gone));
+        begun.push(new FilterRun(request, filter));
       } catch (thrown) {
         begun.push({ problem: problemOf(thrown) });
       }
@@ -87,14 +90,14 @@ export class FetchFilter implements FiltersFetches {
         await awaited?.ended;
         continue;
       }
-      const holds: Permit[] = [];
+      const permits: Permit[] = [];
       try {
         for (const semaphore of [this.line, admission.tasks, admission.turns])
-          holds.push(await this.enter(semaphore, gone));
+          permits.push(await this.enter(semaphore, gone));
         // Other fetches may have done the work during the wait.
         await this.runTurn(this.sort(open, endsAtMs).leaders, open);
       } finally {
-        for (const permit of holds) permit.release(clock.nowMs());
+        for (const permit of permits) permit.release(clock.nowMs());
       }
     }
   }
@@ -178,4 +181,42 @@ function forOneTask(runs: readonly FilterRun[]): readonly FilterRun[] {
 
 function problemOf(thrown: unknown): Problem {
   return thrown instanceof Refusal ? thrown.problem : INTERNAL_FAULT;
+}
+
+interface Loss {
+  readonly offset: number;
+  readonly problem: Problem;
+  readonly atMs: number;
+  readonly restMs: number;
+}
+
+/** Remembers which filter lost a worker on which partition, and makes it rest if that repeats. */
+class WorkerLosses {
+  private readonly losses = new RecentlyUsed<Loss>(FETCH_FILTERS_MAX, Infinity);
+
+  note(run: FilterRun, problem: Problem, nowMs: number): void {
+    const before = this.lossAt(run);
+    const restMs =
+      before === undefined
+        ? 0
+        : Math.min(Math.max(2 * before.restMs, FETCH_FILTER_REST_MS_MIN), FETCH_FILTER_REST_MS_MAX);
+    this.losses.set(keyOf(run), { offset: run.next, problem, atMs: nowMs, restMs }, 0);
+  }
+
+  /** A run that starts where a worker was lost goes alone. During the rest it fails at once. */
+  apply(run: FilterRun, nowMs: number): void {
+    const loss = this.lossAt(run);
+    if (loss === undefined) return;
+    run.isAlone = true;
+    if (nowMs < loss.atMs + loss.restMs) run.fail(loss.problem);
+  }
+
+  private lossAt(run: FilterRun): Loss | undefined {
+    const loss = this.losses.size === 0 ? undefined : this.losses.get(keyOf(run));
+    return loss?.offset === run.next ? loss : undefined;
+  }
+}
+
+function keyOf({ filter, request }: FilterRun): string {
+  return `${filter.alone.scanKey} ${request.partition} ${request.stream} ${request.topic}`;
 }

@@ -1,16 +1,16 @@
-/** What the Kafka listener asks of the trimmer, and what it gets back (docs/contract/kafka-listener.md). */
+/** What the Kafka listener asks of the fetch filter, and what it gets back (docs/contract/kafka-listener.md). */
 import type { AbortedFrom } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { OffsetRange, FetchPassEnd } from '../../scan/fetch/fetch-task.js';
 
-/** The fetched records of one partition, to be trimmed for one reader. */
+/** The fetched records of one partition, to be filtered for one reader. */
 export interface FetchFilterRequest {
   readonly stream: string;
   readonly topic: string;
   readonly partition: number;
   readonly entry: ResolvedEntry;
-  /** As the broker sent them, so the last batch may be cut. They must not change until `trim` settles. */
+  /** As the broker sent them, so the last batch may be cut. They must not change until `filter` settles. */
   readonly records: Uint8Array;
   /** The first offset to judge. */
   readonly from: number;
@@ -49,8 +49,8 @@ export interface FilteredRecords extends FetchPassEnd {
 /** A problem means that nothing was judged: the filter can't run, no worker had time, or the client is gone. */
 export type Filtered = FilteredRecords | { readonly problem: Problem };
 
-/** The runtime has one, as `runtime.trimmer`. */
+/** The runtime has one, as `runtime.fetchFilter`. */
 export interface FiltersFetches {
-  /** Returns one result for each order. It never rejects, and no worker reads the orders' bytes after it resolves. */
-  trim(orders: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]>;
+  /** Returns one result for each request. It never rejects, and no worker reads the requests' bytes after it resolves. */
+  filter(requests: readonly FetchFilterRequest[], gone: AbortSignal): Promise<Filtered[]>;
 }

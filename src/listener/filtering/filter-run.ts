@@ -1,4 +1,4 @@
-/** One order on its way: it collects steps, from its own passes or from those of other fetches, and ends the reply. */
+/** One request on its way: it collects steps, from its own passes or from those of other fetches, and ends the reply. */
 import { FetchedBatches, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import {
@@ -20,7 +20,7 @@ import type { PlannedFilter, FetchProgram } from './planned-filters.js';
 import type { Filtered, FetchFilterRequest } from './filter-request.js';
 
 export class FilterRun {
-  readonly order: FetchFilterRequest;
+  readonly request: FetchFilterRequest;
   readonly filter: PlannedFilter;
   readonly batches: FetchedBatches;
   /** The next offset to judge, and the position of the first batch that doesn't end before it. */
@@ -38,19 +38,19 @@ export class FilterRun {
   private readonly parts: Uint8Array[] = [];
   private readonly counts = { examined: 0, matched: 0, unevaluated: 0, dropped: 0, bytesExamined: 0 };
 
-  constructor(order: FetchFilterRequest, filter: PlannedFilter) {
-    const { records, aborted = [] } = order;
+  constructor(request: FetchFilterRequest, filter: PlannedFilter) {
+    const { records, aborted = [] } = request;
     const shared = records.buffer instanceof SharedArrayBuffer ? records : new Uint8Array(sharedCopyOf(records));
-    this.order = order;
+    this.request = request;
     this.filter = filter;
     this.batches = new FetchedBatches(shared, aborted);
-    this.next = order.from;
-    this.room = order.bytesMax - (order.acquired === undefined ? PROGRESS_BATCH_BYTES : 0);
+    this.next = request.from;
+    this.room = request.bytesMax - (request.acquired === undefined ? PROGRESS_BATCH_BYTES : 0);
     this.findBatch();
   }
 
   get hasMoved(): boolean {
-    return this.next > this.order.from;
+    return this.next > this.request.from;
   }
 
   get bytesLeft(): number {
@@ -59,12 +59,12 @@ export class FilterRun {
 
   /** The offsets to skip in the batches that are left. */
   get skips(): number[] {
-    return this.order.skips?.filter((offset) => offset >= this.next && offset <= this.batches.lastOffset) ?? [];
+    return this.request.skips?.filter((offset) => offset >= this.next && offset <= this.batches.lastOffset) ?? [];
   }
 
   /** Returns the job for the batches that are left. */
   job({ scanKey, spec }: FetchProgram, filters: readonly number[]): FetchJob {
-    const { acquired, keepsCodec } = this.order;
+    const { acquired, keepsCodec } = this.request;
     const { bytes, aborted } = this.batches;
     const { next: from, skips, room } = this;
     const records = bytes.subarray(this.at);
@@ -117,7 +117,7 @@ export class FilterRun {
     const { problem, parts, counts } = this;
     if (problem !== undefined) return { problem };
     const lastOffset = this.next - 1;
-    const endsRejected = this.hasMoved && this.lastKept < lastOffset && this.order.acquired === undefined;
+    const endsRejected = this.hasMoved && this.lastKept < lastOffset && this.request.acquired === undefined;
     const closing = endsRejected ? [this.batches.progressBatch(lastOffset, this.lastAt)] : [];
     return { records: Buffer.concat([...parts, ...closing]), lastOffset, counts, ...this.end };
   }

@@ -78,7 +78,7 @@ export class PlannedFilters {
     const filters = members.map(({ entry }) => entry);
     const spec: ScanSpec = { ...NO_SCAN, budgets: this.budgets, filters, schemas: [...byId.values()] };
     programs += 1;
-    return { scanKey: `trim ${programs}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
+    return { scanKey: `fetch ${programs}`, spec: sharedCopyOf(packed(spec)), compileMs: compileMsOf(spec) };
   }
 
   private keyOf({ definition, policy }: ResolvedEntry): string {

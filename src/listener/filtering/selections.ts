@@ -16,8 +16,8 @@ export type KnownReader = Extract<Reader, { is: 'group' | 'named' }>;
 
 export interface Filtered {
   readonly is: 'filtered';
-  /** What the orders for all partitions of the topic share. */
-  readonly order: Pick<FetchFilterRequest, 'stream' | 'topic' | 'entry' | 'keepsCodec'>;
+  /** What the requests for all partitions of the topic share. */
+  readonly common: Pick<FetchFilterRequest, 'stream' | 'topic' | 'entry' | 'keepsCodec'>;
   /** Absent for a client without a group. */
   readonly stops?: GroupStops;
 }
@@ -73,7 +73,7 @@ export class Selections {
     const shared = { stream, topic, keepsCodec: compression === 'keep' };
     if (reader.is === 'named') {
       if (reader.filter === null) return { is: 'everything' };
-      return { is: 'filtered', order: { ...shared, entry: await policies.ofFilterNamed(reader.filter) } };
+      return { is: 'filtered', common: { ...shared, entry: await policies.ofFilterNamed(reader.filter) } };
     }
     const group = { stream, topic, group: reader.group };
     const found = await policies.ofKafkaGroup(group);
@@ -87,7 +87,7 @@ export class Selections {
     const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);
     this.#stops.set(key, stops, 0);
     await stops.refresh();
-    return { is: 'filtered', order: { ...shared, entry }, stops };
+    return { is: 'filtered', common: { ...shared, entry }, stops };
   }
 }
 

@@ -1,8 +1,8 @@
 /**
  * Lets groups that read the same batches share one pass (docs/contract/kafka-listener.md).
  *
- * No fetch is held back for others to arrive. The first one leads a pass, and the filters of the readers just behind it
- * ride along. Their results wait here with a copy of the fetched batches.
+ * No fetch waits for others to arrive. The first one leads a pass, and the filters of the readers just behind it
+ * run in it too, as followers. Their results wait here with a copy of the fetched batches.
  *
  * Invariant: names and offsets only suggest where to look. A reader takes a result only for a batch that the broker
  * sent to it too (`FilterRun.takeShared`). So a wrong guess costs time, but never changes what is delivered.
@@ -73,7 +73,7 @@ export class SharedPasses {
   bytes = 0;
   private readonly filters: PlannedFilters;
   private readonly clock: Clock;
-  private readonly companies = new RecentlyUsed<SharedProgram>(SHARED_TOPICS_MAX, Infinity);
+  private readonly programs = new RecentlyUsed<SharedProgram>(SHARED_TOPICS_MAX, Infinity);
   private readonly partitions = new RecentlyUsed<Partition>(SHARED_PARTITIONS_MAX, Infinity);
   /** Oldest first. */
   private readonly kept = new Set<KeptPass>();
@@ -85,7 +85,7 @@ export class SharedPasses {
 
   /** Gives the run what is kept for it, and notes where it is. Returns a running pass that will bring more. */
   follow(run: FilterRun): LedPass | undefined {
-    if (run.order.acquired !== undefined) return undefined;
+    if (run.request.acquired !== undefined) return undefined;
     const partition = this.partitionOf(run);
     const id = readerOf(run);
     for (const pass of partition.kept) {
@@ -163,21 +163,21 @@ export class SharedPasses {
     this.bytes -= pass.bytes;
   }
 
-  private sharedProgramOf({ order }: FilterRun): SharedProgram {
-    return found(this.companies, `${order.stream} ${order.topic}`, () => new SharedProgram(this.filters));
+  private sharedProgramOf({ request }: FilterRun): SharedProgram {
+    return found(this.programs, `${request.stream} ${request.topic}`, () => new SharedProgram(this.filters));
   }
 
-  private partitionOf({ order }: FilterRun): Partition {
-    const key = `${order.keepsCodec} ${order.partition} ${order.stream} ${order.topic}`;
+  private partitionOf({ request }: FilterRun): Partition {
+    const key = `${request.keepsCodec} ${request.partition} ${request.stream} ${request.topic}`;
     return found(this.partitions, key, () => ({ readers: new Map(), running: new Set(), kept: new Set() }));
   }
 }
 
 /** Returns the readers that will probably ask for the leader's batches, and that no other pass serves. */
 function expectedAfter(leader: FilterRun, partition: Partition, nowMs: number): [ReaderId, Reader][] {
-  const { order, batches, at, next: from } = leader;
+  const { request, batches, at, next: from } = leader;
   // With skips or acquired ranges, even the same filter would keep other records.
-  if (partition.readers.size < 2 || leader.isAlone || order.acquired !== undefined || leader.skips.length > 0)
+  if (partition.readers.size < 2 || leader.isAlone || request.acquired !== undefined || leader.skips.length > 0)
     return [];
   // Every turn would copy a huge batch again.
   if (batches.endOf(at) - at > SHARED_LAG_BYTES_MAX) return [];
@@ -209,8 +209,8 @@ function ofLastStep({ steps }: FetchJobResult, cell: number): number {
   return steps.at(cell - STEP_CELLS) ?? -1;
 }
 
-function readerOf({ order, filter }: FilterRun): ReaderId {
-  return order.entry.policy.group?.group_id ?? filter;
+function readerOf({ request, filter }: FilterRun): ReaderId {
+  return request.entry.policy.group?.group_id ?? filter;
 }
 
 function found<T>(cache: RecentlyUsed<T>, key: string, make: () => T): T {

@@ -78,8 +78,8 @@ describe('a partition', () => {
     expect((await (await open(topic, false)).read(0, BROKER_CHUNK_BYTES, signal)).aborted).toEqual([]);
   });
 
-  it('is read in pieces of whole batches', async () => {
-    const topic = 'pieces';
+  it('is read in chunks of whole batches', async () => {
+    const topic = 'chunks';
     await client.createTopic(topic);
     const records = Array.from({ length: 1_000 }, (_, index) => ({ value: `${index} `.repeat(2_000) }));
     for (let round = 0; round < 2; round += 1) await client.produce({ topic, records });

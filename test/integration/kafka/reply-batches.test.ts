@@ -8,7 +8,7 @@ import { expectedOf, KAFKA_PARTITIONS, recordedBytes } from '../../support/kafka
 import { batchesOf, pagesOf } from '../../support/kafka/kafka-pages.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { newRunner } from '../../support/scan/scan-harness.js';
-import { TrimStage } from '../../support/kafka/fetch-filter-stage.js';
+import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 
 const runner = newRunner();
 const reader = spawnJava(kafkaJars('4.4.0'), [new URL('ReadBatches.java', import.meta.url).pathname]);
@@ -53,16 +53,16 @@ it.each(KAFKA_PARTITIONS.map((partition) => [partition.name, partition] as const
   expect(shown).toEqual(expectedOf(partition, true));
 });
 
-it.each([1, 2, 3, 4])('reads a trimmed batch with codec %i, and the marker after it', async (codec) => {
-  const stage = new TrimStage();
+it.each([1, 2, 3, 4])('reads a filtered batch with codec %i, and the marker after it', async (codec) => {
+  const stage = new FilterStage();
   const entry = stage.group('record.offset == 1');
   for (const repeats of [100, 60_000]) {
     const value = 'orbit'.repeat(repeats);
     const pack = (bytes: Uint8Array) => packRecords(codec, bytes)!;
     const records = kafkaBatch({ records: [{ value: '' }, { value }, { value: '' }], codec: [codec, pack] });
-    const trimmed = await stage.trim({ entry, records, keepsCodec: true });
-    expect(trimmed.records[22]).toBe(codec);
-    expect(await readByKafka(trimmed.records)).toMatchObject([
+    const filtered = await stage.filter({ entry, records, keepsCodec: true });
+    expect(filtered.records[22]).toBe(codec);
+    expect(await readByKafka(filtered.records)).toMatchObject([
       { offset: 1, value: btoa(value) },
       { offset: 2, key: btoa('\0\0\0\u0001') },
     ]);

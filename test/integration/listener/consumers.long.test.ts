@@ -210,7 +210,7 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
 
   each('batches of every codec are filtered', (library) => readCodecs(library, CODECS));
 
-  each('a bad record holds only its own partition, until it is skipped', async (library) => {
+  each('a bad record pauses only its own partition, until it is skipped', async (library) => {
     const topic = await filled('.x', 2);
     await scene.official.produce({ topic: topic.name, records: [{ value: '{"level": "alarm"' }] });
     await scene.write(topic, 'x.');

@@ -61,7 +61,7 @@ describe('the table "Never widened"', () => {
     },
     'No worker can run the filter': (stage) => {
       stage.logs = [batchOf('x..x')];
-      stage.trims.onTask = () => true;
+      stage.filtering.onTask = () => true;
     },
     "A filter in `kafka.clients` doesn't exist": (stage) => (stage.reader = { is: 'named', filter: 'one' }),
     'A filter in `kafka.clients` is archived': (stage) => endNamedFilter(stage, 'archive'),
@@ -181,11 +181,11 @@ describe('a reply', () => {
 
   it('has a limit even if the client asks for 2 GiB', async () => {
     const stage = await FetchStage.open();
-    const trim = vi.spyOn(stage.trims.fetchFilter, 'trim');
+    const filter = vi.spyOn(stage.filtering.fetchFilter, 'filter');
     const topics = [{ ...TOPIC, partitions: [{ bytesMax: 2 ** 31 - 1 }] }];
     await stage.fetch([], { topics, bytesMax: 2 ** 31 - 1 });
-    expect(trim.mock.lastCall![0][0]!.bytesMax).toBe(64 * 2 ** 20);
-    trim.mockRestore();
+    expect(filter.mock.lastCall![0][0]!.bytesMax).toBe(64 * 2 ** 20);
+    filter.mockRestore();
   });
 
   it('is not sent at once if all partitions wait', async () => {
@@ -208,7 +208,7 @@ describe('a fault', () => {
     expect(await stage.read(2, 1)).toEqual([[], [1]]);
     expect(await refusalOf(stage.skip(4))).toMatchObject({ code: 'conflict' });
     expect([await stage.skip(2), await stage.skip(2)]).toEqual([true, false]);
-    stage.endHolds();
+    stage.endPauses();
     expect(await stage.read(2)).toEqual([[3]]);
     await stage.skip(4);
     stage.restart();
@@ -217,7 +217,7 @@ describe('a fault', () => {
     expect(await stage.scene.catalog.offsets(GROUP)).toEqual(new Map());
   });
 
-  it("doesn't starve another partition if the broker fills each reply from the first, and holds run out", async () => {
+  it("doesn't starve another partition if the broker fills each reply from the first, and pauses run out", async () => {
     const stage = await FetchStage.open();
     const logs = [batchOf('!'), batchOf('!'), batchOf('x')];
     const topics = [{ ...TOPIC, partitions: logs.map((_, index) => ({ index })) }];
@@ -228,7 +228,7 @@ describe('a fault', () => {
         filled.push(index);
         return [{ index, records: logs[index] }];
       });
-      stage.endHolds();
+      stage.endPauses();
     }
     expect(filled).toEqual([0, 1, 2, 0]);
   });

@@ -65,7 +65,7 @@ it('withholds only faults, and acquires no more until the skip, also after a res
   await fetch(0);
   expect(broker.deliveries).toBe(1);
   await stage.skip(2);
-  stage.endHolds();
+  stage.endPauses();
   expect(await fetch(1)).toMatchObject({ acquired: ['0-3'] });
   await stage.scene.done({ kind: 'reset_offset', group: GROUP, partition_id: 0, to: 'earliest' });
   await fetch(2);
@@ -79,11 +79,11 @@ it('withholds all that follows too many faults', async () => {
 
 it('spends one delivery on a filter that fails for long', async () => {
   const { stage, broker, fetch } = await share('.x');
-  const { fetchFilter } = stage.trims;
-  const failing = vi.spyOn(fetchFilter, 'trim').mockResolvedValue([{ problem: { code: 'unavailable', detail: '' } }]);
+  const { fetchFilter } = stage.filtering;
+  const failing = vi.spyOn(fetchFilter, 'filter').mockResolvedValue([{ problem: { code: 'unavailable', detail: '' } }]);
   for (let epoch = 0; epoch < 6; epoch++) {
     expect(await fetch(epoch)).toMatchObject({ acquired: [] });
-    stage.endHolds();
+    stage.endPauses();
   }
   failing.mockRestore();
   expect(broker.deliveries).toBe(1);

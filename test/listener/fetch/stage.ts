@@ -1,4 +1,4 @@
-/** The handler of fetches with a real catalog and trimmer, a clock that tests set, and a broker that is a function. */
+/** The handler of fetches with a real catalog and fetch filter, a clock that tests set, and a broker that is a function. */
 import { onTestFinished } from 'vitest';
 import type { Definition as Saved, FaultEvent } from '../../../src/catalog/catalog.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
@@ -17,7 +17,7 @@ import { Policies } from '../../../src/run/groups/policies.js';
 import { type CatalogScene, GROUP, openScene } from '../../support/catalog/catalog-scene.js';
 import { kafkaBatch, type KafkaBatchInput } from '../../support/kafka/kafka-writer.js';
 import { offsetsIn } from '../../support/kafka/kafkajs-batches.js';
-import { TrimStage } from '../../support/kafka/fetch-filter-stage.js';
+import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 
 // oxlint-disable-next-line no-explicit-any
 export type Message = Record<string, any>;
@@ -48,15 +48,15 @@ export async function seenIn(reply: Message): Promise<(number | number[])[]> {
   return seen;
 }
 
-const trims = new TrimStage();
+const filtering = new FilterStage();
 
 export function savedOf(expression: string): Saved {
-  return trims.group({ dialect: 'cel', filter_text: expression, fault_policy: 'stop' }).definition!;
+  return filtering.group({ dialect: 'cel', filter_text: expression, fault_policy: 'stop' }).definition!;
 }
 
 export class FetchStage {
   readonly scene: CatalogScene;
-  readonly trims = trims;
+  readonly filtering = filtering;
   readonly metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
   readonly warnings: object[] = [];
   readonly events: FaultEvent[] = [];
@@ -72,17 +72,17 @@ export class FetchStage {
   require_filter = false;
   readonly #gone = new AbortController().signal;
   readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
-  readonly #watch: GroupMonitor;
+  readonly #monitor: GroupMonitor;
   #handle!: FetchHandler;
 
   private constructor(scene: CatalogScene) {
     this.scene = scene;
     const onEvent = (event: FaultEvent) => this.events.push(event);
-    this.#watch = new GroupMonitor({ progress: scene.catalog.progress, clock: this.#clock, onEvent, onFault() {} });
-    this.#watch.start();
-    trims.onTask = () => false;
+    this.#monitor = new GroupMonitor({ progress: scene.catalog.progress, clock: this.#clock, onEvent, onFault() {} });
+    this.#monitor.start();
+    filtering.onTask = () => false;
     this.restart();
-    onTestFinished(() => this.#watch.stop());
+    onTestFinished(() => this.#monitor.stop());
   }
 
   /** The group is bound to filter 1, which is called `ones`. */
@@ -107,13 +107,13 @@ export class FetchStage {
         onFault() {},
         ...timeouts,
       }),
-      groupMonitor: this.#watch,
-      fetchFilter: trims.fetchFilter,
+      groupMonitor: this.#monitor,
+      fetchFilter: filtering.fetchFilter,
       log: { warn: (fields) => this.warnings.push(fields) },
     });
   }
 
-  endHolds(): void {
+  endPauses(): void {
     this.#clock.ms += PAUSE_MS;
   }
 
@@ -164,7 +164,7 @@ export class FetchStage {
         return Buffer.from(replies.write({ topics: [{ ...TOPIC, partitions }], endpoints }, version));
       },
     });
-    await this.#watch.saved();
+    await this.#monitor.saved();
     return replies.read(Buffer.concat(parts), version);
   }
 }

@@ -1,4 +1,4 @@
-/** The trimmer's replies at their edges, its turns, and what groups do and don't share. */
+/** The fetch filter's replies at their edges, its turns, and what groups do and don't share. */
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { refuse } from '../../../src/core/error-codes.js';
@@ -15,22 +15,23 @@ import { planSchemas } from '../../../src/scan/plan/plan-schemas.js';
 import { kafkaBatch, type KafkaBatchInput, kafkaMessage, sealBatch } from '../../support/kafka/kafka-writer.js';
 import { offsetsIn, readBatches } from '../../support/kafka/kafkajs-batches.js';
 import { SteppingClock, WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
-import { type Asked, LOST, orderOf, recordsOf, STAYS, TrimStage } from '../../support/kafka/fetch-filter-stage.js';
+import { type Asked, LOST, requestOf, recordsOf, STAYS, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 
 /** A record `{"n":…}` for each digit. An `x` makes one that isn't JSON. */
 function batch(baseOffset: number, digits: string, more: Partial<KafkaBatchInput> = {}): Uint8Array {
   return kafkaBatch({ baseOffset, records: [...digits].map((digit) => ({ value: `{"n":${digit}}` })), ...more });
 }
 
-function trimOnes(batches: Uint8Array[], asked: Partial<Asked> = {}) {
-  const stage = new TrimStage();
-  return stage.trim({ entry: stage.group('n == 1'), records: Buffer.concat(batches), ...asked });
+function filterOnes(batches: Uint8Array[], asked: Partial<Asked> = {}) {
+  const stage = new FilterStage();
+  return stage.filter({ entry: stage.group('n == 1'), records: Buffer.concat(batches), ...asked });
 }
 
 describe('a reply', () => {
   test('without matches is one COMMIT marker at the last offset', async () => {
-    const { records } = await trimOnes([batch(0, '00'), batch(2, '', { lastOffset: 9 })]);
+    const { records } = await filterOnes([batch(0, '00'), batch(2, '', { lastOffset: 9 })]);
     expect(records).toHaveLength(78);
     expect(await readBatches(records)).toMatchObject([
       { attributes: 48, records: [{ offset: 9, key: '\0\0\0\u0001' }] },
@@ -38,15 +39,15 @@ describe('a reply', () => {
   });
 
   test('is empty if the only batch is cut', async () => {
-    const trimmed = await trimOnes([batch(5, '11').subarray(0, 70)], { from: 5 });
-    expect([trimmed.records.length, trimmed.lastOffset, trimmed.damage]).toEqual([0, 4, undefined]);
+    const filtered = await filterOnes([batch(5, '11').subarray(0, 70)], { from: 5 });
+    expect([filtered.records.length, filtered.lastOffset, filtered.damage]).toEqual([0, 4, undefined]);
   });
 
   test('ends before a fault, but not one below the fetch offset, and skips only faults', async () => {
-    const trimmed = await trimOnes([batch(0, 'x1x10x1')], { from: 1, skips: [2, 3] });
-    expect(await offsetsIn(trimmed)).toEqual([1, 3]);
-    expect(trimmed).toMatchObject({ lastOffset: 4, fault: { offset: 5, reason: 'malformed' } });
-    expect(trimmed.counts).toMatchObject({ examined: 4, matched: 2, dropped: 1 });
+    const filtered = await filterOnes([batch(0, 'x1x10x1')], { from: 1, skips: [2, 3] });
+    expect(await offsetsIn(filtered)).toEqual([1, 3]);
+    expect(filtered).toMatchObject({ lastOffset: 4, fault: { offset: 5, reason: 'malformed' } });
+    expect(filtered.counts).toMatchObject({ examined: 4, matched: 2, dropped: 1 });
   });
 
   test('for a share group has only acquired records, and no marker', async () => {
@@ -54,9 +55,9 @@ describe('a reply', () => {
       { first: 1, last: 1 },
       { first: 4, last: 6 },
     ];
-    const trimmed = await trimOnes([batch(0, '11x10101')], { from: 1, acquired });
-    expect(await readBatches(trimmed.records)).toMatchObject([{ records: [{ offset: 1 }, { offset: 5 }] }]);
-    expect(trimmed.counts.examined).toBe(4);
+    const filtered = await filterOnes([batch(0, '11x10101')], { from: 1, acquired });
+    expect(await readBatches(filtered.records)).toMatchObject([{ records: [{ offset: 1 }, { offset: 5 }] }]);
+    expect(filtered.counts.examined).toBe(4);
   });
 
   test.each([
@@ -66,52 +67,52 @@ describe('a reply', () => {
     ['compressed', batch(2, '11', { attributes: 1 })],
   ])('ends before damage: %s', async (damage, damaged) => {
     for (const recordsMax of [2, 100]) {
-      const stage = new TrimStage({ bounds: { ...WIDE_BOUNDS, recordsMax } });
+      const stage = new FilterStage({ bounds: { ...WIDE_BOUNDS, recordsMax } });
       const records = Buffer.concat([batch(0, '10'), damaged, batch(4, '1')]);
-      const trimmed = await stage.trim({ entry: stage.group('n == 1'), records });
-      expect([await offsetsIn(trimmed), trimmed.lastOffset, trimmed.damage]).toEqual([[0], 1, damage]);
+      const filtered = await stage.filter({ entry: stage.group('n == 1'), records });
+      expect([await offsetsIn(filtered), filtered.lastOffset, filtered.damage]).toEqual([[0], 1, damage]);
     }
   });
 
   test('keeps the offsets of old messages that are too far apart for one batch', async () => {
     const set = Buffer.concat([0, 2 ** 32].map((offset) => kafkaMessage(0, offset, { value: '{"n":1}' })));
-    expect(await offsetsIn(await trimOnes([kafkaMessage(0, 2 ** 32, { value: gzipSync(set) }, 1)]))).toEqual([
+    expect(await offsetsIn(await filterOnes([kafkaMessage(0, 2 ** 32, { value: gzipSync(set) }, 1)]))).toEqual([
       0,
       2 ** 32,
     ]);
   });
 
   test('is well formed whatever bytes were fetched', async () => {
-    const random = new Seeded(1);
-    const stage = new TrimStage({ bounds: { ...WIDE_BOUNDS, recordsMax: 3 } });
+    const random = new Seeded(fuzzSeed(1));
+    const stage = new FilterStage({ bounds: { ...WIDE_BOUNDS, recordsMax: 3 } });
     const entry = stage.group('n == 1');
-    for (let round = 0; round < 500; round += 1) {
+    for (let round = 0; round < fuzzScale(500); round += 1) {
       const batches = [batch(0, '101'), batch(3, '01'), batch(5, '10')];
       const changed = random.pick(batches);
       changed[random.below(changed.length)] = random.pick([0, 1, 0x7f, 0xff, random.below(256)]);
       sealBatch(changed);
-      const trimmed = await stage.trim({ entry, records: Buffer.concat(batches) });
-      expect((await readBatches(trimmed.records)).at(-1)?.lastOffset ?? -1).toBe(trimmed.lastOffset);
+      const filtered = await stage.filter({ entry, records: Buffer.concat(batches) });
+      expect((await readBatches(filtered.records)).at(-1)?.lastOffset ?? -1).toBe(filtered.lastOffset);
     }
   });
 });
 
 describe('turns', () => {
   const records = batch(0, '1'.repeat(10));
-  const inPairs = () => new TrimStage({ bounds: { ...WIDE_BOUNDS, recordsMax: 2 } });
+  const inPairs = () => new FilterStage({ bounds: { ...WIDE_BOUNDS, recordsMax: 2 } });
 
   test('small partitions travel in one task', async () => {
-    const stage = new TrimStage();
+    const stage = new FilterStage();
     const entry = stage.group('n == 1');
-    const all = await stage.trimAll(...[0, 1, 2].map((partition) => ({ entry, records, partition })));
+    const all = await stage.filterAll(...[0, 1, 2].map((partition) => ({ entry, records, partition })));
     expect(all.map((one) => recordsOf(one).counts.matched)).toEqual([10, 10, 10]);
     expect(stage.tasks).toHaveLength(1);
   });
 
   test('a scan does not wait behind 400 fetches, and none of them is refused', async () => {
-    const stage = new TrimStage();
+    const stage = new FilterStage();
     const entry = stage.group('n == 1');
-    const fetches = Array.from({ length: 400 }, (_, partition) => stage.trim({ entry, records, partition }));
+    const fetches = Array.from({ length: 400 }, (_, partition) => stage.filter({ entry, records, partition }));
     await fetches[0];
     const before = stage.tasks.length;
     const turn = await acquire(
@@ -129,7 +130,7 @@ describe('turns', () => {
     const stage = inPairs();
     const entry = stage.group('n == 1');
     stage.onTask = () => void (stage.clock.ms += FETCH_FILTER_MS_MAX);
-    const all = await stage.trimAll({ entry, records }, { entry, records, partition: 1 });
+    const all = await stage.filterAll({ entry, records }, { entry, records, partition: 1 });
     expect(all).toMatchObject([{ lastOffset: 1 }, { lastOffset: 1 }]);
   });
 
@@ -137,14 +138,14 @@ describe('turns', () => {
     const stage = inPairs();
     const gone = new AbortController();
     stage.onTask = () => gone.abort();
-    await stage.fetchFilter.trim([orderOf({ entry: stage.group('n == 1'), records })], gone.signal);
+    await stage.fetchFilter.filter([requestOf({ entry: stage.group('n == 1'), records })], gone.signal);
     expect(stage.tasks).toHaveLength(1);
   });
 
   test('a partition that keeps losing its worker rests, and the others go on', async () => {
-    const stage = new TrimStage();
+    const stage = new FilterStage();
     const entry = stage.group('n == 1');
-    const fetch = () => stage.trimAll({ entry, records, from: 3 }, { entry, records, partition: 1 });
+    const fetch = () => stage.filterAll({ entry, records, from: 3 }, { entry, records, partition: 1 });
     let losses = 0;
     stage.onTask = ({ jobs }) => jobs.some(({ from }) => from === 3) && (losses += 1) > 0;
     for (let round = 0; round < 10; round += 1)
@@ -164,24 +165,24 @@ test('a filter runs once the registry gives its schema, and judges nothing befor
     () => undefined,
     () => ({ ...planSchemas(schemas)[0]!, isFetched: true as const }),
   ];
-  const stage = new TrimStage({
+  const stage = new FilterStage({
     fetched: new FetchedSchemas({ find: async () => answers.shift()!() }, [], new SteppingClock(0)),
   });
   const entry = stage.group({ dialect: 'cel', filter_text: 'n == 1', codec: 'avro', schema_refs: [7], schemas });
   const records = kafkaBatch({ records: [0, 1].map((n) => ({ value: Uint8Array.of(0, 0, 0, 0, 7, 2 * n) })) });
-  expect(await stage.trimAll({ entry, records })).toMatchObject([{ problem: { code: 'unavailable' } }]);
-  expect((await stage.trimAll({ entry, records }))[0]).toHaveProperty('problem');
-  expect(await offsetsIn(await stage.trim({ entry, records }))).toEqual([1]);
+  expect(await stage.filterAll({ entry, records })).toMatchObject([{ problem: { code: 'unavailable' } }]);
+  expect((await stage.filterAll({ entry, records }))[0]).toHaveProperty('problem');
+  expect(await offsetsIn(await stage.filter({ entry, records }))).toEqual([1]);
 });
 
 /** Groups that have each read offset 0, and so are expected at 1. */
-async function atTheEnd(...filters: Parameters<TrimStage['group']>[0][]) {
-  const stage = new TrimStage();
+async function atTheEnd(...filters: Parameters<FilterStage['group']>[0][]) {
+  const stage = new FilterStage();
   const groups = filters.map((filter) => stage.group(filter));
-  for (const entry of groups) await stage.trim({ entry, records: batch(0, '0') });
+  for (const entry of groups) await stage.filter({ entry, records: batch(0, '0') });
   stage.tasks.length = 0;
   const read = async (group: number, from: number, batches: Uint8Array[], asked: Partial<Asked> = {}) =>
-    offsetsIn(await stage.trim({ entry: groups[group]!, from, records: Buffer.concat(batches), ...asked }));
+    offsetsIn(await stage.filter({ entry: groups[group]!, from, records: Buffer.concat(batches), ...asked }));
   /** The number of filters in each pass so far. */
   const passes = () => stage.tasks.flatMap(({ jobs }) => jobs.map((job) => job.filters.length));
   return { stage, groups, read, passes };
@@ -210,13 +211,15 @@ describe('sharing', () => {
     const { stage, groups } = await atTheEnd('n == 1', 'n == 2');
     const records = new Uint8Array(new SharedArrayBuffer(batch(1, '12').length));
     records.set(batch(1, '12'));
-    await stage.trim({ entry: groups[0]!, from: 1, records });
+    await stage.filter({ entry: groups[0]!, from: 1, records });
     records.set(batch(1, '21').subarray(61), 61);
-    expect(await stage.trim({ entry: groups[1]!, from: 1, records })).toMatchObject({
+    expect(await stage.filter({ entry: groups[1]!, from: 1, records })).toMatchObject({
       lastOffset: 0,
       damage: 'checksum',
     });
-    expect(await offsetsIn(await stage.trim({ entry: groups[1]!, from: 1, records: sealBatch(records) }))).toEqual([1]);
+    expect(await offsetsIn(await stage.filter({ entry: groups[1]!, from: 1, records: sealBatch(records) }))).toEqual([
+      1,
+    ]);
   });
 
   test.each([0, 1])('each reader keeps its own isolation level, if reader %i hides aborted records', async (hider) => {
@@ -252,7 +255,7 @@ describe('sharing', () => {
     const { policy, definition } = stage.group('n == 1');
     const entry: ResolvedEntry = { policy, definition: { ...definition!, filter_text: 'n ==' } };
     const records = batch(1, '12');
-    expect(await stage.trimAll({ entry, from: 1, records })).toMatchObject([{ problem: { code: 'conflict' } }]);
+    expect(await stage.filterAll({ entry, from: 1, records })).toMatchObject([{ problem: { code: 'conflict' } }]);
     expect([await read(0, 1, [records]), await read(1, 1, [records]), passes()]).toEqual([[1], [2], [1, 2]]);
   });
 
@@ -277,7 +280,7 @@ describe('sharing', () => {
     expect(passes()).toEqual([3, 3, 3, 1, 1, 1, 2, 1]);
   });
 
-  test('riders that an overdue turn left in the middle of a record lose nothing', async () => {
+  test('followers that an overdue turn left in the middle of a record lose nothing', async () => {
     const { stage, read, passes } = await atTheEnd('n > 0', 'n > 1', 'n > 2');
     const log = [kafkaBatch({ baseOffset: 1, records: [{ value: `{"n":3${' '.repeat(300_000)}}` }] })];
     stage.onTask = () => void (stage.clock.stepMs = WIDE_BOUNDS.timeMaxMs);
@@ -290,12 +293,12 @@ describe('sharing', () => {
   });
 
   test('the memory for readers that never come is bounded', async () => {
-    const stage = new TrimStage();
+    const stage = new FilterStage();
     const [entry, absent] = [stage.group('record.offset > 0'), stage.group('record.offset > 0')];
     const records = kafkaBatch({ baseOffset: 1, records: [{ value: new Uint8Array(1_000_000) }] });
     for (let partition = 0; partition < 20; partition += 1) {
-      await stage.trim({ entry: absent, partition, records: batch(0, '0') });
-      await stage.trim({ entry, partition, from: 1, records });
+      await stage.filter({ entry: absent, partition, records: batch(0, '0') });
+      await stage.filter({ entry, partition, from: 1, records });
     }
     expect(stage.fetchFilter.keptBytes).toBeGreaterThan(SHARED_BYTES_MAX / 2);
     expect(stage.fetchFilter.keptBytes).toBeLessThanOrEqual(SHARED_BYTES_MAX);

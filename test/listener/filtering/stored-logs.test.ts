@@ -1,5 +1,5 @@
 /**
- * Groups read whole logs through the trimmer, side by side, with random sizes of fetches, replies and turns. kafkajs
+ * Groups read whole logs through the fetch filter, side by side, with random sizes of fetches, replies and turns. kafkajs
  * decodes the replies. What must arrive comes from the official consumer's recordings, or from the oracle.
  */
 import assert from 'node:assert/strict';
@@ -18,8 +18,9 @@ import { oracleOf } from '../../support/filter/oracle.js';
 import { FILTER_TEXTS, randomFilter } from '../../support/random/random-filter.js';
 import { randomRecord } from '../../support/random/random-record.js';
 import { WIDE_BOUNDS } from '../../support/scan/scan-harness.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
-import { TrimStage } from '../../support/kafka/fetch-filter-stage.js';
+import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 
 interface Reading {
   readonly batches: readonly Buffer[];
@@ -32,14 +33,14 @@ interface Reading {
 const lastOf = (batch: Buffer) => Number(batch.readBigInt64BE(0)) + (batch[16] === 2 ? batch.readInt32BE(23) : 0);
 
 /** Reads to the end as a consumer would, and checks the form of each reply. It skips each record that stops it. */
-async function consume(stage: TrimStage, random: Seeded, { batches, start, aborted, entry, keepsCodec }: Reading) {
+async function consume(stage: FilterStage, random: Seeded, { batches, start, aborted, entry, keepsCodec }: Reading) {
   const seen = { records: [] as SeenRecord[], stops: [] as number[], examined: 0, matched: 0 };
   for (let from = start; from <= lastOf(batches.at(-1)!);) {
     const ahead = batches.filter((batch) => lastOf(batch) >= from);
     const records = Buffer.concat(ahead).subarray(0, ahead[0]!.length + random.below(6000));
     const bytesMax = random.pick([1, 700, 3000, 2 ** 20, 2 ** 20, 2 ** 20]);
     const listed = aborted.filter(({ lastOffset }) => lastOffset >= from);
-    const trimmed = await stage.trim({
+    const filtered = await stage.filter({
       entry,
       records,
       from,
@@ -48,10 +49,10 @@ async function consume(stage: TrimStage, random: Seeded, { batches, start, abort
       aborted: listed,
       skips: seen.stops,
     });
-    const got = await readBatches(trimmed.records);
-    assert.equal(trimmed.damage, undefined);
-    assert(got.length > 0 || trimmed.fault !== undefined, 'the consumer moves on');
-    assert(trimmed.records.length <= bytesMax || (got.length === 1 && got[0]!.records.length === 1), 'the reply fits');
+    const got = await readBatches(filtered.records);
+    assert.equal(filtered.damage, undefined);
+    assert(got.length > 0 || filtered.fault !== undefined, 'the consumer moves on');
+    assert(filtered.records.length <= bytesMax || (got.length === 1 && got[0]!.records.length === 1), 'the reply fits');
     for (const batch of got) {
       const source = batches.find((one) => lastOf(one) >= batch.lastOffset)!;
       const attributes = source[source[16] === 2 ? 22 : 17]!;
@@ -63,16 +64,16 @@ async function consume(stage: TrimStage, random: Seeded, { batches, start, abort
       if (!batch.isControl) seen.records.push(...batch.records);
       from = batch.lastOffset + 1;
     }
-    assert.equal(trimmed.lastOffset, from - 1);
-    if (trimmed.fault !== undefined) seen.stops.push(trimmed.fault.offset);
-    seen.examined += trimmed.counts.examined;
-    seen.matched += trimmed.counts.matched;
+    assert.equal(filtered.lastOffset, from - 1);
+    if (filtered.fault !== undefined) seen.stops.push(filtered.fault.offset);
+    seen.examined += filtered.counts.examined;
+    seen.matched += filtered.counts.matched;
   }
   return seen;
 }
 
-function stageOf(random: Seeded): TrimStage {
-  return new TrimStage({ bounds: { ...WIDE_BOUNDS, recordsMax: random.pick([3, 20, 4096]) } });
+function stageOf(random: Seeded): FilterStage {
+  return new FilterStage({ bounds: { ...WIDE_BOUNDS, recordsMax: random.pick([3, 20, 4096]) } });
 }
 
 function batchesIn({ bytes }: { readonly bytes: Uint8Array }): Buffer[] {
@@ -111,11 +112,11 @@ test.each([
   ['lz4', 3],
   ['zstd', 4],
 ])('the setting keeps the codec of %s, or leaves it out', async (name, codec) => {
-  const stage = new TrimStage();
+  const stage = new FilterStage();
   const records = KAFKA_PARTITIONS.find((partition) => partition.name === name)!.segments[0]!.bytes;
   const codecs = async (keepsCodec: boolean) => {
-    const trimmed = await stage.trim({ entry: stage.group('record.offset % 5 != 0'), records, keepsCodec });
-    return new Set((await readBatches(trimmed.records)).map(({ attributes }) => attributes & 7));
+    const filtered = await stage.filter({ entry: stage.group('record.offset % 5 != 0'), records, keepsCodec });
+    return new Set((await readBatches(filtered.records)).map(({ attributes }) => attributes & 7));
   };
   expect(await codecs(true)).toContain(codec);
   expect(await codecs(false)).toEqual(new Set([0]));
@@ -186,7 +187,7 @@ function byOracle(text: string, visible: ReturnType<typeof randomLog>['all']) {
   return { records, stops, examined: visible.length, matched: records.length };
 }
 
-const LOGS = 25;
+const LOGS = fuzzScale(60);
 
 test('groups with random filters get what the oracle selects, whether or not they share a pass', async () => {
   let sharedPasses = 0;

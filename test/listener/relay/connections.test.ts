@@ -209,8 +209,8 @@ describe('a broker', () => {
 
 describe('200 clients', () => {
   it('each get their own bytes, of any size, from the same buffer_max of memory', async () => {
-    const piece = (at: number): Buffer => LARGE.subarray(at, at + 40_000 + ((at * 77_773) % 400_000));
-    broker.answers.Fetch = ({ body }) => piece(body.readInt32BE());
+    const chunk = (at: number): Buffer => LARGE.subarray(at, at + 40_000 + ((at * 77_773) % 400_000));
+    broker.answers.Fetch = ({ body }) => chunk(body.readInt32BE());
     const buffers = new Set<ArrayBufferLike>();
     let usedBytes = 0;
     const { port } = await listenTo(broker, { buffer_max: '2 MiB' }, async (call) => {
@@ -221,7 +221,7 @@ describe('200 clients', () => {
       return [body];
     });
     const areRight = Array.from({ length: 200 }, async (_, at) =>
-      (await new RawClient(port).ask('Fetch', 4, int32(at)))?.equals(piece(at)),
+      (await new RawClient(port).ask('Fetch', 4, int32(at)))?.equals(chunk(at)),
     );
     expect(await Promise.all(areRight)).toEqual(Array(200).fill(true));
     expect(buffers.size).toBe(1);

@@ -1,4 +1,4 @@
-/** A trimmer whose workers run in this thread, and saved filters for it. */
+/** A fetch filter whose workers run in this thread, and saved filters for it. */
 import { createAdmission } from '../../../src/admission/admission.js';
 import { definitionOf } from '../../../src/run/definition.js';
 import type { Filtered, FilteredRecords, FetchFilterRequest } from '../../../src/listener/filtering/filter-request.js';
@@ -15,16 +15,16 @@ export const LOST = { code: 'backend', detail: 'The worker was lost.' } as const
 
 export type Asked = Partial<FetchFilterRequest> & Pick<FetchFilterRequest, 'entry' | 'records'>;
 
-export function orderOf(asked: Asked): FetchFilterRequest {
+export function requestOf(asked: Asked): FetchFilterRequest {
   return { stream: 's', topic: 't', partition: 0, from: 0, bytesMax: 2 ** 30, keepsCodec: false, ...asked };
 }
 
-export function recordsOf(trimmed: Filtered | undefined): FilteredRecords {
-  if (trimmed === undefined || 'problem' in trimmed) throw new Error(`not trimmed: ${JSON.stringify(trimmed)}`);
-  return trimmed;
+export function recordsOf(filtered: Filtered | undefined): FilteredRecords {
+  if (filtered === undefined || 'problem' in filtered) throw new Error(`not filtered: ${JSON.stringify(filtered)}`);
+  return filtered;
 }
 
-export class TrimStage {
+export class FilterStage {
   readonly clock = new SteppingClock(0);
   readonly admission = createAdmission({
     scans_per_shard: 4,
@@ -56,12 +56,12 @@ export class TrimStage {
     };
   }
 
-  trimAll(...asked: Asked[]): Promise<Filtered[]> {
-    return this.fetchFilter.trim(asked.map(orderOf), STAYS);
+  filterAll(...asked: Asked[]): Promise<Filtered[]> {
+    return this.fetchFilter.filter(asked.map(requestOf), STAYS);
   }
 
-  async trim(asked: Asked): Promise<FilteredRecords> {
-    return recordsOf((await this.trimAll(asked))[0]);
+  async filter(asked: Asked): Promise<FilteredRecords> {
+    return recordsOf((await this.filterAll(asked))[0]);
   }
 
   private async run(task: FetchTask): Promise<WorkerReply<unknown>> {
