@@ -29,6 +29,7 @@ import { buildApp } from './http/app.js';
 import { KeyRing } from './http/auth/key-ring.js';
 import { Listener } from './http/listen.js';
 import { faultPlace, type Log } from './http/log.js';
+import { ROUTE_LABELS } from './http/routes/resources.js';
 import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
 import type { FilteringOptions } from './listener/filtering/options.js';
@@ -118,7 +119,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const modules = await loadModules(config.pool.engine, options.modulesUrl);
   const engine = engineOf(modules);
   let runtime: Runtime<ScanPool> | undefined;
-  const metrics = new Metrics(VERSION, EVALUATOR_VERSION, [...DIALECTS.keys()], () => liveFiguresOf(runtime!));
+  const live = (): LiveFigures => liveFiguresOf(runtime!);
+  const metrics = new Metrics(VERSION, EVALUATOR_VERSION, [...DIALECTS.keys()], live, ROUTE_LABELS);
   metrics.noteEngine(engine);
   const keys = new KeyRing(config.auth.keys);
   const groupMonitor = options.catalog && groupMonitorOf(options.catalog, log);

@@ -7,12 +7,18 @@ import type { RunRequest } from '../run/run-request.js';
 /** Media types of replies. */
 export const JSON_TYPE = 'application/json';
 export const MSGPACK_TYPE = 'application/msgpack';
+export const CBOR_TYPE = 'application/cbor';
 export const NDJSON_TYPE = 'application/x-ndjson';
 export const MSGPACK_FRAMES_TYPE = 'application/vnd.winnow.frames+msgpack';
 export const PROBLEM_TYPE = 'application/problem+json';
 
-/** A reply is either a single object or a stream of frames. */
-const OBJECT_TYPES = [JSON_TYPE, MSGPACK_TYPE] as const;
+/** The types of a single object. The routes that never answer 406 have the lenient ones. */
+export const OBJECT_TYPES = [JSON_TYPE, MSGPACK_TYPE, CBOR_TYPE] as const;
+export const LENIENT_TYPES = [JSON_TYPE, CBOR_TYPE] as const;
+export type ObjectType = (typeof OBJECT_TYPES)[number];
+
+/** A scan's reply is either a single page or a stream of frames. */
+const PAGE_TYPES = [JSON_TYPE, MSGPACK_TYPE] as const;
 const FRAME_TYPES = [NDJSON_TYPE, MSGPACK_FRAMES_TYPE] as const;
 
 interface MediaRange {
@@ -44,9 +50,12 @@ export class Accept {
     return this.ranges.some(({ range, quality }) => range === type && quality > 0);
   }
 
-  /** Returns the client's preferred type, if any. Ties go by the order in the header, then by the order of `types`. */
+  /**
+   * Returns the client's preferred type, if any. Ties go by the order in the header, then by the order of `types`. A
+   * wildcard never selects CBOR, so a client that doesn't know it never gets it.
+   */
   best<T extends string>(types: readonly T[]): T | undefined {
-    const wanted = types.filter((type) => this.qualityOf(type) > 0);
+    const wanted = types.filter((type) => (type === CBOR_TYPE ? this.names(type) : this.qualityOf(type) > 0));
     return wanted.toSorted((a, b) => this.qualityOf(b) - this.qualityOf(a) || this.place(a) - this.place(b))[0];
   }
 
@@ -78,18 +87,23 @@ export interface ScanReplyForm {
  */
 export function scanReplyForm(accept: Accept, isSinglePage: boolean): ScanReplyForm | undefined {
   const framed = !isSinglePage || FRAME_TYPES.some((type) => accept.names(type));
-  const type = accept.best<string>(framed ? FRAME_TYPES : OBJECT_TYPES);
+  const type = accept.best<string>(framed ? FRAME_TYPES : PAGE_TYPES);
   return type === undefined ? undefined : { type, framed, encoding: encodingOf(type) };
 }
 
 /** True if the client accepts at least one form of scan reply. This can be checked before the body is read. */
 export function acceptsAnyScanReply(accept: Accept): boolean {
-  return accept.best([...OBJECT_TYPES, ...FRAME_TYPES]) !== undefined;
+  return accept.best([...PAGE_TYPES, ...FRAME_TYPES]) !== undefined;
 }
 
 /** Chooses the media type of a single-object reply. Returns `undefined` if none is acceptable (406). */
-export function objectReplyType(accept: Accept): (typeof OBJECT_TYPES)[number] | undefined {
+export function objectReplyType(accept: Accept): ObjectType | undefined {
   return accept.best(OBJECT_TYPES);
+}
+
+/** Chooses JSON, unless the client prefers CBOR to it. */
+export function lenientReplyType(accept: Accept): ObjectType {
+  return accept.best(LENIENT_TYPES) ?? JSON_TYPE;
 }
 
 function encodingOf(type: string): RunRequest['encoding'] {

@@ -7,7 +7,6 @@ import type { Clock, WallClock } from '../core/clock.js';
 import type { EngineName } from '../core/engine.js';
 import type { ColumnIndex } from '../column-cache/column-index.js';
 import type { Metrics } from '../metrics/metrics.js';
-import type { RouteLabel } from '../metrics/table.js';
 import type { GroupMonitor } from '../run/groups/group-monitor.js';
 import type { Runner } from '../run/runner.js';
 import type { DialectDetails } from '../wire/capabilities.js';
@@ -17,19 +16,26 @@ import type { Log } from './log.js';
 import type { Access } from './auth/access.js';
 import type { RequestTrace } from './trace.js';
 
+/** The part of a route's declaration that the hooks of all routes read. */
+export interface RouteConfig {
+  /** The value of `route` in metrics and logs. Routes may share one. */
+  readonly label: string;
+  readonly access: Access;
+  /** If true, an empty body counts as `{}`, whatever its content type. */
+  readonly mayLackBody?: true;
+  /** If true, the route keeps answering during shutdown. */
+  readonly isOperation?: true;
+  /** If true, machines ask every few seconds, so requests are logged at debug level. */
+  readonly isPolled?: true;
+}
+
 declare module 'fastify' {
   interface FastifyRequest {
     trace: RequestTrace;
   }
   interface FastifyContextConfig {
-    /** The route's label in metrics. Defaults to `other`. */
-    label?: RouteLabel;
-    /** What the route requires of its caller. Defaults to `admin`. */
-    access?: Access;
-    /** True for operational routes such as `/livez`, which keep answering during shutdown. */
-    isOperation?: boolean;
-    /** If true, an empty body counts as no body, regardless of its content type. */
-    mayLackBody?: boolean;
+    /** Without it, a route needs the scope `admin` and has the label `other`. */
+    route?: RouteConfig;
   }
 }
 

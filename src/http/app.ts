@@ -3,7 +3,7 @@
  * (docs/contract/scan-protocol.md).
  *
  * Fastify only does the routing. It doesn't coerce types, remove members or compile schemas. It uses the route schemas
- * only for `/openapi.json`. The handlers validate against the same schemas, and report errors with JSON pointers.
+ * only for `/openapi.json`. `route.ts` validates against the same schemas, and reports errors with JSON pointers.
  *
  * Invariants:
  * - Every error reply is `application/problem+json`.
@@ -11,33 +11,34 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import swagger from '@fastify/swagger';
-import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, type RouteOptions } from 'fastify';
 import { Refusal, refuse, type Problem } from '../core/error-codes.js';
 import { Guard, isGuarded } from './auth/access.js';
 import type { AppOptions } from './app-options.js';
 import { addBodyReaders } from './body.js';
 import { GROUP_NAME_BYTES_MAX } from './routes/catalog-request.js';
 import { Connections } from './connections.js';
-import { KnownPaths } from './known-paths.js';
+import { GroupGauges } from './group-gauges.js';
 import { faultPlace } from './log.js';
-import { openApiOptions, securityOf, SHARED_SCHEMAS } from './openapi.js';
-import { CATALOG_SCHEMAS } from './routes/openapi-catalog.js';
-import { INDEX_SCHEMAS } from './routes/openapi-index.js';
+import { describeRoute, openApiOptions } from './openapi.js';
 import { registerDocumentPage } from './openapi-page.js';
 import { problemOfError, replyWithProblem } from './problem-reply.js';
-import { registerCatalogRoutes } from './routes/saved-filters.js';
-import { registerFilterRoutes } from './routes/filters.js';
-import { registerConsumerRoutes } from './routes/consumers.js';
-import { registerGroupRoutes } from './routes/groups.js';
-import { registerIndexRoutes } from './routes/columns.js';
-import { registerOperationRoutes } from './routes/service.js';
-import { registerScanRoute } from './routes/scan.js';
-import { registerStatusRoute } from './routes/group-status.js';
+import { routeOptions, type RouteDeps } from './route.js';
+import { RESOURCES } from './routes/resources.js';
 import { RequestTrace } from './trace.js';
 
 /** The longest path parameter: a name of 255 bytes with every byte written as `%XX`. */
 const PATH_PART_LENGTH_MAX = 3 * GROUP_NAME_BYTES_MAX;
 
+/** In the order in which `Allow` lists them. */
+const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
+
+const NO_CATALOG =
+  'Saved filters and groups need a catalog, and this service has none: configure catalog.file or catalog.url.';
+const INTERNAL_ERROR: Problem = {
+  code: 'backend',
+  detail: 'Internal error. Search the log of the service for this request_id.',
+};
 const NOTHING_HERE: Problem = { code: 'not_found', detail: 'Unknown path. See /docs for the list of routes.' };
 
 /** Builds the server with all its routes. It is ready, but not listening yet. */
@@ -46,7 +47,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   const guard = await Guard.open(auth, options.keys, options.wallClock);
   const connections = new Connections(http, options.clock, options.metrics, options.log);
   const waiting = new WeakMap<IncomingMessage, ServerResponse>();
-  const paths = new KnownPaths();
+  const routes: RouteOptions[] = [];
   const app = Fastify({
     logger: false,
     forceCloseConnections: 'idle',
@@ -59,11 +60,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     clientErrorHandler: (error, socket) => connections.refuseBroken(error, socket),
     frameworkErrors: (error, request, reply) => {
       request.trace ??= traceOf(request as FastifyRequest, reply.raw);
-      const problem = problemOfError(error) ?? {
-        code: 'backend',
-        detail: 'Internal error. Search the log of the service for this request_id.',
-      };
-      void replyWithProblem(request as FastifyRequest, reply, problem);
+      void replyWithProblem(request as FastifyRequest, reply, problemOfError(error) ?? INTERNAL_ERROR);
     },
   });
   connections.watch(app.server);
@@ -74,8 +71,8 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   });
   app.server.on('checkExpectation', app.routing);
   const traceOf = (request: FastifyRequest, raw: FastifyReply['raw']): RequestTrace => {
-    const label = request.routeOptions.config?.label ?? 'other';
-    const trace = new RequestTrace(label, raw, options.clock, options.wallClock, options.metrics, options.log);
+    const route = request.routeOptions.config?.route ?? { label: 'other' };
+    const trace = new RequestTrace(route, raw, options.clock, options.wallClock, options.metrics, options.log);
     connections.note(request.raw, trace);
     return trace;
   };
@@ -83,17 +80,18 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   app.setValidatorCompiler(() => (value: unknown) => ({ value }));
   app.setSerializerCompiler(() => (data: unknown) => JSON.stringify(data));
   app.decorateRequest('trace', null as unknown as RequestTrace);
-  for (const schema of [...SHARED_SCHEMAS, ...CATALOG_SCHEMAS, ...INDEX_SCHEMAS]) app.addSchema(schema);
 
-  app.addHook('onRoute', (route) => paths.add(route));
+  // Fastify adds a `HEAD` route for each `GET`, which arrives here too. It changes the object later, hence the copy.
+  app.addHook('onRoute', (route) => void routes.push({ ...route }));
   app.addHook('onRequest', async (request, reply) => {
     request.trace = traceOf(request, reply.raw);
     refuseBroken(request);
     // Refuse now, to avoid reading a body that no route will use.
-    if (request.is404) refuseUnknown(paths, request, reply);
+    if (request.is404) refuseUnknown(routes, request, reply);
     if (options.runner().stopped.aborted) {
       reply.header('connection', 'close');
-      if (request.routeOptions.config?.isOperation !== true) refuse('unavailable', 'The service is shutting down.');
+      if (request.routeOptions.config?.route?.isOperation !== true)
+        refuse('unavailable', 'The service is shutting down.');
     }
     await guard.admit(request, reply);
   });
@@ -102,10 +100,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     if (problem !== undefined) return replyWithProblem(request, reply, problem);
     const { requestId, route } = request.trace;
     options.log.error({ request_id: requestId, route, fault: faultPlace(error) }, 'internal fault');
-    return replyWithProblem(request, reply, {
-      code: 'backend',
-      detail: 'Internal error. Search the log of the service for this request_id.',
-    });
+    return replyWithProblem(request, reply, INTERNAL_ERROR);
   });
   // Handles missing files under /docs. They match a wildcard route, so the `is404` check above misses them.
   app.setNotFoundHandler((request, reply) => replyWithProblem(request, reply, NOTHING_HERE));
@@ -113,20 +108,18 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     waiting.get(request.raw)?.writeContinue();
     return options.runner().stopped;
   });
-  if (isGuarded(auth)) {
-    app.addHook('onRoute', (route) => {
-      route.schema = { ...route.schema, ...securityOf(route.config?.access ?? 'admin') };
-    });
+  await app.register(swagger, openApiOptions(RESOURCES, options.version, isGuarded(auth)));
+  const deps: RouteDeps = {
+    ...options,
+    catalog: () => options.catalog ?? refuse('unsupported', NO_CATALOG),
+    groupGauges: new GroupGauges(options),
+  };
+  for (const resource of RESOURCES) {
+    for (const route of resource.routes) {
+      const schema = describeRoute(app, route, resource.name, isGuarded(auth));
+      app.route({ ...routeOptions(route, resource, deps), schema });
+    }
   }
-  await app.register(swagger, openApiOptions(options.version, isGuarded(auth)));
-  registerScanRoute(app, options);
-  registerFilterRoutes(app, options);
-  registerCatalogRoutes(app, options);
-  registerGroupRoutes(app, options);
-  registerConsumerRoutes(app, options);
-  registerStatusRoute(app, options);
-  registerIndexRoutes(app, options);
-  registerOperationRoutes(app, options);
   await registerDocumentPage(app, NOTHING_HERE);
   await app.ready();
   return app;
@@ -143,10 +136,20 @@ function refuseBroken({ raw, headers }: FastifyRequest): void {
 }
 
 /** Throws 404 for an unknown path, or 405 with an `Allow` header if only the method is wrong. */
-function refuseUnknown(paths: KnownPaths, request: FastifyRequest, reply: FastifyReply): never {
-  const path = request.url.split('?', 1)[0]!;
-  const allowed = paths.methodsOf(path).join(', ');
+function refuseUnknown(routes: readonly RouteOptions[], request: FastifyRequest, reply: FastifyReply): never {
+  const parts = request.url.split('?', 1)[0]!.split('/');
+  const methods = routes.filter(({ url }) => fits(url.split('/'), parts)).flatMap(({ method }) => method);
+  const allowed = METHODS.filter((method) => methods.includes(method)).join(', ');
   if (allowed === '') throw new Refusal(NOTHING_HERE);
   reply.header('allow', allowed);
   refuse('invalid_request', `${request.method} is not allowed on this path. Use one of: ${allowed}.`, { status: 405 });
+}
+
+/** Compares a route's URL with a path, part by part. `:name` fits any text, and `:name(PATTERN)` fits the pattern. */
+function fits(declared: readonly string[], given: readonly string[]): boolean {
+  if (declared.length !== given.length) return false;
+  return declared.every((part, at) => {
+    const parameter = /^:\w+(?:\((.*)\))?$/.exec(part);
+    return parameter === null ? part === given[at] : new RegExp(parameter[1] ?? '.').test(given[at]!);
+  });
 }

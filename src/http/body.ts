@@ -39,10 +39,10 @@ export function addBodyReaders(
         throw new Refusal(tooLarge(limit, Number(announced)));
       }
       const place =
-        isShared && Number(announced) >= SHARED_BODY_BYTES_MIN ? new SharedPlace(Number(announced)) : new Pieces();
+        isShared && Number(announced) >= SHARED_BODY_BYTES_MIN ? new SharedPlace(Number(announced)) : new Chunks();
       const whole = await readBody(body, limit, begin(request), place);
       // Some clients set a content type on every request, even on those without a body.
-      return whole.byteLength === 0 && request.routeOptions.config.mayLackBody === true ? undefined : read(whole);
+      return whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody ? undefined : read(whole);
     });
   }
 }
@@ -56,20 +56,20 @@ function isEncoded(headers: FastifyRequest['headers']): boolean {
 
 /** Collects the chunks of a body. */
 interface BodyPlace {
-  add(piece: Buffer): void;
+  add(chunk: Buffer): void;
   whole(): Uint8Array;
 }
 
 /** Keeps the chunks and concatenates them at the end. */
-class Pieces implements BodyPlace {
-  private readonly pieces: Buffer[] = [];
+class Chunks implements BodyPlace {
+  private readonly chunks: Buffer[] = [];
 
-  add(piece: Buffer): void {
-    this.pieces.push(piece);
+  add(chunk: Buffer): void {
+    this.chunks.push(chunk);
   }
 
   whole(): Uint8Array {
-    return Buffer.concat(this.pieces);
+    return Buffer.concat(this.chunks);
   }
 }
 
@@ -89,10 +89,10 @@ class SharedPlace implements BodyPlace {
   }
 
   /** This can't overflow: the HTTP parser never delivers more than `Content-Length` bytes. */
-  add(piece: Buffer): void {
+  add(chunk: Buffer): void {
     this.memory ??= new Uint8Array(new SharedArrayBuffer(this.announcedBytes));
-    copyBytes(piece, this.memory, this.bytes);
-    this.bytes += piece.byteLength;
+    copyBytes(chunk, this.memory, this.bytes);
+    this.bytes += chunk.byteLength;
   }
 
   whole(): Uint8Array {

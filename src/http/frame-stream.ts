@@ -3,8 +3,8 @@
  * until the scan has ended.
  */
 import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { ScanSink } from '../run/sink.js';
-import { untilWritten } from './borrowed-pages.js';
 
 /**
  * Calls `onCut` and closes the connection if the client hasn't read a finished reply within `timeoutMs`. The scan has
@@ -72,7 +72,6 @@ export class FrameStream implements ScanSink {
 
 /** Keeps the page of a single-page reply. */
 export class PageSink implements ScanSink {
-  readonly isDrained = true;
   /** The reply body, set when the page arrives. */
   body: Uint8Array | undefined;
   private readonly reply: ServerResponse;
@@ -80,10 +79,6 @@ export class PageSink implements ScanSink {
   /** The page may be sent only as the body of `reply`. */
   constructor(reply: ServerResponse) {
     this.reply = reply;
-  }
-
-  begin(): void {
-    throw new Error('a single page has no frames');
   }
 
   page(frame: Uint8Array): void {
@@ -95,20 +90,34 @@ export class PageSink implements ScanSink {
     this.reply.once('finish', untilWritten(this.reply.req.socket, giveBack));
     this.page(frame);
   }
+}
 
-  progress(): void {
-    throw new Error('a single page has no frames');
-  }
+/**
+ * The borrowed pages that each connection has yet to write. They are given back when it closes, because Node drops the
+ * callbacks of some writes then, for example those of a pipelined reply that still waits for its turn.
+ */
+const borrowed = new WeakMap<Socket, Set<() => void>>();
 
-  end(): void {
-    throw new Error('a single page has no frames');
+/** Returns the function to call once the page is written. `giveBack` runs then or when the socket has closed. */
+function untilWritten(socket: Socket, giveBack: () => void): () => void {
+  // A destroyed socket takes no new writes, so it never reads this page.
+  if (socket.destroyed) {
+    giveBack();
+    return () => undefined;
   }
+  const pages = borrowed.get(socket) ?? trackPages(socket);
+  pages.add(giveBack);
+  return () => {
+    if (pages.delete(giveBack)) giveBack();
+  };
+}
 
-  error(): void {
-    throw new Error('a single page has no frames');
-  }
-
-  drained(): Promise<void> {
-    return Promise.resolve();
-  }
+function trackPages(socket: Socket): Set<() => void> {
+  const pages = new Set<() => void>();
+  borrowed.set(socket, pages);
+  socket.once('close', () => {
+    for (const giveBack of pages) giveBack();
+    pages.clear();
+  });
+  return pages;
 }

@@ -9,7 +9,7 @@ import { SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/limits/status-limits
 import { GroupFigures } from '../metrics/group-figures.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
-import { lagMeasurementOf } from './routes/group-status.js';
+import { lagMeasurementOf } from './routes/group-log.js';
 
 export class GroupGauges {
   readonly #options: AppOptions;
@@ -49,11 +49,11 @@ export class GroupGauges {
     this.#dueAtMs = Infinity;
     try {
       await groupMonitor?.saved();
-      const survey = lagMeasurementOf(this.#options, { gone: stopped, groupMsMax: Infinity });
+      const lags = lagMeasurementOf(this.#options, { gone: stopped, groupMsMax: Infinity });
       const figures = new GroupFigures();
       for await (const { group } of progress.groups()) {
         const one = await progress.of(group);
-        if (one !== undefined) figures.add(await survey.measure(one));
+        if (one !== undefined) figures.add(await lags.measure(one));
         if (stopped.aborted) return;
       }
       metrics.replaceGauges(figures.series());

@@ -40,7 +40,7 @@ export async function registerDocumentPage(app: FastifyInstance, nothingHere: Pr
   await app.register(async (page) => {
     const inherited = page.errorHandler;
     page.addHook('onRoute', (route) => {
-      route.config = { ...route.config, label: 'openapi', isOperation: true, access: 'open' };
+      route.config = { ...route.config, route: { label: 'openapi', isOperation: true, access: 'open' } };
     });
     page.addHook('onRequest', async (request) => {
       if (request.routeOptions.url === YAML_PATH) throw new Refusal(nothingHere);

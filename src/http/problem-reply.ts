@@ -47,11 +47,6 @@ export function unsupportedMediaType(): Problem {
   };
 }
 
-/** 406: no form of the reply is acceptable. */
-export function notAcceptable(detail: string): Problem {
-  return { code: 'invalid_request', status: 406, detail };
-}
-
 /** Answers a request with a problem and notes it as the request's outcome. */
 export function replyWithProblem(request: FastifyRequest, reply: FastifyReply, problem: Problem): FastifyReply {
   request.trace.outcome = problem.code;

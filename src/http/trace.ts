@@ -11,20 +11,17 @@ import type { Caller } from '../config/grant.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
-import type { RouteLabel } from '../metrics/table.js';
 import type { ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Log } from './log.js';
 import { permit, type Permit } from './auth/permissions.js';
 
-/** These routes are polled every few seconds, so they are logged at debug level. */
-const QUIET_ROUTES: readonly RouteLabel[] = ['livez', 'readyz', 'metrics', 'stats'];
-
 export class RequestTrace implements RequestAtWork {
   readonly requestId = randomUUID();
   readonly arrivedAtMs: number;
-  readonly route: RouteLabel;
+  /** The route's label. */
+  readonly route: string;
   /** Aborts if the client disconnects before the reply is complete. */
   readonly gone: AbortSignal;
   shard: string = DEFAULT_SHARD;
@@ -47,7 +44,7 @@ export class RequestTrace implements RequestAtWork {
   private below: Problem | undefined;
 
   constructor(
-    route: RouteLabel,
+    { label: route, isPolled }: { readonly label: string; readonly isPolled?: true },
     reply: ServerResponse,
     clock: Clock,
     wallClock: WallClock,
@@ -71,7 +68,7 @@ export class RequestTrace implements RequestAtWork {
       const status = this.below === undefined ? reply.statusCode : statusOf(this.below);
       const ms = clock.nowMs() - this.arrivedAtMs;
       metrics.recordRequest(route, outcome, ms);
-      const level = outcome === 'backend' ? 'error' : QUIET_ROUTES.includes(route) ? 'debug' : 'info';
+      const level = outcome === 'backend' ? 'error' : isPolled ? 'debug' : 'info';
       const caller = this.caller === undefined ? {} : { caller: this.caller.name };
       log[level]({ request_id: this.requestId, route, status, outcome, ms, ...caller }, 'request');
     });

@@ -12,7 +12,7 @@ import type { EngineName } from '../core/engine.js';
 import { FetchMetrics } from './fetch-metrics.js';
 import type { GaugeSeries } from './group-figures.js';
 import { metricRows, METRICS, SHARD_LABELS_MAX } from './table.js';
-import type { BlockMaker, BlockRemoval, MetricName, MetricRow, RouteLabel } from './table.js';
+import type { BlockMaker, BlockRemoval, MetricName, MetricRow } from './table.js';
 
 /** Prefix of every metric of the table. */
 export const METRIC_PREFIX = 'winnow_';
@@ -58,7 +58,7 @@ export interface LiveFigures {
 export interface StatSeries {
   readonly labels: Readonly<Record<string, string>>;
   /** Counters and gauges. */
-  readonly value?: number;
+  readonly value?: number | null;
   /** Histograms: cumulative counts by upper bound. */
   readonly count?: number;
   readonly sum?: number;
@@ -76,9 +76,15 @@ export class Metrics {
   private readonly rows: Readonly<Record<MetricName, MetricRow>>;
   private readonly live: () => LiveFigures;
 
-  /** `dialects` are the filter languages of the build; `live` is asked at every scrape. */
-  constructor(version: string, evaluatorVersion: number, dialects: readonly string[], live: () => LiveFigures) {
-    this.rows = metricRows(dialects);
+  /** `dialects` are the filter languages and `routes` the routes' labels. `live` is asked at every scrape. */
+  constructor(
+    version: string,
+    evaluatorVersion: number,
+    dialects: readonly string[],
+    live: () => LiveFigures,
+    routes: readonly string[] = [],
+  ) {
+    this.rows = metricRows(dialects, routes);
     this.live = live;
     for (const name of Object.keys(METRICS) as MetricName[]) this.register(name);
     const info = new Gauge({
@@ -148,7 +154,7 @@ export class Metrics {
   }
 
   /** Counts one finished request. `outcome` is `ok`, an error code or `client_gone`. */
-  recordRequest(route: RouteLabel, outcome: string, ms: number): void {
+  recordRequest(route: string, outcome: string, ms: number): void {
     this.add('requests_total', { route, outcome }, 1);
     this.observe('request_seconds', { route }, ms);
   }
@@ -199,7 +205,7 @@ export class Metrics {
     return () => this.moveScans(label, -1);
   }
 
-  /** Replaces all series of the given gauges, or of counters that are summed elsewhere. The caller bounds the labels. */
+  /** Replaces all series of these gauges, or of counters that are summed elsewhere. The caller bounds the labels. */
   replaceGauges(gauges: GaugeSeries): void {
     for (const [name, series] of Object.entries(gauges)) {
       const metric = this.gauges.get(name as MetricName) ?? this.counters.get(name as MetricName)!;
@@ -315,7 +321,8 @@ interface RawValue {
 }
 
 function plainSeries({ labels, value }: RawValue): StatSeries {
-  return { labels: texts(labels), value };
+  // A figure that hasn't been measured yet is NaN. JSON can only write null, and CBOR must say the same.
+  return { labels: texts(labels), value: Number.isFinite(value) ? value : null };
 }
 
 /** Gathers the library's flat bucket, sum and count rows into one series per label set. */

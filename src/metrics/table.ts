@@ -3,8 +3,8 @@
  * `/metrics` and `/stats` are both built from it. Names are listed without the prefix `winnow_`.
  *
  * Invariants:
- * - A label takes only the values listed here. The exception is `shard`, which callers choose; the registry bounds it
- *   and puts the rest under `other`.
+ * - A label takes only the values listed here or given to `metricRows`. The exception is `shard`, which callers choose;
+ *   the registry bounds it and puts the rest under `other`.
  * - The labels of a group's partition have no listed values. `group-figures.ts` bounds their series.
  * - Every listed series exists from the start with the value 0, so a query never has to tell missing from zero.
  */
@@ -12,33 +12,6 @@ import { CODEC_NAMES } from '../core/codecs.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
 import { STOP_NAMES } from '../core/stop-names.js';
 import { REASON_NAMES } from '../core/record/verdict.js';
-
-/** Routes as `requests_total` names them; anything else is `other`. */
-export const ROUTE_LABELS = [
-  'scan',
-  'validate',
-  'test',
-  'preview',
-  'diff',
-  'schemas',
-  'filters',
-  'revisions',
-  'groups',
-  'group_filter',
-  'offsets',
-  'acks',
-  'members',
-  'operations',
-  'index',
-  'capabilities',
-  'livez',
-  'readyz',
-  'metrics',
-  'stats',
-  'openapi',
-  'other',
-] as const;
-export type RouteLabel = (typeof ROUTE_LABELS)[number];
 
 /** How a request ended: `ok`, the code of its problem (also one in an error frame), or a client that went away. */
 export const OUTCOME_LABELS = ['ok', ...Object.keys(ERROR_CATALOGUE), 'client_gone'] as const;
@@ -95,8 +68,8 @@ export interface MetricRow {
 
 /** All metrics except `build_info`, `engine_info` and the process defaults, which the registry adds. */
 export const METRICS = {
-  requests_total: counter('Requests by route and how they ended', { route: ROUTE_LABELS, outcome: OUTCOME_LABELS }),
-  request_seconds: histogram('Time from arrival to the last byte', REQUEST_BUCKETS, { route: ROUTE_LABELS }),
+  requests_total: counter('Requests by route and how they ended', { route: [], outcome: OUTCOME_LABELS }),
+  request_seconds: histogram('Time from arrival to the last byte', REQUEST_BUCKETS, { route: [] }),
   admission_refused_total: counter('Requests refused at admission', {
     reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop'],
   }),
@@ -118,10 +91,7 @@ export const METRICS = {
   filter_compile_seconds: histogram(
     'Time to compile the filters of a scan, under each of their dialects',
     SLICE_BUCKETS,
-    {
-      // Filled in by `metricRows`, because this folder can't import the dialects.
-      dialect: [],
-    },
+    { dialect: [] },
   ),
   filter_cache_total: counter('Hits and misses of the cache of compiled filters', { result: ['hit', 'miss'] }),
   column_lookups_total: counter('Blocks of columns that slices used or missed', { result: ['hit', 'miss'] }),
@@ -175,10 +145,19 @@ export const METRICS = {
 
 export type MetricName = keyof typeof METRICS;
 
-/** Returns the table with `dialects` as the values of the label `dialect`. */
-export function metricRows(dialects: readonly string[]): Readonly<Record<MetricName, MetricRow>> {
-  const compiled: MetricRow = { ...METRICS.filter_compile_seconds, labels: { dialect: dialects } };
-  return { ...METRICS, filter_compile_seconds: compiled };
+/** Returns the table with the values of the labels `dialect` and `route`, which this folder can't import. */
+export function metricRows(
+  dialect: readonly string[],
+  routes: readonly string[],
+): Readonly<Record<MetricName, MetricRow>> {
+  const { filter_compile_seconds, requests_total, request_seconds } = METRICS;
+  const route = [...routes, 'other'];
+  return {
+    ...METRICS,
+    filter_compile_seconds: { ...filter_compile_seconds, labels: { dialect } },
+    requests_total: { ...requests_total, labels: { ...requests_total.labels, route } },
+    request_seconds: { ...request_seconds, labels: { route } },
+  };
 }
 
 function counter<const L extends MetricRow['labels'] = Record<never, never>>(help: string, labels?: L) {

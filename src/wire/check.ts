@@ -26,11 +26,15 @@ const ERRORS_REPORTED_MAX = 16;
 // union has up to a dozen variants, so we allow a dozen faults for each one that we report.
 Settings.Set({ maxErrors: ERRORS_REPORTED_MAX * 12 });
 
+/** A JSON Schema, and the type of the values that fit it. */
+export type Schema = Type.TSchema;
+export type Checked<T extends Schema> = Type.Static<T>;
+
 /**
  * Returns `value` typed by `schema`, or throws a `Refusal` `invalid_request` whose `field` points at the first fault
  * and whose `errors` lists all (at most 16) when there are several.
  */
-export function checked<T extends Type.TSchema>(schema: T, value: unknown): Type.Static<T> {
+export function checked<T extends Schema>(schema: T, value: unknown): Checked<T> {
   if (quickCheckOf(schema)(value)) return value as Type.Static<T>;
   refuseOutsize(schema, value, '');
   if (Value.Check(schema, value)) return value as Type.Static<T>;

@@ -7,7 +7,7 @@ import { Uint53 } from './primitives.js';
 
 const Figure = (description: string) => Type.Optional(Type.Integer({ minimum: 0, description }));
 
-const ObstacleSchema = Type.Object(
+const LagProblemSchema = Type.Object(
   { code: Type.String(), detail: Type.String() },
   { description: 'Why figures are missing.' },
 );
@@ -22,7 +22,7 @@ const SHARED_MEMBERS = {
   estimated_matches_left: Figure('How many of them the group will receive, judged by its next records.'),
   stuck: Type.Boolean({ description: 'True while the group has not passed a fault.' }),
   last_fault: Type.Optional(GroupFaultSchema),
-  problem: Type.Optional(ObstacleSchema),
+  problem: Type.Optional(LagProblemSchema),
 } as const;
 
 const PartitionStatusSchema = Type.Object({
@@ -63,7 +63,7 @@ export const GroupListSchema = Type.Object(
   { $id: 'GroupList' },
 );
 
-export type Obstacle = Type.Static<typeof ObstacleSchema>;
+export type Obstacle = Type.Static<typeof LagProblemSchema>;
 export type GroupFault = Type.Static<typeof GroupFaultSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
 export type GroupStatus = Type.Static<typeof GroupStatusSchema>;

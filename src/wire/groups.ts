@@ -12,6 +12,7 @@ import {
   IdentitySchema,
   OPERATION_MEMBER,
   RevisionSchema,
+  ReviseRequestSchema,
 } from './catalog.js';
 import { TestRequestSchema } from './filter-request.js';
 import { PreviewRequestSchema } from './preview.js';
@@ -88,6 +89,11 @@ export const RemoveGroupFilterRequestSchema = Type.Object(
 );
 
 const { record, limits, schemas } = TestRequestSchema.properties;
+
+export const ReviseGroupFilterRequestSchema = Type.Object(ReviseRequestSchema.properties, {
+  ...CLOSED,
+  $id: 'ReviseGroupFilterRequest',
+});
 
 export const GroupTestRequestSchema = Type.Object({ record, limits, schemas }, { ...CLOSED, $id: 'GroupTestRequest' });
 

@@ -3,7 +3,9 @@ import { describe, expect, it } from 'vitest';
 import {
   Accept,
   acceptsAnyScanReply,
+  CBOR_TYPE,
   JSON_TYPE,
+  lenientReplyType,
   MSGPACK_FRAMES_TYPE,
   MSGPACK_TYPE,
   NDJSON_TYPE,
@@ -44,6 +46,8 @@ describe('the form of a scan', () => {
     [`${NDJSON_TYPE};q=0, */*`, true, JSON_TYPE],
     [`${NDJSON_TYPE};q=0, */*`, false, MSGPACK_FRAMES_TYPE],
     ['text/*', true, undefined],
+    [CBOR_TYPE, true, undefined],
+    [`${CBOR_TYPE}, */*;q=0.1`, true, JSON_TYPE],
   ])('under %j, single page possible: %s, is %s', (header, isSinglePage, type) => {
     const form = scanReplyForm(new Accept(header), isSinglePage);
     expect(form?.type).toBe(type);
@@ -65,4 +69,17 @@ it('one object is JSON unless MessagePack is wanted more', () => {
   expect(objectReplyType(new Accept(undefined))).toBe(JSON_TYPE);
   expect(objectReplyType(new Accept(`${JSON_TYPE};q=0.5, ${MSGPACK_TYPE}`))).toBe(MSGPACK_TYPE);
   expect(objectReplyType(new Accept(NDJSON_TYPE))).toBeUndefined();
+});
+
+it.each([
+  // accept, type, type on a route that never refuses
+  [CBOR_TYPE, CBOR_TYPE, CBOR_TYPE],
+  [`*/*, ${CBOR_TYPE}`, CBOR_TYPE, CBOR_TYPE],
+  [`${CBOR_TYPE}, ${JSON_TYPE}`, CBOR_TYPE, CBOR_TYPE],
+  [`${JSON_TYPE}, ${CBOR_TYPE}`, JSON_TYPE, JSON_TYPE],
+  [`${CBOR_TYPE};q=0.5, */*`, JSON_TYPE, JSON_TYPE],
+  [`${CBOR_TYPE};q=0`, undefined, JSON_TYPE],
+  [`${JSON_TYPE};q=0.5, ${MSGPACK_TYPE};q=0.6, application/*`, MSGPACK_TYPE, JSON_TYPE],
+])('CBOR goes only to a client that names and prefers it: %j', (header, type, lenientType) => {
+  expect([objectReplyType(new Accept(header)), lenientReplyType(new Accept(header))]).toEqual([type, lenientType]);
 });

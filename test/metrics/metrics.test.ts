@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { ERROR_CATALOGUE } from '../../src/core/error-codes.js';
 import { STOP_NAMES } from '../../src/core/stop-names.js';
-import { METRICS, ROUTE_LABELS, SHARD_LABELS_MAX } from '../../src/metrics/table.js';
+import { ROUTE_LABELS } from '../../src/http/routes/resources.js';
+import { METRICS, SHARD_LABELS_MAX } from '../../src/metrics/table.js';
 import { Metrics } from '../../src/metrics/metrics.js';
 import type { SliceFigures, StatSeries } from '../../src/metrics/metrics.js';
 import { REFUSAL_REASONS } from '../../src/admission/fair-semaphore.js';
@@ -73,7 +74,7 @@ const CONTRACT_NAMES = [
 const IDLE = { queueDepth: 0, workersBusy: 0, workersIdle: 2 };
 
 function metrics(): Metrics {
-  return new Metrics('0.1.0', 1, ['laser'], () => IDLE);
+  return new Metrics('0.1.0', 1, ['laser'], () => IDLE, ROUTE_LABELS);
 }
 
 function slice(more: Partial<SliceFigures> = {}): SliceFigures {
@@ -113,11 +114,10 @@ describe('the table', () => {
 
   it('every series of a closed set exists from the start', async () => {
     const stats = await metrics().snapshot();
+    const routes = [...ROUTE_LABELS, 'other'];
     expect(stats['winnow_pages_total']).toHaveLength(STOP_NAMES.length);
-    expect(stats['winnow_requests_total']).toHaveLength(
-      ROUTE_LABELS.length * (Object.keys(ERROR_CATALOGUE).length + 2),
-    );
-    expect(stats['winnow_request_seconds']).toHaveLength(ROUTE_LABELS.length);
+    expect(stats['winnow_requests_total']).toHaveLength(routes.length * (Object.keys(ERROR_CATALOGUE).length + 2));
+    expect(stats['winnow_request_seconds']).toHaveLength(routes.length);
   });
 
   it('build_info and the process defaults are there', async () => {
@@ -157,7 +157,7 @@ describe('conservation', () => {
 describe('labels', () => {
   it('a route outside the table is counted as other, a stop outside it is a programming error', async () => {
     const sink = metrics();
-    sink.recordRequest('favicon' as 'other', 'not_found', 1);
+    sink.recordRequest('favicon', 'not_found', 1);
     expect(sum((await sink.snapshot())['winnow_requests_total'])).toBe(1);
     expect(() => sink.recordPage('sometimes')).toThrow(/not a value of stop/);
   });

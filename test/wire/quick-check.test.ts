@@ -2,7 +2,8 @@
 import Type from 'typebox';
 import { Value } from 'typebox/value';
 import { expect, it } from 'vitest';
-import { DIFF_EXAMPLES, PREVIEW_EXAMPLES, SCAN_EXAMPLES } from '../../src/http/routes/openapi-examples.js';
+import { SCAN_EXAMPLE } from '../../src/http/routes/openapi-examples.js';
+import { RESOURCES } from '../../src/http/routes/resources.js';
 import { readJsonBody } from '../../src/wire/body.js';
 import { DiffRequestSchema, PreviewRequestSchema } from '../../src/wire/preview.js';
 import { quickCheckOf } from '../../src/wire/quick-check.js';
@@ -26,12 +27,14 @@ function* changed(value: unknown): Generator<unknown> {
   }
 }
 
-const CONTINUED = { ...SCAN_EXAMPLES[0], start: { continue: 'abc' }, count: '5', filters: [{ id: 'a', group: 'g' }] };
+const examplesOf = (id: string) => RESOURCES.flatMap(({ routes }) => routes).find((one) => one.id === id)!.examples!;
+
+const CONTINUED = { ...SCAN_EXAMPLE, start: { continue: 'abc' }, count: '5', filters: [{ id: 'a', group: 'g' }] };
 
 it.each([
-  ['scan', ScanRequestSchema, [...SCAN_EXAMPLES, CONTINUED]],
-  ['preview', PreviewRequestSchema, PREVIEW_EXAMPLES],
-  ['diff', DiffRequestSchema, DIFF_EXAMPLES],
+  ['scan', ScanRequestSchema, [...examplesOf('scan'), CONTINUED]],
+  ['preview', PreviewRequestSchema, examplesOf('previewFilter')],
+  ['diff', DiffRequestSchema, examplesOf('diffFilters')],
 ])('agrees with the library on %s bodies with one change', (_, schema, examples) => {
   const check = quickCheckOf(schema);
   for (const example of examples) {

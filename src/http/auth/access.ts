@@ -64,7 +64,7 @@ export class Guard {
 
   /** Records the caller in the trace. Refuses unknown callers (401) and callers without the route's scope (403). */
   async admit(request: FastifyRequest, reply: FastifyReply): Promise<void> {
-    const access = request.routeOptions.config.access ?? 'admin';
+    const access = request.routeOptions.config.route?.access ?? 'admin';
     if (access === 'open' || !this.isAsking) return;
     const shown = request.headers.authorization;
     if (shown === undefined) {

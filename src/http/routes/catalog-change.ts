@@ -6,15 +6,13 @@
  * - Every refusal includes the operation id, so that a client can retry without applying the change twice.
  * - A rejected change is returned as a problem, with the HTTP status of its code.
  */
-import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Catalog, Mutation, Outcome, StoredOffset } from '../../catalog/catalog.js';
-import type { Action, Resource } from '../../config/permission.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
-import type { AppOptions } from '../app-options.js';
+import type { FilterWithGroups, Mutation, Outcome, StoredOffset } from '../../catalog/catalog.js';
+import { isRuledOut, type Action, type Resource } from '../../config/permission.js';
+import { Refusal } from '../../core/error-codes.js';
+import { OutcomeSchema } from '../../wire/catalog.js';
+import type { Call, Route } from '../route.js';
 import { operationIdOf } from './catalog-request.js';
-import { etagOf, tagReply, wantedPositions } from './etag.js';
-import { visibleOutcome } from './filter-groups.js';
-import { sendObject } from './filters.js';
+import { tagReply, wantedPositions } from './etag.js';
 
 /** A requested change and the permission that it requires. */
 export interface WantedChange {
@@ -22,75 +20,85 @@ export interface WantedChange {
   readonly operationId: string | number | undefined;
   readonly actions: readonly Action[];
   readonly resource: Resource;
-  readonly mutation: () => Mutation | Promise<Mutation>;
+  /** If this is a function, its refusals include the operation id too. */
+  readonly mutation: Mutation | (() => Mutation | Promise<Mutation>);
   /** Finds the target of an offset reset in the log. Skipped on a retry, because the log may have grown since. */
   readonly locate?: () => Promise<StoredOffset | null>;
   /** Called if the change was applied, whether by this request or by an earlier attempt. */
   readonly onApplied?: (outcome: Extract<Outcome, { status: 'applied' }>) => void;
 }
 
-/** Returns the catalog. Throws `unsupported` if the service has none. */
-export function catalogOf({ catalog }: Pick<AppOptions, 'catalog'>): Catalog {
-  return (
-    catalog ??
-    refuse(
-      'unsupported',
-      'Saved filters and groups need a catalog, and this service has none: configure catalog.file or catalog.url.',
-    )
-  );
+/** Returns the `headers` and the `reply` of a route that calls {@link applyChange}, with this example outcome. */
+export function change(
+  operation_id: string,
+  catalog_position: number,
+  result: object,
+): Pick<Required<Route>, 'headers' | 'reply'> {
+  return {
+    headers: {
+      'idempotency-key': {
+        type: 'string',
+        description: 'An alternative to `operation_id` in the body: that number, a UUID, or a text in double quotes.',
+      },
+      'if-match': {
+        type: 'string',
+        description: 'Fail with `conflict` unless the object still has one of these ETags.',
+      },
+    },
+    reply: {
+      description: 'The change was applied. A rejected change returns an error.',
+      schema: OutcomeSchema,
+      example: { operation_id, status: 'applied', result, catalog_position },
+    },
+  };
 }
 
 /** Returns the identity that owns the request's operations. Without authentication, all callers share one. */
-export function callerOf({ trace }: FastifyRequest): string {
+export function callerOf({ trace }: Call): string {
   return trace.caller?.identity ?? 'anybody';
 }
 
-/** Applies a change and answers with its outcome. */
+/** Applies a change and returns its outcome. */
 export async function applyChange(
-  request: FastifyRequest,
-  reply: FastifyReply,
-  catalog: Catalog,
+  call: Call,
   { operationId: inBody, actions, resource, mutation, locate, onApplied }: WantedChange,
-): Promise<FastifyReply> {
+): Promise<Outcome> {
+  const { request, trace, catalog } = call;
   const operation_id = operationIdOf(request, inBody);
   try {
-    const wanted = await mutation();
+    const wanted = typeof mutation === 'function' ? await mutation() : mutation;
     const positions = wantedPositions(request, 'group' in wanted);
-    const isNew = locate !== undefined && (await firstOutcome(request, catalog, operation_id)) === undefined;
+    const isNew = locate !== undefined && (await firstOutcome(call, operation_id)) === undefined;
     const operation = {
       operation_id,
-      caller: callerOf(request),
+      caller: callerOf(call),
       mutation: wanted,
       ...(positions === undefined ? {} : { if_changed_at: positions }),
       ...(isNew ? { located: await locate() } : {}),
     };
-    const outcome = await catalog.apply(operation, () => request.trace.permit(actions, resource));
+    const outcome = await catalog().apply(operation, () => trace.permit(actions, resource));
     if (outcome.status === 'applied') onApplied?.(outcome);
-    return sendOutcome(request, reply, outcome);
+    return appliedOutcome(call, outcome);
   } catch (thrown) {
     if (thrown instanceof Refusal) throw new Refusal({ ...thrown.problem, operation_id });
     throw thrown;
   }
 }
 
-/** Answers with an applied outcome; throws the problem of a rejected one. */
-export function sendOutcome(request: FastifyRequest, reply: FastifyReply, outcome: Outcome): FastifyReply {
+/** Returns an applied outcome and sets its ETag. Throws the problem of a rejected one. */
+export function appliedOutcome(call: Call, outcome: Outcome): Outcome {
   if (outcome.status === 'rejected') {
     const { problem, operation_id, catalog_position } = outcome;
     // A rejection is final for this operation id. Trying again requires a new id.
     throw new Refusal({ ...problem, retryable: false, operation_id, catalog_position });
   }
-  if ('changed_at' in outcome.result) tagReply(request, reply, etagOf(outcome.result.changed_at));
-  return sendObject(request, reply, visibleOutcome(request, outcome));
+  if ('changed_at' in outcome.result) tagReply(call, [outcome.result.changed_at]);
+  return visibleOutcome(call, outcome);
 }
 
 /** The outcome of an operation of this caller, if there is one. */
-export async function firstOutcome(
-  request: FastifyRequest,
-  catalog: Catalog,
-  operationId: string,
-): Promise<Outcome | undefined> {
-  return ifThere(() => catalog.outcome(operationId, callerOf(request)));
+export async function firstOutcome(call: Call, operationId: string): Promise<Outcome | undefined> {
+  return ifThere(() => call.catalog().outcome(operationId, callerOf(call)));
 }
 
 /** Runs a catalog lookup and turns `not_found` into `undefined`. */
@@ -101,4 +109,20 @@ export async function ifThere<T>(question: () => Promise<T>): Promise<T | undefi
     if (thrown instanceof Refusal && thrown.code === 'not_found') return undefined;
     throw thrown;
   }
+}
+
+/**
+ * Leaves out the names of groups on which the caller is denied `filter:read`. They are still counted. Access to the
+ * filter covers the other groups: an owned filter has only its owner, and a shared one needs permission on all groups.
+ */
+export function visibleFilter({ trace: { caller } }: Call, filter: FilterWithGroups): FilterWithGroups {
+  if (caller === undefined || filter.groups === undefined) return filter;
+  const { permissions } = caller.grant;
+  return { ...filter, groups: filter.groups.filter((group) => !isRuledOut(permissions, 'filter:read', group)) };
+}
+
+/** Applies {@link visibleFilter} to the outcome of a drop. */
+export function visibleOutcome(call: Call, outcome: Outcome): Outcome {
+  if (outcome.status !== 'applied' || !('groups' in outcome.result)) return outcome;
+  return { ...outcome, result: visibleFilter(call, outcome.result) };
 }

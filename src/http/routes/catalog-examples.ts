@@ -1,45 +1,53 @@
 /**
- * The example requests for the catalog routes in `/openapi.json`.
+ * The catalog objects that the examples in `/openapi.json` share.
  *
- * They run unchanged on a service that has the filters 1 and 2 and the three groups below. Each change has an operation
- * id, so it is safe to send repeatedly.
+ * The examples run unchanged on a service that has the filters 1 and 2 and the three groups below. Each change has an
+ * operation id, so it is safe to send repeatedly.
  */
-import { DELETED_FILTER, EXAMPLE_FILTER, NET_ENTRY, SCAN_EXAMPLE } from './openapi-examples.js';
+import { DELETIONS, DELETIONS_POLICY, SATELLITES, SATELLITES_POLICY, SOURCE } from './openapi-examples.js';
 
-export const GROUP_EXAMPLE = { stream: 'orbit', topic: 'changes', group: 'dashboard' };
+export const GROUP_EXAMPLE = { ...SOURCE, group: 'dashboard' };
 /** The group that the examples delete. */
-export const PAST_GROUP_EXAMPLE = { ...GROUP_EXAMPLE, group: 'old dashboard' };
+export const PAST_GROUP_EXAMPLE = { ...SOURCE, group: 'old dashboard' };
 /** The group whose filter the examples delete, and whose offset they reset. */
-export const FREE_GROUP_EXAMPLE = { ...GROUP_EXAMPLE, group: 'archive' };
+export const FREE_GROUP_EXAMPLE = { ...SOURCE, group: 'archive' };
 
-/** The digest of `EXAMPLE_FILTER`. */
-export const DIGEST = '47096936fa93b4b007660796b118f5272377f51e9d481cc1c22b399770c2237e';
+const NOW_MICROS = 1_798_761_600_000_000;
 
-export const REGISTER_EXAMPLES = [
-  { name: 'satellites', description: 'Changes of satellites', filter: EXAMPLE_FILTER, operation_id: '1001' },
-  { name: 'satellites.2', ...NET_ENTRY, operation_id: '1002' },
-];
-export const CHANGE_FILTER_EXAMPLES = [{ description: 'Changes of satellites alone', operation_id: '1003' }];
-export const REVISE_EXAMPLES = [{ expected_revision: 1, filter: DELETED_FILTER, operation_id: '1004' }];
-export const REVISION_STATE_EXAMPLES = [{ enabled: true, operation_id: '1005' }];
-export const OPERATION_EXAMPLES = [{ operation_id: '1006' }];
-export const CREATE_GROUP_EXAMPLES = [{ operation_id: '1007' }];
-export const DELETE_GROUP_EXAMPLES = [{ operation_id: '1008' }];
-export const CONFIGURE_GROUP_EXAMPLES = [
-  { filter: EXAMPLE_FILTER, operation_id: '1009' },
-  { filter_id: 1, revision: 1, operation_id: '1010' },
-];
-export const REMOVE_GROUP_FILTER_EXAMPLES = [{ operation_id: '1011' }];
-export const REVISE_GROUP_FILTER_EXAMPLES = [{ ...REVISE_EXAMPLES[0]!, operation_id: '1012' }];
-export const GROUP_TEST_EXAMPLES = [{ record: { payload_text: '{"table":"satellites","op":"u"}' } }];
-export const GROUP_PREVIEW_EXAMPLES = [{ segments: SCAN_EXAMPLE.segments, explain: true }];
-export const ACKNOWLEDGE_EXAMPLES = [
-  { partition_id: 0, offset: 1, group_id: 1, policy_generation: 2, mode: 'filtered', digest: DIGEST },
-];
-export const RESET_OFFSET_EXAMPLES = [
-  { partition_id: 0, to: 'earliest', operation_id: '1013' },
-  { partition_id: 0, to: { offset: 1 }, operation_id: '1014' },
-];
-export const SKIP_EXAMPLES = [{ partition_id: 0, offset: 1 }];
-export const HEARTBEAT_EXAMPLES = [{ member: 'c41f9a', sequence: 0, held: [] }];
-export const LEAVE_EXAMPLES = [{ member: 'c41f9a' }];
+export const FILTER = {
+  id: 1,
+  name: 'satellites',
+  description: 'Changes of satellites',
+  state: 'active',
+  created_at_micros: NOW_MICROS,
+  revision: 1,
+  changed_at: 1,
+};
+
+export const OWN_FILTER = {
+  ...FILTER,
+  id: 2,
+  name: 'group-filter-2',
+  description: '',
+  owner: GROUP_EXAMPLE,
+  changed_at: 3,
+};
+
+export const REVISION = {
+  filter_id: 1,
+  revision: 1,
+  ...SATELLITES,
+  ...SATELLITES_POLICY,
+  options: '["json","stop","reject","reject",[],false,"payload"]',
+  beside: { codec: 'json', fault_policy: 'stop', foreign_policy: 'reject', mismatch_policy: 'reject' },
+  created_at_micros: NOW_MICROS,
+  enabled: true,
+};
+
+export const SECOND_REVISION = { ...REVISION, revision: 2, ...DELETIONS, ...DELETIONS_POLICY };
+
+export const BINDING = { filter_id: 2, revision: 1, digest: REVISION.digest, bound_at_micros: NOW_MICROS };
+
+export function groupExample(key: object, group_id: number, policy_generation: number, changed_at: number): object {
+  return { ...key, identity: { source_generation: '', group_id }, policy_generation, changed_at };
+}

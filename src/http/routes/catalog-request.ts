@@ -2,9 +2,7 @@
  * Reads the parts of a catalog request outside its body: path parameters, the query and the operation id
  * (docs/contract/catalog.md §2).
  *
- * Invariants:
- * - No input is silently ignored. For example, an unknown query parameter is an error.
- * - An impossible name or id in the path is refused without a catalog lookup.
+ * Invariant: an impossible name or id in the path is refused without a catalog lookup.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
@@ -20,6 +18,9 @@ export const GROUP_NAME_BYTES_MAX = 255;
 
 /** The default `page_size` of a list. */
 export const LIST_PAGE_DEFAULT = 50;
+
+/** The path of a group. */
+export const GROUP = '/v1/groups/:stream/:topic/:group';
 
 /** Filter ids and revision numbers are u32. */
 const ID_MAX = 0xffffffff;
@@ -135,29 +136,8 @@ function newOperationId(): string {
   return idOfHex(randomBytes(16).toString('hex')) ?? newOperationId();
 }
 
-/** Returns the query parameters. Throws `invalid_request` for an unknown or repeated one. */
-export function queryOf<const N extends string>(
-  request: FastifyRequest,
-  names: readonly N[],
-): Readonly<Partial<Record<N, string>>> {
-  const query = request.query as Readonly<Record<string, string | readonly string[]>>;
-  for (const [name, value] of Object.entries(query)) {
-    if (!names.some((known) => known === name)) {
-      const known = names.length === 0 ? 'none' : names.join(', ');
-      refuse(
-        'invalid_request',
-        `Unknown query parameter ${JSON.stringify(name.slice(0, 64))}. This route accepts ${known}.`,
-      );
-    }
-    if (typeof value !== 'string')
-      refuse('invalid_request', `The query parameter ${name} is given more than once. Send it only once.`);
-  }
-  return query as Readonly<Partial<Record<N, string>>>;
-}
-
-/** Reads a route's only query parameter, which is `true` or `false` (the default). Throws `invalid_request`. */
-export function flagOf(request: FastifyRequest, name: string): boolean {
-  const value = queryOf(request, [name])[name] ?? 'false';
+/** Reads a query parameter that is `true` or `false` (the default). Throws `invalid_request`. */
+export function flagOf(name: string, value = 'false'): boolean {
   if (value !== 'true' && value !== 'false') {
     refuse(
       'invalid_request',
@@ -170,9 +150,12 @@ export function flagOf(request: FastifyRequest, name: string): boolean {
 const STATES = ['active', 'archived', 'dropped'] as const;
 
 /** Reads the query of a list route (docs/contract/catalog.md §2). Throws `invalid_request`. */
-export function listQueryOf(request: FastifyRequest, ofFilters: boolean): ListQuery {
-  const names = ['page_size', 'before_id', ...(ofFilters ? (['name_contains', 'state'] as const) : [])] as const;
-  const { name_contains, state: given, ...page } = queryOf(request, names);
+export function listQueryOf({
+  page_size,
+  before_id,
+  name_contains,
+  state: given,
+}: Partial<Record<'page_size' | 'before_id' | 'name_contains' | 'state', string>>): ListQuery {
   const state = STATES.find((one) => one === given);
   if (given !== undefined && state === undefined) {
     refuse(
@@ -181,17 +164,10 @@ export function listQueryOf(request: FastifyRequest, ofFilters: boolean): ListQu
     );
   }
   return {
-    ...pageOf(page),
-    ...(name_contains === undefined ? {} : { name_contains }),
-    ...(state === undefined ? {} : { state }),
-  };
-}
-
-/** Reads the parameters that choose a page of any list. */
-export function pageOf({ page_size, before_id }: Partial<Record<'page_size' | 'before_id', string>>): ListQuery {
-  return {
     page_size: page_size === undefined ? LIST_PAGE_DEFAULT : integerOf('page_size', page_size, LIST_PAGE_MAX),
     ...(before_id === undefined ? {} : { before_id: integerOf('before_id', before_id, ID_MAX) }),
+    ...(name_contains === undefined ? {} : { name_contains }),
+    ...(state === undefined ? {} : { state }),
   };
 }
 

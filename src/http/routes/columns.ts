@@ -1,63 +1,77 @@
 /** The routes that show, build and delete columns (docs/columns.md). */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { refuseClientGone } from '../../run/acquire.js';
-import type { RunRequest } from '../../run/run-request.js';
-import { checked } from '../../wire/check.js';
-import { IndexBuildRequestSchema, type IndexBuilt } from '../../wire/column-index.js';
-import type { AppOptions } from '../app-options.js';
-import { queryOf } from './catalog-request.js';
-import { indexRouteSchemas } from './openapi-index.js';
-import { checkHeaders, sendObject, takeBody } from './filters.js';
+import {
+  IndexBuildRequestSchema,
+  IndexBuiltSchema,
+  IndexSizeSchema,
+  IndexStatusSchema,
+} from '../../wire/column-index.js';
 import { scanAccess } from '../auth/scan-access.js';
+import { route, type Resource } from '../route.js';
+import { SCAN_EXAMPLE } from './openapi-examples.js';
 
-export function registerIndexRoutes(app: FastifyInstance, options: AppOptions): void {
-  app.route({
-    method: 'GET',
-    url: '/v1/index',
-    config: { label: 'index', access: ['index', 'admin'] },
-    schema: indexRouteSchemas.getIndex,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      return sendObject(request, reply, options.index().status());
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: '/v1/index/build',
-    config: { label: 'index', access: 'index' },
-    schema: indexRouteSchemas.buildIndex,
-    onRequest: checkHeaders,
-    handler: async (request, reply) => sendObject(request, reply, await build(request, options)),
-  });
-  app.route({
-    method: 'DELETE',
-    url: '/v1/index',
-    config: { label: 'index', access: 'index', mayLackBody: true },
-    schema: indexRouteSchemas.dropIndex,
-    onRequest: checkHeaders,
-    handler: async (request, reply) =>
-      sendObject(request, reply, await options.index().drop(queryOf(request, ['stream', 'topic']))),
-  });
-}
+const { v, source, partition_id, filters } = SCAN_EXAMPLE;
+const SIZE = { segments: 1, blocks: 1, bytes: 2088 };
+const SEGMENT = { store: 'data', path: 'changes.ndjson', sealed: true };
+const STATUS = { mode: 'memory', ...SIZE, bytes_max: 67_108_864, builds_waiting: 0, topics: [{ ...source, ...SIZE }] };
+const BUILT = { stop: 'done', ...SIZE, records: 2, segments_skipped: 0 };
 
-/** A build reads what the scan would, so it needs the same permissions and takes a scan's slot. */
-async function build(request: FastifyRequest, { runner, index }: AppOptions): Promise<IndexBuilt> {
-  const { trace } = request;
-  const { from_path: fromPath, ...scan } = checked(IndexBuildRequestSchema, takeBody(request));
-  const mayRead = scanAccess(trace, scan);
-  const slot = (await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone)) ?? refuseClientGone();
-  try {
-    const order: RunRequest = {
-      slot,
-      request: scan,
-      requestId: trace.requestId,
-      encoding: 'json',
-      framed: true,
-      mayRead,
-      checkOwner: (owner) => trace.permit(['filter:read'], owner),
-    };
-    return await index().build(await runner().prepare(order, trace.gone), fromPath, trace.gone);
-  } finally {
-    slot.release();
-  }
-}
+export const COLUMNS: Resource = {
+  name: 'Columns',
+  description: 'Manage the columns that make repeated scans of stored logs fast.',
+  routes: [
+    route({
+      id: 'getIndex',
+      method: 'GET',
+      url: '/v1/index',
+      label: 'index',
+      access: ['index', 'admin'],
+      summary: 'Show which topics have columns',
+      reply: { description: 'The sizes, in total and by topic.', schema: IndexStatusSchema, example: STATUS },
+      handle: ({ index }) => index().status(),
+    }),
+    route({
+      id: 'buildIndex',
+      method: 'POST',
+      url: '/v1/index/build',
+      label: 'index',
+      access: 'index',
+      summary: 'Build the columns for a scan',
+      description:
+        'Builds them for the fields that the filters read. The caller must also be allowed to run that scan.',
+      query: 'ignored',
+      body: IndexBuildRequestSchema,
+      examples: [{ v, source, partition_id, segments: [SEGMENT], filters }],
+      reply: { description: 'What was built.', schema: IndexBuiltSchema, example: BUILT },
+      // A build reads what the scan would, so it needs the same permissions and takes a scan's slot.
+      handle: ({ body: { from_path: fromPath, ...request }, trace, runner, index }) =>
+        runner().withPrepared(
+          {
+            request,
+            encoding: 'json',
+            framed: true,
+            mayRead: scanAccess(trace, request),
+            checkOwner: (owner) => trace.permit(['filter:read'], owner),
+          },
+          trace,
+          trace.gone,
+          (prepared) => index().build(prepared, fromPath, trace.gone),
+        ),
+    }),
+    route({
+      id: 'dropIndex',
+      method: 'DELETE',
+      url: '/v1/index',
+      label: 'index',
+      access: 'index',
+      summary: 'Delete columns',
+      description: 'Without parameters it deletes all. Later scans build them again, unless their topic is forbidden.',
+      query: {
+        stream: { type: 'string', description: 'Only those of this stream.' },
+        topic: { type: 'string', description: 'Only those of this topic.' },
+      },
+      mayLackBody: true,
+      reply: { description: 'What was deleted.', schema: IndexSizeSchema, example: SIZE },
+      handle: ({ query, index }) => index().drop(query),
+    }),
+  ],
+};

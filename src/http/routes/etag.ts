@@ -1,35 +1,39 @@
 /**
- * ETags for catalog objects (docs/contract/catalog.md §2). An ETag is the catalog position of the object's last change,
- * such as `"12"`. The same object in MessagePack has other bytes, so its tag is `"12-msgpack"` (RFC 9110 §8.8.3).
+ * ETags for catalog objects (docs/contract/catalog.md §2). An ETag is the catalog position of the object's last
+ * change, such as `"12"`. Other media types have other bytes, so their tags are `"12-msgpack"` and `"12-cbor"`
+ * (RFC 9110 §8.8.3).
  *
  * A read with a matching `If-None-Match` gets 304. `If-Match` is compared inside the transaction that applies the
  * change. A mismatch is a `conflict`, because none of our error codes maps to 412.
  */
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyRequest } from 'fastify';
 import { refuse } from '../../core/error-codes.js';
-import { Accept, MSGPACK_TYPE, objectReplyType } from '../accept.js';
+import { CBOR_TYPE, JSON_TYPE, MSGPACK_TYPE } from '../accept.js';
+import { replyTypeOf, type Call } from '../route.js';
+
+const TAG_ENDINGS = { [JSON_TYPE]: '', [MSGPACK_TYPE]: '-msgpack', [CBOR_TYPE]: '-cbor' };
 
 /** `"12"` for one object, or `"12.7"` for a group and its filter. */
-const TAG_PATTERN = /^"(\d{1,16})(?:\.(\d{1,16}))?(?:-msgpack)?"$/;
+const TAG_PATTERN = /^"(\d{1,16})(?:\.(\d{1,16}))?(?:-msgpack|-cbor)?"$/;
 
-/** The tag of an object last changed at this position, or of a group with its filter. */
-export function etagOf(changedAt: number, filterChangedAt?: number): string {
-  return filterChangedAt === undefined ? `"${changedAt}"` : `"${changedAt}.${filterChangedAt}"`;
-}
+/** The `headers` of a route that calls {@link unlessCached}. */
+export const READ_HEADERS = {
+  'if-none-match': { type: 'string', description: 'Return 304 if the object still has this ETag.' },
+};
 
 /** Sets the `ETag` header for the media type that the request accepts, and returns its value. */
-export function tagReply(request: FastifyRequest, reply: FastifyReply, etag: string): string {
-  const isMsgpack = objectReplyType(new Accept(request.headers.accept)) === MSGPACK_TYPE;
-  const sent = isMsgpack ? `${etag.slice(0, -1)}-msgpack"` : etag;
-  reply.header('etag', sent).header('vary', 'Accept');
-  return sent;
+export function tagReply({ request, reply }: Call, parts: readonly number[]): string {
+  const etag = `"${parts.join('.')}${TAG_ENDINGS[replyTypeOf(request)]}"`;
+  reply.header('etag', etag);
+  return etag;
 }
 
-/** Sets the `ETag` header. Returns true if the client already has this version and should get 304. */
-export function isCachedByClient(request: FastifyRequest, reply: FastifyReply, etag: string): boolean {
-  const sent = tagReply(request, reply, etag);
-  const held = request.headers['if-none-match'] ?? '';
-  return held.trim() === '*' || tagsIn(held).some((tag) => tag === sent || tag === `W/${sent}`);
+/** Tags the reply and returns `body`. If the client already has this version, answers 304 and returns nothing. */
+export function unlessCached(call: Call, body: object, ...parts: number[]): object | undefined {
+  const etag = tagReply(call, parts);
+  const cached = call.request.headers['if-none-match'] ?? '';
+  if (cached.trim() !== '*' && !tagsIn(cached).some((tag) => tag === etag || tag === `W/${etag}`)) return body;
+  return void call.reply.header('vary', 'Accept').code(304).send();
 }
 
 /** Splits a list of tags. A comma between quotes is part of its tag. */

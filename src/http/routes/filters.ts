@@ -2,104 +2,172 @@
  * The routes for trying out filters (validate, test, preview, diff) and for listing writer schemas
  * (docs/contract/scan-protocol.md §2).
  */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { shardOf } from '../../admission/shard.js';
-import { Refusal } from '../../core/error-codes.js';
-import { checked } from '../../wire/check.js';
-import { TestRequestSchema, ValidateRequestSchema } from '../../wire/filter-request.js';
-import { encodeMsgpack } from '../../wire/msgpack.js';
-import { DiffRequestSchema, PreviewRequestSchema, type DiffRequest, type PreviewRequest } from '../../wire/preview.js';
-import { Accept, JSON_TYPE, objectReplyType } from '../accept.js';
+import {
+  TestReplySchema,
+  TestRequestSchema,
+  ValidateReplySchema,
+  ValidateRequestSchema,
+} from '../../wire/filter-request.js';
+import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestSchema } from '../../wire/preview.js';
+import { SchemaListSchema } from '../../wire/schema-list.js';
 import { granted } from '../auth/access.js';
-import type { AppOptions } from '../app-options.js';
-import { filterRouteSchemas } from '../openapi.js';
-import { notAcceptable } from '../problem-reply.js';
+import { route, type Resource } from '../route.js';
+import * as example from './openapi-examples.js';
 
 /** Any of these allows validate and test, which only use data from the request. */
 const WRITES_FILTERS = ['scan', 'filter:read', 'filter:write'] as const;
 
-export function registerFilterRoutes(app: FastifyInstance, { runner, schemas }: AppOptions): void {
-  app.route({
-    method: 'GET',
-    url: '/v1/schemas',
-    config: { label: 'schemas', access: 'scan' },
-    schema: filterRouteSchemas.listSchemas,
-    handler: async (request, reply) => sendObject(request, reply, schemas),
-  });
-  app.route({
-    method: 'POST',
-    url: '/v1/filters/validate',
-    config: { label: 'validate', access: WRITES_FILTERS },
-    schema: filterRouteSchemas.validateFilter,
-    onRequest: checkHeaders,
-    handler: async (request, reply) => {
-      const { shard, arrivedAtMs, gone } = request.trace;
-      const body = checked(ValidateRequestSchema, request.body);
-      return sendObject(request, reply, await runner().validate(body, shard, arrivedAtMs, gone));
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: '/v1/filters/test',
-    config: { label: 'test', access: WRITES_FILTERS },
-    schema: filterRouteSchemas.testFilter,
-    onRequest: checkHeaders,
-    handler: async (request, reply) => {
-      const { shard, arrivedAtMs, gone } = request.trace;
-      const body = checked(TestRequestSchema, request.body);
-      return sendObject(request, reply, await runner().test(body, shard, arrivedAtMs, gone));
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: '/v1/filters/preview',
-    config: { label: 'preview', access: 'scan' },
-    schema: filterRouteSchemas.previewFilter,
-    onRequest: checkHeaders,
-    handler: async (request, reply) => {
-      const { caller, gone } = request.trace;
-      const wanted = (): PreviewRequest => granted(caller, checked(PreviewRequestSchema, takeBody(request)));
-      return sendObject(request, reply, await runner().preview(wanted(), request.trace, gone));
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: '/v1/filters/diff',
-    config: { label: 'diff', access: 'scan' },
-    schema: filterRouteSchemas.diffFilters,
-    onRequest: checkHeaders,
-    handler: async (request, reply) => {
-      const { caller, gone } = request.trace;
-      const wanted = (): DiffRequest => granted(caller, checked(DiffRequestSchema, takeBody(request)));
-      return sendObject(request, reply, await runner().diff(wanted(), request.trace, gone));
-    },
-  });
+const { OTHER_LANGUAGES, RECORD, SATELLITES, SEGMENTS } = example;
+
+const AVRO = { kind: 'avro', schema: '{"type":"record","name":"Change","fields":[{"name":"table","type":"string"}]}' };
+
+/** `message Change { string table = 1; }`, proto3. */
+const PROTOBUF = {
+  kind: 'protobuf',
+  descriptor_set: 'Ci8KDGNoYW5nZS5wcm90byIXCgZDaGFuZ2USDQoFdGFibGUYASABKAliBnByb3RvMw==',
+  message_type: 'Change',
+};
+
+/** An example that tests a binary payload, with the schema that wrote it. */
+function binaryTest(id: number, source: { readonly kind: string }, payload: string): object {
+  const headers = [{ key: 'agdx.sid', value: { kind: 'uint', value: id } }];
+  const record = { payload: Buffer.from(payload).toString('base64'), headers };
+  return { ...SATELLITES, codec: source.kind, schema_refs: [id], schemas: [{ id, source }], record };
 }
 
-/** Detaches the body from the request, so that its segments (up to 64 MiB) can be freed while the work runs. */
-export function takeBody(request: FastifyRequest): unknown {
-  const { body } = request;
-  request.body = undefined;
-  return body;
-}
+export const TEST_REPLY = {
+  description: 'The verdict and its explanation.',
+  schema: TestReplySchema,
+  example: example.TEST_REPLY,
+};
+export const PREVIEW_REPLY = {
+  description: 'Counts, sample records and the funnel.',
+  schema: PreviewReplySchema,
+  example: example.PREVIEW_REPLY,
+};
 
-/** Answers with one object in the form that the client accepts. */
-export function sendObject(request: FastifyRequest, reply: FastifyReply, body: object): FastifyReply {
-  const type = objectReplyType(new Accept(request.headers.accept));
-  if (type === undefined) throw new Refusal(notAcceptable(OBJECT_FORMS));
-  reply.header('vary', 'Accept');
-  return reply.type(type).send(type === JSON_TYPE ? jsonText(body) : Buffer.from(encodeMsgpack(body)));
-}
-
-/** Serialises a reply. Integers above 2^53−1 are bigints and become decimal strings. */
-function jsonText(body: object): string {
-  return JSON.stringify(body, (_key, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
-}
-
-const OBJECT_FORMS = 'The Accept header must allow application/json or application/msgpack.';
-
-/** Checks the shard and `Accept` headers before the body is read. */
-export async function checkHeaders(request: FastifyRequest): Promise<void> {
-  request.trace.shard = shardOf(request.headers['winnow-shard']);
-  if (objectReplyType(new Accept(request.headers.accept)) === undefined) throw new Refusal(notAcceptable(OBJECT_FORMS));
-}
+export const FILTERS: Resource = {
+  name: 'Filters',
+  description: 'Try out a filter before you use it. These routes store nothing.',
+  routes: [
+    route({
+      id: 'listSchemas',
+      method: 'GET',
+      url: '/v1/schemas',
+      label: 'schemas',
+      access: 'scan',
+      summary: 'List the registered writer schemas',
+      description: 'Filters use these to decode Avro and Protobuf. A request can also include its own.',
+      query: 'ignored',
+      reply: {
+        description: 'The schemas, without their text.',
+        schema: SchemaListSchema,
+        example: {
+          schemas: [
+            {
+              id: 7,
+              kind: 'avro',
+              name: 'changes',
+              hash: '8e5846914852912217475592ca566051c2a441cec68afacefbf90576a7600c28',
+              bytes: 77,
+            },
+          ],
+        },
+      },
+      handle: ({ schemas }) => schemas,
+    }),
+    route({
+      id: 'validateFilter',
+      method: 'POST',
+      url: '/v1/filters/validate',
+      label: 'validate',
+      access: WRITES_FILTERS,
+      summary: 'Validate a filter',
+      description: 'Compiles the filter without running it.',
+      query: 'ignored',
+      body: ValidateRequestSchema,
+      examples: [
+        SATELLITES,
+        ...OTHER_LANGUAGES,
+        {
+          ...example.III_ENTRY,
+          input_schema: { type: 'object', properties: { table: { type: 'string' } }, additionalProperties: false },
+        },
+      ],
+      reply: {
+        description: 'Its digest, the fields that it reads, its cost and any warnings.',
+        schema: ValidateReplySchema,
+        example: {
+          digest: example.SATELLITES_POLICY.digest,
+          canonical: SATELLITES.filter_text,
+          reads_payload: true,
+          reads_headers: false,
+          paths: ['table'],
+          header_keys: [],
+          cost: { class: 'indexed', score: 1075, indexable: true },
+          warnings: [],
+        },
+      },
+      handle: ({ body, trace, runner }) => runner().validate(body, trace.shard, trace.arrivedAtMs, trace.gone),
+    }),
+    route({
+      id: 'testFilter',
+      method: 'POST',
+      url: '/v1/filters/test',
+      label: 'test',
+      access: WRITES_FILTERS,
+      summary: 'Test a filter on one record',
+      description: 'Shows the result of every part of the expression.',
+      query: 'ignored',
+      body: TestRequestSchema,
+      examples: [
+        { ...SATELLITES, record: RECORD },
+        { ...example.SEVERE, record: { headers: [{ key: 'severity', value: { kind: 'uint', value: 3 } }] } },
+        binaryTest(7, AVRO, '\u0014satellites'),
+        binaryTest(8, PROTOBUF, '\n\nsatellites'),
+        ...OTHER_LANGUAGES.map((entry) => ({ ...entry, record: RECORD })),
+      ],
+      reply: TEST_REPLY,
+      handle: ({ body, trace, runner }) => runner().test(body, trace.shard, trace.arrivedAtMs, trace.gone),
+    }),
+    route({
+      id: 'previewFilter',
+      method: 'POST',
+      url: '/v1/filters/preview',
+      label: 'preview',
+      access: 'scan',
+      summary: 'Preview a filter on a range of records',
+      description: 'Shows which records match, and which part of the expression rejects the others.',
+      query: 'ignored',
+      body: PreviewRequestSchema,
+      examples: [SATELLITES, ...OTHER_LANGUAGES].map((entry) => ({ ...entry, segments: SEGMENTS, explain: true })),
+      reply: PREVIEW_REPLY,
+      handle: ({ body, trace, runner }) => runner().preview(granted(trace.caller, body), trace, trace.gone),
+    }),
+    route({
+      id: 'diffFilters',
+      method: 'POST',
+      url: '/v1/filters/diff',
+      label: 'diff',
+      access: 'scan',
+      summary: 'Compare two filters on a range of records',
+      description: 'Counts the records delivered by only `a`, only `b`, both and neither.',
+      query: 'ignored',
+      body: DiffRequestSchema,
+      examples: [example.DELETIONS, ...OTHER_LANGUAGES].map((b) => ({ a: SATELLITES, b, segments: SEGMENTS })),
+      reply: {
+        description: 'Counts, bytes and example offsets for the four cases.',
+        schema: DiffReplySchema,
+        example: {
+          policies: { a: example.SATELLITES_POLICY, b: example.DELETIONS_POLICY },
+          ...example.RANGE_READ,
+          only_a: { count: 1, bytes: 31, examples: [0] },
+          only_b: { count: 1, bytes: 29, examples: [1] },
+          both: { count: 0, bytes: 0, examples: [] },
+          neither: { count: 0, bytes: 0, examples: [] },
+        },
+      },
+      handle: ({ body, trace, runner }) => runner().diff(granted(trace.caller, body), trace, trace.gone),
+    }),
+  ],
+};

@@ -1,11 +1,8 @@
 /**
- * The routes for consumer groups, their filters and their offsets (docs/contract/catalog.md §2,
- * docs/contract/catalog.md §4).
+ * The routes for consumer groups and their filters (docs/contract/catalog.md §2, §8).
  *
- * The group is named in the path, so permissions are checked before the body is read. A consumer doesn't need to see
- * the filter: `source:read` reveals the group, but never its filter.
+ * A consumer doesn't need to see the filter: `source:read` reveals the group, but never its filter.
  */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type {
   Catalog,
   Definition,
@@ -18,35 +15,24 @@ import type {
 } from '../../catalog/catalog.js';
 import type { Action } from '../../config/permission.js';
 import { refuse } from '../../core/error-codes.js';
-import { OFFSET_MAX } from '../../core/limits/limits.js';
-import { entryOf } from '../../run/definition.js';
-import { checked } from '../../wire/check.js';
-import {
-  AcknowledgeRequestSchema,
-  ConfigureGroupRequestSchema,
-  type ConfigureGroupRequest,
-  CreateGroupRequestSchema,
-  DeleteGroupRequestSchema,
-  GroupPreviewRequestSchema,
-  GroupTestRequestSchema,
-  RemoveGroupFilterRequestSchema,
-  ResetOffsetRequestSchema,
-} from '../../wire/groups.js';
-import { ReviseRequestSchema } from '../../wire/catalog.js';
-import { granted } from '../auth/access.js';
-import type { AppOptions } from '../app-options.js';
 import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
-import { applyChange, catalogOf, firstOutcome, sendOutcome } from './catalog-change.js';
-import { flagOf, groupOf, numberOf, operationIdOf, queryOf, topicOf } from './catalog-request.js';
-import { etagOf } from './etag.js';
-import { groupRouteSchemas, offsetRouteSchemas } from './openapi-catalog.js';
-import { sendTagged } from './saved-filters.js';
-import { resetOffset } from './reset-offset.js';
-import { checkHeaders, sendObject, takeBody } from './filters.js';
-
-const GROUP = '/v1/groups/:stream/:topic/:group';
-/** Matches only digits, so that a group can still be named `by-id`. */
-const GROUP_WITH_ID = '/v1/groups/:stream/:topic/by-id/:id(^\\d{1,16}$)';
+import { OFFSET_MAX } from '../../core/limits/limits.js';
+import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
+import { entryOf } from '../../run/definition.js';
+import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
+import { GroupListSchema, type GroupList, type GroupStatus } from '../../wire/group-status.js';
+import * as wire from '../../wire/groups.js';
+import { granted } from '../auth/access.js';
+import { mayDo } from '../auth/permissions.js';
+import { scanAccess } from '../auth/scan-access.js';
+import { route, type Call, type GroupCall, type Query, type Resource } from '../route.js';
+import { appliedOutcome, applyChange, change, firstOutcome, type WantedChange } from './catalog-change.js';
+import * as example from './catalog-examples.js';
+import { flagOf, GROUP, listQueryOf, numberOf, operationIdOf, topicOf } from './catalog-request.js';
+import { READ_HEADERS, unlessCached } from './etag.js';
+import { PREVIEW_REPLY, TEST_REPLY } from './filters.js';
+import { lagMeasurementOf } from './group-log.js';
+import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
 
 /** A group is visible to its consumers, its administrators and its broker. */
 const SEE_GROUP: readonly Action[] = ['source:read', 'filter:read', 'filter:admin', 'broker'];
@@ -59,283 +45,296 @@ interface GroupFilter {
   readonly revision: Revision;
 }
 
-export function registerGroupRoutes(app: FastifyInstance, options: AppOptions): void {
-  const { runner } = options;
-  const catalog = (): Catalog => catalogOf(options);
-  /** The checks that need only the headers and the path. They run before the body is read. */
-  const onRequest = (actions: readonly Action[]) => [
-    checkHeaders,
-    async (request: FastifyRequest) => {
-      request.trace.permit(actions, groupOf(request));
-      catalog();
-    },
-  ];
-  const route = (label: 'groups' | 'group_filter' | 'offsets' | 'acks', access: readonly Action[]) => ({
-    config: { label, access },
-    onRequest: onRequest(access),
-  });
-  const bodyless = (label: 'groups' | 'group_filter', access: readonly Action[]) => ({
-    config: { label, access, mayLackBody: true },
-    onRequest: onRequest(access),
-  });
+const NAMES = ['stream', 'topic', 'group'] as const;
 
-  app.route({
-    method: 'GET',
-    url: GROUP,
-    ...route('groups', SEE_GROUP),
-    schema: groupRouteSchemas.getGroup,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const group = await catalog().group(groupOf(request));
-      return sendTagged(request, reply, group, etagOf(group.changed_at));
-    },
-  });
-  app.route({
-    method: 'GET',
-    url: GROUP_WITH_ID,
-    config: { label: 'groups', access: SEE_GROUP },
-    onRequest: [checkHeaders, async () => void catalog()],
-    schema: groupRouteSchemas.getGroupById,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const group = await catalog().groupWithId(topicOf(request), numberOf(request, 'id', OFFSET_MAX));
-      request.trace.permit(SEE_GROUP, group);
-      return sendTagged(request, reply, group, etagOf(group.changed_at));
-    },
-  });
-  app.route({
-    method: 'PUT',
-    url: GROUP,
-    ...bodyless('groups', STATE_GROUP),
-    schema: groupRouteSchemas.createGroup,
-    handler: async (request, reply) => {
-      const body = checked(CreateGroupRequestSchema, request.body ?? {});
-      const { operation_id, source_generation = '', group_id } = body;
-      const group = groupOf(request);
-      return change(request, reply, operation_id, group_id === undefined ? STATE_GROUP : ['broker'], {
-        kind: 'create_group',
-        group,
-        source_generation,
-        ...(group_id === undefined ? {} : { group_id }),
-      });
-    },
-  });
-  app.route({
-    method: 'DELETE',
-    url: GROUP,
-    ...bodyless('groups', STATE_GROUP),
-    schema: groupRouteSchemas.deleteGroup,
-    handler: async (request, reply) => {
-      const { operation_id, ...expected } = checked(DeleteGroupRequestSchema, request.body ?? {});
-      return change(request, reply, operation_id, STATE_GROUP, {
-        kind: 'delete_group',
-        group: groupOf(request),
-        ...expected,
-      });
-    },
-  });
+const { BINDING, FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, groupExample, PAST_GROUP_EXAMPLE } = example;
+const BOUND_GROUP = { ...groupExample(GROUP_EXAMPLE, 1, 2, 3), binding: BINDING };
+const GROUP_REPLY = { description: 'The group.', schema: { ...GroupObjectSchema, $id: 'Group' }, example: BOUND_GROUP };
 
-  app.route({
-    method: 'GET',
-    url: `${GROUP}/filter`,
-    ...route('group_filter', ['filter:read']),
-    schema: groupRouteSchemas.getGroupFilter,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const { group, filter, revision } = await groupFilter(catalog(), groupOf(request));
-      const binding = group.binding === undefined ? {} : { binding: group.binding };
-      return sendTagged(request, reply, { ...binding, filter, revision }, etagOf(group.changed_at, filter.changed_at));
-    },
-  });
-  app.route({
-    method: 'PUT',
-    url: `${GROUP}/filter`,
-    ...route('group_filter', ['filter:admin']),
-    schema: groupRouteSchemas.configureGroup,
-    handler: async (request, reply) => {
-      const { operation_id, expected_identity, rebind, ...wanted } = checked(ConfigureGroupRequestSchema, request.body);
-      return change(request, reply, operation_id, ['filter:admin'], async () => {
-        const group = groupOf(request);
-        if (rebind === true && wanted.filter_id === undefined) {
-          refuse('invalid_request', '"rebind" requires the "filter_id" and "revision" of a saved filter.', {
-            field: '/rebind',
-          });
-        }
-        const use = await usedBy(request, wanted);
-        if (rebind !== true || !('revision' in use)) {
-          return {
-            kind: 'configure_group',
-            group,
-            use,
-            ...(expected_identity === undefined ? {} : { expected_identity }),
-          };
-        }
-        if (expected_identity !== undefined) {
-          refuse(
-            'invalid_request',
-            '"expected_identity" cannot be combined with "rebind". Use the If-Match header instead.',
-            {
-              field: '/expected_identity',
-            },
-          );
-        }
-        return { kind: 'bind', group, ...use };
-      });
-    },
-  });
-  app.route({
-    method: 'DELETE',
-    url: `${GROUP}/filter`,
-    ...bodyless('group_filter', ['filter:admin', 'filter:delete']),
-    schema: groupRouteSchemas.removeGroupFilter,
-    handler: async (request, reply) => {
-      const isReleased = flagOf(request, 'release');
-      const body = checked(RemoveGroupFilterRequestSchema, request.body ?? {});
-      const actions: readonly Action[] = [isReleased ? 'filter:admin' : 'filter:delete'];
-      request.trace.permit(actions, groupOf(request));
-      return applyChange(request, reply, catalog(), {
-        operationId: body.operation_id,
-        actions,
-        resource: groupOf(request),
-        mutation: () => removalOf(groupOf(request), isReleased, body),
-      });
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: `${GROUP}/filter/revise`,
-    ...route('group_filter', ['filter:write']),
-    schema: groupRouteSchemas.reviseGroupFilter,
-    handler: async (request, reply) => {
-      const { expected_revision, operation_id: inBody, ...entry } = checked(ReviseRequestSchema, request.body);
-      queryOf(request, []);
-      const operation_id = operationIdOf(request, inBody);
-      const definition = await runner().define(entry, request.trace, request.trace.gone);
-      // Check for a retry first. The path doesn't name the filter, and the group may have a different one by now.
-      const first = await firstOutcome(request, catalog(), operation_id);
-      if (first !== undefined && isRevisionTo(first, expected_revision, definition)) {
-        return sendOutcome(request, reply, first);
-      }
-      const { filter } = await groupFilter(catalog(), groupOf(request));
-      // Revising a shared filter needs more than permission on this group.
-      request.trace.permit(['filter:write'], filter.owner);
-      return applyChange(request, reply, catalog(), {
-        operationId: operation_id,
-        actions: ['filter:write'],
-        resource: filter.owner,
-        mutation: () => ({ kind: 'revise', filter_id: filter.id, expected_revision, definition }),
-      });
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: `${GROUP}/filter/test`,
-    ...route('group_filter', ['filter:read']),
-    schema: groupRouteSchemas.testGroupFilter,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const body = checked(GroupTestRequestSchema, request.body);
-      const { revision } = await groupFilter(catalog(), groupOf(request));
-      const { shard, arrivedAtMs, gone } = request.trace;
-      const tested = await runner().test({ ...entryOf(revision), ...body }, shard, arrivedAtMs, gone);
-      return sendObject(request, reply, tested);
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: `${GROUP}/filter/preview`,
-    ...route('group_filter', ['filter:read']),
-    schema: groupRouteSchemas.previewGroupFilter,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const { caller, gone } = request.trace;
-      const wanted = granted(caller, checked(GroupPreviewRequestSchema, takeBody(request)));
-      const { revision } = await groupFilter(catalog(), groupOf(request));
-      return sendObject(
-        request,
-        reply,
-        await runner().preview({ ...entryOf(revision), ...wanted }, request.trace, gone),
-      );
-    },
-  });
+export const GROUPS: Resource = {
+  name: 'Groups',
+  description: 'Manage consumer groups and their filters. Requires a catalog.',
+  needsCatalog: true,
+  routes: [
+    route({
+      id: 'listGroups',
+      method: 'GET',
+      url: '/v1/groups',
+      label: 'groups',
+      access: ['source:read'],
+      summary: 'List groups with their lag and faults',
+      query: {
+        page_size: LIST_QUERY.page_size,
+        before_id: { ...LIST_QUERY.before_id, description: 'The `next_before_id` of the previous page.' },
+        stream: { type: 'string', description: 'Only groups of this stream.' },
+        topic: { type: 'string', description: 'Only groups of topics with this name.' },
+        group: { type: 'string', description: 'Only groups with this name.' },
+      },
+      reply: { description: 'The groups that the caller may read.', schema: GroupListSchema, example: { groups: [] } },
+      handle: (call) => listGroups(call, call.query),
+    }),
+    route({
+      id: 'getGroup',
+      method: 'GET',
+      url: GROUP,
+      label: 'groups',
+      access: SEE_GROUP,
+      summary: 'Get a group',
+      headers: READ_HEADERS,
+      reply: GROUP_REPLY,
+      handle: async (call) => {
+        const group = await call.catalog().group(call.group);
+        return unlessCached(call, group, group.changed_at);
+      },
+    }),
+    route({
+      id: 'getGroupById',
+      method: 'GET',
+      // Matches only digits, so that a group can still be named `by-id`.
+      url: '/v1/groups/:stream/:topic/by-id/:id(^\\d{1,16}$)',
+      label: 'groups',
+      access: SEE_GROUP,
+      summary: 'Get a group by its id',
+      headers: READ_HEADERS,
+      reply: GROUP_REPLY,
+      handle: async (call) => {
+        const group = await call.catalog().groupWithId(topicOf(call.request), numberOf(call.request, 'id', OFFSET_MAX));
+        call.trace.permit(SEE_GROUP, group);
+        return unlessCached(call, group, group.changed_at);
+      },
+    }),
+    route({
+      id: 'createGroup',
+      method: 'PUT',
+      url: GROUP,
+      label: 'groups',
+      access: STATE_GROUP,
+      summary: 'Create a group unless it exists',
+      body: wire.CreateGroupRequestSchema,
+      mayLackBody: true,
+      examples: [{ operation_id: '1007' }],
+      ...change('1007', 2, groupExample(GROUP_EXAMPLE, 1, 1, 2)),
+      handle: ({ body: { operation_id, source_generation = '', group_id }, ...call }) =>
+        changeGroup(call, operation_id, group_id === undefined ? STATE_GROUP : ['broker'], {
+          kind: 'create_group',
+          group: call.group,
+          source_generation,
+          ...(group_id === undefined ? {} : { group_id }),
+        }),
+    }),
+    route({
+      id: 'deleteGroup',
+      method: 'DELETE',
+      url: GROUP,
+      label: 'groups',
+      access: STATE_GROUP,
+      summary: 'Delete a group, its offsets and its own filter',
+      params: PAST_GROUP_EXAMPLE,
+      body: wire.DeleteGroupRequestSchema,
+      mayLackBody: true,
+      examples: [{ operation_id: '1008' }],
+      ...change('1008', 13, groupExample(PAST_GROUP_EXAMPLE, 3, 1, 12)),
+      handle: ({ body: { operation_id, ...expected }, ...call }) =>
+        changeGroup(call, operation_id, STATE_GROUP, { kind: 'delete_group', group: call.group, ...expected }),
+    }),
+    route({
+      id: 'getGroupFilter',
+      method: 'GET',
+      url: `${GROUP}/filter`,
+      label: 'group_filter',
+      access: ['filter:read'],
+      summary: "Get a group's filter",
+      headers: READ_HEADERS,
+      reply: {
+        description: 'The filter and the revision.',
+        schema: wire.GroupFilterSchema,
+        example: { binding: BINDING, filter: example.OWN_FILTER, revision: { ...example.REVISION, filter_id: 2 } },
+      },
+      handle: async (call) => {
+        const { group, filter, revision } = await groupFilter(call.catalog(), call.group);
+        const binding = group.binding === undefined ? {} : { binding: group.binding };
+        return unlessCached(call, { ...binding, filter, revision }, group.changed_at, filter.changed_at);
+      },
+    }),
+    route({
+      id: 'configureGroup',
+      method: 'PUT',
+      url: `${GROUP}/filter`,
+      label: 'group_filter',
+      access: ['filter:admin'],
+      summary: "Set a group's filter",
+      body: wire.ConfigureGroupRequestSchema,
+      examples: [
+        { ...SATELLITES, operation_id: '1009' },
+        { filter_id: 1, revision: 1, operation_id: '1010' },
+      ],
+      ...change('1009', 3, BOUND_GROUP),
+      handle: ({ body: { operation_id, ...wanted }, ...call }) =>
+        changeGroup(call, operation_id, ['filter:admin'], () => configurationOf(call, wanted)),
+    }),
+    route({
+      id: 'removeGroupFilter',
+      method: 'DELETE',
+      url: `${GROUP}/filter`,
+      label: 'group_filter',
+      access: ['filter:admin', 'filter:delete'],
+      summary: "Delete or release a group's filter",
+      params: FREE_GROUP_EXAMPLE,
+      query: { release: { type: 'boolean', description: 'If true, the filter stays saved. Default false.' } },
+      body: wire.RemoveGroupFilterRequestSchema,
+      mayLackBody: true,
+      examples: [{ operation_id: '1011' }],
+      ...change('1011', 10, groupExample(FREE_GROUP_EXAMPLE, 2, 3, 10)),
+      handle: ({ body, query, ...call }) => {
+        const isReleased = flagOf('release', query.release);
+        const action = isReleased ? 'filter:admin' : 'filter:delete';
+        return changeGroup(call, body.operation_id, [action], () => removalOf(call.group, isReleased, body));
+      },
+    }),
+    route({
+      id: 'reviseGroupFilter',
+      method: 'POST',
+      url: `${GROUP}/filter/revise`,
+      label: 'group_filter',
+      access: ['filter:write'],
+      summary: "Add a revision to a group's filter",
+      body: wire.ReviseGroupFilterRequestSchema,
+      examples: [{ expected_revision: 1, ...DELETIONS, operation_id: '1012' }],
+      ...change('1012', 4, { ...example.SECOND_REVISION, filter_id: 2 }),
+      handle: async ({ body: { expected_revision, operation_id, ...entry }, ...call }) => {
+        const { request, trace, runner, catalog, group } = call;
+        const operationId = operationIdOf(request, operation_id);
+        const definition = await runner().define(entry, trace, trace.gone);
+        // Check for a retry first. The path doesn't name the filter, and the group may have a different one by now.
+        const first = await firstOutcome(call, operationId);
+        if (first !== undefined && isRevisionTo(first, expected_revision, definition))
+          return appliedOutcome(call, first);
+        const { filter } = await groupFilter(catalog(), group);
+        // Revising a shared filter needs more than permission on this group.
+        trace.permit(['filter:write'], filter.owner);
+        const mutation: Mutation = { kind: 'revise', filter_id: filter.id, expected_revision, definition };
+        return applyChange(call, { operationId, actions: ['filter:write'], resource: filter.owner, mutation });
+      },
+    }),
+    route({
+      id: 'testGroupFilter',
+      method: 'POST',
+      url: `${GROUP}/filter/test`,
+      label: 'group_filter',
+      access: ['filter:read'],
+      summary: "Test a group's filter on one record",
+      body: wire.GroupTestRequestSchema,
+      examples: [{ record: RECORD }],
+      reply: TEST_REPLY,
+      handle: async ({ group, body, trace, runner, catalog }) => {
+        const { revision } = await groupFilter(catalog(), group);
+        return runner().test({ ...entryOf(revision), ...body }, trace.shard, trace.arrivedAtMs, trace.gone);
+      },
+    }),
+    route({
+      id: 'previewGroupFilter',
+      method: 'POST',
+      url: `${GROUP}/filter/preview`,
+      label: 'group_filter',
+      access: ['filter:read'],
+      summary: "Preview a group's filter on a range of records",
+      body: wire.GroupPreviewRequestSchema,
+      examples: [{ segments: SEGMENTS, explain: true }],
+      reply: PREVIEW_REPLY,
+      handle: async ({ group, body, trace, runner, catalog }) => {
+        const wanted = granted(trace.caller, body);
+        const { revision } = await groupFilter(catalog(), group);
+        return runner().preview({ ...entryOf(revision), ...wanted }, trace, trace.gone);
+      },
+    }),
+  ],
+};
 
-  app.route({
-    method: 'GET',
-    url: `${GROUP}/offsets`,
-    ...route('offsets', ['source:read', 'offset:store']),
-    schema: offsetRouteSchemas.getOffsets,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const stored = await catalog().offsets(groupOf(request));
-      const offsets = [...stored].map(([partition_id, offset]) => ({ partition_id, offset }));
-      return sendObject(request, reply, { offsets });
-    },
+/** Returns a page of the groups that the caller may read, with their lag and faults. */
+async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | keyof GroupKey>): Promise<GroupList> {
+  const { trace, catalog, groupMonitor, clock, metrics } = call;
+  const { caller, gone, arrivedAtMs } = trace;
+  const { progress } = catalog();
+  const { page_size, before_id } = listQueryOf(query);
+  const lags = lagMeasurementOf(call, {
+    gone,
+    groupMsMax: STATUS_LIST_MS,
+    checkAccess: (scan) => scanAccess(trace, scan),
   });
-  app.route({
-    method: 'POST',
-    url: `${GROUP}/offsets/reset`,
-    ...route('offsets', ['offset:store']),
-    schema: offsetRouteSchemas.resetOffset,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      return resetOffset(request, reply, options, catalog(), checked(ResetOffsetRequestSchema, request.body));
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: `${GROUP}/acks`,
-    ...route('acks', ['offset:store']),
-    schema: offsetRouteSchemas.acknowledge,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const { generation = '', ...page } = checked(AcknowledgeRequestSchema, request.body);
-      const group = groupOf(request);
-      const stored = await catalog().acknowledge(runner().sent.completed({ group, generation, ...page }), () =>
-        request.trace.permit(['offset:store'], group),
-      );
-      return sendObject(request, reply, stored);
-    },
-  });
+  await groupMonitor?.saved();
+  const groups: GroupStatus[] = [];
+  let lastId: number | undefined;
+  for await (const { group, identity } of progress.groups(before_id)) {
+    if (NAMES.some((name) => (query[name] ?? group[name]) !== group[name])) continue;
+    if (caller !== undefined && !mayDo(caller, 'source:read', group)) continue;
+    const isOver = groups.length === page_size || gone.aborted || clock.nowMs() > arrivedAtMs + STATUS_LIST_MS;
+    if (isOver && lastId !== undefined) return { groups, next_before_id: lastId };
+    // The key may have been revoked since the request arrived.
+    trace.permit(['source:read'], group);
+    const one = await progress.of(group);
+    const listener = metrics.fetches.ofGroup(group);
+    if (one !== undefined) groups.push({ ...(await lags.measure(one)), ...(listener && { listener }) });
+    lastId = identity;
+  }
+  return { groups };
+}
 
-  /** Changes the group in the path. The caller needs one of `actions` on it. */
-  async function change(
-    request: FastifyRequest,
-    reply: FastifyReply,
-    operationId: string | number | undefined,
-    actions: readonly Action[],
-    mutation: Mutation | (() => Promise<Mutation>),
-  ): Promise<FastifyReply> {
-    queryOf(request, []);
-    request.trace.permit(actions, groupOf(request));
-    return applyChange(request, reply, catalog(), {
-      operationId,
-      actions,
-      resource: groupOf(request),
-      mutation: typeof mutation === 'function' ? mutation : () => mutation,
+/** Changes the group in the path. The caller needs one of `actions` on it. */
+function changeGroup(
+  call: GroupCall,
+  operationId: WantedChange['operationId'],
+  actions: readonly Action[],
+  mutation: WantedChange['mutation'],
+): Promise<Outcome> {
+  call.trace.permit(actions, call.group);
+  return applyChange(call, { operationId, actions, resource: call.group, mutation });
+}
+
+/** Builds the mutation that gives a group its filter. */
+async function configurationOf(
+  call: GroupCall,
+  { expected_identity, rebind, ...wanted }: Omit<wire.ConfigureGroupRequest, 'operation_id'>,
+): Promise<Mutation> {
+  const { group } = call;
+  if (rebind === true && wanted.filter_id === undefined) {
+    refuse('invalid_request', '"rebind" requires the "filter_id" and "revision" of a saved filter.', {
+      field: '/rebind',
     });
   }
-
-  /** Returns the filter that the request gives the group: a saved revision or a newly compiled definition. */
-  async function usedBy(
-    request: FastifyRequest,
-    { filter_id, revision, ...entry }: Omit<ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
-  ): Promise<Extract<Mutation, { kind: 'configure_group' }>['use']> {
-    if (filter_id === undefined && revision === undefined) {
-      return { definition: await runner().define(entry, request.trace, request.trace.gone) };
-    }
-    if (filter_id === undefined || revision === undefined) {
-      refuse('invalid_request', 'To use a saved filter, send both "filter_id" and "revision".', { field: '' });
-    }
-    const [other] = Object.keys(entry);
-    if (other !== undefined) {
-      refuse(
-        'invalid_request',
-        `"${other}" cannot be combined with "filter_id" and "revision". Send either a new filter or a saved one.`,
-        { field: `/${other}` },
-      );
-    }
-    return { filter_id, revision };
+  const use = await usedBy(call, wanted);
+  if (rebind !== true || !('revision' in use)) {
+    return { kind: 'configure_group', group, use, ...(expected_identity === undefined ? {} : { expected_identity }) };
   }
+  if (expected_identity !== undefined) {
+    refuse(
+      'invalid_request',
+      '"expected_identity" cannot be combined with "rebind". Use the If-Match header instead.',
+      { field: '/expected_identity' },
+    );
+  }
+  return { kind: 'bind', group, ...use };
+}
+
+/** Returns the filter that the request gives the group: a saved revision or a newly compiled definition. */
+async function usedBy(
+  { runner, trace }: Call,
+  { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
+): Promise<Extract<Mutation, { kind: 'configure_group' }>['use']> {
+  if (filter_id === undefined && revision === undefined) {
+    return { definition: await runner().define(entry, trace, trace.gone) };
+  }
+  if (filter_id === undefined || revision === undefined) {
+    refuse('invalid_request', 'To use a saved filter, send both "filter_id" and "revision".', { field: '' });
+  }
+  const [other] = Object.keys(entry);
+  if (other !== undefined) {
+    refuse(
+      'invalid_request',
+      `"${other}" cannot be combined with "filter_id" and "revision". Send either a new filter or a saved one.`,
+      { field: `/${other}` },
+    );
+  }
+  return { filter_id, revision };
 }
 
 /** True if an operation has saved this definition as the next revision. */

@@ -1,13 +1,39 @@
 /**
- * The example requests in `/openapi.json`, in every filter language, and the example capabilities. The requests run
- * unchanged. They are only documentation and don't affect the service's behaviour.
+ * The examples in `/openapi.json` that several resources share, and all that name a filter language. They are only
+ * documentation. `test/http/routes/openapi-replies.plain.test.ts` compares them with a real service.
  */
 import { CODEC_NAMES, PAYLOAD_CODECS } from '../../core/codecs.js';
 import { CEL_LIMITS } from '../../core/limits/expression-limits.js';
 import type { Capabilities } from '../../wire/capabilities.js';
+import { problemDocument } from '../../wire/problem.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
 
-/** Selects the first record of the example's segment and rejects the second. */
+export const SOURCE = { stream: 'orbit', topic: 'changes' };
+
+/** The usual examples of a path's parameters. */
+export const PATH_EXAMPLES = { ...SOURCE, group: 'dashboard', id: 1, revision: 1, operation: '1001' };
+
+export const RECORD = { payload_text: '{"table":"satellites","op":"u"}' };
+const OTHER_RECORD = { payload_text: '{"table":"stations","op":"d"}' };
+
+export const SEGMENTS = [
+  { format: 'ndjson', bytes: Buffer.from(`${RECORD.payload_text}\n${OTHER_RECORD.payload_text}\n`).toString('base64') },
+];
+
+/** These select the first record of the segment, the second, and a record by its header. */
+export const SATELLITES = { dialect: 'cel', filter_text: 'table == "satellites"' };
+export const DELETIONS = { dialect: 'cel', filter_text: 'op in ["d"]' };
+export const SEVERE = { dialect: 'cel', filter_text: 'headers["severity"] >= 2' };
+
+export const SATELLITES_POLICY = {
+  dialect: 'cel',
+  digest: 'ca6d4ca96ad3752ad394d0d5ffc6afde6e4d54de8c099f4f7ce89abc619c8f3e',
+};
+export const DELETIONS_POLICY = {
+  dialect: 'cel',
+  digest: 'fa3161dfe546584208682a6257f69e2b8422d4d589ed8e2f50216a4722b1401b',
+};
+
 export const EXAMPLE_FILTER = {
   v: 1,
   evaluator_version: 1,
@@ -15,135 +41,91 @@ export const EXAMPLE_FILTER = {
   codec: 'json',
 };
 
-export const DELETED_FILTER = {
-  ...EXAMPLE_FILTER,
-  expr: { pred: { field: 'op', op: 'in', value: { kind: 'list', value: [{ kind: 'string', value: 'd' }] } } },
-};
+export const III_ENTRY = { dialect: 'iii', document: 'input', filter: { 'input.table': { $prefix: 'sat' } } };
+
+/** These select the same record as `SATELLITES`. */
+export const OTHER_LANGUAGES = [
+  { dialect: 'laser', filter: EXAMPLE_FILTER },
+  { dialect: 'net', filter: { path: 'table', value: 'satellites' } },
+  III_ENTRY,
+];
 
 export const SCAN_EXAMPLE = {
   v: 1,
-  source: { stream: 'orbit', topic: 'changes' },
+  source: SOURCE,
   partition_id: 0,
-  segments: [
-    {
-      format: 'ndjson',
-      bytes: Buffer.from('{"table":"satellites","op":"u"}\n{"table":"stations","op":"d"}\n').toString('base64'),
-    },
-  ],
-  filters: [{ id: 'satellites', filter: EXAMPLE_FILTER }],
+  segments: SEGMENTS,
+  filters: [{ id: 'satellites', ...SATELLITES }],
   count: 10,
 };
 
-/** Asks for offsets only, one per page. The reply is a stream of frames, because it has several pages. */
-const SCAN_FRAMES_EXAMPLE = { ...SCAN_EXAMPLE, start: { offset: 0 }, count: 1, pages: 5, reply: 'offsets' };
+const NODE = { label: SATELLITES.filter_text, span: { start: 0, end: 21 } };
 
-/** Two filters in one pass. This is streamed too, because each filter has its own pages. */
-const SCAN_FILTERS_EXAMPLE = {
-  ...SCAN_EXAMPLE,
-  filters: [...SCAN_EXAMPLE.filters, { id: 'deleted', filter: DELETED_FILTER, start: { offset: 1 } }],
+export const TEST_REPLY = {
+  policy: SATELLITES_POLICY,
+  explanation: { verdict: 'selected', root: { ...NODE, truth: 'match' } },
 };
 
-/** These select the same record in the other languages. */
-const CEL_ENTRY = { dialect: 'cel', filter_text: 'table == "satellites"' };
-export const NET_ENTRY = { dialect: 'net', filter: { path: 'table', value: 'satellites' } };
-const III_ENTRY = { dialect: 'iii', document: 'input', filter: { 'input.table': { $prefix: 'sat' } } };
-
-/** Each filter in a language of its own. */
-const SCAN_LANGUAGES_EXAMPLE = {
-  ...SCAN_EXAMPLE,
-  filters: [
-    ...SCAN_EXAMPLE.filters,
-    { id: 'net', ...NET_ENTRY },
-    { id: 'iii', ...III_ENTRY, fault_policy: 'drop' },
-    { id: 'cel', ...CEL_ENTRY },
-  ],
+/** What a preview or a diff says about the range that it read. */
+export const RANGE_READ = {
+  budgets: { max_examined: 1000, max_examined_bytes: 67108864, deadline_ms: 10000 },
+  examined: 2,
+  examined_bytes: 60,
+  stop: 'end_of_visible',
+  next_scan_offset: 2,
 };
 
-/** Checks the filter's paths against a JSON Schema of the input. */
-const VALIDATE_SCHEMA_EXAMPLE = {
-  ...III_ENTRY,
-  input_schema: { type: 'object', properties: { table: { type: 'string' } }, additionalProperties: false },
-};
+const previewed = (offset: number, record: object, verdict: string, truth: string): object => ({
+  offset,
+  timestamp: 0,
+  verdict,
+  ...record,
+  payload_truncated: false,
+  explanation: { verdict, root: { ...NODE, truth } },
+});
 
-const VALIDATE_TEXT_EXAMPLE = { filter_text: JSON.stringify(EXAMPLE_FILTER), strict: true };
-
-/** Filters on a header without reading the payload. */
-const TEST_HEADER_EXAMPLE = {
-  filter: {
-    v: 1,
-    evaluator_version: 1,
-    expr: { header: { key: 'severity', op: 'gte', value: { kind: 'int', value: 2 } } },
-    codec: 'headers_only',
-  },
-  record: { headers: [{ key: 'severity', value: { kind: 'uint', value: 3 } }] },
-};
-
-const TEST_EXAMPLE = { filter: EXAMPLE_FILTER, record: { payload_text: '{"table":"satellites","op":"u"}' } };
-
-/** A payload in Avro, with the schema that wrote it. */
-const TEST_SCHEMA_EXAMPLE = {
-  filter: { ...EXAMPLE_FILTER, codec: 'avro', schema_refs: [7] },
-  schemas: [
-    {
-      id: 7,
-      source: { kind: 'avro', schema: '{"type":"record","name":"Change","fields":[{"name":"table","type":"string"}]}' },
+export const PREVIEW_REPLY = {
+  policy: SATELLITES_POLICY,
+  ...RANGE_READ,
+  matched: 1,
+  rejected: 1,
+  unevaluated_count: 0,
+  dropped: 0,
+  records: [previewed(0, RECORD, 'selected', 'match'), previewed(1, OTHER_RECORD, 'rejected', 'no_match')],
+  funnel: {
+    unjudged: [],
+    root: {
+      ...NODE,
+      match: 1,
+      no_match: 1,
+      unknown: 0,
+      mismatch: 0,
+      unjudged: 0,
+      not_reached: 0,
+      rejected: 1,
+      examples: [1],
     },
-  ],
-  record: {
-    payload: Buffer.from('\u0014satellites').toString('base64'),
-    headers: [{ key: 'agdx.sid', value: { kind: 'uint', value: 7 } }],
   },
 };
 
-/** The same in Protobuf: `message Change { string table = 1; }`, proto3. */
-const TEST_PROTOBUF_EXAMPLE = {
-  filter: { ...EXAMPLE_FILTER, codec: 'protobuf', schema_refs: [8] },
-  schemas: [
-    {
-      id: 8,
-      source: {
-        kind: 'protobuf',
-        descriptor_set: 'Ci8KDGNoYW5nZS5wcm90byIXCgZDaGFuZ2USDQoFdGFibGUYASABKAliBnByb3RvMw==',
-        message_type: 'Change',
-      },
-    },
-  ],
-  record: {
-    payload: Buffer.from('\n\nsatellites').toString('base64'),
-    headers: [{ key: 'agdx.sid', value: { kind: 'uint', value: 8 } }],
+export const REQUEST_ID = '9c035a0e-86ec-424f-b056-2d84e9357971';
+
+export const BAD_REQUEST = problemDocument(
+  {
+    code: 'invalid_request',
+    field: '/reply',
+    detail: '/reply must be one of: records, headers, offsets, count.',
+    given: 'all',
   },
-};
+  REQUEST_ID,
+  '/v1/scan',
+);
 
-const PREVIEW_EXAMPLE = { filter: EXAMPLE_FILTER, segments: SCAN_EXAMPLE.segments, explain: true };
-
-const DIFF_EXAMPLE = {
-  a: { filter: EXAMPLE_FILTER },
-  b: { filter: { ...EXAMPLE_FILTER, expr: { present: 'table' } } },
-  segments: SCAN_EXAMPLE.segments,
-};
-
-export const SCAN_EXAMPLES = [SCAN_EXAMPLE, SCAN_FRAMES_EXAMPLE, SCAN_FILTERS_EXAMPLE, SCAN_LANGUAGES_EXAMPLE];
-export const VALIDATE_EXAMPLES = [
-  { filter: EXAMPLE_FILTER },
-  VALIDATE_TEXT_EXAMPLE,
-  NET_ENTRY,
-  VALIDATE_SCHEMA_EXAMPLE,
-  CEL_ENTRY,
-];
-export const TEST_EXAMPLES = [
-  TEST_EXAMPLE,
-  TEST_HEADER_EXAMPLE,
-  TEST_SCHEMA_EXAMPLE,
-  TEST_PROTOBUF_EXAMPLE,
-  { ...III_ENTRY, record: TEST_EXAMPLE.record },
-  { ...CEL_ENTRY, record: TEST_EXAMPLE.record },
-];
-export const PREVIEW_EXAMPLES = [
-  PREVIEW_EXAMPLE,
-  { ...NET_ENTRY, segments: SCAN_EXAMPLE.segments },
-  { ...CEL_ENTRY, segments: SCAN_EXAMPLE.segments },
-];
-export const DIFF_EXAMPLES = [DIFF_EXAMPLE, { ...DIFF_EXAMPLE, b: NET_ENTRY }, { ...DIFF_EXAMPLE, b: CEL_ENTRY }];
+export const UNAVAILABLE = problemDocument(
+  { code: 'unavailable', detail: 'The service is shutting down.' },
+  REQUEST_ID,
+  '/v1/scan',
+);
 
 /** `GET /v1/capabilities`, with the default configuration. */
 export const CAPABILITIES_EXAMPLE: Capabilities = {

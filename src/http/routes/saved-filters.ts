@@ -4,216 +4,255 @@
  * Access to a filter requires permission on the group that owns it. A filter without an owner requires permission on
  * all groups.
  */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { Catalog, FilterObject, ListQuery, Mutation } from '../../catalog/catalog.js';
-import type { Action, Resource } from '../../config/permission.js';
-import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
+import type { FilterObject, FilterWithGroups, ListQuery, Outcome } from '../../catalog/catalog.js';
+import type { Action } from '../../config/permission.js';
+import { domainDigest } from '../../core/digest.js';
 import { refuse } from '../../core/error-codes.js';
-import {
-  ChangeFilterRequestSchema,
-  OperationRequestSchema,
-  RegisterRequestSchema,
-  ReviseRequestSchema,
-  RevisionStateRequestSchema,
-} from '../../wire/catalog.js';
-import { checked } from '../../wire/check.js';
-import type { AppOptions } from '../app-options.js';
-import { applyChange, callerOf, catalogOf, ifThere } from './catalog-change.js';
-import { flagOf, listQueryOf, numberOf, operationOf, queryOf } from './catalog-request.js';
-import { etagOf, isCachedByClient } from './etag.js';
-import { filterTagParts, visibleFilter, visibleOutcome } from './filter-groups.js';
-import { savedFilterRouteSchemas } from './openapi-catalog.js';
+import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
+import * as wire from '../../wire/catalog.js';
 import { mayDo } from '../auth/permissions.js';
-import { checkHeaders, sendObject } from './filters.js';
+import { route, type Call, type Resource } from '../route.js';
+import {
+  applyChange,
+  callerOf,
+  change,
+  ifThere,
+  visibleFilter,
+  visibleOutcome,
+  type WantedChange,
+} from './catalog-change.js';
+import * as example from './catalog-examples.js';
+import { flagOf, listQueryOf, numberOf, operationOf } from './catalog-request.js';
+import { READ_HEADERS, unlessCached } from './etag.js';
+import { DELETIONS, OTHER_LANGUAGES, SATELLITES } from './openapi-examples.js';
 
 /** Matches only digits, so that it doesn't capture paths such as `/v1/filters/validate`. */
 const FILTER = '/v1/filters/:id(^[1-9]\\d{0,9}$)';
-const REVISION = `${FILTER}/revisions/:revision(^[1-9]\\d{0,9}$)`;
-const OPERATION = '/v1/operations/:operation(^[1-9]\\d{0,38}$)';
 
-export function registerCatalogRoutes(app: FastifyInstance, options: AppOptions): void {
-  const { runner } = options;
-  const catalog = (): Catalog => catalogOf(options);
-  const onRequest = [checkHeaders, async () => void catalog()];
+export const SAVED_FILTERS: Resource = {
+  name: 'Saved filters',
+  description: 'Keep filters and their revisions. Requires a catalog.',
+  needsCatalog: true,
+  routes: [
+    route({
+      id: 'listFilters',
+      method: 'GET',
+      url: '/v1/filters',
+      label: 'filters',
+      access: ['filter:read'],
+      summary: 'List saved filters',
+      query: {
+        ...wire.LIST_QUERY,
+        name_contains: { type: 'string', description: 'A case-sensitive part of the name.' },
+        state: wire.FilterObjectSchema.properties.state,
+      },
+      reply: {
+        description: 'The filters that you may see, newest first. Dropped ones need `state=dropped`.',
+        schema: wire.FilterListSchema,
+        example: { filters: [example.FILTER] },
+      },
+      handle: async (call) => ({ filters: await visibleFilters(call, listQueryOf(call.query)) }),
+    }),
+    route({
+      id: 'createFilter',
+      method: 'POST',
+      url: '/v1/filters',
+      label: 'filters',
+      access: ['filter:write'],
+      summary: 'Save a filter',
+      query: 'ignored',
+      body: wire.RegisterRequestSchema,
+      examples: [
+        { name: 'satellites', description: 'Changes of satellites', ...SATELLITES, operation_id: '1001' },
+        ...OTHER_LANGUAGES.map((entry, at) => ({ name: entry.dialect, ...entry, operation_id: `${1101 + at}` })),
+      ],
+      ...change('1001', 1, example.FILTER),
+      before: ({ trace }) => trace.permit(['filter:write'], undefined),
+      handle: ({ body: { name, description = '', operation_id, ...entry }, ...call }) =>
+        applyChange(call, {
+          operationId: operation_id,
+          actions: ['filter:write'],
+          resource: undefined,
+          mutation: async () => {
+            const definition = await call.runner().define(entry, call.trace, call.trace.gone);
+            return { kind: 'register', name, description, definition };
+          },
+        }),
+    }),
+    route({
+      id: 'getFilter',
+      method: 'GET',
+      url: FILTER,
+      label: 'filters',
+      access: ['filter:read'],
+      summary: 'Get a saved filter',
+      headers: READ_HEADERS,
+      reply: {
+        description: 'The filter. Its text is in its revisions.',
+        schema: { ...wire.FilterObjectSchema, $id: 'Filter' },
+        example: example.FILTER,
+      },
+      handle: async (call) => {
+        const filter = visibleFilter(call, await call.catalog().filterWithGroups(numberOf(call.request, 'id')));
+        call.trace.permit(['filter:read'], filter.owner);
+        return unlessCached(call, filter, ...tagParts(filter));
+      },
+    }),
+    route({
+      id: 'changeFilter',
+      method: 'PATCH',
+      url: FILTER,
+      label: 'filters',
+      access: ['filter:write', 'filter:delete'],
+      summary: 'Describe or archive a filter',
+      body: wire.ChangeFilterRequestSchema,
+      examples: [{ description: 'Changes of satellites alone', operation_id: '1003' }],
+      ...change('1003', 5, { ...example.FILTER, description: 'Changes of satellites alone', changed_at: 5 }),
+      handle: ({ body: { description, state, operation_id }, ...call }) => {
+        if ((description === undefined) === (state === undefined)) {
+          refuse(
+            'invalid_request',
+            'Send exactly one of "description" and "state". To change both, make two requests.',
+            {
+              field: '',
+            },
+          );
+        }
+        const filter_id = numberOf(call.request, 'id');
+        return description === undefined
+          ? changeFilter(call, operation_id, 'filter:delete', { kind: 'archive', filter_id })
+          : changeFilter(call, operation_id, 'filter:write', { kind: 'describe', filter_id, description });
+      },
+    }),
+    route({
+      id: 'dropFilter',
+      method: 'DELETE',
+      url: FILTER,
+      label: 'filters',
+      access: ['filter:delete'],
+      summary: 'Drop a filter and release every group bound to it',
+      params: { id: 2 },
+      query: { unused: { type: 'boolean', description: 'Fail with `conflict` if any group runs the filter.' } },
+      body: wire.OperationRequestSchema,
+      mayLackBody: true,
+      examples: [{ operation_id: '1006' }],
+      ...change('1006', 7, {
+        ...example.OWN_FILTER,
+        state: 'dropped',
+        revision: 2,
+        changed_at: 7,
+        groups: [example.GROUP_EXAMPLE],
+        group_count: 1,
+      }),
+      handle: ({ body, query, ...call }) =>
+        changeFilter(call, body.operation_id, 'filter:delete', {
+          kind: 'drop',
+          filter_id: numberOf(call.request, 'id'),
+          // A plain drop has no `unused` member, so that its retry matches an operation stored by any release.
+          ...(flagOf('unused', query.unused) ? { unused: true } : {}),
+        }),
+    }),
+    route({
+      id: 'listRevisions',
+      method: 'GET',
+      url: `${FILTER}/revisions`,
+      label: 'revisions',
+      access: ['filter:read'],
+      summary: 'List the revisions of a filter',
+      query: wire.LIST_QUERY,
+      reply: {
+        description: 'The revisions with their text, newest first.',
+        schema: wire.RevisionListSchema,
+        example: { revisions: [example.REVISION] },
+      },
+      handle: async ({ request, query, trace, catalog }) => {
+        const id = numberOf(request, 'id');
+        const page = listQueryOf(query);
+        trace.permit(['filter:read'], (await catalog().filter(id)).owner);
+        return { revisions: await catalog().listRevisions(id, page) };
+      },
+    }),
+    route({
+      id: 'reviseFilter',
+      method: 'POST',
+      url: `${FILTER}/revisions`,
+      label: 'revisions',
+      access: ['filter:write'],
+      summary: 'Add a revision (bound groups keep theirs)',
+      body: wire.ReviseRequestSchema,
+      examples: [{ expected_revision: 1, ...DELETIONS, operation_id: '1004' }],
+      ...change('1004', 6, example.SECOND_REVISION),
+      handle: ({ body: { expected_revision, operation_id, ...entry }, ...call }) =>
+        changeFilter(call, operation_id, 'filter:write', async () => {
+          const definition = await call.runner().define(entry, call.trace, call.trace.gone);
+          return { kind: 'revise', filter_id: numberOf(call.request, 'id'), expected_revision, definition };
+        }),
+    }),
+    route({
+      id: 'setRevisionState',
+      method: 'PUT',
+      url: `${FILTER}/revisions/:revision(^[1-9]\\d{0,9}$)/state`,
+      label: 'revisions',
+      access: ['filter:admin'],
+      summary: 'Pause or resume a revision',
+      body: wire.RevisionStateRequestSchema,
+      examples: [{ enabled: true, operation_id: '1005' }],
+      ...change('1005', 1, example.REVISION),
+      handle: ({ body: { enabled, operation_id }, ...call }) => {
+        const [filter_id, revision] = [numberOf(call.request, 'id'), numberOf(call.request, 'revision')];
+        const mutation = { kind: 'set_revision_enabled', filter_id, revision, enabled } as const;
+        return changeFilter(call, operation_id, 'filter:admin', mutation);
+      },
+    }),
+    route({
+      id: 'getOperation',
+      method: 'GET',
+      url: '/v1/operations/:operation(^[1-9]\\d{0,38}$)',
+      label: 'operations',
+      access: 'known',
+      summary: 'Get the outcome of one of your changes',
+      reply: { ...change('1001', 1, example.FILTER).reply, description: 'The outcome. It is kept forever.' },
+      handle: async (call) =>
+        visibleOutcome(call, await call.catalog().outcome(operationOf(call.request), callerOf(call))),
+    }),
+  ],
+};
 
-  app.route({
-    method: 'GET',
-    url: '/v1/filters',
-    config: { label: 'filters', access: ['filter:read'] },
-    schema: savedFilterRouteSchemas.listFilters,
-    onRequest,
-    handler: async (request, reply) => {
-      const filters = await visibleFilters(catalog(), request, listQueryOf(request, true));
-      return sendObject(request, reply, { filters });
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: '/v1/filters',
-    config: { label: 'filters', access: ['filter:write'] },
-    schema: savedFilterRouteSchemas.createFilter,
-    onRequest: [...onRequest, async ({ trace }) => trace.permit(['filter:write'], undefined)],
-    handler: async (request, reply) => {
-      const { name, description = '', operation_id, ...entry } = checked(RegisterRequestSchema, request.body);
-      return applyChange(request, reply, catalog(), {
-        operationId: operation_id,
-        actions: ['filter:write'],
-        resource: undefined,
-        mutation: async () => {
-          const definition = await runner().define(entry, request.trace, request.trace.gone);
-          return { kind: 'register', name, description, definition };
-        },
-      });
-    },
-  });
-  app.route({
-    method: 'GET',
-    url: FILTER,
-    config: { label: 'filters', access: ['filter:read'] },
-    schema: savedFilterRouteSchemas.getFilter,
-    onRequest,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const filter = visibleFilter(request, await catalog().filterWithGroups(numberOf(request, 'id')));
-      request.trace.permit(['filter:read'], filter.owner);
-      return sendTagged(request, reply, filter, etagOf(...filterTagParts(filter)));
-    },
-  });
-  app.route({
-    method: 'PATCH',
-    url: FILTER,
-    config: { label: 'filters', access: ['filter:write', 'filter:delete'] },
-    schema: savedFilterRouteSchemas.changeFilter,
-    onRequest,
-    handler: async (request, reply) => {
-      const { description, state, operation_id } = checked(ChangeFilterRequestSchema, request.body);
-      if ((description === undefined) === (state === undefined)) {
-        refuse('invalid_request', 'Send exactly one of "description" and "state". To change both, make two requests.', {
-          field: '',
-        });
-      }
-      const filter_id = numberOf(request, 'id');
-      return description === undefined
-        ? changeFilter(request, reply, filter_id, operation_id, 'filter:delete', { kind: 'archive', filter_id })
-        : changeFilter(request, reply, filter_id, operation_id, 'filter:write', {
-            kind: 'describe',
-            filter_id,
-            description,
-          });
-    },
-  });
-  app.route({
-    method: 'DELETE',
-    url: FILTER,
-    config: { label: 'filters', access: ['filter:delete'], mayLackBody: true },
-    schema: savedFilterRouteSchemas.dropFilter,
-    onRequest,
-    handler: async (request, reply) => {
-      const { operation_id } = checked(OperationRequestSchema, request.body ?? {});
-      const filter_id = numberOf(request, 'id');
-      // A plain drop has no `unused` member, so that its retry matches an operation stored by any release.
-      const mutation: Mutation = { kind: 'drop', filter_id, ...(flagOf(request, 'unused') ? { unused: true } : {}) };
-      return changeFilter(request, reply, filter_id, operation_id, 'filter:delete', mutation, ['unused']);
-    },
-  });
-  app.route({
-    method: 'GET',
-    url: `${FILTER}/revisions`,
-    config: { label: 'revisions', access: ['filter:read'] },
-    schema: savedFilterRouteSchemas.listRevisions,
-    onRequest,
-    handler: async (request, reply) => {
-      const id = numberOf(request, 'id');
-      const query = listQueryOf(request, false);
-      request.trace.permit(['filter:read'], (await catalog().filter(id)).owner);
-      return sendObject(request, reply, { revisions: await catalog().listRevisions(id, query) });
-    },
-  });
-  app.route({
-    method: 'POST',
-    url: `${FILTER}/revisions`,
-    config: { label: 'revisions', access: ['filter:write'] },
-    schema: savedFilterRouteSchemas.reviseFilter,
-    onRequest,
-    handler: async (request, reply) => {
-      const { expected_revision, operation_id, ...entry } = checked(ReviseRequestSchema, request.body);
-      const filter_id = numberOf(request, 'id');
-      return changeFilter(request, reply, filter_id, operation_id, 'filter:write', async () => {
-        const definition = await runner().define(entry, request.trace, request.trace.gone);
-        return { kind: 'revise', filter_id, expected_revision, definition };
-      });
-    },
-  });
-  app.route({
-    method: 'PUT',
-    url: `${REVISION}/state`,
-    config: { label: 'revisions', access: ['filter:admin'] },
-    schema: savedFilterRouteSchemas.setRevisionState,
-    onRequest,
-    handler: async (request, reply) => {
-      const { enabled, operation_id } = checked(RevisionStateRequestSchema, request.body);
-      const [filter_id, revision] = [numberOf(request, 'id'), numberOf(request, 'revision')];
-      const mutation = { kind: 'set_revision_enabled', filter_id, revision, enabled } as const;
-      return changeFilter(request, reply, filter_id, operation_id, 'filter:admin', mutation);
-    },
-  });
-  app.route({
-    method: 'GET',
-    url: OPERATION,
-    config: { label: 'operations', access: 'known' },
-    schema: savedFilterRouteSchemas.getOperation,
-    onRequest,
-    handler: async (request, reply) => {
-      queryOf(request, []);
-      const outcome = await catalog().outcome(operationOf(request), callerOf(request));
-      return sendObject(request, reply, visibleOutcome(request, outcome));
-    },
-  });
-
-  /** Changes a filter. The caller needs the permission `action` on the filter's owner. */
-  async function changeFilter(
-    request: FastifyRequest,
-    reply: FastifyReply,
-    id: number,
-    operationId: string | number | undefined,
-    action: Action,
-    mutation: Mutation | (() => Promise<Mutation>),
-    queryNames: readonly string[] = [],
-  ): Promise<FastifyReply> {
-    queryOf(request, queryNames);
-    const filter = await ifThere(() => catalog().filter(id));
-    // Leave a missing filter to the mutation, so that a retry still gets its first outcome after a drop.
-    if (filter !== undefined) request.trace.permit([action], filter.owner);
-    return applyChange(request, reply, catalog(), {
-      operationId,
-      actions: [action],
-      resource: filter?.owner,
-      mutation: typeof mutation === 'function' ? mutation : () => mutation,
-    });
-  }
-}
-
-/** Sends an object with its ETag, or 304 if the client already has it. */
-export function sendTagged(request: FastifyRequest, reply: FastifyReply, body: object, etag: string): FastifyReply {
-  return isCachedByClient(request, reply, etag) ? reply.code(304).send() : sendObject(request, reply, body);
+/** Changes the filter in the path. The caller needs the permission `action` on the filter's owner. */
+async function changeFilter(
+  call: Call,
+  operationId: WantedChange['operationId'],
+  action: Action,
+  mutation: WantedChange['mutation'],
+): Promise<Outcome> {
+  const id = numberOf(call.request, 'id');
+  const filter = await ifThere(() => call.catalog().filter(id));
+  // Leave a missing filter to the mutation, so that a retry still gets its first outcome after a drop.
+  if (filter !== undefined) call.trace.permit([action], filter.owner);
+  return applyChange(call, { operationId, actions: [action], resource: filter?.owner, mutation });
 }
 
 /** Returns a page of the filters that the caller may see. Only the last page can be short. */
-async function visibleFilters(
-  catalog: Catalog,
-  { trace: { caller } }: FastifyRequest,
-  query: ListQuery,
-): Promise<FilterObject[]> {
-  const isVisible = (owner: Resource): boolean => caller === undefined || mayDo(caller, 'filter:read', owner);
+async function visibleFilters({ trace: { caller }, catalog }: Call, query: ListQuery): Promise<FilterObject[]> {
   const seen: FilterObject[] = [];
   let page: readonly FilterObject[];
   let before = query;
   do {
-    page = await catalog.listFilters(before);
-    seen.push(...page.filter(({ owner }) => isVisible(owner)));
+    page = await catalog().listFilters(before);
+    seen.push(...page.filter(({ owner }) => caller === undefined || mayDo(caller, 'filter:read', owner)));
     if (page.length < before.page_size) break;
     // Switch to the largest page size. Otherwise a caller who sees few filters could cause thousands of queries.
     before = { ...query, page_size: LIST_PAGE_MAX, before_id: page.at(-1)!.id };
   } while (seen.length < query.page_size);
   return seen.slice(0, query.page_size);
+}
+
+/**
+ * Returns the parts of a filter's ETag. Groups come and go without changing the filter, so 48 bits of their digest go
+ * first. A cached list then gets no 304 once it is stale, while `If-Match` still compares only the filter's part.
+ */
+function tagParts({ groups, group_count, changed_at }: FilterWithGroups): number[] {
+  if (groups === undefined) return [changed_at];
+  const digest = domainDigest('winnow.filter-groups', JSON.stringify([groups, group_count]));
+  return [Number.parseInt(digest.slice(0, 12), 16), changed_at];
 }

@@ -6,78 +6,137 @@
  * - The form of the reply is chosen next, because it depends on the number of filters and pages in the body.
  * - The status line is sent only after the first slice, so an early error still gets an error status.
  */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { shardOf } from '../../admission/shard.js';
-import { Refusal } from '../../core/error-codes.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../core/limits/limits.js';
 import type { PreparedScan, ScanSlot } from '../../run/run-request.js';
-import { checked } from '../../wire/check.js';
-import { ScanRequestSchema } from '../../wire/scan-request.js';
-import { Accept, acceptsAnyScanReply, scanReplyForm, type ScanReplyForm } from '../accept.js';
-import type { AppOptions } from '../app-options.js';
+import { BeginFrameSchema, EndFrameSchema, ErrorFrameSchema, ProgressFrameSchema } from '../../wire/frames.js';
+import { PageFrameSchema, PageSchema } from '../../wire/page.js';
+import { ScanRequestSchema, type ScanRequest } from '../../wire/scan-request.js';
+import {
+  Accept,
+  acceptsAnyScanReply,
+  CBOR_TYPE,
+  JSON_TYPE,
+  MSGPACK_FRAMES_TYPE,
+  MSGPACK_TYPE,
+  NDJSON_TYPE,
+  scanReplyForm,
+  type ScanReplyForm,
+} from '../accept.js';
+import { scanAccess } from '../auth/scan-access.js';
 import { cutWhenNotTaken, FrameStream, PageSink } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
-import { scanRouteSchemas } from '../openapi.js';
-import { notAcceptable } from '../problem-reply.js';
-import { scanAccess } from '../auth/scan-access.js';
+import { route, type Call, type Resource } from '../route.js';
+import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
 
-export function registerScanRoute(app: FastifyInstance, options: AppOptions): void {
-  app.route({
-    method: 'POST',
-    url: '/v1/scan',
-    config: { label: 'scan', access: ['scan', 'source:read'] },
-    schema: scanRouteSchemas.scan,
-    onRequest: (request, reply) => takeSlot(request, reply, options),
-    handler: (request, reply) => scan(request, reply, options),
-  });
-}
+const FRAMES = [BeginFrameSchema, PageFrameSchema, ProgressFrameSchema, EndFrameSchema, ErrorFrameSchema];
 
-async function takeSlot(request: FastifyRequest, reply: FastifyReply, { runner }: AppOptions): Promise<void> {
-  const { trace } = request;
-  trace.shard = shardOf(request.headers['winnow-shard']);
-  if (!acceptsAnyScanReply(new Accept(request.headers.accept))) throw notAcceptableScan();
+/** The parts of the example replies. */
+const HEAD = {
+  request_id: REQUEST_ID,
+  budgets: {
+    count: 10,
+    max_reply_bytes: 1048576,
+    max_examined: 100000,
+    max_examined_bytes: 67108864,
+    deadline_ms: 10000,
+    pages: 1,
+    progress_ms: 1000,
+  },
+};
+const COUNTS = { examined: 2, matched: 1, rejected: 1, unevaluated_count: 0, dropped: 0, examined_bytes: 60 };
+const STOP = {
+  id: 'satellites',
+  stop: 'end_of_visible',
+  next_scan_offset: 2,
+  safe_ack_offset: 1,
+  frontier: 1,
+  continuation:
+    'AQTKbUypatN1KtOU0NX_xq_ebk1U3owJn0986Jq8YZyPPsTZU_S8OTbchTlMsp1rPsckfTYfHRoTomJCy54sFDppT6MJuRoOmZysdxm6' +
+    'hb6reWTDdGtjLl8WIJv3zrLkXmsAAAAAAAIAAAAAAAAAAQAAAAAgAAAAAAAAABdNuddaWy02RjFgSXUDPhTQomLIsQrOJCB_OPIh34Cr',
+};
+const PAGE = {
+  v: 1,
+  partition_id: 0,
+  generation: '',
+  policy: SATELLITES_POLICY,
+  ...COUNTS,
+  ...STOP,
+  unevaluated: [],
+  records: [{ offset: 0, timestamp: 0, payload: Buffer.from(RECORD.payload_text).toString('base64') }],
+};
+
+export const SCANS: Resource = {
+  name: 'Scans',
+  description: 'Read a partition through one or more filters.',
+  routes: [
+    route({
+      id: 'scan',
+      method: 'POST',
+      url: '/v1/scan',
+      label: 'scan',
+      access: ['scan', 'source:read'],
+      summary: 'Scan one partition',
+      description: 'Returns the matching records, how far the scan got and why it stopped.',
+      query: 'ignored',
+      body: ScanRequestSchema,
+      examples: [
+        SCAN_EXAMPLE,
+        // These are streamed, because they have several pages or several filters.
+        { ...SCAN_EXAMPLE, start: { offset: 0 }, count: 1, pages: 5, reply: 'offsets' },
+        { ...SCAN_EXAMPLE, filters: [...SCAN_EXAMPLE.filters, { id: 'deleted', ...DELETIONS, start: { offset: 1 } }] },
+        { ...SCAN_EXAMPLE, filters: OTHER_LANGUAGES.map((entry) => ({ id: entry.dialect, ...entry })) },
+      ],
+      reply: {
+        description:
+          'A single page if the request has one filter, asks for one page and names no frame type in `Accept`. ' +
+          'Otherwise a stream of frames, which is complete only if it ends with `end` or `error`.',
+        content: {
+          [JSON_TYPE]: { schema: PageSchema, example: { ...HEAD, ...PAGE } },
+          [MSGPACK_TYPE]: { schema: PageSchema },
+          [NDJSON_TYPE]: {
+            schema: FRAMES,
+            examples: {
+              begin: { value: { frame: 'begin', ...HEAD, filters: [{ id: PAGE.id, policy: PAGE.policy }] } },
+              page: { value: { frame: 'page', ...PAGE } },
+              end: { value: { frame: 'end', filters: [{ ...STOP, totals: { pages: 1, ...COUNTS } }] } },
+            },
+          },
+          [MSGPACK_FRAMES_TYPE]: { schema: FRAMES },
+        },
+      },
+      before: takeSlot,
+      // Only `prepare` gets the body (up to 65 MiB), so that it can be freed while the scan runs.
+      handle: ({ body, ...call }) => {
+        const { slot } = call.trace;
+        if (slot === null) return void call.reply.hijack();
+        // Take over the slot. It must be released when the worker has stopped, not when the client disconnects.
+        call.trace.slot = null;
+        return prepare(call, body, slot)
+          .then(({ form, prepared }) => (form.framed ? stream : sendPage)(call, form.type, prepared))
+          .finally(() => slot.release());
+      },
+    }),
+  ],
+};
+
+async function takeSlot({ request, reply, trace, runner }: Call): Promise<void> {
+  const accept = new Accept(request.headers.accept);
+  if (!acceptsAnyScanReply(accept)) refuseAccept(accept);
   trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.gone);
   // The client disconnected while it was queued, so send no reply.
   if (trace.slot === null) reply.hijack();
 }
 
-async function scan(request: FastifyRequest, reply: FastifyReply, options: AppOptions): Promise<FastifyReply> {
-  const { trace } = request;
-  const { slot } = trace;
-  if (slot === null) return reply.hijack();
-  // Take over the slot. It must be released when the worker has stopped, not when the client disconnects.
-  trace.slot = null;
-  try {
-    const { form, prepared } = await prepare(request, slot, options);
-    if (form.framed) return await stream(request, reply, form, prepared, options);
-    const keeper = new PageSink(reply.raw);
-    trace.outcome = await options.runner().scan(prepared, keeper, trace.gone).catch(reported(prepared));
-    if (keeper.body === undefined) return reply.hijack();
-    cutWhenNotTaken(reply.raw, options.config.http.reply_timeout, () => trace.cut());
-    // Fastify doesn't recognize bytes in shared memory, and would encode them as a JSON object.
-    reply.serializer((bytes) => bytes);
-    return reply.type(form.type).send(Buffer.from(keeper.body.buffer, keeper.body.byteOffset, keeper.body.byteLength));
-  } finally {
-    slot.release();
-  }
-}
-
-/**
- * Validates and plans the scan. This is a separate function so that the body (up to 65 MiB) can be freed afterwards.
- */
 async function prepare(
-  request: FastifyRequest,
+  { request, trace, runner, groupMonitor }: Call,
+  body: ScanRequest,
   slot: ScanSlot,
-  { runner, groupMonitor }: AppOptions,
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
-  const { trace } = request;
-  const body = checked(ScanRequestSchema, request.body);
   const mayRead = scanAccess(trace, body);
-  const form = scanReplyForm(
-    new Accept(request.headers.accept),
-    body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1,
-  );
-  if (form === undefined) throw notAcceptableScan();
+  const accept = new Accept(request.headers.accept);
+  const isSinglePage = body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
+  const form = scanReplyForm(accept, isSinglePage) ?? refuseAccept(accept);
   const { encoding, framed } = form;
   const preparing = runner().prepare(
     {
@@ -96,21 +155,27 @@ async function prepare(
     groupMonitor?.refused(body, thrown);
     throw thrown;
   });
-  request.body = undefined;
   return { form, prepared: groupMonitor?.watched(body, prepared) ?? prepared };
 }
 
+async function sendPage({ reply, trace, runner, config }: Call, type: string, prepared: PreparedScan): Promise<void> {
+  const sink = new PageSink(reply.raw);
+  trace.outcome = await runner().scan(prepared, sink, trace.gone).catch(reported(prepared));
+  if (sink.body === undefined) return void reply.hijack();
+  cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
+  // Fastify doesn't recognize bytes in shared memory, and would encode them as a JSON object.
+  reply.serializer((bytes) => bytes);
+  reply.type(type).send(Buffer.from(sink.body.buffer, sink.body.byteOffset, sink.body.byteLength));
+}
+
 async function stream(
-  request: FastifyRequest,
-  reply: FastifyReply,
-  form: ScanReplyForm,
+  { reply, trace, runner, log, config }: Call,
+  type: string,
   prepared: PreparedScan,
-  { runner, log, config }: AppOptions,
-): Promise<FastifyReply> {
-  const { trace } = request;
+): Promise<void> {
   try {
     trace.outcome = await runner()
-      .scan(prepared, new FrameStream(reply.raw, form.type), trace.gone)
+      .scan(prepared, new FrameStream(reply.raw, type), trace.gone)
       .catch(reported(prepared));
     cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
   } catch (thrown) {
@@ -120,7 +185,7 @@ async function stream(
     trace.outcome = 'backend';
     reply.raw.destroy();
   }
-  return reply.hijack();
+  reply.hijack();
 }
 
 function reported({ onRefusal }: PreparedScan): (thrown: unknown) => never {
@@ -130,11 +195,10 @@ function reported({ onRefusal }: PreparedScan): (thrown: unknown) => never {
   };
 }
 
-function notAcceptableScan(): Refusal {
-  return new Refusal(
-    notAcceptable(
-      'The Accept header must allow application/x-ndjson or application/vnd.winnow.frames+msgpack. A scan ' +
-        'with one filter and one page can also return application/json or application/msgpack.',
-    ),
-  );
+function refuseAccept(accept: Accept): never {
+  const detail =
+    (accept.names(CBOR_TYPE) ? 'Scans are not sent as CBOR. ' : '') +
+    'The Accept header must allow application/x-ndjson or application/vnd.winnow.frames+msgpack. A scan ' +
+    'with one filter and one page can also return application/json or application/msgpack.';
+  refuse('invalid_request', detail, { status: 406 });
 }

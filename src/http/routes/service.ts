@@ -2,7 +2,6 @@
  * The routes about the service itself: capabilities, health, metrics and the OpenAPI document
  * (docs/contract/scan-protocol.md §5).
  */
-import type { FastifyInstance } from 'fastify';
 import { budgetCaps } from '../../config/load.js';
 import { CODEC_NAMES } from '../../core/codecs.js';
 import {
@@ -12,80 +11,178 @@ import {
   SEGMENTS_PER_SCAN_MAX,
 } from '../../core/limits/limits.js';
 import { refuse } from '../../core/error-codes.js';
-import { EVALUATOR_VERSION, type Capabilities } from '../../wire/capabilities.js';
+import { CapabilitiesSchema, EVALUATOR_VERSION, type Capabilities } from '../../wire/capabilities.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
-import type { AppOptions } from '../app-options.js';
-import { GroupGauges } from '../group-gauges.js';
-import { serviceRouteSchemas } from '../openapi.js';
-import { sendObject } from './filters.js';
+import { route, type Call, type Resource } from '../route.js';
+import { CAPABILITIES_EXAMPLE } from './openapi-examples.js';
 
-export function registerOperationRoutes(app: FastifyInstance, options: AppOptions): void {
-  const { metrics, isReady } = options;
-  const capabilities = capabilitiesOf(options);
-  const groups = new GroupGauges(options);
-  app.get(
-    '/v1/capabilities',
-    {
-      config: { label: 'capabilities', isOperation: true, access: 'known' },
-      schema: serviceRouteSchemas.getCapabilities,
-    },
-    async (request, reply) => sendObject(request, reply, capabilities),
-  );
-  app.get(
-    '/livez',
-    {
-      config: { label: 'livez', isOperation: true, access: 'open' },
-      schema: serviceRouteSchemas.getLiveness,
-    },
-    async () => ({ status: 'ok' }),
-  );
-  app.get(
-    '/readyz',
-    {
-      config: { label: 'readyz', isOperation: true, access: 'open' },
-      schema: serviceRouteSchemas.getReadiness,
-    },
-    async () =>
-      isReady()
-        ? { status: 'ok' }
-        : refuse(
-            'unavailable',
-            'The service is not ready for scans. It is starting, shutting down or has no running workers.',
-          ),
-  );
-  app.get(
-    '/metrics',
-    {
-      config: { label: 'metrics', isOperation: true, access: 'admin' },
-      schema: serviceRouteSchemas.getMetrics,
-    },
-    async (_request, reply) => {
-      await groups.refresh();
-      return reply.type(metrics.contentType).send(await metrics.exposition());
-    },
-  );
-  app.get(
-    '/stats',
-    {
-      config: { label: 'stats', isOperation: true, access: 'admin' },
-      schema: serviceRouteSchemas.getStats,
-    },
-    async () => {
-      await groups.refresh();
-      return metrics.snapshot();
-    },
-  );
-  app.get(
-    '/openapi.json',
-    {
-      config: { label: 'openapi', isOperation: true, access: 'open' },
-      schema: serviceRouteSchemas.getOpenApi,
-    },
-    async () => app.swagger(),
-  );
-}
+const OPERATION = { method: 'GET', query: 'ignored', isOperation: true } as const;
 
-function capabilitiesOf({ config, engine, dialects }: AppOptions): Capabilities {
+const OK = { status: 'ok' };
+const OK_REPLY = {
+  schema: { type: 'object', required: ['status'], properties: { status: { const: 'ok' } } },
+  example: OK,
+  isLenient: true,
+} as const;
+
+const LABELS = { type: 'object', additionalProperties: { type: 'string' } } as const;
+const COUNT = { type: 'integer', minimum: 0 } as const;
+
+/** A value that hasn't been measured yet is null. */
+const MEASURED = { type: ['number', 'null'] } as const;
+
+/** A counter or gauge has a value, a histogram its count, sum and cumulative buckets. */
+const STATS_SCHEMA = {
+  type: 'object',
+  description: 'Series by metric name.',
+  additionalProperties: {
+    type: 'array',
+    items: {
+      anyOf: [
+        { type: 'object', required: ['labels', 'value'], properties: { labels: LABELS, value: MEASURED } },
+        {
+          type: 'object',
+          required: ['labels', 'count', 'sum', 'buckets'],
+          properties: {
+            labels: LABELS,
+            count: COUNT,
+            sum: { type: 'number' },
+            buckets: { type: 'object', description: 'Counts by upper bound.', additionalProperties: COUNT },
+          },
+        },
+      ],
+    },
+  },
+};
+
+export const SERVICE: Resource = {
+  name: 'Service',
+  description: 'Health, metrics and capabilities.',
+  routes: [
+    route({
+      ...OPERATION,
+      id: 'getCapabilities',
+      url: '/v1/capabilities',
+      label: 'capabilities',
+      access: 'known',
+      summary: 'List the supported dialects, codecs, formats and limits',
+      reply: { description: 'The capabilities.', schema: CapabilitiesSchema, example: CAPABILITIES_EXAMPLE },
+      handle: capabilitiesOf,
+    }),
+    route({
+      ...OPERATION,
+      id: 'getLiveness',
+      url: '/livez',
+      label: 'livez',
+      access: 'open',
+      isPolled: true,
+      summary: 'Check that the process is alive',
+      reply: { description: 'The process answers.', ...OK_REPLY },
+      handle: () => OK,
+    }),
+    route({
+      ...OPERATION,
+      id: 'getReadiness',
+      url: '/readyz',
+      label: 'readyz',
+      access: 'open',
+      isPolled: true,
+      summary: 'Check that the service is ready for scans',
+      reply: {
+        description: 'The workers are up and have run a slice, and the service is not shutting down.',
+        ...OK_REPLY,
+      },
+      handle: ({ isReady }) => {
+        if (isReady()) return OK;
+        refuse(
+          'unavailable',
+          'The service is not ready for scans. It is starting, shutting down or has no running workers.',
+        );
+      },
+    }),
+    route({
+      ...OPERATION,
+      id: 'getMetrics',
+      url: '/metrics',
+      label: 'metrics',
+      access: 'admin',
+      isPolled: true,
+      summary: 'Get the metrics for Prometheus',
+      reply: {
+        description: 'The metrics in the text exposition format.',
+        content: {
+          'text/plain': {
+            schema: { type: 'string' },
+            example:
+              '# HELP winnow_workers Worker threads\n# TYPE winnow_workers gauge\n' +
+              'winnow_workers{state="busy"} 0\nwinnow_workers{state="idle"} 2\n',
+          },
+        },
+      },
+      handle: async ({ reply, groupGauges, metrics }) => {
+        await groupGauges.refresh();
+        reply.type(metrics.contentType).send(await metrics.exposition());
+      },
+    }),
+    route({
+      ...OPERATION,
+      id: 'getStats',
+      url: '/stats',
+      label: 'stats',
+      access: 'admin',
+      isPolled: true,
+      summary: 'Get the metrics as JSON',
+      reply: {
+        description: 'The series of each metric.',
+        schema: STATS_SCHEMA,
+        example: {
+          winnow_workers: [
+            { labels: { state: 'busy' }, value: 0 },
+            { labels: { state: 'idle' }, value: 2 },
+          ],
+          winnow_admission_wait_seconds: [{ labels: {}, count: 1, sum: 0.0004, buckets: { '0.0001': 0, '0.0005': 1 } }],
+        },
+        isLenient: true,
+      },
+      handle: async ({ groupGauges, metrics }) => {
+        await groupGauges.refresh();
+        return metrics.snapshot();
+      },
+    }),
+    route({
+      ...OPERATION,
+      id: 'getOpenApi',
+      url: '/openapi.json',
+      label: 'openapi',
+      access: 'open',
+      summary: 'Get this OpenAPI document',
+      reply: {
+        description: 'The document.',
+        schema: {
+          type: 'object',
+          required: ['openapi', 'info', 'paths', 'components'],
+          properties: {
+            openapi: { const: '3.1.0' },
+            info: { type: 'object' },
+            paths: { type: 'object' },
+            components: { type: 'object' },
+          },
+        },
+        example: {
+          openapi: '3.1.0',
+          info: { title: 'Winnow', version: '0.1.0' },
+          paths: {},
+          components: { schemas: {} },
+        },
+        isLenient: true,
+        isConstant: true,
+      },
+      handle: ({ request }) => request.server.swagger(),
+    }),
+  ],
+};
+
+function capabilitiesOf({ config, engine, dialects }: Call): Capabilities {
   return {
     evaluator_versions: [EVALUATOR_VERSION],
     dialects: dialects.map(({ name }) => name),

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { EXAMPLE_FILTER, SCAN_EXAMPLE } from '../../../src/http/routes/openapi-examples.js';
+import { SATELLITES, SCAN_EXAMPLE } from '../../../src/http/routes/openapi-examples.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import {
   ask,
@@ -94,7 +94,7 @@ it('every route answers its first example request with its example reply', async
   await check('heartbeat', 'leaveGroup', 'skipRecord');
   await check('reviseGroupFilter', 'changeFilter', 'reviseFilter', 'dropFilter');
   await send('PUT', '/v1/groups/orbit/changes/archive', {});
-  await send('PUT', '/v1/groups/orbit/changes/archive/filter', { filter: EXAMPLE_FILTER });
+  await send('PUT', '/v1/groups/orbit/changes/archive/filter', SATELLITES);
   await check('removeGroupFilter', 'resetOffset');
   await send('PUT', '/v1/groups/orbit/changes/old%20dashboard', {});
   await check('deleteGroup');

@@ -2,13 +2,16 @@
 import { readFileSync } from 'node:fs';
 import * as Schema from 'typebox/schema';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { decodeCbor } from '../../../src/codec/cbor/decode.js';
+import type { Value } from '../../../src/codec/value.js';
 import { VERSION } from '../../../src/core/version.js';
 import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../../src/wire/msgpack.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
-import { saveWhatExamplesSpeakOf } from '../../support/catalog/catalog-examples.js';
+import { saveWhatExamplesSpeakOf } from '../../support/catalog/example-catalog.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { ask, serviceWith, stat, stopServices, type Reply, type TestService } from '../../support/http-service.js';
 import { examplePath } from '../../support/openapi-requests.js';
+import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 
 interface Media {
   readonly schema: { readonly $ref?: string };
@@ -157,8 +160,23 @@ function fits(schema: object, value: unknown): boolean {
   return Schema.Check({ ...schema, components: document.components } as object, value);
 }
 
-/** The values of a reply in one of the four forms, or its text. */
-function valuesIn({ bytes, text }: Reply, type: string): unknown[] {
+/** Reads CBOR with the decoder for payloads, which shares no code with the writer. Only wide integers stay bigints. */
+function cborValue({ bytes }: Reply): unknown {
+  const plain = (value: Value): unknown => {
+    if (value instanceof Map) return Object.fromEntries([...value].map(([key, member]) => [key, plain(member)]));
+    if (Array.isArray(value)) return value.map(plain);
+    if (typeof value === 'number') expect(Number.isSafeInteger(value), `${value} as a float`).toBe(false);
+    return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value;
+  };
+  const decoded = decodeCbor(bytes, { maxPayloadBytes: bytes.length, maxDepth: 64 });
+  if (!decoded.ok) throw new Error(decoded.detail);
+  return plain(decoded.value);
+}
+
+/** The values of a reply in any of its forms, or its text. */
+function valuesIn(reply: Reply, type: string): unknown[] {
+  const { bytes, text } = reply;
+  if (type === 'application/cbor') return [cborValue(reply)];
   if (type === 'application/json') return [JSON.parse(text)];
   if (type === 'application/msgpack') return [decodeMsgpack(bytes)];
   if (type === 'application/vnd.winnow.frames+msgpack') return decodeMsgpackFrames(bytes);
@@ -198,6 +216,79 @@ it('its examples run as they stand, in both encodings, and every reply is what t
     Object.keys(operation.responses['200']!.content!).map((type) => `${method} ${path} ${type}`),
   );
   expect([...run.keys()].toSorted()).toEqual(documented.toSorted());
+});
+
+it('the first example of a route uses CEL, and the routes that take a new filter show every language', () => {
+  const languagesIn = (value: unknown) => new Set(JSON.stringify(value).match(/(?<="dialect":")\w+/g));
+  const { schemas } = document.components;
+  const firsts = Object.values(schemas).map(({ examples }) => examples?.[0]);
+  expect(languagesIn(firsts)).toEqual(new Set(['cel']));
+  expect(JSON.stringify(firsts)).not.toContain('"filter":');
+  for (const name of ['Scan', 'Validate', 'Test', 'Preview', 'Diff', 'Register']) {
+    expect(languagesIn(schemas[`${name}Request`]!.examples), name).toEqual(new Set(['cel', 'laser', 'net', 'iii']));
+  }
+});
+
+describe('Accept: application/cbor', () => {
+  const CBOR = 'application/cbor';
+  const GROUP = '/v1/groups/orbit/changes/dashboard';
+  const get = (path: string, accept: string, more: object = {}): Promise<Reply> =>
+    ask(service, { method: 'GET', path, headers: { accept, ...more } });
+
+  it('gets the same value as JSON from every route but scans and the metrics as text', async () => {
+    const without: string[] = [];
+    for (const { path, method, operation, bodies } of operations()) {
+      if (operation.responses['200']!.content![CBOR] === undefined) without.push(path);
+      // The statistics change with every request, and a second deletion of columns finds none.
+      if (without.includes(path) || path === '/stats' || operation.operationId === 'dropIndex') continue;
+      const body = bodies[0] === undefined ? {} : { body: JSON.stringify(bodies[0]) };
+      const send = (accept: string) => ask(service, { method, path, headers: { accept }, ...body });
+      await send('*/*');
+      const [json, cbor] = [await send('*/*'), await send(CBOR)];
+      expect([cbor.status, cbor.headers['content-type'], cbor.headers.vary], path).toEqual([200, CBOR, 'Accept']);
+      expect(cborValue(cbor), path).toStrictEqual(JSON.parse(json.text));
+    }
+    expect(without).toEqual(['/v1/scan', '/metrics']);
+  });
+
+  it('gets an integer beyond 2^53 as an integer, where JSON has text', async () => {
+    const timestamp = 2n ** 63n + 1n;
+    const record = { offset: 0, payload: Buffer.from('{}'), id: 1n, timestamp, originTimestamp: 0n };
+    const segments = [{ format: 'iggy', bytes: Buffer.from(encodeIggySegment([record])).toString('base64') }];
+    const body = JSON.stringify({ dialect: 'cel', filter_text: 'a == 1', segments });
+    const preview = (accept: string) => ask(service, { path: '/v1/filters/preview', headers: { accept }, body });
+    expect(JSON.parse((await preview('*/*')).text)).toMatchObject({ records: [{ timestamp: String(timestamp) }] });
+    expect(cborValue(await preview(CBOR))).toMatchObject({ records: [{ timestamp }] });
+  });
+
+  it('has an ETag of its own, which If-Match accepts too', async () => {
+    const [json, cbor] = [(await get(GROUP, '*/*')).headers.etag!, (await get(GROUP, CBOR)).headers.etag!];
+    expect(cbor).toBe(json.replace(/"$/, '-cbor"'));
+    expect(await get(GROUP, CBOR, { 'if-none-match': cbor })).toMatchObject({
+      status: 304,
+      headers: { etag: cbor, vary: 'Accept' },
+    });
+    expect((await get(GROUP, CBOR, { 'if-none-match': json })).status).toBe(200);
+    const put = (etag: string) =>
+      ask(service, { method: 'PUT', path: GROUP, headers: { 'if-match': etag }, body: '{}' });
+    expect([(await put('"999-cbor"')).status, (await put(cbor)).status]).toEqual([409, 200]);
+  });
+
+  it('gets a problem as JSON', async () => {
+    const reply = await get('/v1/filters/999', CBOR);
+    expect(reply).toMatchObject({ status: 404, headers: { 'content-type': 'application/problem+json' } });
+  });
+
+  it('is refused by a scan, unless the client accepts another type too', async () => {
+    const body = JSON.stringify(document.components.schemas['ScanRequest']!.examples![0]);
+    const scan = (accept: string) => ask(service, { body, headers: { accept } });
+    expect(JSON.parse((await scan(CBOR)).text)).toMatchObject({ status: 406, detail: expect.stringContaining('CBOR') });
+    expect((await scan(`${CBOR}, application/json;q=0.1`)).headers['content-type']).toBe('application/json');
+  });
+
+  it.each(['text/plain', 'application/msgpack'])('leaves a health check that accepts %s its JSON', async (accept) => {
+    expect(await get('/readyz', accept)).toMatchObject({ status: 200, text: '{"status":"ok"}' });
+  });
 });
 
 it('every route has an example reply that fits its schema', () => {

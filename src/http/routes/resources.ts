@@ -1,0 +1,14 @@
+/** All routes of the service, by resource, in the order of the page at `/docs`. */
+import type { Resource } from '../route.js';
+import { COLUMNS } from './columns.js';
+import { FILTERS } from './filters.js';
+import { GROUPS } from './groups.js';
+import { OFFSETS } from './offsets.js';
+import { SAVED_FILTERS } from './saved-filters.js';
+import { SCANS } from './scan.js';
+import { SERVICE } from './service.js';
+
+export const RESOURCES: readonly Resource[] = [SCANS, FILTERS, SAVED_FILTERS, GROUPS, OFFSETS, COLUMNS, SERVICE];
+
+/** The values of the label `route` in metrics. */
+export const ROUTE_LABELS = [...new Set(RESOURCES.flatMap(({ routes }) => routes.map(({ label }) => label)))];
