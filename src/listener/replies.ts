@@ -4,17 +4,17 @@
  *
  * Invariant: a reply that can't be read is never passed on. One leaked address would lead the client round its filter.
  */
-import { APIS, APIS_BY_KEY } from '../kafka/protocol/apis.js';
+import { APIS_BY_KEY } from '../kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { NO_UUID } from '../kafka/protocol/fields.js';
 import {
-  API_VERSIONS_REPLY,
-  DESCRIBE_CLUSTER_REPLY,
-  FIND_COORDINATOR_REPLY,
-  METADATA_REPLY,
-  METADATA_REPLY_START,
-  PRODUCE_REPLY,
-  SHARE_ACKNOWLEDGE_REPLY,
+  API_VERSIONS,
+  DESCRIBE_CLUSTER,
+  FIND_COORDINATOR,
+  METADATA,
+  METADATA_START,
+  PRODUCE,
+  SHARE_ACKNOWLEDGE,
 } from '../kafka/protocol/messages.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { BrokerAddress, FetchCall } from './exchange.js';
@@ -40,31 +40,31 @@ export async function rewriteReply(
 ): Promise<readonly Uint8Array[]> {
   if (name === 'ApiVersions') return capVersions(body, version);
   if (name === 'Metadata' && version >= 10) {
-    for (const { id, name: topic } of METADATA_REPLY.read(body, version).topics) {
+    for (const { id, name: topic } of METADATA.reply.read(body, version).topics) {
       if (topic !== null && topic !== '' && id !== NO_UUID) cluster.noteTopic(id, topic);
     }
   }
   if (name === 'Metadata') {
-    const reply = METADATA_REPLY_START.read(body, version);
-    return METADATA_REPLY_START.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
+    const reply = METADATA_START.reply.read(body, version);
+    return METADATA_START.reply.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
   }
   if (name === 'DescribeCluster') {
-    const reply = DESCRIBE_CLUSTER_REPLY.read(body, version);
-    return DESCRIBE_CLUSTER_REPLY.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
+    const reply = DESCRIBE_CLUSTER.reply.read(body, version);
+    return DESCRIBE_CLUSTER.reply.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);
   }
   if (name === 'FindCoordinator') {
-    const reply = FIND_COORDINATOR_REPLY.read(body, version);
+    const reply = FIND_COORDINATOR.reply.read(body, version);
     const coordinators = [];
     for (const one of reply.coordinators) coordinators.push(await advertiseOne(one, cluster));
-    return FIND_COORDINATOR_REPLY.parts({ ...(await advertiseOne(reply, cluster)), coordinators }, version);
+    return FIND_COORDINATOR.reply.parts({ ...(await advertiseOne(reply, cluster)), coordinators }, version);
   }
   if (name === 'ShareAcknowledge') {
-    const reply = SHARE_ACKNOWLEDGE_REPLY.read(body, version);
-    return SHARE_ACKNOWLEDGE_REPLY.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
+    const reply = SHARE_ACKNOWLEDGE.reply.read(body, version);
+    return SHARE_ACKNOWLEDGE.reply.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
   }
-  const reply = name === 'Produce' && version >= 10 ? PRODUCE_REPLY.read(body, version) : undefined;
+  const reply = name === 'Produce' && version >= 10 ? PRODUCE.reply.read(body, version) : undefined;
   if (reply?.endpoints === undefined) return [body];
-  return PRODUCE_REPLY.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
+  return PRODUCE.reply.parts({ ...reply, endpoints: await advertise(reply.endpoints, cluster) }, version);
 }
 
 /** Returns the brokers with the addresses under which clients reach them through the listener. */
@@ -85,16 +85,16 @@ async function advertiseOne<One extends Broker>(broker: One, cluster: Advertiser
 function capVersions(body: Buffer, asked: number): Uint8Array[] {
   // A reply that begins with this error has the layout of version 0, whichever was asked for.
   const version = body.length >= 2 && body.readInt16BE() === KAFKA_ERRORS.unsupportedVersion ? 0 : asked;
-  const reply = API_VERSIONS_REPLY.read(body, version);
+  const reply = API_VERSIONS.reply.read(body, version);
   const apis = reply.apis.flatMap(({ key, oldest, newest }) => {
     const ours = APIS_BY_KEY.get(key);
     if (ours === undefined || oldest > ours.newest || newest < ours.oldest) return [];
     return { key, oldest: Math.max(oldest, ours.oldest), newest: Math.min(newest, ours.newest) };
   });
-  return API_VERSIONS_REPLY.parts({ ...reply, apis }, version);
+  return API_VERSIONS.reply.parts({ ...reply, apis }, version);
 }
 
 /** Tells a client that is newer than the table in which version to ask again. */
 export function askOlderVersion(): Uint8Array[] {
-  return API_VERSIONS_REPLY.parts({ error: KAFKA_ERRORS.unsupportedVersion, apis: [APIS.ApiVersions] }, 0);
+  return API_VERSIONS.reply.parts({ error: KAFKA_ERRORS.unsupportedVersion, apis: [API_VERSIONS.api] }, 0);
 }

@@ -1,11 +1,11 @@
 /** Reads what the listener must know of a request: its header, the groups that it names, and whether it has a reply. */
 import { type ApiName, APIS, APIS_BY_KEY, headerVersions } from '../kafka/protocol/apis.js';
 import {
-  FIND_COORDINATOR_REQUEST,
-  MEMBER_REQUESTS,
-  METADATA_REQUEST,
-  OFFSET_FETCH_REQUEST,
-  PRODUCE_REQUEST,
+  FIND_COORDINATOR,
+  MEMBER_APIS,
+  METADATA,
+  OFFSET_FETCH,
+  PRODUCE,
   REPLY_HEADER,
   REQUEST_HEADER,
   REQUEST_START,
@@ -51,13 +51,13 @@ export function readRequest(message: Buffer): Request {
 
 /** A request in the same client's name that needs no rights and changes nothing: Metadata 4 for no topics. */
 export function emptyQuestion({ correlationId, clientId }: Request): { header: Uint8Array; body: Uint8Array } {
-  const [api, version] = [APIS.Metadata, 4];
+  const [api, version] = [METADATA.api, 4];
   return {
     header: REQUEST_HEADER.write(
       { key: api.key, version, correlationId, clientId },
       headerVersions(api, version).request,
     ),
-    body: METADATA_REQUEST.write({ topics: [], createsTopics: false }, version),
+    body: METADATA.request.write({ topics: [], createsTopics: false }, version),
   };
 }
 
@@ -74,7 +74,7 @@ export function replyHeader({ name, version, correlationId }: Request): Uint8Arr
 
 /** False for a Produce with acks=0. */
 export function hasReply({ name, version, body }: Request): boolean {
-  return name !== 'Produce' || PRODUCE_REQUEST.read(body, version).acks !== 0;
+  return name !== 'Produce' || PRODUCE.request.read(body, version).acks !== 0;
 }
 
 /** The groups for which the sender of this request may be reading. */
@@ -86,14 +86,14 @@ export function groupsNamed(request: Request): readonly string[] {
 
 function readGroups({ name, version, body }: Request): readonly string[] {
   if (name === 'OffsetFetch') {
-    const { group, groups } = OFFSET_FETCH_REQUEST.read(body, version);
+    const { group, groups } = OFFSET_FETCH.request.read(body, version);
     // Only tools ask for several groups at once, and they don't read for them.
     return [group, ...(groups.length === 1 ? groups.items.map((one) => one.group) : [])];
   }
   if (name === 'FindCoordinator') {
-    const { key, keyType, keys } = FIND_COORDINATOR_REQUEST.read(body, version);
+    const { key, keyType, keys } = FIND_COORDINATOR.request.read(body, version);
     return keyType === GROUP_KEY ? [key, ...keys.items] : [];
   }
-  const message = MEMBER_REQUESTS.get(name);
+  const message = MEMBER_APIS.get(name)?.request;
   return message === undefined ? [] : [message.read(body, version).group];
 }

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   bytes,
+  DROPPED,
   int8,
   int16,
   lazy,
@@ -34,8 +35,8 @@ describe('a message', () => {
 
   it('passes unknown tags on in order with the declared ones, unless it drops them', () => {
     const sent = bytesOf('03 0001aa 010105 0902bbcc');
-    const passed = (['keep', 'drop'] as const).map((unknownTags) => {
-      const message = new Message(struct({ known: tagged(1, int8()) }, unknownTags), FLEXIBLE, ITEMS_MAX);
+    const passed = [{}, { tags: DROPPED }].map((more) => {
+      const message = new Message(struct({ known: tagged(1, int8()), ...more }), FLEXIBLE, ITEMS_MAX);
       const read = message.read(sent, FLEXIBLE);
       return hex(message.write({ ...read, known: read.known! + 1 }, FLEXIBLE));
     });

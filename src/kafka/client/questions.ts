@@ -1,9 +1,10 @@
 /** What Winnow's own client asks brokers. A question is a request, and what its sender wants to know from the reply. */
 import type { BrokerAddress } from '../../config/broker-url.js';
-import { type Api, APIS } from '../protocol/apis.js';
+import type { Api } from '../protocol/apis.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { type Given, type Message, NO_UUID, offsetOf } from '../protocol/fields.js';
+import { type Given, NO_UUID, offsetOf } from '../protocol/fields.js';
 import * as messages from '../protocol/messages.js';
+import type { Messages } from '../protocol/messages.js';
 import { BrokerFault } from './broker-fault.js';
 
 export interface Question<Answer> {
@@ -17,13 +18,7 @@ export interface Question<Answer> {
 export type Ask = <Answer>(question: Question<Answer>) => Promise<Answer>;
 
 /** Narrows an API to some versions, and makes questions in them. */
-function speak<Request, Reply>(
-  api: Api,
-  oldest: number,
-  newest: number,
-  request: Message<Request>,
-  reply: Message<Reply>,
-) {
+function speak<Request, Reply>({ api, request, reply }: Messages<Request, Reply>, oldest: number, newest: number) {
   const spoken = { ...api, oldest, newest };
   const question = <Answer>(value: Given<Request>, answer: (reply: Reply) => Answer): Question<Answer> => ({
     api: spoken,
@@ -34,34 +29,16 @@ function speak<Request, Reply>(
 }
 
 // Every broker from 3.0 on supports these versions. Raise one only if you need one of its fields.
-const API_VERSIONS = speak(APIS.ApiVersions, 0, 0, messages.API_VERSIONS_REQUEST, messages.API_VERSIONS_REPLY);
-const METADATA = speak(APIS.Metadata, 10, 12, messages.METADATA_REQUEST, messages.METADATA_REPLY);
-const LIST_OFFSETS = speak(APIS.ListOffsets, 6, 8, messages.LIST_OFFSETS_REQUEST, messages.LIST_OFFSETS_REPLY);
-const FETCH_BY_NAME = speak(APIS.Fetch, 12, 12, messages.FETCH_REQUEST, messages.FETCH_REPLY);
+const API_VERSIONS = speak(messages.API_VERSIONS, 0, 0);
+const METADATA = speak(messages.METADATA, 10, 12);
+const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
+const FETCH_BY_NAME = speak(messages.FETCH, 12, 12);
 /** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
-const FETCH = speak(APIS.Fetch, 12, 13, messages.FETCH_REQUEST, messages.FETCH_REPLY);
-const LIST_GROUPS = speak(APIS.ListGroups, 2, 2, messages.LIST_GROUPS_REQUEST, messages.LIST_GROUPS_REPLY);
-const DESCRIBE_GROUPS = speak(
-  APIS.DescribeGroups,
-  2,
-  2,
-  messages.DESCRIBE_GROUPS_REQUEST,
-  messages.DESCRIBE_GROUPS_REPLY,
-);
-export const SASL_HANDSHAKE = speak(
-  APIS.SaslHandshake,
-  1,
-  1,
-  messages.SASL_HANDSHAKE_REQUEST,
-  messages.SASL_HANDSHAKE_REPLY,
-);
-export const SASL_AUTHENTICATE = speak(
-  APIS.SaslAuthenticate,
-  1,
-  1,
-  messages.SASL_AUTHENTICATE_REQUEST,
-  messages.SASL_AUTHENTICATE_REPLY,
-);
+const FETCH = speak(messages.FETCH, 12, 13);
+const LIST_GROUPS = speak(messages.LIST_GROUPS, 2, 2);
+const DESCRIBE_GROUPS = speak(messages.DESCRIBE_GROUPS, 2, 2);
+export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
+export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 1, 1);
 
 /** What every broker has to speak. */
 export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETCH.api];

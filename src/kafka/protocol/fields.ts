@@ -40,9 +40,12 @@ export interface Lazy<Value> {
 }
 
 type ListStart<Item> = { readonly length: number; readonly items: readonly Item[] };
-type Fields = Readonly<Record<string, Field<unknown>>>;
+export type Fields = Readonly<Record<string, Field<unknown>>>;
 type Values = Record<string, unknown> & { tags?: readonly Tag[] };
-type Struct<Of extends Fields> = { readonly [Name in keyof Of]: Of[Name]['fallback'] } & Pick<Values, 'tags'>;
+export type Struct<Of extends Fields> = { readonly [Name in Exclude<keyof Of, 'tags'>]: Of[Name]['fallback'] } & Pick<
+  Values,
+  'tags'
+>;
 
 /** A value to write, in which any field may be missing. */
 export type Given<Value> = Value extends Uint8Array
@@ -196,21 +199,25 @@ export function neverCompact<Value>(field: Field<Value>): Field<Value> {
   return { ...field, compile: ({ version }) => field.compile({ version, isFlexible: false }) };
 }
 
-/** A tagged field, in any flexible version. It is undefined if the message lacks it. */
+/** A tagged field, which only flexible versions can have. It is undefined if the message lacks it. */
 export function tagged<Value>(tag: number, field: Field<Value>): Field<Value | undefined> {
   return { ...field, tag, fallback: undefined };
 }
 
-/** Tagged fields that aren't declared are kept in `tags` and written again, unless `unknownTags` says `drop`. */
-export function struct<Of extends Fields>(fields: Of, unknownTags: 'keep' | 'drop' = 'keep'): Field<Struct<Of>> {
+/** `tags: DROPPED` makes a structure forget the tagged fields that it doesn't declare. */
+export const DROPPED: Field<undefined> = { versions: 'none', fallback: undefined, compile: () => absent(undefined) };
+
+/** Tagged fields that aren't declared are kept in `tags`, and written again. */
+export function struct<Of extends Fields>(fields: Of): Field<Struct<Of>> {
+  const { tags: unknownTags, ...declared } = fields;
   const compile = (encoding: Encoding): Codec<Values> => {
-    const members = Object.entries(fields).map(([name, field]) => {
+    const members = Object.entries<Field<unknown>>(declared).map(([name, field]) => {
       const { versions, fallback, tag } = field;
-      const absent = { read: () => fallback, write() {}, skip() {} };
-      return { name, fallback, tag, ...(covers(versions, encoding.version) ? field.compile(encoding) : absent) };
+      const isPresent = covers(versions, encoding.version);
+      return { name, fallback, tag, isPresent, ...(isPresent ? field.compile(encoding) : absent(fallback)) };
     });
     const plain = members.filter(({ tag }) => tag === undefined);
-    const known = members.filter(({ tag }) => tag !== undefined);
+    const known = members.filter(({ tag, isPresent }) => tag !== undefined && isPresent);
     const hasTags = encoding.isFlexible && !('rest' in fields);
     return {
       read(reader) {
@@ -224,7 +231,7 @@ export function struct<Of extends Fields>(fields: Of, unknownTags: 'keep' | 'dro
           const found = tags.findLast((one) => one.tag === tag);
           if (found !== undefined) values[name] = read(new MessageReader(found.bytes, reader.itemsLeft));
         }
-        if (unknownTags === 'keep') values.tags = tags.filter(({ tag }) => known.every((one) => one.tag !== tag));
+        if (unknownTags !== DROPPED) values.tags = tags.filter(({ tag }) => known.every((one) => one.tag !== tag));
         return values;
       },
       write(writer, values) {
@@ -253,6 +260,10 @@ export function struct<Of extends Fields>(fields: Of, unknownTags: 'keep' | 'dro
 }
 
 const NO_TAGS: readonly Tag[] = [];
+
+function absent<Value>(fallback: Value): Codec<Value> {
+  return { read: () => fallback, write() {}, skip() {} };
+}
 
 function readTag(reader: MessageReader): Tag & { readonly bytes: Buffer } {
   return { tag: reader.varint(), bytes: reader.slice(reader.varint()) };

@@ -7,62 +7,63 @@
  * those could contradict the change or hold a broker's address.
  */
 import { GROUPS_READ_MAX, REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
-import { type ApiName, APIS } from './apis.js';
-import { boolean, bytes, int8, int16, int32, int64, offset, string, uuid } from './fields.js';
-import { type Field, lazy, list, listStart, Message, neverCompact, rest, struct, tagged } from './fields.js';
+import { type Api, type ApiName, APIS } from './apis.js';
+import { boolean, bytes, DROPPED, int8, int16, int32, int64, offset, string, uuid } from './fields.js';
+import { lazy, list, listStart, Message, neverCompact, rest, struct, tagged } from './fields.js';
+import type { Field, Fields, Struct } from './fields.js';
 
-function request<Value>(name: ApiName, field: Field<Value>): Message<Value> {
-  return new Message(field, APIS[name].flexibleFrom, REQUEST_ITEMS_MAX);
+/** The messages of one API. */
+export interface Messages<Request, Reply> {
+  readonly api: Api;
+  readonly request: Message<Request>;
+  readonly reply: Message<Reply>;
 }
 
-function reply<Value>(name: ApiName, field: Field<Value>): Message<Value> {
-  return new Message(field, APIS[name].flexibleFrom, REPLY_ITEMS_MAX);
+function api<Request extends Fields, Reply extends Fields>(
+  name: ApiName,
+  { request, reply }: { request: Request; reply: Reply },
+): Messages<Struct<Request>, Struct<Reply>> {
+  return {
+    api: APIS[name],
+    request: new Message(struct(request), APIS[name].flexibleFrom, REQUEST_ITEMS_MAX),
+    reply: new Message(struct(reply), APIS[name].flexibleFrom, REPLY_ITEMS_MAX),
+  };
 }
 
-const API = { key: int16(), version: int16(), correlationId: int32() };
+const UNREAD = { rest: rest() };
+const START = { key: int16(), version: int16(), correlationId: int32() };
 const ADDRESS = { nodeId: int32(), host: string(), port: int32() };
 const ENDPOINTS = list(struct({ ...ADDRESS, rack: string('0+', null) }));
 const LEADER = struct({ nodeId: int32('0+', -1), epoch: int32('0+', -1) });
 const OUTCOME = { error: int16(), errorMessage: string('0+', null) };
 
 /** The start of a request's header, which tells the version of the whole. */
-export const REQUEST_START = new Message(struct(API), Infinity, 0);
-export const REQUEST_HEADER = new Message(struct({ ...API, clientId: neverCompact(string()) }), 2, REQUEST_ITEMS_MAX);
+export const REQUEST_START = new Message(struct(START), Infinity, 0);
+export const REQUEST_HEADER = new Message(struct({ ...START, clientId: neverCompact(string()) }), 2, REQUEST_ITEMS_MAX);
 export const REPLY_HEADER = new Message(struct({ correlationId: int32() }), 1, REPLY_ITEMS_MAX);
 
 // Connecting
 
-export const API_VERSIONS_REQUEST = request('ApiVersions', struct({ rest: rest() }));
-export const API_VERSIONS_REPLY = reply(
-  'ApiVersions',
-  struct({
+export const API_VERSIONS = api('ApiVersions', {
+  request: UNREAD,
+  reply: {
     error: int16(),
-    apis: list(struct({ key: int16(), oldest: int16(), newest: int16() }, 'drop')),
+    apis: list(struct({ key: int16(), oldest: int16(), newest: int16(), tags: DROPPED })),
     rest: rest(),
-  }),
-);
+  },
+});
 
-export const SASL_HANDSHAKE_REQUEST = request('SaslHandshake', struct({ mechanism: string() }));
-export const SASL_HANDSHAKE_REPLY = reply('SaslHandshake', struct({ error: int16(), mechanisms: list(string()) }));
+export const SASL_HANDSHAKE = api('SaslHandshake', {
+  request: { mechanism: string() },
+  reply: { error: int16(), mechanisms: list(string()) },
+});
 
-export const SASL_AUTHENTICATE_REQUEST = request('SaslAuthenticate', struct({ bytes: bytes() }));
-export const SASL_AUTHENTICATE_REPLY = reply(
-  'SaslAuthenticate',
-  struct({ ...OUTCOME, bytes: bytes(), lifeMs: int64('1+') }),
-);
+export const SASL_AUTHENTICATE = api('SaslAuthenticate', {
+  request: { bytes: bytes() },
+  reply: { ...OUTCOME, bytes: bytes(), lifeMs: int64('1+') },
+});
 
 // The cluster
-
-export const METADATA_REQUEST = request(
-  'Metadata',
-  struct({
-    /** Null asks for all. */
-    topics: list(struct({ id: uuid('10+'), name: string('0+', null) }), '0+', null),
-    createsTopics: boolean('4+', true),
-    wantsClusterOperations: boolean('8-10'),
-    wantsTopicOperations: boolean('8+'),
-  }),
-);
 
 const METADATA_BROKERS = { throttleMs: int32('3+'), brokers: list(struct({ ...ADDRESS, rack: string('1+', null) })) };
 const METADATA_PARTITION = struct({
@@ -83,21 +84,27 @@ const METADATA_TOPIC = struct({
   operations: int32('8+', -(2 ** 31)),
 });
 /** The topics can have many MB, and stay bytes here. */
-export const METADATA_REPLY_START = reply('Metadata', struct({ ...METADATA_BROKERS, rest: rest() }));
-export const METADATA_REPLY = reply(
-  'Metadata',
-  struct({
+export const METADATA_START = api('Metadata', { request: UNREAD, reply: { ...METADATA_BROKERS, rest: rest() } });
+export const METADATA = api('Metadata', {
+  request: {
+    /** Null asks for all. */
+    topics: list(struct({ id: uuid('10+'), name: string('0+', null) }), '0+', null),
+    createsTopics: boolean('4+', true),
+    wantsClusterOperations: boolean('8-10'),
+    wantsTopicOperations: boolean('8+'),
+  },
+  reply: {
     ...METADATA_BROKERS,
     clusterId: string('2+', null),
     controllerId: int32('1+', -1),
     topics: list(METADATA_TOPIC),
     rest: rest(),
-  }),
-);
+  },
+});
 
-export const DESCRIBE_CLUSTER_REPLY = reply(
-  'DescribeCluster',
-  struct({
+export const DESCRIBE_CLUSTER = api('DescribeCluster', {
+  request: UNREAD,
+  reply: {
     throttleMs: int32(),
     ...OUTCOME,
     endpointType: int8('1+', 1),
@@ -105,18 +112,14 @@ export const DESCRIBE_CLUSTER_REPLY = reply(
     controllerId: int32('0+', -1),
     brokers: list(struct({ ...ADDRESS, rack: string('0+', null), isFenced: int8('2+') })),
     rest: rest(),
-  }),
-);
+  },
+});
 
 // Groups
 
-export const FIND_COORDINATOR_REQUEST = request(
-  'FindCoordinator',
-  struct({ key: string('0-3'), keyType: int8('1+'), keys: listStart(string(), GROUPS_READ_MAX, '4+'), rest: rest() }),
-);
-export const FIND_COORDINATOR_REPLY = reply(
-  'FindCoordinator',
-  struct({
+export const FIND_COORDINATOR = api('FindCoordinator', {
+  request: { key: string('0-3'), keyType: int8('1+'), keys: listStart(string(), GROUPS_READ_MAX, '4+'), rest: rest() },
+  reply: {
     throttleMs: int32('1+'),
     error: int16('0-3'),
     errorMessage: string('1-3', null),
@@ -125,43 +128,31 @@ export const FIND_COORDINATOR_REPLY = reply(
     port: int32('0-3'),
     coordinators: list(struct({ key: string(), ...ADDRESS, ...OUTCOME }), '4+'),
     rest: rest(),
-  }),
-);
+  },
+});
 
-const GROUP_FIRST = struct({ group: string(), rest: rest() });
-export const OFFSET_FETCH_REQUEST = request(
-  'OffsetFetch',
-  struct({ group: string('0-7'), groups: listStart(GROUP_FIRST, 1, '8+'), rest: rest() }),
-);
+const GROUP_FIRST = { group: string(), rest: rest() };
+export const OFFSET_FETCH = api('OffsetFetch', {
+  request: { group: string('0-7'), groups: listStart(struct(GROUP_FIRST), 1, '8+'), rest: rest() },
+  reply: UNREAD,
+});
 
-const MEMBER_APIS: readonly ApiName[] = [
-  'JoinGroup',
-  'SyncGroup',
-  'Heartbeat',
-  'OffsetCommit',
-  'ConsumerGroupHeartbeat',
-  'StreamsGroupHeartbeat',
-];
 /** The requests that begin with the sender's group. */
-export const MEMBER_REQUESTS = new Map(MEMBER_APIS.map((name) => [name, request(name, GROUP_FIRST)]));
-
-export const LIST_GROUPS_REQUEST = request(
-  'ListGroups',
-  struct({ states: list(string(), '4+'), types: list(string(), '5+') }),
+export const MEMBER_APIS = new Map(
+  (
+    ['JoinGroup', 'SyncGroup', 'Heartbeat', 'OffsetCommit', 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat'] as const
+  ).map((name: ApiName) => [name, api(name, { request: GROUP_FIRST, reply: UNREAD })]),
 );
-export const LIST_GROUPS_REPLY = reply(
-  'ListGroups',
-  struct({
+
+export const LIST_GROUPS = api('ListGroups', {
+  request: { states: list(string(), '4+'), types: list(string(), '5+') },
+  reply: {
     throttleMs: int32('1+'),
     error: int16(),
     groups: list(struct({ group: string(), protocolType: string(), state: string('4+'), type: string('5+') })),
-  }),
-);
+  },
+});
 
-export const DESCRIBE_GROUPS_REQUEST = request(
-  'DescribeGroups',
-  struct({ groups: list(string()), wantsOperations: boolean('3+') }),
-);
 const GROUP_MEMBER = struct({
   memberId: string(),
   instanceId: string('4+', null),
@@ -180,7 +171,10 @@ const GROUP = struct({
   members: list(GROUP_MEMBER),
   operations: int32('3+', -(2 ** 31)),
 });
-export const DESCRIBE_GROUPS_REPLY = reply('DescribeGroups', struct({ throttleMs: int32('1+'), groups: list(GROUP) }));
+export const DESCRIBE_GROUPS = api('DescribeGroups', {
+  request: { groups: list(string()), wantsOperations: boolean('3+') },
+  reply: { throttleMs: int32('1+'), groups: list(GROUP) },
+});
 
 // Records
 
@@ -194,10 +188,6 @@ function topics<Partition>(partition: Field<Partition>, idsFrom = Infinity, vers
   return list(struct(topic), versions);
 }
 
-export const PRODUCE_REQUEST = request(
-  'Produce',
-  struct({ transactionalId: string('3+', null), acks: int16(), rest: rest() }),
-);
 const PRODUCED_PARTITION = struct({
   index: int32(),
   error: int16(),
@@ -207,21 +197,11 @@ const PRODUCED_PARTITION = struct({
   recordErrors: list(struct({ batchIndex: int32(), errorMessage: string('0+', null) }), '8+'),
   errorMessage: string('8+', null),
 });
-export const PRODUCE_REPLY = reply(
-  'Produce',
-  struct({ topics: lazy(topics(PRODUCED_PARTITION, 13)), throttleMs: int32('1+'), endpoints: tagged(0, ENDPOINTS) }),
-);
+export const PRODUCE = api('Produce', {
+  request: { transactionalId: string('3+', null), acks: int16(), rest: rest() },
+  reply: { topics: lazy(topics(PRODUCED_PARTITION, 13)), throttleMs: int32('1+'), endpoints: tagged(0, ENDPOINTS) },
+});
 
-/** Version 0, which brokers dropped with Kafka 4.0, has other fields and isn't declared. */
-export const LIST_OFFSETS_REQUEST = request(
-  'ListOffsets',
-  struct({
-    replicaId: int32('0+', -1),
-    isCommitted: boolean('2+'),
-    topics: topics(struct({ index: int32(), leaderEpoch: int32('4+', -1), timeMs: int64() })),
-    timeoutMs: int32('10+'),
-  }),
-);
 const LISTED_PARTITION = struct({
   index: int32(),
   error: int16(),
@@ -229,10 +209,16 @@ const LISTED_PARTITION = struct({
   offset: offset('1+', -1),
   leaderEpoch: int32('4+', -1),
 });
-export const LIST_OFFSETS_REPLY = reply(
-  'ListOffsets',
-  struct({ throttleMs: int32('2+'), topics: topics(LISTED_PARTITION) }),
-);
+/** Version 0, which brokers dropped with Kafka 4.0, has other fields and isn't declared. */
+export const LIST_OFFSETS = api('ListOffsets', {
+  request: {
+    replicaId: int32('0+', -1),
+    isCommitted: boolean('2+'),
+    topics: topics(struct({ index: int32(), leaderEpoch: int32('4+', -1), timeMs: int64() })),
+    timeoutMs: int32('10+'),
+  },
+  reply: { throttleMs: int32('2+'), topics: topics(LISTED_PARTITION) },
+});
 
 export const FETCH_TOPIC_IDS_FROM = 13;
 const ASKED_PARTITION = struct({
@@ -243,10 +229,19 @@ const ASKED_PARTITION = struct({
   logStart: int64('5+', -1n),
   bytesMax: int32(),
 });
-/** The defaults are those of a consumer without a session. */
-export const FETCH_REQUEST = request(
-  'Fetch',
-  struct({
+const FETCHED_PARTITION = struct({
+  index: int32(),
+  error: int16(),
+  highWatermark: int64('0+', -1n),
+  lastStableOffset: int64('4+', -1n),
+  logStart: int64('5+', -1n),
+  aborted: list(struct({ producerId: int64(), firstOffset: offset(), tags: DROPPED }), '4+'),
+  preferredReplica: int32('11+', -1),
+  records: bytes(),
+});
+/** The request's defaults are those of a consumer without a session. */
+export const FETCH = api('Fetch', {
+  request: {
     replicaId: int32('0-14', -1),
     waitMs: int32(),
     bytesMin: int32(),
@@ -258,91 +253,66 @@ export const FETCH_REQUEST = request(
     forgotten: topics(int32(), FETCH_TOPIC_IDS_FROM, '7+'),
     rack: string('11+'),
     replica: tagged(1, struct({ replicaId: int32(), rest: rest() })),
-  }),
-);
-const FETCHED_PARTITION = struct({
-  index: int32(),
-  error: int16(),
-  highWatermark: int64('0+', -1n),
-  lastStableOffset: int64('4+', -1n),
-  logStart: int64('5+', -1n),
-  aborted: list(struct({ producerId: int64(), firstOffset: offset() }, 'drop'), '4+'),
-  preferredReplica: int32('11+', -1),
-  records: bytes(),
+  },
+  reply: {
+    throttleMs: int32('1+'),
+    error: int16('7+'),
+    sessionId: int32('7+'),
+    topics: topics(FETCHED_PARTITION, FETCH_TOPIC_IDS_FROM),
+    endpoints: tagged(0, ENDPOINTS),
+    tags: DROPPED,
+  },
 });
-export const FETCH_REPLY = reply(
-  'Fetch',
-  struct(
-    {
-      throttleMs: int32('1+'),
-      error: int16('7+'),
-      sessionId: int32('7+'),
-      topics: topics(FETCHED_PARTITION, FETCH_TOPIC_IDS_FROM),
-      endpoints: tagged(0, ENDPOINTS),
-    },
-    'drop',
-  ),
-);
 
 // Share groups
 
 const ACKNOWLEDGMENTS = list(struct({ first: int64(), last: int64(), types: bytes() }));
-export const SHARE_FETCH_REQUEST = request(
-  'ShareFetch',
-  struct(
-    {
-      group: string('0+', null),
-      member: string('0+', null),
-      /** 0 opens a session, and −1 closes it. */
-      epoch: int32(),
-      waitMs: int32(),
-      bytesMin: int32(),
-      bytesMax: int32(),
-      recordsMax: int32('1+'),
-      batchSize: int32('1+'),
-      acquireMode: int8('2+'),
-      isRenewal: int8('2+'),
-      topics: topics(struct({ index: int32(), acknowledgments: ACKNOWLEDGMENTS }, 'drop'), 0),
-      forgotten: topics(int32(), 0),
-    },
-    'drop',
-  ),
-);
-const ACQUIRED_PARTITION = struct(
-  {
-    index: int32(),
-    ...OUTCOME,
-    acknowledgeError: int16(),
-    acknowledgeErrorMessage: string('0+', null),
-    leader: LEADER,
-    records: bytes(),
-    /** `last` is included. */
-    acquired: list(struct({ first: offset(), last: offset(), deliveries: int16() }, 'drop')),
+const ACQUIRED_PARTITION = struct({
+  index: int32(),
+  ...OUTCOME,
+  acknowledgeError: int16(),
+  acknowledgeErrorMessage: string('0+', null),
+  leader: LEADER,
+  records: bytes(),
+  /** `last` is included. */
+  acquired: list(struct({ first: offset(), last: offset(), deliveries: int16(), tags: DROPPED })),
+  tags: DROPPED,
+});
+export const SHARE_FETCH = api('ShareFetch', {
+  request: {
+    group: string('0+', null),
+    member: string('0+', null),
+    /** 0 opens a session, and −1 closes it. */
+    epoch: int32(),
+    waitMs: int32(),
+    bytesMin: int32(),
+    bytesMax: int32(),
+    recordsMax: int32('1+'),
+    batchSize: int32('1+'),
+    acquireMode: int8('2+'),
+    isRenewal: int8('2+'),
+    topics: topics(struct({ index: int32(), acknowledgments: ACKNOWLEDGMENTS, tags: DROPPED }), 0),
+    forgotten: topics(int32(), 0),
+    tags: DROPPED,
   },
-  'drop',
-);
-export const SHARE_FETCH_REPLY = reply(
-  'ShareFetch',
-  struct(
-    {
-      throttleMs: int32(),
-      ...OUTCOME,
-      lockMs: int32('1+'),
-      topics: topics(ACQUIRED_PARTITION, 0),
-      endpoints: ENDPOINTS,
-    },
-    'drop',
-  ),
-);
+  reply: {
+    throttleMs: int32(),
+    ...OUTCOME,
+    lockMs: int32('1+'),
+    topics: topics(ACQUIRED_PARTITION, 0),
+    endpoints: ENDPOINTS,
+    tags: DROPPED,
+  },
+});
 
-export const SHARE_ACKNOWLEDGE_REPLY = reply(
-  'ShareAcknowledge',
-  struct({
+export const SHARE_ACKNOWLEDGE = api('ShareAcknowledge', {
+  request: UNREAD,
+  reply: {
     throttleMs: int32(),
     ...OUTCOME,
     lockMs: int32('2+'),
     topics: lazy(topics(struct({ index: int32(), ...OUTCOME, leader: LEADER }), 0)),
     endpoints: ENDPOINTS,
     rest: rest(),
-  }),
-);
+  },
+});

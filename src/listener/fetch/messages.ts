@@ -6,13 +6,7 @@
 import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
 import type { Given, ValueOf } from '../../kafka/protocol/fields.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
-import {
-  FETCH_REPLY,
-  FETCH_REQUEST,
-  FETCH_TOPIC_IDS_FROM,
-  SHARE_FETCH_REPLY,
-  SHARE_FETCH_REQUEST,
-} from '../../kafka/protocol/messages.js';
+import { FETCH, FETCH_TOPIC_IDS_FROM, SHARE_FETCH } from '../../kafka/protocol/messages.js';
 
 const CONSUMER_ID = -1;
 const NO_SESSION = { sessionId: 0, sessionEpoch: -1, forgotten: [] };
@@ -32,11 +26,11 @@ interface Topic<Partition> {
 type PartitionOf<Of> = ValueOf<Of> extends { topics: readonly Topic<infer One>[] } ? One & PartitionName : never;
 type Flat<Of> = ValueOf<Of> & { readonly partitions: readonly PartitionOf<Of>[] };
 
-export type FetchRequest = Flat<typeof FETCH_REQUEST>;
-export type AskedPartition = PartitionOf<typeof FETCH_REQUEST>;
-export type FetchedPartition = PartitionOf<typeof FETCH_REPLY>;
-export type ShareRequest = Flat<typeof SHARE_FETCH_REQUEST> & { readonly dropped: readonly PartitionName[] };
-export type AcquiredPartition = PartitionOf<typeof SHARE_FETCH_REPLY>;
+export type FetchRequest = Flat<typeof FETCH.request>;
+export type AskedPartition = PartitionOf<typeof FETCH.request>;
+export type FetchedPartition = PartitionOf<typeof FETCH.reply>;
+export type ShareRequest = Flat<typeof SHARE_FETCH.request> & { readonly dropped: readonly PartitionName[] };
+export type AcquiredPartition = PartitionOf<typeof SHARE_FETCH.reply>;
 export type AcquiredRange = AcquiredPartition['acquired'][number];
 /** A partition to write. One that the broker wasn't asked for has only a name and an error. */
 export type Answered<Partition> = Given<Partition> & PartitionName;
@@ -47,7 +41,7 @@ export function keyOf({ topic, index }: PartitionName): string {
 
 /** Throws for the fetch of a replica, which would store a filtered log as if it were whole. */
 export function readFetchRequest(body: Buffer, version: number): FetchRequest {
-  const request = FETCH_REQUEST.read(body, version);
+  const request = FETCH.request.read(body, version);
   for (const { replicaId } of [request, request.replica ?? request]) {
     if (replicaId !== CONSUMER_ID)
       throw new BrokenMessage(`a fetch of replica ${replicaId}, which must use the broker`);
@@ -59,22 +53,22 @@ export function readFetchRequest(body: Buffer, version: number): FetchRequest {
 
 /** Asks for no session. The client then lists all its offsets in every request. */
 export function writeFetchRequest(request: FetchRequest, version: number): Uint8Array {
-  return FETCH_REQUEST.write({ ...request, ...NO_SESSION, topics: topicsOf(request.partitions) }, version);
+  return FETCH.request.write({ ...request, ...NO_SESSION, topics: topicsOf(request.partitions) }, version);
 }
 
-export function readFetchReply(body: Buffer, version: number): Flat<typeof FETCH_REPLY> {
-  const reply = FETCH_REPLY.read(body, version);
+export function readFetchReply(body: Buffer, version: number): Flat<typeof FETCH.reply> {
+  const reply = FETCH.reply.read(body, version);
   return Object.assign(reply, { partitions: flatten(reply.topics, version >= FETCH_TOPIC_IDS_FROM) });
 }
 
 /** The offsets of an unasked partition default to −1, so no client believes that it has read it all. */
 export function writeFetchReply(
-  { throttleMs, error, endpoints }: Given<ValueOf<typeof FETCH_REPLY>>,
+  { throttleMs, error, endpoints }: Given<ValueOf<typeof FETCH.reply>>,
   partitions: readonly Answered<FetchedPartition>[],
   version: number,
 ): Uint8Array[] {
   const topics = topicsOf(partitions);
-  return FETCH_REPLY.parts(
+  return FETCH.reply.parts(
     { throttleMs, error, topics, endpoints: endpoints?.length ? endpoints : undefined },
     version,
   );
@@ -82,7 +76,7 @@ export function writeFetchReply(
 
 /** `dropped` has the partitions of `forgotten`. */
 export function readShareRequest(body: Buffer, version: number): ShareRequest {
-  const request = SHARE_FETCH_REQUEST.read(body, version);
+  const request = SHARE_FETCH.request.read(body, version);
   return { ...request, partitions: flatten(request.topics, true), dropped: flattenForgotten(request.forgotten, true) };
 }
 
@@ -96,20 +90,20 @@ export function writeShareRequest(
     ...one,
     partitions: one.partitions.map(({ index }) => index),
   }));
-  return SHARE_FETCH_REQUEST.write({ ...request, topics: topicsOf(byTopic(partitions)), forgotten }, version);
+  return SHARE_FETCH.request.write({ ...request, topics: topicsOf(byTopic(partitions)), forgotten }, version);
 }
 
-export function readShareReply(body: Buffer, version: number): Flat<typeof SHARE_FETCH_REPLY> {
-  const reply = SHARE_FETCH_REPLY.read(body, version);
+export function readShareReply(body: Buffer, version: number): Flat<typeof SHARE_FETCH.reply> {
+  const reply = SHARE_FETCH.reply.read(body, version);
   return { ...reply, partitions: flatten(reply.topics, true) };
 }
 
 export function writeShareReply(
-  reply: Given<ValueOf<typeof SHARE_FETCH_REPLY>>,
+  reply: Given<ValueOf<typeof SHARE_FETCH.reply>>,
   partitions: readonly Answered<AcquiredPartition>[],
   version: number,
 ): Uint8Array[] {
-  return SHARE_FETCH_REPLY.parts({ ...reply, topics: topicsOf(byTopic(partitions)) }, version);
+  return SHARE_FETCH.reply.parts({ ...reply, topics: topicsOf(byTopic(partitions)) }, version);
 }
 
 /** Adds `topic` to each partition. A topic may come several times. */

@@ -1,6 +1,6 @@
 /** Each declared message against the definition in Kafka's own jar, in every version that both know. */
 import { expect, it } from 'vitest';
-import { type Api, APIS_BY_KEY } from '../../../src/kafka/protocol/apis.js';
+import type { Api } from '../../../src/kafka/protocol/apis.js';
 import type { Lazy, Message } from '../../../src/kafka/protocol/fields.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
@@ -9,18 +9,12 @@ import { Seeded } from '../../support/random/seeded.js';
 import { Definition } from '../listener/definitions.js';
 
 const DEFINITIONS = readDefinitions();
-const BY_NAME = new Map([...APIS_BY_KEY.values()].map((api) => [api.name.toUpperCase(), api]));
-
-/** `LIST_OFFSETS_REPLY` is Kafka's `ListOffsetsResponse`. */
-const DECLARED = Object.entries(messages).flatMap(([name, message]): [string, Api, Message<unknown>][] => {
-  const [, words, side] = /^(\w+)_(REQUEST|REPLY)(_START)?$/.exec(name) ?? [];
-  if (words === undefined) return [];
-  const api = BY_NAME.get(words.replaceAll('_', ''))!;
-  return [[api.name + (side === 'REPLY' ? 'Response' : 'Request'), api, message as Message<unknown>]];
-});
-for (const [name, message] of messages.MEMBER_REQUESTS) {
-  DECLARED.push([`${name}Request`, BY_NAME.get(name.toUpperCase())!, message]);
-}
+const DECLARED = [...Object.values(messages), ...messages.MEMBER_APIS.values()]
+  .filter((one) => typeof one === 'object' && 'api' in one)
+  .flatMap(({ api, request, reply }): [string, Api, Message<unknown>][] => [
+    [`${api.name}Request`, api, request],
+    [`${api.name}Response`, api, reply],
+  ]);
 
 /** Decodes the lazy fields, which would otherwise be written as their bytes. */
 function decoded(value: unknown): unknown {

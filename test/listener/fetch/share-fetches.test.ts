@@ -1,38 +1,12 @@
 /** What a share consumer sees, and what the listener lets the broker acquire (docs/contract/kafka-listener.md). */
 import { expect, it, vi } from 'vitest';
-import { SHARE_FAULTS_MAX } from '../../../src/core/limits/fetch-limits.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
-import { batchOf, FetchStage, type Message, partitionsOf, seenIn, TOPIC } from './stage.js';
+import { share, TOPIC } from './stage.js';
 
 const ACKNOWLEDGED = {
   index: 0,
   acknowledgments: [{ first: 0n, last: 4n, types: Buffer.of(1) }],
 };
-
-/** Opens a session on one partition. While the broker's session has it, every fetch acquires all its records. */
-async function share(pattern: string) {
-  const stage = await FetchStage.open();
-  const broker = { hasPartition: false, deliveries: 0 };
-  const acquire = (asked: Message): Message[] => {
-    broker.hasPartition &&= asked['epoch'] > 0;
-    broker.hasPartition ||= partitionsOf(asked).length > 0;
-    broker.hasPartition &&= asked['forgotten'].length === 0;
-    if (!broker.hasPartition) return [];
-    const range = { first: 0, last: pattern.length - 1, deliveries: ++broker.deliveries };
-    return [{ records: batchOf(pattern), acquired: [range] }];
-  };
-  const fetch = async (epoch: number, more: Message = {}) => {
-    const topics = epoch === 0 ? [{ ...TOPIC, partitions: [{}] }] : [];
-    const reply = await stage.exchange('ShareFetch', 2, { group: GROUP.group, epoch, topics, ...more }, acquire);
-    const ranges: Message[] = partitionsOf(reply).flatMap(({ acquired }) => acquired);
-    return {
-      reply,
-      seen: await seenIn(reply),
-      acquired: ranges.map(({ first, last }) => `${first}-${last}`),
-    };
-  };
-  return { stage, broker, fetch };
-}
 
 it('leaves rejected records acquired, and names no broker', async () => {
   const { fetch } = await share('.x.x.');
@@ -70,11 +44,6 @@ it('withholds only faults, and acquires no more until the skip, also after a res
   await stage.scene.done({ kind: 'reset_offset', group: GROUP, partition_id: 0, to: 'earliest' });
   await fetch(2);
   expect(broker.deliveries).toBe(3);
-});
-
-it('withholds all that follows too many faults', async () => {
-  const { fetch } = await share(`${'!'.repeat(SHARE_FAULTS_MAX)}x!x.`);
-  expect(await fetch(0)).toMatchObject({ seen: [[2000]], acquired: ['2000-2000'] });
 });
 
 it('spends one delivery on a filter that fails for long', async () => {

@@ -3,12 +3,7 @@ import { onTestFinished } from 'vitest';
 import type { Definition as Saved, FaultEvent } from '../../../src/catalog/catalog.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
 import type { Message as Declared } from '../../../src/kafka/protocol/fields.js';
-import {
-  FETCH_REPLY,
-  FETCH_REQUEST,
-  SHARE_FETCH_REPLY,
-  SHARE_FETCH_REQUEST,
-} from '../../../src/kafka/protocol/messages.js';
+import { FETCH, SHARE_FETCH } from '../../../src/kafka/protocol/messages.js';
 import type { FetchCall, FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { createFetchHandler } from '../../../src/listener/fetch/handler.js';
 import { Metrics } from '../../../src/metrics/metrics.js';
@@ -23,8 +18,8 @@ import { FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 export type Message = Record<string, any>;
 
 const MESSAGES: Record<FetchCall['kind'], readonly [Declared<Message>, Declared<Message>]> = {
-  Fetch: [FETCH_REQUEST, FETCH_REPLY],
-  ShareFetch: [SHARE_FETCH_REQUEST, SHARE_FETCH_REPLY],
+  Fetch: [FETCH.request, FETCH.reply],
+  ShareFetch: [SHARE_FETCH.request, SHARE_FETCH.reply],
 };
 
 export const TOPIC = { name: GROUP.topic, id: 'ab'.repeat(16) };
@@ -167,4 +162,29 @@ export class FetchStage {
     await this.#monitor.saved();
     return replies.read(Buffer.concat(parts), version);
   }
+}
+
+/** Opens a session on one partition. While the broker's session has it, every fetch acquires all its records. */
+export async function share(pattern: string) {
+  const stage = await FetchStage.open();
+  const broker = { hasPartition: false, deliveries: 0 };
+  const acquire = (asked: Message): Message[] => {
+    broker.hasPartition &&= asked['epoch'] > 0;
+    broker.hasPartition ||= partitionsOf(asked).length > 0;
+    broker.hasPartition &&= asked['forgotten'].length === 0;
+    if (!broker.hasPartition) return [];
+    const range = { first: 0, last: pattern.length - 1, deliveries: ++broker.deliveries };
+    return [{ records: batchOf(pattern), acquired: [range] }];
+  };
+  const fetch = async (epoch: number, more: Message = {}) => {
+    const topics = epoch === 0 ? [{ ...TOPIC, partitions: [{}] }] : [];
+    const reply = await stage.exchange('ShareFetch', 2, { group: GROUP.group, epoch, topics, ...more }, acquire);
+    const ranges: Message[] = partitionsOf(reply).flatMap(({ acquired }) => acquired);
+    return {
+      reply,
+      seen: await seenIn(reply),
+      acquired: ranges.map(({ first, last }) => `${first}-${last}`),
+    };
+  };
+  return { stage, broker, fetch };
 }

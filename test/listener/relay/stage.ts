@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, createServer as createTls, type TlsOptions } from 'node:tls';
 import { expect, onTestFinished, vi } from 'vitest';
-import { METADATA_REPLY } from '../../../src/kafka/protocol/messages.js';
+import { METADATA } from '../../../src/kafka/protocol/messages.js';
 import { RawWriter } from '../../support/kafka/raw-writer.js';
 import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
@@ -151,7 +151,7 @@ export class RawClient {
 
   /** `HOST:PORT` by node id. */
   async brokers(): Promise<Record<number, string>> {
-    const { brokers } = METADATA_REPLY.read((await this.ask('Metadata', 12))!, 12);
+    const { brokers } = METADATA.reply.read((await this.ask('Metadata', 12))!, 12);
     return Object.fromEntries(brokers.map(({ nodeId, host, port }) => [nodeId, `${host}:${port}`]));
   }
 }
