@@ -1,6 +1,6 @@
 /** `winnow convert` as a person runs it. */
 import { describe, expect, it } from 'vitest';
-import { winnow } from '../support/command.js';
+import { winnow } from '../../support/command.js';
 
 const NET_TO_LASER = ['convert', '--from', 'net', '--to', 'laser'];
 
