@@ -6,6 +6,8 @@ import { existsSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { PAYLOAD_CODECS } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
+import { refuseIn } from '../core/text-place.js';
+import type { CelNode } from '../filter/dialect/cel/tree.js';
 import type { FilterEntryInput } from '../wire/scan-request.js';
 import { countOf, readText } from './command-output.js';
 import { type SchemasArgument, schemasOption } from './schemas-option.js';
@@ -103,6 +105,20 @@ export function filterOf(file: string | undefined, options: FilterArguments): Gi
     ...(netCompat === undefined ? {} : { net_compat: netCompat }),
     ...(portable === undefined ? {} : { portable }),
   };
+}
+
+/** Returns the patterns of a valid expression as they are written, each with the index of its quote. */
+export async function patternsOf(expression: string): Promise<{ pattern: string; start: number }[]> {
+  // The parser is slow to load.
+  if (!expression.includes('matches')) return [];
+  const { parseCel } = await import('../filter/dialect/cel/parse.js');
+  const { childrenOf, textOf } = await import('../filter/dialect/cel/tree.js');
+  const below = (node: CelNode): CelNode[] => [
+    ...childrenOf(node).flatMap(below),
+    ...(node.kind === 'call' && node.name === 'matches' ? [node.args[1]!] : []),
+  ];
+  const tree = parseCel(expression, refuseIn(expression));
+  return below(tree).map((node) => ({ pattern: textOf(node)!, start: node.start }));
 }
 
 /** Refuses filter options. For a command that was given no filter. */

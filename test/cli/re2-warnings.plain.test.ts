@@ -21,29 +21,29 @@ it.each([
   [String.raw`\p{greek}`, 'invalid character class range'],
   ['(a{40}){40}', 'invalid repetition size'],
   ['(?<name>a)', 'invalid perl operator'],
-])('warns about %s', (pattern, error) => {
-  expect(warningsOf(`a.matches(r"${pattern}")`)).toEqual([
+])('warns about %s', async (pattern, error) => {
+  expect(await warningsOf(`a.matches(r"${pattern}")`)).toEqual([
     { pointer: '', position: 10, reason: 're2_refuses', hint: expect.stringContaining(error) },
   ]);
 });
 
 it.each([String.raw`(?i)^\p{Greek}+\d$`, String.raw`\Qa/b\u\c\E`, '(?P<n>a)(?P<n>b)', 'é😀', ''])(
   'says nothing about %j',
-  (pattern) => {
-    expect(warningsOf(`a.matches(r"${pattern}")`)).toEqual([]);
+  async (pattern) => {
+    expect(await warningsOf(`a.matches(r"${pattern}")`)).toEqual([]);
   },
 );
 
-it('finds patterns in loops and in both forms of the call, but not in other texts', () => {
+it('finds patterns in loops and in both forms of the call, but not in other texts', async () => {
   const text = 'a["é"] == "(a{40}){40} matches" && l.exists(x, matches(x, "(?<n>a)")) || b.matches("(?<m>b)")';
   const positions = ['"(?<n>', '"(?<m>'].map((part) => Buffer.from(text).indexOf(part));
-  expect(warningsOf(text).map(({ position }) => position)).toEqual(positions);
+  expect((await warningsOf(text)).map(({ position }) => position)).toEqual(positions);
 });
 
-it('says that a pattern was not checked if RE2 runs out of memory, prints nothing, and goes on', () => {
+it('says that a pattern was not checked if RE2 runs out of memory, prints nothing, and goes on', async () => {
   const write = vi.spyOn(process.stderr, 'write');
   onTestFinished(() => write.mockRestore());
-  const reasons = re2Warnings(String.raw`a.matches(r"\pL{1000}") || ${EMOJI}`).map(({ reason }) => reason);
+  const reasons = (await re2Warnings(String.raw`a.matches(r"\pL{1000}") || ${EMOJI}`)).map(({ reason }) => reason);
   expect(reasons).toEqual(['re2_not_checked', 're2_refuses']);
   expect(write).not.toHaveBeenCalled();
 });

@@ -62,7 +62,8 @@ async function runConvert(file: string | undefined, options: ConvertArguments, o
     if (from === EXPRESSION_DIALECT || options.to === EXPRESSION_DIALECT) {
       const expression = from === EXPRESSION_DIALECT ? given : text;
       const { re2Warnings } = await import('./re2-warnings.js');
-      for (const line of re2Warnings(expression).flatMap((one) => warningLines(one, expression))) output.error(line);
+      const warnings = await re2Warnings(expression);
+      for (const line of warnings.flatMap((one) => warningLines(one, expression))) output.error(line);
     }
     return EXIT_CONVERTED;
   } catch (thrown) {

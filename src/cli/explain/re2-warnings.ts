@@ -4,10 +4,9 @@
  */
 import type { WrappedRE2Interface } from 're2-wasm/build/wasm/re2.js';
 import { lazyModule } from '../../core/lazy-module.js';
-import { byteOffset, refuseIn } from '../../core/text-place.js';
-import { parseCel } from '../../filter/dialect/cel/parse.js';
-import { type CelNode, childrenOf, textOf } from '../../filter/dialect/cel/tree.js';
+import { byteOffset } from '../../core/text-place.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
+import { patternsOf } from '../filter-options.js';
 import { shown } from '../terminal-text.js';
 
 interface Bindings {
@@ -23,18 +22,11 @@ const bindings = lazyModule<Bindings>('re2-wasm', '../wasm/re2.js');
 export type Re2Warning = Omit<FilterWarning, 'reason'> & { readonly reason: 're2_refuses' | 're2_not_checked' };
 
 /** Returns a warning for each pattern of a valid expression that RE2 doesn't accept. */
-export function re2Warnings(text: string): Re2Warning[] {
-  // Loading the parser takes longer than the rest of a command.
-  if (!text.includes('matches')) return [];
-  return patternsOf(parseCel(text, refuseIn(text))).flatMap((node) => {
-    const objection = objectionTo(textOf(node)!);
-    return objection === undefined ? [] : [{ pointer: '', position: byteOffset(text, node.start), ...objection }];
+export async function re2Warnings(text: string): Promise<Re2Warning[]> {
+  return (await patternsOf(text)).flatMap(({ pattern, start }) => {
+    const objection = objectionTo(pattern);
+    return objection === undefined ? [] : [{ pointer: '', position: byteOffset(text, start), ...objection }];
   });
-}
-
-function patternsOf(node: CelNode): CelNode[] {
-  const inner = childrenOf(node).flatMap(patternsOf);
-  return node.kind === 'call' && node.name === 'matches' ? [...inner, node.args[1]!] : inner;
 }
 
 function objectionTo(pattern: string): Pick<Re2Warning, 'reason' | 'hint'> | undefined {

@@ -47,7 +47,7 @@ export async function runTest(
   const filter = filterOf(file, options);
   const record = recordOf(options);
   const { converted, note } =
-    codecOf(filter) === 'cbor' ? (await import('./cbor-sample.js')).cborSample(record.payload) : {};
+    (await codecOf(filter)) === 'cbor' ? (await import('./cbor-sample.js')).cborSample(record.payload) : {};
   const request = { ...filter, record: wireText({ ...record, payload: converted ?? record.payload }) };
   const { withLocalEngine } = await import('../local-engine.js');
   const reply = await withLocalEngine(schemaDepsOf(options), ({ runner, clock }) =>
@@ -57,10 +57,14 @@ export async function runTest(
   return printTest({ ...reply, ...(converted && { payload_converted_from: 'json' }) }, options, output);
 }
 
-/** Only a `laser` document names its own codec. One that isn't a JSON object is refused later, with the reason. */
-function codecOf({ codec, dialect = 'laser', filter_text: text }: GivenFilter): unknown {
+/** A language without the option names its codec in the filter. A broken filter is refused later, with the reason. */
+async function codecOf({ codec, dialect, filter_text: text }: GivenFilter): Promise<unknown> {
+  const { DEFAULT_DIALECT, DIALECTS } = await import('../../filter/dialect/dialects.js');
+  const { optionMembers } = await import('../../scan/plan/plan-options.js');
+  const language = DIALECTS.get(dialect ?? DEFAULT_DIALECT);
+  if (language === undefined || optionMembers(language).includes('codec')) return codec;
   try {
-    return dialect === 'laser' ? JSON.parse(text)?.codec : codec;
+    return JSON.parse(text)?.codec;
   } catch (thrown) {
     if (thrown instanceof SyntaxError) return undefined;
     throw thrown;

@@ -53,8 +53,10 @@ export async function runValidate(
   return withLocalEngine(schemaDepsOf(options), async ({ runner, clock }) => {
     try {
       const reply = await runner.validate(request, 'cli', clock.nowMs(), new AbortController().signal);
-      if (request.dialect === EXPRESSION_DIALECT)
-        reply.warnings.push(...(await import('./re2-warnings.js')).re2Warnings(request.filter_text));
+      if (request.dialect === EXPRESSION_DIALECT) {
+        const { re2Warnings } = await import('./re2-warnings.js');
+        reply.warnings.push(...(await re2Warnings(request.filter_text)));
+      }
       for (const line of options.json === true ? [JSON.stringify(reply)] : replyLines(reply, request.filter_text))
         output.out(line);
       return EXIT_ACCEPTED;
