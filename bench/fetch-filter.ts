@@ -93,7 +93,7 @@ function sharingCase({ fetchFilter }: Runtime, groups: readonly ResolvedEntry[],
             bytesMax: 2 ** 20,
             keepsCodec,
           };
-          const filtered = (await fetchFilter.trim([request], STAYS))[0]!;
+          const filtered = (await fetchFilter.filter([request], STAYS))[0]!;
           if ('problem' in filtered) throw new Error(filtered.problem.detail);
           sum.add(filtered.counts.matched);
           sum.add(filtered.lastOffset);

@@ -3,12 +3,11 @@
  * is fetched from the broker and through the listener, in alternating order, one request at a time.
  */
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
-import { MessageWriter } from '../../src/kafka/protocol/message-writer.js';
-import { type Api, FETCH_BY_NAME, readFetch, writeFetch } from '../../src/kafka/protocol/requests.js';
+import { batchesFrom } from '../../src/kafka/client/questions.js';
+import { APIS } from '../../src/kafka/protocol/apis.js';
+import { OFFSET_FETCH } from '../../src/kafka/protocol/messages.js';
 import { readAddress } from '../../src/config/broker-url.js';
 import { BATCH_RECORDS, type Stage } from './stage.js';
-
-const OFFSET_FETCH: Api = { name: 'OffsetFetch', key: 9, oldest: 5, newest: 5, isFlexible: false };
 
 /** Room for one batch, but not for two. */
 const FETCH_BYTES = 20_000;
@@ -27,26 +26,21 @@ export async function timeFetches(stage: Stage, topic: string, group: string, ba
   const times: FetchTimes = { direct: [], through: [] };
   try {
     // This tells the listener the client's group.
-    await connections.through.ask(
-      OFFSET_FETCH,
-      () => new MessageWriter().text(group).int32(-1),
-      () => undefined,
-    );
+    await connections.through.ask({
+      api: { ...APIS.OffsetFetch, oldest: 5, newest: 5 },
+      // The rest is a null list of topics, which asks for all.
+      write: (version) => OFFSET_FETCH.request.write({ group, rest: Buffer.alloc(4, 0xff) }, version),
+      read: () => undefined,
+    });
     for (let batch = 0; batch < batches; batch += 1) {
-      const ask = {
-        topic,
-        topicId: '',
-        partition: 0,
-        isCommitted: false,
-        fromOffset: batch * BATCH_RECORDS,
-        bytesMax: FETCH_BYTES,
-      };
+      const fromOffset = batch * BATCH_RECORDS;
+      const fetch = batchesFrom({ topic, topicId: '', partition: 0, isCommitted: false }, fromOffset, FETCH_BYTES);
       for (const side of batch % 2 === 0 ? (['direct', 'through'] as const) : (['through', 'direct'] as const)) {
         const startMs = performance.now();
-        const reply = await connections[side].ask(FETCH_BY_NAME, (version) => writeFetch(ask, version), readFetch);
+        const reply = await connections[side].ask(fetch);
         if (batch >= batches / 3) times[side].push(performance.now() - startMs);
         if (!('records' in reply) || reply.records.length === 0) {
-          throw new Error(`The fetch at ${ask.fromOffset} (${side}) returned no batch: Kafka error ${reply.error}`);
+          throw new Error(`The fetch at ${fromOffset} (${side}) returned no batch: Kafka error ${reply.error}`);
         }
       }
     }

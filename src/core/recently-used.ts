@@ -40,6 +40,11 @@ export class RecentlyUsed<T> {
     }
   }
 
+  delete(key: string): void {
+    this.weight -= this.entries.get(key)?.weight ?? 0;
+    this.entries.delete(key);
+  }
+
   get size(): number {
     return this.entries.size;
   }

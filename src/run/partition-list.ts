@@ -7,14 +7,15 @@
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { PARTITIONS_SEEN } from '../core/limits/read-limits.js';
+import { RecentlyUsed } from '../core/recently-used.js';
 import type { ListReply, ListTask } from '../scan/task.js';
 
 export type ListedPartition = NonNullable<ListReply['partition']>;
 
 export class PartitionList {
   readonly #clock: Clock;
-  /** By store and partition, in order of use. */
-  readonly #seen = new Map<string, ListTask['seen']>();
+  /** By store and partition. */
+  readonly #seen = new RecentlyUsed<ListTask['seen']>(PARTITIONS_SEEN, Infinity);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -25,14 +26,14 @@ export class PartitionList {
    * done by `endsAtMs`; the next call continues from there.
    */
   async list(
-    order: Omit<ListTask, 'kind' | 'seen'>,
+    wanted: Omit<ListTask, 'kind' | 'seen'>,
     endsAtMs: number,
     ask: (task: ListTask) => Promise<ListReply>,
   ): Promise<ListedPartition> {
-    const name = JSON.stringify([order.store, order.partition]);
+    const name = JSON.stringify([wanted.store, wanted.partition]);
     let seen = this.#seen.get(name) ?? {};
     for (;;) {
-      const reply = await ask({ kind: 'list', ...order, seen });
+      const reply = await ask({ kind: 'list', ...wanted, seen });
       seen = reply.seen;
       this.#keep(name, seen);
       if (reply.partition !== undefined) return reply.partition;
@@ -47,9 +48,7 @@ export class PartitionList {
 
   /** Caches the transactions, which are the same for every request. The position of a timestamp isn't. */
   #keep(name: string, { transactions }: ListTask['seen']): void {
-    this.#seen.delete(name);
-    if (transactions === undefined) return;
-    this.#seen.set(name, { transactions });
-    if (this.#seen.size > PARTITIONS_SEEN) this.#seen.delete(this.#seen.keys().next().value!);
+    if (transactions === undefined) this.#seen.delete(name);
+    else this.#seen.set(name, { transactions }, 0);
   }
 }

@@ -63,7 +63,7 @@ export const GroupListSchema = Type.Object(
   { $id: 'GroupList' },
 );
 
-export type Obstacle = Type.Static<typeof LagProblemSchema>;
+export type LagProblem = Type.Static<typeof LagProblemSchema>;
 export type GroupFault = Type.Static<typeof GroupFaultSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
 export type GroupStatus = Type.Static<typeof GroupStatusSchema>;

@@ -19,7 +19,7 @@ const RELEASE = resolve(import.meta.dirname, '../fixtures/release-0.1.0');
 const BACKUP = join(RELEASE, 'catalog-backup.jsonl');
 const BILLING = { stream: 'shop', topic: 'orders', group: 'billing' };
 
-const [[kind, databases]] = testDatabases();
+const [kind, databases] = testDatabases()[0]!;
 const { create: newFile, createPlace: inFile } = sqliteDatabases();
 
 /** The file as the release left it. */

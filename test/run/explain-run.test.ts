@@ -114,7 +114,7 @@ describe('a preview', () => {
     const all = house();
     await run(all, [() => slice('a'), () => slice('b', { answer: 'all' })]).answer;
     const stats = await all.metrics.snapshot();
-    const sum = (name: string): number => stats[name]!.reduce((total, { value = 0 }) => total + value, 0);
+    const sum = (name: string): number => stats[name]!.reduce((total, { value = 0 }) => total + (value ?? 0), 0);
     expect(sum('winnow_records_scanned_total')).toBe(20);
     for (const name of ['records_examined_total', 'records_total', 'bytes_examined_total', 'bytes_avoided_total']) {
       expect(sum(`winnow_${name}`), name).toBe(0);

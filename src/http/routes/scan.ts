@@ -155,7 +155,7 @@ async function prepare(
     groupMonitor?.refused(body, thrown);
     throw thrown;
   });
-  return { form, prepared: groupMonitor?.watched(body, prepared) ?? prepared };
+  return { form, prepared: groupMonitor?.monitored(body, prepared) ?? prepared };
 }
 
 async function sendPage({ reply, trace, runner, config }: Call, type: string, prepared: PreparedScan): Promise<void> {

@@ -10,7 +10,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { GroupStatus, Obstacle, PartitionStatus } from '../../wire/group-status.js';
+import type { GroupStatus, LagProblem, PartitionStatus } from '../../wire/group-status.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Runner } from '../runner.js';
@@ -190,7 +190,7 @@ function totalsOf(partitions: readonly PartitionStatus[]): Figures {
   return totals;
 }
 
-function problemFor(thrown: unknown): { readonly problem: Obstacle } {
+function problemFor(thrown: unknown): { readonly problem: LagProblem } {
   if (!(thrown instanceof Refusal)) throw thrown;
   return { problem: { code: thrown.code, detail: thrown.problem.detail } };
 }

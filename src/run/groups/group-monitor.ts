@@ -48,7 +48,7 @@ export class GroupMonitor {
   }
 
   /** Returns the scan with a listener for the pages of its groups. The listener doesn't keep the request alive. */
-  watched(request: ScanRequest, prepared: PreparedScan): PreparedScan {
+  monitored(request: ScanRequest, prepared: PreparedScan): PreparedScan {
     const { stream, topic, generation, partitionId, filters, diagnostic } = prepared.planned.spec;
     if (diagnostic || request.filters.every(({ group }) => group === undefined)) return prepared;
     const names = request.filters.map(({ group }) => group);

@@ -5,6 +5,7 @@
  * The cache never contacts the catalog. To get an answer, the caller must pass the position that it has just confirmed.
  */
 import type { Clock } from '../../core/clock.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 
 /** How long answers are kept. */
@@ -26,12 +27,12 @@ interface Kept {
 export class PolicyCache {
   private readonly bounds: PolicyCacheBounds;
   private readonly clock: Clock;
-  /** In order of use. */
-  private readonly kept = new Map<string, Kept>();
+  private readonly kept: RecentlyUsed<Kept>;
 
   constructor(bounds: PolicyCacheBounds, clock: Clock) {
     this.bounds = bounds;
     this.clock = clock;
+    this.kept = new RecentlyUsed(bounds.cached, Infinity);
   }
 
   /** False if caching is switched off. */
@@ -48,29 +49,24 @@ export class PolicyCache {
   /** Returns the cached answer if it was given at `position`, the catalog's current position. */
   take(name: string, position: number): ResolvedEntry | undefined {
     const kept = this.kept.get(name);
-    if (kept === undefined) return undefined;
-    this.kept.delete(name);
     // The answer may have expired while the position was being confirmed.
-    if (kept.position !== position || !this.isYoung(kept)) return undefined;
-    this.kept.set(name, kept);
-    return kept.entry;
+    if (kept?.position === position && this.isYoung(kept)) return kept.entry;
+    this.kept.delete(name);
+    return undefined;
   }
 
   /** Keeps an answer that was asked for at `askedAtMs` and is true at `position`. */
   keep(name: string, entry: ResolvedEntry, position: number, askedAtMs: number): void {
-    const kept = { entry, position, askedAtMs };
-    this.kept.delete(name);
-    if (!this.isOn || this.age_max(entry) === 0) return;
-    this.kept.set(name, kept);
-    if (this.kept.size > this.bounds.cached) this.kept.delete(this.kept.keys().next().value!);
+    if (!this.isOn || this.ageMaxMs(entry) === 0) this.kept.delete(name);
+    else this.kept.set(name, { entry, position, askedAtMs }, 0);
   }
 
-  private age_max({ definition }: ResolvedEntry): number {
+  private ageMaxMs({ definition }: ResolvedEntry): number {
     const { age_max, unbound_age_max } = this.bounds;
     return definition === null ? Math.min(unbound_age_max, age_max) : age_max;
   }
 
   private isYoung({ entry, askedAtMs }: Kept): boolean {
-    return this.clock.nowMs() - askedAtMs <= this.age_max(entry);
+    return this.clock.nowMs() - askedAtMs <= this.ageMaxMs(entry);
   }
 }

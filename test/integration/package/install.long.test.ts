@@ -1,6 +1,6 @@
 /** Installs the package with npm, as a user does. These tests need a registry, and the one from git builds everything. */
 import { pathToFileURL } from 'node:url';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect } from 'vitest';
 import { itHasTypesIn, itNamesMissingDriverIn, itWorksIn, Project, ROOT, succeeds } from './project.js';
 
 /** Long enough for a slow registry and a build. */
