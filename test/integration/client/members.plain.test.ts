@@ -1,9 +1,9 @@
 /** Consumers against a whole service: members, stuck partitions and skips (docs/contract/catalog.md §4, §7). */
 import { expect, it, vi } from 'vitest';
-import type { ConsumerGroup, ConsumerOptions, WinnowRecord } from '../../src/client/client.js';
-import { SYSTEM_TIMER } from '../../src/client/timer.js';
-import { winnow } from '../support/command.js';
-import { sharedTopic } from '../support/client/shared-topic.js';
+import type { ConsumerGroup, ConsumerOptions, WinnowRecord } from '../../../src/client/client.js';
+import { SYSTEM_TIMER } from '../../../src/client/timer.js';
+import { winnow } from '../../support/command.js';
+import { sharedTopic } from '../../support/client/shared-topic.js';
 
 const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });
 

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ADMISSION_QUEUE_MAX } from '../../src/core/limits/service-limits.js';
+import { ADMISSION_QUEUE_MAX } from '../../../src/core/limits/service-limits.js';
 import {
   ask,
   connections,
@@ -22,8 +22,8 @@ import {
   stat,
   stopServices,
   type TestService,
-} from '../support/http-service.js';
-import { LONG_SLICES } from '../support/scripted-worker.js';
+} from '../../support/http-service.js';
+import { LONG_SLICES } from '../../support/scripted-worker.js';
 
 const held: { destroy(): unknown }[] = [];
 

@@ -3,7 +3,7 @@
  * where the last page ended, so that a client that follows it gets every record once.
  */
 import { afterEach, describe, expect, it } from 'vitest';
-import { encodeIggySegment } from '../support/segment/iggy-frames.js';
+import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import {
   ask,
   eventually,
@@ -17,7 +17,7 @@ import {
   stat,
   stopServices,
   type TestService,
-} from '../support/http-service.js';
+} from '../../support/http-service.js';
 
 afterEach(stopServices);
 

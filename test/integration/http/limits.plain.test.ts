@@ -7,7 +7,7 @@ import type { ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, it } from 'vitest';
-import { cutWhenNotTaken } from '../../src/http/frame-stream.js';
+import { cutWhenNotTaken } from '../../../src/http/frame-stream.js';
 import {
   ask,
   eventually,
@@ -17,7 +17,7 @@ import {
   stat,
   stopServices,
   type TestService,
-} from '../support/http-service.js';
+} from '../../support/http-service.js';
 
 const sockets: Socket[] = [];
 

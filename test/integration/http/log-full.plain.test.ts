@@ -6,9 +6,9 @@ import { once } from 'node:events';
 import { openSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { afterEach, expect, it } from 'vitest';
-import { ask, scanBody, stat } from '../support/http-service.js';
+import { ask, scanBody, stat } from '../../support/http-service.js';
 
-const MAIN = new URL('../../dist/src/cli/main.js', import.meta.url).pathname;
+const MAIN = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname;
 
 let child: ChildProcess;
 afterEach(() => {

@@ -11,10 +11,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { encodeNdjson } from '../support/segment/ndjson-lines.js';
-import { ask, eventually, open, replyTo, scanBody, stat } from '../support/http-service.js';
+import { encodeNdjson } from '../../support/segment/ndjson-lines.js';
+import { ask, eventually, open, replyTo, scanBody, stat } from '../../support/http-service.js';
 
-const MAIN = new URL('../../dist/src/cli/main.js', import.meta.url).pathname;
+const MAIN = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname;
 
 const children: ChildProcess[] = [];
 const folders: string[] = [];

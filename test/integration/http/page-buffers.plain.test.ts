@@ -4,8 +4,8 @@ import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { PageMemory } from '../../src/core/page-memory.js';
-import { decodeMsgpackFrames, encodeMsgpack } from '../../src/wire/msgpack.js';
+import { PageMemory } from '../../../src/core/page-memory.js';
+import { decodeMsgpackFrames, encodeMsgpack } from '../../../src/wire/msgpack.js';
 import {
   ask,
   eventually,
@@ -17,7 +17,7 @@ import {
   serviceWith,
   stopServices,
   type TestService,
-} from '../support/http-service.js';
+} from '../../support/http-service.js';
 
 const SINGLE = 'application/msgpack';
 const FRAMES = 'application/vnd.winnow.frames+msgpack';
