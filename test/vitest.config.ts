@@ -14,20 +14,22 @@
  *   long      `*.long.test.ts`, each in its own process
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test
- * must undo what it changes in the process. A file that can't share one runs in the project's `-isolated` twin.
+ * must undo what it changes in the process. A file that can't share one runs in a twin, `-isolated` or `-mocking`.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
 import { testSuite } from './support/fuzz-mode.js';
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
 const root = resolve(import.meta.dirname, '..');
 
-/** A mock needs freshly loaded modules, and memory figures depend on what the process has run before. */
-const NEEDS_OWN_PROCESS = /\bvi\.mock\(|\bheapGrowth\b|\bmemoryUsage\b/;
-const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|testSize)\b/;
+/** A mock needs freshly loaded modules, which Vitest must load itself. */
+const MOCKS_MODULES = /\bvi\.mock\(/;
+/** Memory figures depend on what the process has run before. */
+const MEASURES_MEMORY = /\bheapGrowth\b|\bmemoryUsage\b/;
+const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|fuzzSample|longTest|testSize)\b/;
 const RUNS_ON_BOTH_DATABASES = /\btestDatabases\(/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
@@ -37,8 +39,7 @@ const PLAIN: Options = {
   execArgv: ['--expose-gc'],
   testTimeout: testSuite === 'fuzz' ? 3_600_000 : 120_000,
   hookTimeout: 60_000,
-  // The examples import the package by its name. Tests should see its source, not the last build.
-  alias: { 'winnow/client': join(root, 'src/client/client.ts') },
+  server: { deps: { external: [/\/dist\/(src|workers)\//] } },
 };
 const NO_EVAL: Options = { ...PLAIN, execArgv: ['--expose-gc', '--disallow-code-generation-from-strings'] };
 
@@ -53,28 +54,61 @@ function isInSuite(file: string): boolean {
   return contains(file, testSuite === 'integration' ? RUNS_ON_BOTH_DATABASES : GROWS_WITH_TEST_SIZE);
 }
 
-function sharedAndIsolated(name: string, files: readonly string[], options: Options): Options[] {
-  const isolated = files.filter((file) => contains(file, NEEDS_OWN_PROCESS));
-  return [
-    { ...options, name, include: files.filter((file) => !isolated.includes(file)), isolate: false },
-    { ...options, name: `${name}-isolated`, include: isolated },
-  ];
+function filesIn(folder: string): string[] {
+  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
 }
 
-const chosen = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.test.ts'))
-  .map((name) => `test/${name}`)
-  .filter(isInSuite);
+function isBuilt(file: string): boolean {
+  const built = statSync(join(root, 'dist', file.replace(/\.ts$/, '.js')), { throwIfNoEntry: false });
+  return built !== undefined && built.mtimeMs >= statSync(join(root, file)).mtimeMs;
+}
+
+const isBuildCurrent = [...filesIn('src'), ...filesIn('workers')]
+  .filter((file) => /(?<!\.d)\.ts$/.test(file) && !file.startsWith('workers/kernel/'))
+  .every(isBuilt);
+
+/**
+ * Lets Node load the product from `dist`, which saves transforming it again for each project. If a source file is newer
+ * than the build, all of the product comes from source, so a test never sees old code.
+ */
+const BUILT_MODULES: Plugin = {
+  name: 'built-modules',
+  enforce: 'pre',
+  resolveId(id, importer) {
+    if (!isBuildCurrent || importer === undefined || !/^\..*\.js$/.test(id)) return undefined;
+    const file = relative(root, resolve(dirname(importer), id));
+    return /^(src|workers)\//.test(file) ? join(root, 'dist', file) : undefined;
+  },
+};
+
+/** The examples import the package by its name. They must get the same modules as their tests, not the bundle. */
+const CLIENT = join(root, isBuildCurrent ? 'dist/src/client/client.js' : 'src/client/client.ts');
+
+function projectsOf(name: string, files: readonly string[], options: Options): TestProjectInlineConfiguration[] {
+  const mocking = files.filter((file) => contains(file, MOCKS_MODULES));
+  const isolated = files.filter(
+    (file) => !mocking.includes(file) && (name === 'long' || contains(file, MEASURES_MEMORY)),
+  );
+  const shared = files.filter((file) => !mocking.includes(file) && !isolated.includes(file));
+  const built = { root, plugins: [BUILT_MODULES], resolve: { alias: { 'winnow/client': CLIENT } } };
+  return [
+    { ...built, test: { ...options, name, include: shared, isolate: false } },
+    { ...built, test: { ...options, name: `${name}-isolated`, include: isolated } },
+    { root, test: { ...options, name: `${name}-mocking`, include: mocking } },
+  ].filter(({ test }) => test.include.length > 0);
+}
+
+const chosen = filesIn('test').filter((file) => file.endsWith('.test.ts') && isInSuite(file));
 const long = chosen.filter((file) => file.endsWith('.long.test.ts'));
 const plain = chosen.filter((file) => file.endsWith('.plain.test.ts'));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
 const scans = chosen.filter((file) => SCAN_TESTS.test(file));
 
-const projects: Options[] = [
-  ...sharedAndIsolated('no-eval', noEval, NO_EVAL),
-  ...sharedAndIsolated('plain', plain, PLAIN),
-  ...sharedAndIsolated('walker', scans, { ...NO_EVAL, env: { TEST_ENGINE: 'walker' } }),
-  { ...PLAIN, name: 'long', include: long },
+const projects = [
+  ...projectsOf('no-eval', noEval, NO_EVAL),
+  ...projectsOf('plain', plain, PLAIN),
+  ...projectsOf('walker', scans, { ...NO_EVAL, env: { TEST_ENGINE: 'walker' } }),
+  ...projectsOf('long', long, PLAIN),
 ];
 
 // On Node 22 the command keeps a compile cache. The commands that tests start keep theirs inside the checkout.
@@ -90,6 +124,6 @@ export default defineConfig({
   test: {
     // The report lists every slow test. With the default of 300 ms, hundreds of such lines bury the failures.
     slowTestThreshold: 10_000,
-    projects: projects.map((test) => ({ root, test })),
+    projects,
   },
 });

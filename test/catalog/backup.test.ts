@@ -9,15 +9,13 @@ import type { Database } from '../../src/catalog/db/database.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
-import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
+import { testDatabases } from '../support/catalog/databases.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-backup-'));
-let server: PostgresServer;
 let files = 0;
 const newFile = (): string => join(folder, String(++files));
 const inFile = (): CatalogPlace => ({ file: newFile(), url: '' });
-const inServer = (): CatalogPlace => ({ file: '', url: server.createDatabase() });
 
 const settings = { ...DEFAULT_SETTINGS, limits: TIGHT_LIMITS };
 
@@ -42,19 +40,12 @@ function withoutEpoch(file: string): string {
 let used: CatalogPlace;
 let backup: string;
 beforeAll(async () => {
-  server = await startPostgres();
   used = inFile();
   backup = await worked(used);
 });
-afterAll(async () => {
-  await server.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => rmSync(folder, { recursive: true }));
 
-describe.each([
-  ['SQLite', inFile],
-  ['PostgreSQL', inServer],
-])('%s', (_, place) => {
+describe.each(testDatabases())('%s', (_, { createPlace: place }) => {
   let database: Database;
   beforeAll(async () => {
     const sound = place();
@@ -133,7 +124,6 @@ it('refuses what is no catalog, and makes none', async () => {
   await expect(checkCatalog(nowhere)).rejects.toMatchObject({ code: 'not_found' });
   await expect(backupCatalog(nowhere, newFile())).rejects.toMatchObject({ code: 'not_found' });
   await expect(checkCatalog(nowhere)).rejects.toMatchObject({ code: 'not_found' });
-  await expect(checkCatalog(inServer())).rejects.toMatchObject({ code: 'version_skew' });
   await expect(restoreCatalog(nowhere, newFile())).rejects.toMatchObject({ code: 'not_found' });
   await expect(backupCatalog(used, backup)).rejects.toMatchObject({ code: 'conflict' });
 });

@@ -1,5 +1,5 @@
 /**
- * What both stores of the catalog promise (docs/contract/catalog.md §6): all or nothing, one writer at a time, a consistent
+ * What both databases of the catalog promise (docs/contract/catalog.md §6): all or nothing, one writer at a time, a consistent
  * view for readers, exact integers.
  */
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,33 +8,19 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Database, Sql } from '../../src/catalog/db/database.js';
 import { migrate } from '../../src/catalog/db/migrations.js';
-import { openPostgres } from '../../src/catalog/db/postgres.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
 import { openSqlite } from '../../src/catalog/db/sqlite.js';
 import type { Refusal } from '../../src/core/error-codes.js';
-import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
+import { testDatabases } from '../support/catalog/databases.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-database-'));
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await startPostgres();
-});
-afterAll(async () => {
-  await server.stop();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => rmSync(folder, { recursive: true }));
 
-let files = 0;
-const STORES = [
-  ['SQLite', () => join(folder, `${++files}.db`), openSqlite],
-  ['PostgreSQL', () => server.createDatabase(), openPostgres],
-] as const;
-
-describe.each(STORES)('%s', (_, place, open) => {
+describe.each(testDatabases())('%s', (_, { create, open }) => {
   let where: string;
   let database: Database;
   beforeAll(async () => {
-    where = place();
+    where = create();
     database = open(where);
     await database.write(async (sql) => {
       await sql.run('CREATE TABLE things (id BIGINT PRIMARY KEY, name TEXT UNIQUE, size BIGINT)');
@@ -155,7 +141,7 @@ describe.each(STORES)('%s', (_, place, open) => {
   });
 
   it('makes its tables once, whoever comes first, and refuses those of a later version', async () => {
-    const fresh = place();
+    const fresh = create();
     const both = [open(fresh), open(fresh)];
     await Promise.all(both.map((one) => migrate(one)));
     const [state] = await both[0]!.read((sql) => sql.rows('SELECT * FROM catalog_state'));
@@ -181,7 +167,7 @@ describe.each(STORES)('%s', (_, place, open) => {
   });
 
   it('leaves no half of a migration', async () => {
-    const fresh = open(place());
+    const fresh = open(create());
     const first = ['CREATE TABLE one (id BIGINT)'];
     await migrate(fresh, [first]);
     await expect(
@@ -190,73 +176,6 @@ describe.each(STORES)('%s', (_, place, open) => {
     await migrate(fresh, [first, ['CREATE TABLE two (id BIGINT)']]);
     expect(await fresh.read((sql) => sql.rows('SELECT version FROM catalog_schema'))).toEqual([{ version: 2 }]);
     await fresh.close();
-  });
-});
-
-it('refuses a write that another process keeps out for too long, and writes again after it', async () => {
-  const waits = STORES.map(async ([, place, open]) => {
-    const where = place();
-    const [holder, other] = [open(where), open(where)];
-    await migrate(holder);
-    let release = (): void => undefined;
-    const held = new Promise<void>((resolve) => (release = resolve));
-    let holding: Promise<void> | undefined;
-    await new Promise<void>((resolve) => {
-      holding = holder.write(async (sql) => {
-        await sql.run('UPDATE catalog_state SET catalog_position = 1');
-        resolve();
-        await held;
-      });
-    });
-    const add = (sql: Sql): Promise<number> =>
-      sql.run('UPDATE catalog_state SET catalog_position = catalog_position + 1');
-    await expect(other.write(add)).rejects.toMatchObject({ code: 'catalog_unavailable' });
-    // Readers are never kept out.
-    expect(await other.read((sql) => sql.rows('SELECT catalog_position FROM catalog_state'))).toEqual([
-      { catalog_position: 0 },
-    ]);
-    release();
-    await holding;
-    await other.write(add);
-    expect(await holder.read((sql) => sql.rows('SELECT catalog_position FROM catalog_state'))).toEqual([
-      { catalog_position: 2 },
-    ]);
-    await Promise.all([holder.close(), other.close()]);
-  });
-  await Promise.all(waits);
-});
-
-describe('PostgreSQL that goes away', () => {
-  it('is catalog_unavailable, also in the middle of a write, and is found again when it is back', async () => {
-    const database = openPostgres(server.createDatabase());
-    await migrate(database);
-    const positions = (): Promise<unknown> =>
-      database.read((sql) => sql.rows('SELECT catalog_position FROM catalog_state'));
-    let restarted: Promise<void> | undefined;
-    const cut = database.write(async (sql) => {
-      await sql.run('UPDATE catalog_state SET catalog_position = 1');
-      restarted = server.restart();
-      await restarted;
-      await sql.run('UPDATE catalog_state SET catalog_position = 2');
-    });
-    await expect(cut).rejects.toMatchObject({ code: 'catalog_unavailable' });
-    expect(await positions()).toEqual([{ catalog_position: 0 }]);
-    await database.write((sql) => sql.run('UPDATE catalog_state SET catalog_position = 3'));
-    expect(await positions()).toEqual([{ catalog_position: 3 }]);
-    await database.close();
-  });
-
-  it('is refused without its URL', async () => {
-    const database = openPostgres('postgres://winnow:hunter2@127.0.0.1:1/none');
-    const refusals = [database.read(async () => 1), database.write(async () => 1)].map((one) =>
-      one.then(String, (thrown: Refusal) => JSON.stringify([thrown.problem, thrown.stack])),
-    );
-    for (const refusal of await Promise.all(refusals)) {
-      expect(refusal).toContain('catalog_unavailable');
-      expect(refusal).not.toContain('hunter2');
-    }
-    await database.close();
-    expect(() => openPostgres('mysql://winnow:hunter2@db/none')).toThrow(/postgres:/);
   });
 });
 

@@ -1,28 +1,13 @@
 /** The faults of groups in both databases (docs/contract/catalog.md §8). */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/catalog/db/migrations.js';
-import { openPostgres } from '../../src/catalog/db/postgres.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/db/sqlite.js';
 import { CatalogScene, GROUP, PAID } from '../support/catalog/catalog-scene.js';
-import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
+import { testDatabases } from '../support/catalog/databases.js';
 
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await startPostgres();
-});
-afterAll(() => server.stop());
-
-it.each(['SQLite', 'PostgreSQL'])('replicas on %s open and close a fault once', async (kind) => {
-  const folder = mkdtempSync(join(tmpdir(), 'winnow-progress-'));
-  const database = kind === 'SQLite' ? openSqlite(join(folder, 'catalog.db')) : openPostgres(server.createDatabase());
-  onTestFinished(async () => {
-    await database.close();
-    rmSync(folder, { recursive: true });
-  });
+it.each(testDatabases())('replicas on %s open and close a fault once', async (_, { create, open }) => {
+  const database = open(create());
+  onTestFinished(() => database.close());
   await migrate(database);
   const scene = new CatalogScene(sqlCatalog(database));
   const [one, two] = [scene.catalog.progress, sqlCatalog(database).progress];

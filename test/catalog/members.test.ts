@@ -1,34 +1,20 @@
 /** Assignment, leases and fencing in both databases (docs/contract/catalog.md §4). */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Heartbeat } from '../../src/catalog/catalog.js';
 import { migrate } from '../../src/catalog/db/migrations.js';
-import { openPostgres } from '../../src/catalog/db/postgres.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/db/sqlite.js';
 import { MEMBERS_MAX } from '../../src/core/limits/catalog-limits.js';
 import { CatalogScene, GROUP, refusalOf } from '../support/catalog/catalog-scene.js';
-import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
+import { testDatabases } from '../support/catalog/databases.js';
 
 const HOUR_MS = 3_600_000;
 const allow = (): void => undefined;
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await startPostgres();
-});
-afterAll(() => server.stop());
 
-describe.each(['SQLite', 'PostgreSQL'])('members in %s', (kind) => {
+describe.each(testDatabases())('members in %s', (_name, { create, open }) => {
   /** Member `a` uses one replica. The others use a second one, whose clock is two hours ahead. */
   async function stage(length = 2) {
-    const folder = mkdtempSync(join(tmpdir(), 'winnow-members-'));
-    const database = kind === 'SQLite' ? openSqlite(join(folder, 'catalog.db')) : openPostgres(server.createDatabase());
-    onTestFinished(async () => {
-      await database.close();
-      rmSync(folder, { recursive: true });
-    });
+    const database = open(create());
+    onTestFinished(() => database.close());
     await migrate(database);
     const time = { steadyMs: 0, wallMs: 10 * HOUR_MS };
     const replicas = [0, 2 * HOUR_MS].map((ahead) =>

@@ -1,51 +1,31 @@
 /**
- * The catalog against its model (docs/contract/catalog.md §1–4) on both stores: random mutations, retries and acknowledgments by
+ * The catalog against its model (docs/contract/catalog.md §1–4) on both databases: random mutations, retries and acknowledgments by
  * several callers at once; then the same while the process is killed again and again.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Catalog } from '../../src/catalog/catalog.js';
 import { findDamage } from '../../src/catalog/check.js';
 import { migrate } from '../../src/catalog/db/migrations.js';
-import { openPostgres } from '../../src/catalog/db/postgres.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
-import { openSqlite } from '../../src/catalog/db/sqlite.js';
 import { CatalogProcess } from '../support/catalog/catalog-process.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
+import { testDatabases } from '../support/catalog/databases.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { type PostgresServer, startPostgres } from '../support/catalog/postgres.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(20261217);
 const BATCHES = fuzzScale(150, 20_000);
 /** A process costs a tenth of a second, and one that talks to PostgreSQL twice that. */
-const SQLITE_KILLS = fuzzScale(230, 5_000);
-const POSTGRES_KILLS = fuzzScale(70, 2_000);
+const KILLS = { SQLite: fuzzScale(230, 5_000), PostgreSQL: fuzzScale(70, 2_000) };
 
-const folder = mkdtempSync(join(tmpdir(), 'winnow-model-'));
-let server: PostgresServer;
-beforeAll(async () => {
-  server = await startPostgres();
-});
-afterAll(async () => {
-  await server.stop();
-  rmSync(folder, { recursive: true });
-});
+describe.each(testDatabases())(`%s, seed ${SEED}`, FUZZ_SUITE, (name, { create, open }) => {
+  const kills = KILLS[name];
 
-let files = 0;
-const STORES = [
-  ['SQLite', () => join(folder, `${++files}.db`), openSqlite, SQLITE_KILLS],
-  ['PostgreSQL', () => server.createDatabase(), openPostgres, POSTGRES_KILLS],
-] as const;
-
-describe.each(STORES)(`%s, seed ${SEED}`, FUZZ_SUITE, (_, place, open, kills) => {
   it.each([
     ['with a cache of outcomes', 5],
     ['without one', 0],
   ])('has the outcomes of the model %s', async (_cache, outcomes_cached) => {
-    const database = open(place());
+    const database = open(create());
     await migrate(database);
     const catalog: Catalog = sqlCatalog(database, { limits: TIGHT_LIMITS, outcomes_cached });
     const random = new Seeded(SEED + outcomes_cached);
@@ -57,7 +37,7 @@ describe.each(STORES)(`%s, seed ${SEED}`, FUZZ_SUITE, (_, place, open, kills) =>
   });
 
   it(`has them after each of ${kills} kills`, async () => {
-    const mortal = new CatalogProcess({ place: place(), limits: TIGHT_LIMITS });
+    const mortal = new CatalogProcess({ place: create(), limits: TIGHT_LIMITS });
     const random = new Seeded(SEED);
     const trial = new CatalogTrial(random, mortal.catalog);
     while (mortal.kills < kills) {

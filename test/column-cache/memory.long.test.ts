@@ -33,7 +33,6 @@ it.for(['memory', 'folder'])(
       WINNOW_STORES_DATA: root,
       WINNOW_COLUMNS_MEMORY_MAX: '20 MiB',
       WINNOW_COLUMNS_FOLDER: folder,
-      WINNOW_ADMISSION_LOOP_DELAY_MAX: '0ms',
     };
     const service = await serviceWith(env, { workerUrl: LATER_WORKER });
     const request = { ...ordersWith('id', 'order-500500'), deadline_ms: 60_000 };

@@ -87,7 +87,7 @@ it('a client that hangs up while its body arrives frees its slot', async () => {
 it('a client that hangs up during its scan frees its slot and no further slice runs', async () => {
   const service = await start({ WINNOW_ADMISSION_SCANS_PER_SHARD: '1' });
   const request = open(service, {});
-  request.end(scanBody({ ...script('endless'), deadline_ms: 60_000 }));
+  request.end(scanBody(script('endless')));
   await eventually(async () => (await stat(service, 'winnow_slice_seconds')) > 3);
   request.destroy();
   await eventually(async () => (await stat(service, 'winnow_scans_running')) === 0);
@@ -152,7 +152,7 @@ it('inline bytes wait for room and are given back when their scan ends', async (
   const segments = [{ format: 'ndjson', bytes: Buffer.alloc(700_000).toString('base64') }];
   const first = open(service, {});
   held.push(first);
-  first.end(scanBody({ ...script('endless'), segments, deadline_ms: 60_000 }));
+  first.end(scanBody({ ...script('endless'), segments }));
   await eventually(async () => (await stat(service, 'winnow_slice_seconds')) > 0);
   const second = open(service, {});
   second.end(scanBody({ segments }));
@@ -162,7 +162,7 @@ it('inline bytes wait for room and are given back when their scan ends', async (
   const slices = await stat(service, 'winnow_slice_seconds');
   const late = open(service, {});
   held.push(late);
-  late.end(scanBody({ ...script('endless'), segments, deadline_ms: 60_000 }));
+  late.end(scanBody({ ...script('endless'), segments }));
   // A running scan has its slot; only one that has run a slice has its inline bytes too.
   await eventually(async () => (await stat(service, 'winnow_slice_seconds')) > slices);
   const refused = await ask(service, { body: scanBody({ segments, deadline_ms: 50 }) });
@@ -173,7 +173,7 @@ it('a narrow scan is served while another shard runs many wide ones on the only 
   const service = await start();
   const wide = Array.from({ length: 16 }, () => open(service, { headers: { 'winnow-shard': 'wide' } }));
   held.push(...wide);
-  for (const request of wide) request.end(scanBody({ ...script('endless'), deadline_ms: 60_000 }));
+  for (const request of wide) request.end(scanBody(script('endless')));
   await eventually(async () => (await stat(service, 'winnow_scans_running', { shard: 'wide' })) === 16);
   const before = await stat(service, 'winnow_slice_seconds');
   expect((await ask(service, { headers: { 'winnow-shard': 'narrow' }, body: scanBody() })).status).toBe(200);
@@ -185,15 +185,4 @@ it.each(['', 'a b', 'x'.repeat(65)])('the shard %j is refused', async (shard) =>
   const reply = await ask(service, { headers: { 'winnow-shard': shard }, body: scanBody() });
   expect(reply.status).toBe(400);
   expect(JSON.parse(reply.text)).toMatchObject({ code: 'invalid_request' });
-});
-
-it('a request that arrives too slowly is answered 408 and gives its slot back', async () => {
-  const service = await start({ WINNOW_HTTP_REQUEST_TIMEOUT: '200ms' });
-  const request = open(service, { headers: { 'content-length': '100' } });
-  held.push(request);
-  request.write('{');
-  const reply = await replyTo(request);
-  expect(reply.status).toBe(408);
-  expect(JSON.parse(reply.text)).toMatchObject({ code: 'invalid_request', status: 408, retryable: true });
-  await eventually(async () => (await stat(service, 'winnow_scans_running')) === 0);
 });

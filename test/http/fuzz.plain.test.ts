@@ -60,8 +60,6 @@ beforeAll(async () => {
     {
       WINNOW_STORES_DATA: '/nonexistent',
       WINNOW_LIMITS_DEADLINE_MS: '500ms',
-      // The clients run on the service's own event loop.
-      WINNOW_ADMISSION_LOOP_DELAY_MAX: '0ms',
     },
     { catalog: opened.catalog },
   );

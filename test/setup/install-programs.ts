@@ -47,12 +47,6 @@ const PROGRAMS = {
     dnf: 'curl jq openssl',
     macos: 'brew install curl jq openssl',
   },
-  compiler: {
-    what: 'a C++ compiler, make and Python, to build better-sqlite3',
-    apt: 'g++ make python3',
-    dnf: 'gcc-c++ make python3',
-    macos: 'xcode-select --install',
-  },
 };
 
 /** Preferred if apt has it, because the default JDK of Ubuntu 22.04 and Debian 11 is too old. */

@@ -1,5 +1,5 @@
 /**
- * `npm run test:setup`, which `npm test` runs too: gets everything that the tests need and `npm ci` doesn't bring.
+ * `npm run test:setup`: gets everything that the integration suite and the long suite need and `npm ci` doesn't bring.
  * It prints every command before it runs it, and does nothing if all is there.
  */
 import { spawnSync } from 'node:child_process';
@@ -25,7 +25,6 @@ const machine: Machine = {
     if (tools.has('Maven') && !machine.hasCommand('mvn')) missing.push('maven');
     if (tools.has('pip') && outputOf('python3', '-m', 'pip', '--version') === undefined) missing.push('pip');
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');
-    if (!['c++', 'make', 'python3'].every(machine.hasCommand) && !hasDrivers()) missing.push('compiler');
     return missing;
   },
   say: (text) => console.log(text),
@@ -34,17 +33,6 @@ const machine: Machine = {
     return spawnSync(command[0]!, command.slice(1), { stdio: 'inherit' }).status === 0;
   },
 };
-
-/** The catalog's drivers are optional dependencies, so npm silently leaves out one that it can't build. */
-function hasDrivers(): boolean {
-  return outputOf(process.execPath, '-e', 'require("pg"); require("better-sqlite3")(":memory:")') !== undefined;
-}
-
-function installDrivers(): void {
-  machine.say('The tests need the packages better-sqlite3 and pg, and one of them does not load. Installing again.');
-  if (machine.run(['npm', 'ci', '--include=optional', '--foreground-scripts']) && hasDrivers()) return;
-  throw new SetupError('npm could not install better-sqlite3 and pg. Fix what it reports above, then try again.');
-}
 
 function missingDownloads(): Download[] {
   return downloads().filter(({ folder }) => !existsSync(join(folder, FETCHED)));
@@ -62,7 +50,6 @@ function download({ what, tool, folder, commands }: Download): void {
 
 try {
   installPrograms(machine);
-  if (!hasDrivers()) installDrivers();
   for (const missing of missingDownloads()) download(missing);
 } catch (thrown) {
   if (!(thrown instanceof SetupError)) throw thrown;

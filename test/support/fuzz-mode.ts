@@ -34,3 +34,8 @@ export function fuzzSeed(usual: number): number {
 export function fuzzScale(long: number, fuzz = long): number {
   return { quick: Math.ceil(long / 20), long, fuzz }[testSize];
 }
+
+/** Returns all cases, but only every `step`th in `npm test`. For a test that tries every place or every value. */
+export function fuzzSample<Case>(cases: Iterable<Case>, step = 19): Case[] {
+  return [...cases].filter((_, index) => testSize !== 'quick' || index % step === 0);
+}

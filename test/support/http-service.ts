@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import type { Catalog } from '../../src/catalog/catalog.js';
 import { loadConfig } from '../../src/config/load.js';
 import { startService, type Service } from '../../src/service.js';
+import { TEST_SETTINGS } from './test-settings.js';
 
 /** The compiled workers: `npm test` builds before it runs. */
 export const REAL_WORKER = new URL('../../dist/workers/scan-worker.js', import.meta.url);
@@ -28,14 +29,14 @@ export interface TestService extends Service {
 
 const running: Service[] = [];
 
-/** Starts a service with `WINNOW_…` variables as its configuration. */
+/** Starts a service with `WINNOW_…` variables as its configuration, on top of `TEST_SETTINGS`. */
 export async function serviceWith(
   env: Record<string, string> = {},
   more: { workerUrl?: URL; graceMs?: number; catalog?: Catalog } = {},
 ): Promise<TestService> {
   const lines: LogLine[] = [];
   const at = (level: string) => (fields: object, message: string) => lines.push({ level, message, ...fields });
-  const service = await startService(loadConfig('', { WINNOW_HTTP_PORT: '0', WINNOW_POOL_WORKERS: '1', ...env }), {
+  const service = await startService(loadConfig('', { ...TEST_SETTINGS, ...env }), {
     log: { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') },
     workerUrl: REAL_WORKER,
     threadUrl: THREAD,
@@ -133,11 +134,11 @@ export async function stat(
     .reduce((sum, value) => sum + value, 0);
 }
 
-/** Asks again until `isTrue`, at most for ten seconds: for facts that another thread or socket brings about. */
+/** Asks again until `isTrue`, at most for a minute: for facts that another thread or socket brings about. */
 export async function eventually(isTrue: () => Promise<boolean> | boolean): Promise<void> {
-  const endAt = performance.now() + 10_000;
+  const endAt = performance.now() + 60_000;
   while (!(await isTrue())) {
-    if (performance.now() > endAt) throw new Error('it did not become true within ten seconds');
+    if (performance.now() > endAt) throw new Error('it did not become true within a minute');
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
@@ -148,6 +149,7 @@ export function scanBody(more: object = {}): string {
     v: 1,
     source: { stream: 's', topic: 'single' },
     partition_id: 0,
+    deadline_ms: 60_000,
     segments: [{ format: 'ndjson', bytes: Buffer.from('{"a":1}\n{"b":1}\n{"a":2}\n').toString('base64') }],
     filters: [{ id: 'f', filter: { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' } }],
     ...more,

@@ -40,7 +40,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });
+const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 60_000 });
 const fileOf = (partition: string, first: number) =>
   join(folder, 's', partition, `${String(first).padStart(20, '0')}.log`);
 

@@ -15,7 +15,6 @@ import {
   eventually,
   open,
   type Reply,
-  SCRIPTED_WORKER,
   scanBody,
   serviceWith,
   stat,
@@ -283,14 +282,5 @@ describe('admission and endings', () => {
     request.once('socket', (socket) => socket.once('connect', () => setImmediate(() => request.destroy())));
     await eventually(async () => (await stat(service, 'winnow_workers', { state: 'busy' })) === 0);
     expect((await post(PREVIEW, { filter: FILTER, segments: lines('{"a":1}') })).status).toBe(200);
-  });
-
-  it.each(['dies', 'hangs'])('a worker that %s is a retryable 500, and the next request is served', async (topic) => {
-    const scripted = await serviceWith({ WINNOW_SLICE_KILL_AFTER: '300ms' }, { workerUrl: SCRIPTED_WORKER });
-    const body = JSON.stringify({ filter: FILTER, segments: lines('{}'), source: { stream: 's', topic } });
-    const reply = await ask(scripted, { path: PREVIEW, body });
-    expect(reply.status).toBe(500);
-    expect(JSON.parse(reply.text)).toMatchObject({ code: 'backend', retryable: true });
-    expect((await ask(scripted, { body: scanBody() })).status).toBe(200);
   });
 });

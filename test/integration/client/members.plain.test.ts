@@ -5,7 +5,7 @@ import { SYSTEM_TIMER } from '../../../src/client/timer.js';
 import { winnow } from '../../support/command.js';
 import { sharedTopic } from '../../support/client/shared-topic.js';
 
-const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });
+const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 60_000 });
 
 function running(group: ConsumerGroup, options: ConsumerOptions, handle?: (record: WinnowRecord) => Promise<unknown>) {
   const seen: string[] = [];

@@ -6,12 +6,15 @@ import { EventEmitter, once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { cutWhenNotTaken } from '../../../src/http/frame-stream.js';
 import {
   ask,
   eventually,
+  open,
+  replyTo,
   scanBody,
+  script,
   SCRIPTED_WORKER,
   serviceWith,
   stat,
@@ -137,4 +140,28 @@ it('a finished reply that its client does not take is cut after the reply time, 
   await eventually(() => stuck.isCut);
   expect(taken.isCut).toBe(false);
   expect(said).toEqual(['stuck']);
+});
+
+it('a request that arrives too slowly is answered 408 and gives its slot back', async () => {
+  const service = await start({ WINNOW_HTTP_REQUEST_TIMEOUT: '200ms' });
+  const request = open(service, { headers: { 'content-length': '100' } });
+  onTestFinished(() => void request.destroy());
+  request.write('{');
+  const reply = await replyTo(request);
+  expect(reply.status).toBe(408);
+  expect(JSON.parse(reply.text)).toMatchObject({ code: 'invalid_request', status: 408, retryable: true });
+  await eventually(async () => (await stat(service, 'winnow_scans_running')) === 0);
+});
+
+it.each(['dies', 'hangs'])('a worker that %s is a retryable 500, and the next request is served', async (topic) => {
+  const service = await start(topic === 'hangs' ? { WINNOW_SLICE_KILL_AFTER: '2s' } : {});
+  const filter = { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' };
+  const segments = [{ format: 'ndjson', bytes: Buffer.from('{}\n').toString('base64') }];
+  const reply = await ask(service, {
+    path: '/v1/filters/preview',
+    body: JSON.stringify({ filter, segments, ...script(topic) }),
+  });
+  expect(reply.status).toBe(500);
+  expect(JSON.parse(reply.text)).toMatchObject({ code: 'backend', retryable: true });
+  expect((await ask(service, { body: scanBody() })).status).toBe(200);
 });

@@ -7,6 +7,7 @@ import { openSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { afterEach, expect, it } from 'vitest';
 import { ask, scanBody, stat } from '../../support/http-service.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 const MAIN = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname;
 
@@ -17,7 +18,7 @@ afterEach(() => {
 
 it('serves two hundred requests at the most talkative level and exits 0', async () => {
   child = spawn(process.execPath, [MAIN, 'serve'], {
-    env: { PATH: process.env['PATH'], WINNOW_HTTP_PORT: '0', WINNOW_POOL_WORKERS: '1', WINNOW_LOG_LEVEL: 'trace' },
+    env: { PATH: process.env['PATH'], ...TEST_SETTINGS, WINNOW_LOG_LEVEL: 'trace' },
     stdio: ['ignore', 'pipe', openSync('/dev/full', 'w')],
   });
   const exited = once(child, 'exit');

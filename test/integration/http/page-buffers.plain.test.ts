@@ -63,7 +63,7 @@ async function unread(accept: string): Promise<IncomingMessage> {
 
 beforeAll(async () => {
   const holders = vi.spyOn(PageMemory.prototype, 'newHolder');
-  const env = { WINNOW_SLICE_KILL_AFTER: '1s', WINNOW_SLICE_RECORDS_MAX: '10' };
+  const env = { WINNOW_SLICE_KILL_AFTER: '3s', WINNOW_SLICE_RECORDS_MAX: '10' };
   service = await serviceWith(env, { workerUrl: FAULTY_WORKER });
   await scanOther(10);
   memory = holders.mock.contexts[0] as PageMemory;

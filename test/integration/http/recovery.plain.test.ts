@@ -58,7 +58,7 @@ describe.each([
 ])('a worker that %s in the middle of a slice', (topic, reason) => {
   it('costs its scan nothing that its continuation does not bring back, and other scans nothing at all', async () => {
     // On a busy machine a healthy slice can take half a second, so only the hang gets a short limit.
-    const killAfter = topic === 'hangs' ? '1s' : '30s';
+    const killAfter = topic === 'hangs' ? '2s' : '60s';
     const service = await serviceWith(
       { WINNOW_SLICE_RECORDS_MAX: '50', WINNOW_SLICE_KILL_AFTER: killAfter, WINNOW_POOL_WORKERS: '1' },
       { workerUrl: FAULTY_WORKER },

@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { encodeNdjson } from '../../support/segment/ndjson-lines.js';
 import { ask, eventually, open, replyTo, scanBody, stat } from '../../support/http-service.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 const MAIN = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname;
 
@@ -26,7 +27,7 @@ afterEach(() => {
 
 function serve(env: Record<string, string>, args: string[] = []): ChildProcess {
   const child = spawn(process.execPath, [MAIN, 'serve', ...args], {
-    env: { PATH: process.env['PATH'], WINNOW_HTTP_PORT: '0', WINNOW_POOL_WORKERS: '1', ...env },
+    env: { PATH: process.env['PATH'], ...TEST_SETTINGS, ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   children.push(child);

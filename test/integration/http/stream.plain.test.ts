@@ -41,7 +41,7 @@ describe('a worker that is lost in the middle', () => {
     ['dies', 'crashed'],
     ['hangs', 'killed'],
   ])('by a slice that %s ends the stream with a retryable error frame and valid progress', async (topic, reason) => {
-    const service = await start({ WINNOW_SLICE_KILL_AFTER: '300ms' });
+    const service = await start(topic === 'hangs' ? { WINNOW_SLICE_KILL_AFTER: '2s' } : {});
     const reply = await ask(service, { body: scanBody(script(topic)), headers: STREAM });
     expect(reply.status).toBe(200);
     const all = frames(reply.text);
@@ -70,7 +70,7 @@ describe('a client that does not read', () => {
   it('stops its own scan, holds no worker, and goes on where it stopped', async () => {
     const service = await start();
     const request = open(service, { headers: STREAM });
-    request.end(scanBody({ ...script('chatty'), deadline_ms: 60_000 }));
+    request.end(scanBody(script('chatty')));
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     response.pause();
     // The buffers between the two fill up, and then no slice runs although the worker is idle.
@@ -106,9 +106,9 @@ describe('progress', () => {
   it('arrives as often as was asked for while no page fills, beside other scans of the only worker', async () => {
     const service = await start();
     const others = Array.from({ length: 4 }, () => open(service, { headers: { 'winnow-shard': 'others' } }));
-    for (const other of others) other.end(scanBody({ ...script('endless'), deadline_ms: 60_000 }));
+    for (const other of others) other.end(scanBody(script('endless')));
     const request = open(service, { headers: STREAM });
-    request.end(scanBody({ ...script('endless'), pages: 0, progress_ms: 5, deadline_ms: 60_000 }));
+    request.end(scanBody({ ...script('endless'), pages: 0, progress_ms: 5 }));
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     response.on('error', () => undefined);
     const seen: Record<string, unknown>[] = [];
@@ -134,7 +134,7 @@ describe('closing the service', () => {
     const service = await start();
     const request = open(service, { headers: STREAM });
     const reply = replyTo(request);
-    request.end(scanBody({ ...script('endless'), deadline_ms: 60_000 }));
+    request.end(scanBody(script('endless')));
     await eventually(async () => (await stat(service, 'winnow_slice_seconds')) > 3);
     await service.close();
     const all = frames((await reply).text);
@@ -148,7 +148,7 @@ describe('closing the service', () => {
     const service = await start();
     const request = open(service, {});
     const reply = replyTo(request);
-    request.end(scanBody({ ...script('endless'), deadline_ms: 60_000 }));
+    request.end(scanBody(script('endless')));
     await eventually(async () => (await stat(service, 'winnow_slice_seconds')) > 3);
     await service.close();
     expect(JSON.parse((await reply).text)).toMatchObject({ stop: 'cancelled' });
@@ -157,7 +157,7 @@ describe('closing the service', () => {
   it('refuses what waits for a slot', async () => {
     const service = await start({ WINNOW_ADMISSION_SCANS_TOTAL: '1' });
     const first = open(service, {});
-    first.end(scanBody({ ...script('endless'), deadline_ms: 60_000 }));
+    first.end(scanBody(script('endless')));
     await eventually(async () => (await stat(service, 'winnow_slice_seconds')) > 0);
     const waiting = open(service, {});
     const refused = replyTo(waiting);
@@ -170,10 +170,10 @@ describe('closing the service', () => {
   });
 
   it('while it drains it is alive, not ready, and refuses scans on connections that are open', async () => {
-    const service = await start({}, { graceMs: 1_000 });
+    const service = await start({}, { graceMs: 3_000 });
     // A client that reads nothing keeps the service from ending before the grace period is over.
     const slow = open(service, { headers: STREAM });
-    slow.end(scanBody({ ...script('chatty'), deadline_ms: 60_000 }));
+    slow.end(scanBody(script('chatty')));
     const [response] = (await once(slow, 'response')) as [IncomingMessage];
     response.on('error', () => undefined).pause();
     const asked = ['GET /livez', 'GET /readyz', 'POST /v1/scan'];
@@ -201,7 +201,7 @@ describe('closing the service', () => {
   });
 
   it('does not wait for a stuck slice beyond the grace period: its stream ends with an error frame', async () => {
-    const service = await start({ WINNOW_SLICE_KILL_AFTER: '60s' }, { graceMs: 200 });
+    const service = await start({}, { graceMs: 200 });
     const request = open(service, { headers: STREAM });
     const reply = replyTo(request);
     request.end(scanBody(script('hangs')));
@@ -217,7 +217,7 @@ describe('closing the service', () => {
   it('cuts a client that takes nothing when the grace period is over', async () => {
     const service = await start({}, { graceMs: 200 });
     const request = open(service, { headers: STREAM });
-    request.end(scanBody({ ...script('chatty'), deadline_ms: 60_000 }));
+    request.end(scanBody(script('chatty')));
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     response.pause();
     await service.close();

@@ -191,7 +191,7 @@ describe('a worker', () => {
     ['exhausts', 'out_of_memory'],
     ['hoards', 'out_of_memory'],
   ])('that %s in a slice costs the scan of that slice and no other', async (topic, reason) => {
-    const killAfter = topic === 'hangs' ? '400ms' : '60s';
+    const killAfter = topic === 'hangs' ? '2s' : '60s';
     const service = await start({ ...INLINE_ENV, WINNOW_POOL_WORKERS: '2', WINNOW_SLICE_KILL_AFTER: killAfter });
     const others = Array.from({ length: 6 }, (_, at) =>
       ask(service, { body: scanBody(LONG), headers: { ...STREAM, 'winnow-shard': `s${at}` } }),

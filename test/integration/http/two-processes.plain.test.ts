@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ServiceProcess } from '../../../bench/service-process.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { type PostgresServer, startPostgres } from '../../support/catalog/postgres.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 /** Compiled, because it starts the program that lies beside it. */
 const { startService } = (await import(
@@ -31,6 +32,7 @@ beforeAll(async () => {
   writeFileSync(join(folder, 's/t/0/00000000000000000000.log'), encodeIggySegment(records));
   postgres = await startPostgres();
   const settings = {
+    ...TEST_SETTINGS,
     WINNOW_STORES_DATA: folder,
     WINNOW_POOL_WORKERS: '1',
     WINNOW_POOL_ENGINE: 'walker',

@@ -1,0 +1,13 @@
+/**
+ * The settings that every test service starts with. A busy machine can stall a process for seconds, so load shedding is
+ * off and the timers are long. A test about one of them sets it again.
+ */
+export const TEST_SETTINGS = {
+  WINNOW_HTTP_PORT: '0',
+  WINNOW_POOL_WORKERS: '1',
+  WINNOW_ADMISSION_LOOP_DELAY_MAX: '0ms',
+  WINNOW_SLICE_KILL_AFTER: '60s',
+  WINNOW_HTTP_HEADERS_TIMEOUT: '60s',
+  WINNOW_HTTP_IDLE_TIMEOUT: '1h',
+  WINNOW_KAFKA_TRANSFER_TIMEOUT: '10m',
+} as const;
