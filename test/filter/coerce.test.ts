@@ -19,6 +19,7 @@ import {
 import { decimalLiteral, instantLiteral, literalCoerces } from '../../src/filter/coerce.js';
 import type { TimestampFormat } from '../../src/filter/ir.js';
 import { heapGrowth } from '../support/allocation.js';
+import { fuzzScale } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const INTEGER_MIN = -(2n ** 63n);
@@ -72,7 +73,7 @@ test('decimal text parses by the grammar and compares exactly', () => {
       expect(orderDecimals(left, right)).toBe(obviousOrder(a, b));
       expect(shown(left) === shown(right)).toBe(obviousOrder(a, b) === 0);
     }),
-    { seed: 5, numRuns: 5_000 },
+    { seed: 5, numRuns: fuzzScale(5_000) },
   );
 });
 

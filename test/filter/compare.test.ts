@@ -34,6 +34,7 @@ import {
 } from '../../src/filter/compare.js';
 import type { Order } from '../../src/filter/compare.js';
 import type { CompareOp, Scalar } from '../../src/filter/ir.js';
+import { fuzzSample, fuzzScale } from '../support/fuzz-mode.js';
 
 const OPS = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'contains', 'prefix'] as const;
 const VALUES = [CLASS_NULL, CLASS_BOOLEAN, CLASS_NUMBER, CLASS_STRING, CLASS_ARRAY, CLASS_COMPOSITE] as const;
@@ -146,9 +147,9 @@ test('numbers are ordered as exact arithmetic orders them', () => {
         typeof literal === 'bigint' ? { kind: 'integer', value: literal } : { kind: 'double', value: literal };
       expect(order(value, new CompareLiteral(scalar, 'exact'))).toBe(obviousOrder(value, literal));
     }),
-    { seed: 3, numRuns: 20_000 },
+    { seed: 3, numRuns: fuzzScale(20_000) },
   );
-  for (const value of NEAR_EDGES) {
+  for (const value of fuzzSample(NEAR_EDGES, 7)) {
     for (const literal of NEAR_EDGES) {
       expect(order(value, new CompareLiteral({ kind: 'integer', value: literal }, 'exact'))).toBe(
         obviousOrder(value, literal),

@@ -5,11 +5,11 @@
 import { describe, expect, it } from 'vitest';
 import { VERDICT_NAMES } from '../../src/core/record/verdict.js';
 import { runDifferential } from '../support/filter/differential.js';
-import { fuzzSeed, testSize } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 
 const SEED = fuzzSeed(20_301);
-const PAIRS = { quick: 30_000, long: 200_000, fuzz: 250_000 }[testSize];
+const PAIRS = fuzzScale(200_000, 250_000);
 const NAMES = WALKER_ENGINES.map(({ name }) => `program over ${name}`).join(', ');
 
 const COMPARE_OPS = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'contains', 'prefix'];

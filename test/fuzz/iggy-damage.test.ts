@@ -13,7 +13,7 @@ import {
   recordOf,
 } from '../support/segment/iggy-fixtures.js';
 import { encodeEarlySegment } from '../support/segment/iggy-writer.js';
-import { fuzzScale, FUZZ_SUITE, fuzzSeed } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
 import { EVERYTHING } from '../support/kafka/kafka-pages.js';
 import { newRunner, scan } from '../support/scan/scan-harness.js';
@@ -97,7 +97,7 @@ describe.each(PARTITIONS)('$name', FUZZ_SUITE, ({ name, files, frames }) => {
 
   it('shows, wherever it is cut, the pieces that are there', () => {
     const step = Math.ceil(last.bytes.length / fuzzScale(300, 50_000));
-    const ends = new Set(pieces.flatMap(({ end }) => [end - 1, end, end + 1]));
+    const ends = new Set(fuzzSample(pieces, 5).flatMap(({ end }) => [end - 1, end, end + 1]));
     for (let length = 0; length < last.bytes.length; length += 1) {
       if (length % step !== 0 && !ends.has(length)) continue;
       const whole = pieces.findLast(({ end }) => end <= length) ?? { end: 0, records: 0 };

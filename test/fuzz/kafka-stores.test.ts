@@ -13,7 +13,7 @@ import { HEAD_BYTES, RECORDS_AT } from '../../src/segment/kafka/layout.js';
 import type { Isolation } from '../../src/source/files/listed-partition.js';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { Stores } from '../../src/source/files/store.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { type StoredBatch, storedBatches } from '../support/kafka/kafka-drain.js';
 import { expectedOf, KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
 import { EVERYTHING } from '../support/kafka/kafka-pages.js';
@@ -118,7 +118,7 @@ describe.each(PARTITIONS)(`$name (seed ${seed})`, FUZZ_SUITE, (recorded) => {
 
   it('gives the right records or names the place, wherever a file is cut', () => {
     const flaws: string[] = [];
-    for (const { index, start, next, firstOffset } of batches) {
+    for (const { index, start, next, firstOffset } of fuzzSample(batches, 5)) {
       // An older file that is cut between two batches looks like a compacted one.
       const every = Array.from({ length: next - start }, (_, at) => start + at).slice(isNewest(index) ? 0 : 1);
       for (const cut of testSize === 'fuzz' ? every : [every[0]!, every[random.below(every.length)]!]) {

@@ -12,7 +12,7 @@ import { NO_HEAD } from '../../src/segment/head.js';
 import { Frame, type FrameReader, FRAME_NEEDS_BYTES, FRAME_OK, FRAME_SKIPPED } from '../../src/segment/frame.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { encodeIggySegment, encodePolledBody, type IggyRecord } from '../support/segment/iggy-frames.js';
-import { fuzzScale } from '../support/fuzz-mode.js';
+import { fuzzSample, fuzzScale } from '../support/fuzz-mode.js';
 import { newKernel } from '../support/kernel.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -135,7 +135,7 @@ describe.each(SUBJECTS)('$format, $options', (subject) => {
   });
 
   it('has a defined outcome for every change of one byte', () => {
-    for (let at = 0; at < subject.bytes.length; at += 1) {
+    for (const at of fuzzSample(subject.bytes.keys())) {
       for (const change of [1, 2, 4, 8, 16, 32, 64, 128, 255, subject.bytes[at]!, subject.bytes[at]! ^ 0x0a]) {
         const changed = subject.bytes.slice();
         changed[at]! ^= change;

@@ -13,7 +13,7 @@ import {
   stringContents,
   UTF8_CONTENTS,
 } from '../support/codec/block-texts.js';
-import { FUZZ_SUITE, fuzzScale } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale } from '../support/fuzz-mode.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
 import { WalkerTrial } from '../support/codec/walker-trial.js';
 
@@ -21,8 +21,8 @@ const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const BLOCK_BYTES = 64;
 const utf8 = new TextEncoder();
 
-/** The lengths of filler that a text is tried with: of several blocks under `npm run fuzz`. */
-const FILLERS = Array.from({ length: BLOCK_BYTES * fuzzScale(1, 4) }, (_, length) => length);
+/** The lengths of filler that a text is tried with: up to a block, or several under `npm run fuzz`. */
+const FILLERS = fuzzSample(Array(BLOCK_BYTES * fuzzScale(1, 4)).keys(), 9);
 
 /** Counts what `check` finds. */
 function tally(check: (note: (reason: Reason) => void) => void): Map<number, number> {
@@ -41,7 +41,7 @@ describe('tokens across the edges of blocks', FUZZ_SUITE, () => {
         }
       }
     });
-    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(10_000);
+    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(fuzzScale(10_000));
   });
 
   it('are told apart over any run of white space', () => {
@@ -68,7 +68,7 @@ describe('tokens across the edges of blocks', FUZZ_SUITE, () => {
         }
       }
     });
-    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(10_000);
+    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(fuzzScale(10_000));
   });
 
   it('are characters of several bytes, whole and broken, wherever they begin', () => {
@@ -85,7 +85,7 @@ describe('tokens across the edges of blocks', FUZZ_SUITE, () => {
         }
       }
     });
-    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(2_000);
+    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(fuzzScale(2_000));
   });
 
   it('are keys that are wanted, and nearly, wherever they begin', () => {
@@ -101,6 +101,6 @@ describe('tokens across the edges of blocks', FUZZ_SUITE, () => {
         }
       }
     });
-    expect(seen.get(NO_REASON)).toBeGreaterThan(4_000);
+    expect(seen.get(NO_REASON)).toBeGreaterThan(fuzzScale(4_000));
   });
 });

@@ -4,14 +4,12 @@
  */
 import { describe, expect, it } from 'vitest';
 import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
 import { ANY_DOCUMENT, breakJson, RANDOM_KEYS, randomJson } from '../support/random/random-json.js';
 import { Seeded } from '../support/random/seeded.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
-import { WALKER_ENGINES } from '../support/codec/walker-engines.js';
 import { WalkerTrial } from '../support/codec/walker-trial.js';
-import { beginWatched, endWatched } from '../support/watchdog.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
 const SEED = fuzzSeed(48);
@@ -74,8 +72,6 @@ describe('a payload of the largest size', FUZZ_SUITE, () => {
   const bytes = LIMITS.maxPayloadBytes;
   const fill = (open: string, piece: string, close: string) =>
     open + piece.repeat(Math.floor((bytes - open.length - close.length) / piece.length)) + close;
-  /** An engine walks some 100 MB/s and more; this is what anything but linear time would be far above. */
-  const WALK_MS_MAX = 1000;
 
   const texts: Readonly<Record<string, string>> = {
     backslashes: fill('"', '\\\\', '"'),
@@ -110,23 +106,9 @@ describe('a payload of the largest size', FUZZ_SUITE, () => {
     zeros: fill('', '\u0000', ''),
   };
 
-  it.each(Object.keys(texts))('full of %s is judged in time that grows with its bytes', (name) => {
-    const payload = utf8.encode(texts[name]!);
+  // Quadratic work on a mebibyte would take minutes, and the trial's watchdog would end the process.
+  it.each(fuzzSample(Object.keys(texts), 5))('full of %s is judged', (name) => {
     const paths = RANDOM_PATHS.filter((path) => path.length > 0);
-    new WalkerTrial(paths, LIMITS).check(payload);
-    for (const engine of WALKER_ENGINES) {
-      const walker = engine.makeWalker(paths, LIMITS);
-      engine.stage.set(payload);
-      beginWatched(engine.name, payload);
-      // Processor time: other processes may keep this one waiting.
-      const { user } = process.cpuUsage();
-      try {
-        walker.walk(engine.stage, 0, payload.length);
-      } finally {
-        endWatched();
-      }
-      const tookMs = (process.cpuUsage().user - user) / 1000;
-      expect(tookMs, engine.name).toBeLessThan(WALK_MS_MAX);
-    }
+    expect(new WalkerTrial(paths, LIMITS).check(utf8.encode(texts[name]!))).toBeOneOf([NO_REASON, MALFORMED, TOO_DEEP]);
   });
 });

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { decodeJson } from '../../src/codec/json/decode.js';
 import { MALFORMED, NO_REASON, TOO_DEEP } from '../../src/core/record/verdict.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { corpusPayloads, datasetPayloads, pathsWithin, shortPayloads } from '../support/codec/payload-corpus.js';
 import { Seeded } from '../support/random/seeded.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
@@ -75,7 +75,7 @@ describe('a payload with one byte changed', FUZZ_SUITE, () => {
     const payloads = shortPayloads(random, CHANGED_PAYLOADS, 70, CHANGED_BYTES_MAX);
     expect(payloads).toHaveLength(CHANGED_PAYLOADS);
     const seen = new Map<number, number>();
-    for (const payload of payloads) {
+    for (const payload of fuzzSample(payloads)) {
       const trial = trialOf(payload);
       const isSparse = payload.length > CHANGED_WHOLLY_BYTES_MAX;
       for (let at = 0; at < payload.length; at++) {

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { MALFORMED, NO_REASON } from '../../src/core/record/verdict.js';
 import { BEHIND_FILLER } from '../support/codec/block-texts.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { DOUBLE_TEXTS, integerTexts, randomNumberText } from '../support/codec/number-texts.js';
 import { pathsInOrder } from '../support/codec/payload-corpus.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -33,14 +33,14 @@ describe('a number', FUZZ_SUITE, () => {
     const blind = new WalkerTrial([], LIMITS);
     const seen = new Map<number, number>();
     for (const text of [...integerTexts(), ...DOUBLE_TEXTS, ...DOUBLE_TEXTS.map((number) => `-${number}`)]) {
-      for (const place of PLACES) {
+      for (const place of fuzzSample(PLACES, 4)) {
         const payload = utf8.encode(place(text));
         const reason = trial.check(payload);
         expect(blind.check(payload)).toBe(reason);
         seen.set(reason, (seen.get(reason) ?? 0) + 1);
       }
     }
-    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(300);
+    for (const reason of [NO_REASON, MALFORMED]) expect(seen.get(reason)).toBeGreaterThan(fuzzScale(300));
   });
 
   it('at an edge is read exactly or refused behind any number of bytes', () => {

@@ -5,9 +5,10 @@
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
 import { MALFORMED, NO_REASON } from '../../src/core/record/verdict.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
 import { datasetPayloads, shortPayloads } from '../support/codec/payload-corpus.js';
+import { longTest } from '../support/long-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { SURROUNDINGS } from '../support/random/surroundings.js';
 import { RANDOM_PATHS } from '../support/codec/walker-comparison.js';
@@ -42,7 +43,7 @@ describe('what stands around a payload', FUZZ_SUITE, () => {
       ...CUT_CHARACTERS.map((hex) => Uint8Array.from(Buffer.from(hex, 'hex'))),
     ];
     const seen = new Set<number>();
-    for (const [turn, payload] of payloads.entries()) {
+    for (const [turn, payload] of fuzzSample(payloads.entries(), 7)) {
       for (const before of SURROUNDINGS.keys()) {
         for (const after of SURROUNDINGS.keys()) {
           const at = 128 + ((turn * 31 + before * 17 + after * 7) % 64);
@@ -60,7 +61,10 @@ describe('what stands around a payload', FUZZ_SUITE, () => {
       new WalkerTrial([], LIMITS),
       new WalkerTrial([['a']], LIMITS),
     ];
-    const payloads = [...shortPayloads(random, 400, 60, 300), ...datasetPayloads(fuzzScale(6, 60), fuzzScale(2, 20))];
+    const payloads = [
+      ...fuzzSample(shortPayloads(random, 400, 60, 300)),
+      ...datasetPayloads(fuzzScale(6, 60), fuzzScale(2, 20)),
+    ];
     for (const payload of payloads) {
       for (const alignment of ALIGNMENTS) {
         const length = random.chance(0.5) ? payload.length : random.below(payload.length + 1);
@@ -90,7 +94,7 @@ describe('a payload at an end of the memory', FUZZ_SUITE, () => {
     }
   });
 
-  it('may fill the last MiB of it, or more', () => {
+  longTest('may fill the last MiB of it, or more', () => {
     const trial = new WalkerTrial(RANDOM_PATHS, { maxPayloadBytes: 2 * PAYLOAD_BYTES_MAX, maxDepth: 64 });
     const atEnd = { at: Infinity, before: 0, after: 0 };
     const document = (bytes: number) => utf8.encode(`{"a":"${'\\n'.repeat((bytes - 20) >> 1)}${'é'}","mode":[1]}`);

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { afterEach, expect, it } from 'vitest';
-import { fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { ask, eventually, open, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { Seeded } from '../support/random/seeded.js';
 
@@ -143,7 +143,8 @@ const NDJSON = { accept: 'application/x-ndjson' };
 it('what replies said of records, bytes, pages, faults and stops is what is counted, to the last of each', async () => {
   const service = await serviceWith({ WINNOW_SLICE_RECORDS_MAX: '37' });
   const said: Totals = {};
-  await volley(400, async (random) => {
+  const times = fuzzScale(400);
+  await volley(times, async (random) => {
     const reply = await ask(service, { body: randomScan(random), headers: NDJSON });
     expect(reply.status, reply.text).toBe(200);
     addPages(said, reply.text);
@@ -154,19 +155,19 @@ it('what replies said of records, bytes, pages, faults and stops is what is coun
   for (const [name, amount] of Object.entries(said)) expect([name, totals[name]]).toEqual([name, amount]);
   expect(sum(totals, 'pages_total')).toBe(sum(said, 'pages_total'));
   expect(sum(totals, 'record_faults_total')).toBe(sum(said, 'record_faults_total'));
-  expect(totals['requests_total scan ok']).toBe(400);
+  expect(totals['requests_total scan ok']).toBe(times);
   // The traffic was of every kind: every outcome, several stops, both kinds of fault.
   for (const name of ['matched', 'rejected', 'unevaluated', 'dropped'])
-    expect(said[`records_total ${name}`]).toBeGreaterThan(100);
+    expect(said[`records_total ${name}`]).toBeGreaterThan(fuzzScale(100));
   for (const stop of ['filled', 'budget', 'fault', 'end_of_visible', 'flushed'])
-    expect(said[`pages_total ${stop}`]).toBeGreaterThan(10);
+    expect(said[`pages_total ${stop}`]).toBeGreaterThanOrEqual(fuzzScale(11));
   for (const reason of ['malformed', 'type_mismatch'])
-    expect(said[`record_faults_total ${reason}`]).toBeGreaterThan(10);
+    expect(said[`record_faults_total ${reason}`]).toBeGreaterThanOrEqual(fuzzScale(11));
 });
 
 it('clients that leave in the middle cost nothing that is not accounted for', async () => {
   const service = await serviceWith({ WINNOW_SLICE_RECORDS_MAX: '5' });
-  const times = 200;
+  const times = fuzzScale(200);
   await volley(times, async (random) => {
     const request = open(service, { headers: NDJSON });
     request.end(randomScan(random));

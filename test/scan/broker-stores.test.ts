@@ -12,6 +12,7 @@ import { kafkaReader } from '../../src/segment/kafka/reader.js';
 import { openPlace } from '../../src/scan/segment-place.js';
 import type { Page } from '../../src/wire/page.js';
 import type { StartInput } from '../../src/wire/scan-request.js';
+import { fuzzSample } from '../support/fuzz-mode.js';
 import { drainBatches } from '../support/segment/batch-drain.js';
 import { recordedPartitions } from '../support/segment/iggy-fixtures.js';
 import { asRecorded, expectedOf, KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
@@ -100,7 +101,7 @@ describe.each(local.map((partition) => [partition.name, partition] as const))('K
 
   it('gives the rest from any offset on, and says how far it was', () => {
     const expected = expectedOf(recorded, true);
-    for (let offset = 0; offset <= recorded.lastStableOffset; offset += 1) {
+    for (const offset of fuzzSample(Array(recorded.lastStableOffset + 1).keys(), 7)) {
       const pages = from({ start: { offset } });
       expect(kafkaRecordsOf(pages), `from ${offset}`).toEqual(expected.filter((record) => record.offset >= offset));
       expect(pages.at(-1)).toMatchObject({ stop: 'end_of_visible', frontier: recorded.lastStableOffset - 1 });

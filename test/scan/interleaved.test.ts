@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
-import { fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { newRunner, planOf, type ScanOptions, slicesOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
 import { PARTITION_ID, randomPartition } from '../support/scan/scan-model.js';
 import { randomFilter } from '../support/random/random-filter.js';
@@ -14,7 +14,7 @@ import { requestOf } from '../support/scan/scan-requests.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const SEED = fuzzSeed(4096);
-const ROUNDS = 8;
+const ROUNDS = fuzzScale(8);
 const SCANS = 6;
 
 interface Order {

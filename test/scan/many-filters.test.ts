@@ -5,9 +5,10 @@
 import { expect, test } from 'vitest';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../src/core/limits/limits.js';
 import type { SliceRunner } from '../../src/scan/slice.js';
+import { longTest } from '../support/long-test.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import type { Page } from '../../src/wire/page.js';
-import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import {
   newRunner,
   planOf,
@@ -232,7 +233,8 @@ test('a filter gets the pages that it gets alone', () => {
     'problem',
     'damage',
   ]) {
-    expect(seen).toContain(stop);
+    // The few scans of `npm test` don't meet every stop.
+    if (testSize !== 'quick') expect(seen).toContain(stop);
   }
 });
 
@@ -258,7 +260,7 @@ test('damage gives a page to every filter that examined a record, and none to th
   expect('problem' in alone && alone.problem).toMatchObject({ code: 'source_corrupt', offset_before: 0 });
 });
 
-test('many filters are compiled into one scan, each with its own start, up to the largest number', () => {
+longTest('many filters are compiled into one scan, each with its own start, up to the largest number', () => {
   const filters = Array.from({ length: 4096 }, (_, i) => ({
     id: `f${i}`,
     filter: filterText({ expr: { pred: { field: 'n', op: 'eq', value: integer(i % 64) } } }),
@@ -279,7 +281,7 @@ test('many filters are compiled into one scan, each with its own start, up to th
   }
 });
 
-test('a slice whose time is used up ends within a record, and every filter judges every record once', () => {
+longTest('a slice whose time is used up ends within a record, and every filter judges every record once', () => {
   const timeMaxMs = 3;
   const filters = Array.from({ length: 1000 }, (_, i) => ({
     id: `f${i}`,

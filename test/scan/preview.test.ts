@@ -17,7 +17,7 @@ import {
   PreviewRequestSchema,
 } from '../../src/wire/preview.js';
 import { recountFunnel } from '../support/filter/funnel-model.js';
-import { fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { oracleOf, storedRecord } from '../support/filter/oracle.js';
 import { problemFrom } from '../support/refused.js';
 import { CAPS, newRunner, scan, SteppingClock, WIDE_BOUNDS } from '../support/scan/scan-harness.js';
@@ -91,7 +91,7 @@ describe('a preview of a random range', () => {
   it('looks as far as a scan, shows what the oracle says, and its funnel equals a recount', () => {
     const random = new Seeded(SEED);
     const stops = new Map<string, number>();
-    for (let i = 0; i < 220; i += 1) {
+    for (let i = 0; i < fuzzScale(220); i += 1) {
       const partition = randomPartition(random);
       const filter_text = randomFilter(random);
       const { from, ...range } = randomRange(random, partition);
@@ -123,7 +123,7 @@ describe('a preview of a random range', () => {
       expectFound(reply, filter_text, partition, from, maxRecords);
     }
     for (const stop of ['end_of_visible', 'budget', 'fault', 'corrupt', 'problem']) {
-      expect(stops.get(stop) ?? 0, stop).toBeGreaterThan(10);
+      expect(stops.get(stop) ?? 0, stop).toBeGreaterThan(fuzzScale(10));
     }
   });
 
@@ -168,7 +168,7 @@ describe('a diff of a random range', () => {
   it('parts the examined records as two scans do', () => {
     const random = new Seeded(SEED + 1);
     let compared = 0;
-    for (let i = 0; i < 200; i += 1) {
+    for (let i = 0; i < fuzzScale(200); i += 1) {
       const partition = randomPartition(random);
       const texts = [randomFilter(random, ['pass', 'drop']), randomFilter(random, ['pass', 'drop'])] as const;
       const { from: _from, ...range } = randomRange(random, partition);
@@ -200,7 +200,7 @@ describe('a diff of a random range', () => {
         ['only_b', b.filter((offset) => !a.includes(offset))],
         ['both', a.filter((offset) => b.includes(offset))],
       ] as const) {
-        expect(reply[part]).toMatchObject({ count: offsets.length, examples: offsets.slice(0, 10) });
+        expect(reply[part]).toMatchObject({ count: offsets.length, examples: offsets.slice(0, fuzzScale(10)) });
       }
       const { only_a: onlyA, only_b: onlyB, both, neither } = reply;
       const parts = [onlyA, onlyB, both, neither];
@@ -208,7 +208,7 @@ describe('a diff of a random range', () => {
       expect(parts.reduce((sum, { bytes }) => sum + bytes, 0)).toBe(reply.examined_bytes);
       if (onlyA.count > 0 && onlyB.count > 0) compared += 1;
     }
-    expect(compared).toBeGreaterThan(10);
+    expect(compared).toBeGreaterThan(fuzzScale(10));
   });
 });
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
 import { blockCases } from '../support/filter/cases.js';
-import { fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import {
   compareWithBlockDecoder,
   RANDOM_HEADER_KEYS,
@@ -33,7 +33,7 @@ describe('against the decoder of whole blocks', () => {
     const random = new Seeded(fuzzSeed(2));
     const walker = new HeaderWalker(RANDOM_HEADER_KEYS);
     let good = 0;
-    const rounds = 20_000;
+    const rounds = fuzzScale(20_000);
     for (let round = 0; round < rounds; round++) {
       if (compareWithBlockDecoder(walker, randomBlock(random))) good++;
     }

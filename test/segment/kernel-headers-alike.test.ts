@@ -1,6 +1,6 @@
 /** The kernel's header walker on batches of blocks that are nearly the same. */
 import { expect, it } from 'vitest';
-import { fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { alikeBlocks } from '../support/segment/alike-blocks.js';
 import { compareBatch, kernelReader } from '../support/segment/header-batch.js';
 import { newKernel } from '../support/kernel.js';
@@ -14,7 +14,7 @@ it(`blocks that differ from the one before in one entry are judged by themselves
   const reader = kernelReader(kernel);
   let blocks = 0;
   let good = 0;
-  for (let round = 0; round < 300; round += 1) {
+  for (let round = 0; round < fuzzScale(300); round += 1) {
     const batch = alikeBlocks(random, 1 + random.below(kernel.frames.rows));
     blocks += batch.length;
     good += compareBatch(kernel, reader, batch, random);

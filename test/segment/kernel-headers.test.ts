@@ -4,7 +4,7 @@ import { WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import type { Kernel } from '../../src/core/kernel.js';
 import { encodeHeaders, type HeaderInput } from '../../src/segment/header-encode.js';
 import { HeaderWalker } from '../../src/segment/header-walker.js';
-import { fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { headerReader, KernelHeaders } from '../../src/segment/kernel-headers.js';
 import { blockCases } from '../support/filter/cases.js';
@@ -75,7 +75,7 @@ describe('against the decoder of whole blocks', () => {
     const random = new Seeded(fuzzSeed(5));
     const reader = readerOf(RANDOM_HEADER_KEYS);
     const good = [0, 0];
-    for (let round = 0; round < 300; round++) {
+    for (let round = 0; round < fuzzScale(300); round++) {
       load(
         Array.from({ length: 1 + random.below(kernel.frames.rows) }, () => randomBlock(random)),
         random.pick([0, 1, 2, 0xff]),
@@ -85,7 +85,7 @@ describe('against the decoder of whole blocks', () => {
       }
       compareRows(kernel, reader, () => random.pick([1, 1, 1, 2, 9]));
     }
-    expect(Math.min(...good)).toBeGreaterThan(2000);
+    expect(Math.min(...good)).toBeGreaterThan(fuzzScale(2000));
   });
 
   it('blocks like the one before with one byte changed are judged alike', () => {
@@ -191,9 +191,9 @@ describe('keys', () => {
     for (const [row, block] of blocks.entries()) {
       expect(reader.readAll(kernel.window, ...at(row))).toBe(true);
       const values = new Map(block.map(({ key, value }) => [key, value.value]));
-      for (const [slot, key] of keys.entries()) {
-        expect(seen(reader, slot, kernel.window)).toBe(values.get(key) ?? null);
-      }
+      expect(keys.map((_, slot) => seen(reader, slot, kernel.window))).toEqual(
+        keys.map((key) => values.get(key) ?? null),
+      );
     }
   });
 

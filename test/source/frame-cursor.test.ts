@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits/limits.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
+import { fuzzScale } from '../support/fuzz-mode.js';
 import { encodeIggySegment, encodePolledBody } from '../support/segment/iggy-frames.js';
 import { encodeNdjson } from '../support/segment/ndjson-lines.js';
 import { startMark, WHOLE_SEGMENT } from '../../src/source/cursor-place.js';
@@ -247,7 +248,7 @@ describe('any segment', () => {
         const mark = { position: whole.positions[at]!, ordinal: at, previousOffset: whole.offsets[at - 1] ?? -1 };
         expect(drain(format, bytes, { windowBytes, mark }).offsets).toEqual(whole.offsets.slice(at));
       }),
-      { seed: 7, numRuns: 400 },
+      { seed: 7, numRuns: fuzzScale(400) },
     );
   });
 });

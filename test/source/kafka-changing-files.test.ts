@@ -24,6 +24,7 @@ import { listLog } from '../../src/source/files/kafka/list-log.js';
 import { fileNameOf, offsetsNamed } from '../../src/source/files/segment-name.js';
 import { Stores } from '../../src/source/files/store.js';
 import { fileSeen } from '../../src/source/files/stored-file.js';
+import { fuzzSample } from '../support/fuzz-mode.js';
 import { layOut } from '../support/kafka/kafka-stores.js';
 import { listed, listing, type ListOptions } from '../support/segment/listed-partition.js';
 import { problemFrom } from '../support/refused.js';
@@ -232,7 +233,7 @@ describe('damage in the newest segment, below the high watermark', () => {
     const silent: string[] = [];
     for (let batch = 0; batch < whole.length; batch += 12 + whole.readInt32BE(batch + 8)) {
       // Offset, length, magic, checksum, attributes, last offset, producer, count, and a marker's type.
-      for (const at of [3, 7, 9, 10, 11, 16, 17, 22, 24, 26, 50, 60, 69]) {
+      for (const at of fuzzSample([3, 7, 9, 10, 11, 16, 17, 22, 24, 26, 50, 60, 69], 6)) {
         for (const bit of [0x01, 0x10]) {
           const bytes = Buffer.from(whole);
           bytes[batch + at]! ^= bit;

@@ -6,7 +6,7 @@ import { avroDecoder } from '../../../src/codec/avro/decode.js';
 import { type AvroType, compileAvro } from '../../../src/codec/avro/schema.js';
 import type { Value } from '../../../src/codec/value.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomAvroSchema } from '../../support/random/random-avro.js';
 import { AvroTrial, randomAvroPaths } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -103,7 +103,7 @@ it('is read as the values that were written', () => {
   const random = new Seeded(fuzzSeed(11));
   let written = 0;
   const kinds = new Set<string>();
-  for (let round = 0; round < 1200; round++) {
+  for (let round = 0; round < fuzzScale(1200); round++) {
     const json = randomAvroSchema(random);
     const schema = compileAvro(JSON.stringify(json));
     const type = avsc.Type.forSchema(json as avsc.Schema, { registry: { long: LONG }, wrapUnions: true });
@@ -124,6 +124,6 @@ it('is read as the values that were written', () => {
       written++;
     }
   }
-  expect(written).toBeGreaterThan(3000);
+  expect(written).toBeGreaterThan(fuzzScale(3000));
   expect(kinds.size).toBeGreaterThan(10);
 });

@@ -5,7 +5,7 @@ import type { Path } from '../../../src/core/record/path.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomAvroDatum, randomAvroSchema } from '../../support/random/random-avro.js';
 import { AvroTrial } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -32,7 +32,7 @@ describe('a value on a tape', () => {
   it('is what the decoder makes of random data, with the root and every place below it', () => {
     const random = new Seeded(fuzzSeed(1));
     const paths: Path[] = [[], [0], ['a'], ['a', 'b'], ['b'], ['mode'], ['mode', 0]];
-    for (let round = 0; round < 400; round++) {
+    for (let round = 0; round < fuzzScale(400); round++) {
       const schema = compile(randomAvroSchema(random));
       const trial = new AvroTrial([schema], paths, LIMITS);
       for (let turn = 0; turn < 5; turn++) trial.check(Uint8Array.from(randomAvroDatum(random, schema.root)));

@@ -19,7 +19,7 @@ import {
 import { MALFORMED, NO_REASON, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { AvroTrial, runAvroTrials } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { MISSING, slotValue } from '../../support/codec/slot-value.js';
@@ -365,9 +365,9 @@ describe('a walker', () => {
 
 describe('against the decoder', () => {
   it('random data of random schemas give the same values and damaged ones the same reason', () => {
-    const seen = runAvroTrials(new Seeded(fuzzSeed(1)), 3000);
+    const seen = runAvroTrials(new Seeded(fuzzSeed(1)), fuzzScale(3000));
     for (const reason of [NO_REASON, MALFORMED, TOO_LARGE, TOO_DEEP] as const)
-      expect(seen.get(reason)).toBeGreaterThan(500);
+      expect(seen.get(reason)).toBeGreaterThan(fuzzScale(500));
   });
 });
 

@@ -4,7 +4,7 @@ import { decodeCbor } from '../../../src/codec/cbor/decode.js';
 import type { Value } from '../../../src/codec/value.js';
 import { REASON_NAMES } from '../../../src/core/record/verdict.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -22,7 +22,7 @@ describe('values', () => {
 
   it('come back from every spelling of random ones', () => {
     const random = new Seeded(fuzzSeed(3));
-    for (let round = 0; round < 3_000; round++) {
+    for (let round = 0; round < fuzzScale(3_000); round++) {
       const value = randomCborValue(random, ANY_CBOR);
       for (const bytes of [encodeCbor(value), encodeCbor(value, random)]) {
         expect(decodeCbor(bytes, LIMITS)).toEqual({ ok: true, value });

@@ -7,7 +7,7 @@ import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
 import { cborOnKernel, kernel } from '../../support/codec/binary-engines.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_CBOR, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
 import { CborTrial } from '../../support/random/random-cbor-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -40,7 +40,7 @@ describe('a value on a tape', () => {
 
   it('is what the decoder makes of random payloads', () => {
     const random = new Seeded(fuzzSeed(1));
-    for (let round = 0; round < 1500; round++) {
+    for (let round = 0; round < fuzzScale(1500); round++) {
       expect(trial.check(encodeCbor(randomCborValue(random, ANY_CBOR), random))).toBe(NO_REASON);
     }
   });

@@ -16,7 +16,7 @@ import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../.
 import { heapGrowth } from '../../support/allocation.js';
 import { CBOR_ENGINES, cborOnKernel } from '../../support/codec/binary-engines.js';
 import { AROUND_ITEM, fromHex, MALFORMED_ITEMS, WELL_FORMED_ITEMS } from '../../support/codec/cbor-bytes.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../../support/random/random-cbor.js';
 import { cborMap, KEY_SPELLINGS, keyLists, MAP_SIZES } from '../../support/random/random-cbor-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -198,7 +198,8 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
 
   describe('faults', () => {
     it.each(MALFORMED_ITEMS)('%s is malformed, wherever it stands', (hex) => {
-      for (const around of AROUND_ITEM) expect(reasonOf(fromHex(around(hex))), around(hex)).toBe('malformed');
+      for (const around of fuzzSample(AROUND_ITEM, 4))
+        expect(reasonOf(fromHex(around(hex))), around(hex)).toBe('malformed');
     });
   });
 
@@ -238,7 +239,7 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
 
     it('chosen items give the same values and reasons, wherever they stand', () => {
       for (const item of [...WELL_FORMED_ITEMS.map(([hex]) => hex), ...MALFORMED_ITEMS]) {
-        for (const around of AROUND_ITEM) {
+        for (const around of fuzzSample(AROUND_ITEM, 4)) {
           for (const [paths, walker, deep] of walkers) {
             compareWithDecoder(walker, paths, fromHex(around(item)), LIMITS, decodeCbor);
             compareWithDecoder(deep, paths, fromHex('81'.repeat(90) + around(item)), DEEP, decodeCbor);
@@ -252,13 +253,14 @@ describe.each(CBOR_ENGINES)('$name', ({ makeWalker }) => {
       const limits = { maxPayloadBytes: 3000, maxDepth: 3 };
       const walker = makeWalker(RANDOM_PATHS, limits);
       const seen = new Map<number, number>();
-      for (let round = 0; round < 20_000; round++) {
+      for (let round = 0; round < fuzzScale(20_000); round++) {
         let bytes = encodeCbor(randomCborValue(random, ANY_CBOR), random);
         if (random.chance(0.5)) bytes = breakCbor(random, bytes);
         const reason = compareWithDecoder(walker, RANDOM_PATHS, bytes, limits, decodeCbor);
         seen.set(reason, (seen.get(reason) ?? 0) + 1);
       }
-      for (const reason of [NO_REASON, MALFORMED, TOO_LARGE, TOO_DEEP]) expect(seen.get(reason)).toBeGreaterThan(200);
+      for (const reason of [NO_REASON, MALFORMED, TOO_LARGE, TOO_DEEP])
+        expect(seen.get(reason)).toBeGreaterThan(fuzzScale(200));
     });
   });
 });

@@ -1,7 +1,7 @@
 /** The kernel's search for needles, against the obvious one: every place, every length, every way across its blocks. */
 import { describe, expect, it } from 'vitest';
 import { KernelNeedles } from '../../../src/codec/json/kernel-needles.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { newKernel } from '../../support/kernel.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -51,7 +51,7 @@ describe('a needle', () => {
   it('is found in random texts of few letters exactly where the obvious search finds it', () => {
     const random = new Seeded(fuzzSeed(9));
     let standing = 0;
-    for (let round = 0; round < 300; round++) {
+    for (let round = 0; round < fuzzScale(300); round++) {
       const letters = random.pick(['ab', 'ab"', 'abcdefgh']);
       const word = (length: number) => Uint8Array.from({ length }, () => random.pick([...Buffer.from(letters)]));
       const needles = Array.from({ length: 32 }, () => word(1 + random.below(9)));
@@ -69,7 +69,7 @@ describe('a needle', () => {
         }
       }
     }
-    expect(standing).toBeGreaterThan(10_000);
+    expect(standing).toBeGreaterThan(fuzzScale(10_000));
   });
 });
 

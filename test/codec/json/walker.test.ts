@@ -5,7 +5,7 @@ import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING, SLOT_STRING_ESCAPED } from '../
 import { MALFORMED, NO_REASON, REASON_NAMES, TOO_DEEP, TOO_LARGE } from '../../../src/core/record/verdict.js';
 import { recordCases } from '../../support/filter/cases.js';
 import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../../support/codec/json-texts.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_DOCUMENT, breakJson, randomJson } from '../../support/random/random-json.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { MISSING, slotValue } from '../../support/codec/slot-value.js';
@@ -250,13 +250,14 @@ describe('against the decoder', () => {
     const limits = { maxPayloadBytes: 300, maxDepth: 3 };
     const trial = new WalkerTrial(paths, limits);
     const seen = new Map<number, number>();
-    for (let round = 0; round < 20_000; round++) {
+    for (let round = 0; round < fuzzScale(20_000); round++) {
       let bytes = utf8.encode(randomJson(random, ANY_DOCUMENT));
       if (random.chance(0.4)) bytes = breakJson(random, bytes) as Uint8Array<ArrayBuffer>;
       const reason = trial.check(bytes);
       seen.set(reason, (seen.get(reason) ?? 0) + 1);
     }
-    for (const reason of [NO_REASON, MALFORMED, TOO_LARGE, TOO_DEEP]) expect(seen.get(reason)).toBeGreaterThan(500);
+    for (const reason of [NO_REASON, MALFORMED, TOO_LARGE, TOO_DEEP])
+      expect(seen.get(reason)).toBeGreaterThan(fuzzScale(500));
   });
 
   it('every truncation of every conformance payload up to 4 KiB gives the same reason', () => {
@@ -275,7 +276,7 @@ describe('against the decoder', () => {
       0x00, 0x1f, 0x20, 0x22, 0x2c, 0x2d, 0x2e, 0x30, 0x39, 0x3a, 0x5b, 0x5c, 0x5d, 0x65, 0x75, 0x7b, 0x7d,
     ];
     let changed = 0;
-    for (const payload of payloads) {
+    for (const payload of fuzzSample(payloads, 11)) {
       for (let at = 0; at < payload.length; at++) {
         for (const byte of [...changes, 0x7f, 0x80, 0xc3, 0xed, 0xff]) {
           const copy = payload.slice();
@@ -285,7 +286,7 @@ describe('against the decoder', () => {
         }
       }
     }
-    expect(changed).toBeGreaterThan(50_000);
+    expect(changed).toBeGreaterThan(fuzzScale(50_000));
   });
 
   function distinctPayloads(): Uint8Array[] {

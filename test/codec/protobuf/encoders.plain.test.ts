@@ -17,6 +17,7 @@ import { compileProtobuf, type ProtobufSchema } from '../../../src/codec/protobu
 import type { Value } from '../../../src/codec/value.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { pathsWithin } from '../../support/codec/payload-corpus.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 import {
   EVERY_KIND,
   EVERY_KIND_MESSAGE,
@@ -28,7 +29,7 @@ import { ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const LIMITS = { maxPayloadBytes: 1 << 20, maxDepth: 64 };
-const MESSAGES = 150;
+const MESSAGES = fuzzScale(150);
 const PATHS_MAX = 12;
 
 const root = protobuf.parse(EVERY_KIND, { keepCase: true }).root;

@@ -22,6 +22,7 @@ import {
 } from '../../../src/core/record/slots.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
+import { longTest } from '../../support/long-test.js';
 import { ProtobufBytes } from '../../support/random/random-protobuf-bytes.js';
 import { CopyingWalker, kernelTape, ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
 import { problemFrom } from '../../support/refused.js';
@@ -240,7 +241,7 @@ describe('memory', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 << 20);
   });
 
-  it('and time stay in bounds where thousands of entries of a map replace each other', () => {
+  longTest('and time stay in bounds where thousands of entries of a map replace each other', () => {
     const trial = new ProtobufTrial([schema], [['map', 'k77', 'id']], LIMITS);
     const entry = (key: string, value: string): Uint8Array => {
       const text = Buffer.from(key);
@@ -310,14 +311,18 @@ describe('plans', () => {
     expect(isOnKernel(new CopyingWalker(elementPaths(5 * FILTERS_PER_SCAN_MAX), LIMITS, [schema]))).toBe(true);
   });
 
-  it('stay on the kernel with messages of any width, unless a payload could set all fields at every level', () => {
-    const fields = Array.from({ length: 4200 }, (_, index) => `int32 f${index} = ${index + 1};`);
-    const schema = compileProtoText(`syntax = "proto3"; message M { M m = 5000; ${fields.join('')} }`, 'M');
-    const walkerFor = (maxPayloadBytes: number) => new CopyingWalker([], { maxPayloadBytes, maxDepth: 127 }, [schema]);
-    expect([PAYLOAD_BYTES_MAX, PAYLOAD_BYTES_CEILING].map(walkerFor).map(isOnKernel)).toEqual([true, false]);
-  });
+  longTest(
+    'stay on the kernel with messages of any width, unless a payload could set all fields at every level',
+    () => {
+      const fields = Array.from({ length: 4200 }, (_, index) => `int32 f${index} = ${index + 1};`);
+      const schema = compileProtoText(`syntax = "proto3"; message M { M m = 5000; ${fields.join('')} }`, 'M');
+      const walkerFor = (maxPayloadBytes: number) =>
+        new CopyingWalker([], { maxPayloadBytes, maxDepth: 127 }, [schema]);
+      expect([PAYLOAD_BYTES_MAX, PAYLOAD_BYTES_CEILING].map(walkerFor).map(isOnKernel)).toEqual([true, false]);
+    },
+  );
 
-  it('are bounded: paths through messages of many fields are refused together with their schema', () => {
+  longTest('are bounded: paths through messages of many fields are refused together with their schema', () => {
     const fields = Array.from({ length: 3000 }, (_, index) => `M f${index} = ${index + 1};`);
     const schema = compileProtoText(`syntax = "proto3"; message M { ${fields.join('')} }`, 'M');
     const few: Path[] = [['f0', 'f1', 'f2']];
@@ -327,7 +332,7 @@ describe('plans', () => {
     expect(problem).toMatchObject({ code: 'invalid_request', limit: PROTOBUF_PLAN_WORDS_MAX });
   });
 
-  it('are bounded for all schemas together', () => {
+  longTest('are bounded for all schemas together', () => {
     const schema = compileProtoText(
       `syntax = "proto3"; ${Array.from({ length: 3000 }, (_, index) => `message M${index} { M${index + 1} m = 1; }`).join('')} message M3000 {}`,
       'M0',

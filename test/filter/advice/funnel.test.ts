@@ -8,13 +8,13 @@ import { EXAMPLE_OFFSETS_MAX } from '../../../src/core/limits/limits.js';
 import { Funnel, type FunnelNode } from '../../../src/filter/advice/funnel.js';
 import { nodes, recountFunnel } from '../../support/filter/funnel-model.js';
 import { givenRecord, oracleOf, storedRecord } from '../../support/filter/oracle.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomFilter } from '../../support/random/random-filter.js';
 import { RANDOM_RECORD_LIMITS, randomRecord } from '../../support/random/random-record.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const SEED = fuzzSeed(40_404);
-const FILTERS = 120;
+const FILTERS = fuzzScale(120);
 const RECORDS = 40;
 const LIMITS = { maxPayloadBytes: 1024 * 1024, maxDepth: 64 };
 
@@ -75,7 +75,7 @@ describe('on random filters and records', () => {
   });
 
   it('met every kind of count often', () => {
-    for (const [name, count] of Object.entries(met)) expect(count, name).toBeGreaterThan(200);
+    for (const [name, count] of Object.entries(met)) expect(count, name).toBeGreaterThan(fuzzScale(200));
   });
 });
 

@@ -6,6 +6,7 @@ import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import { leafJudge, type Subject } from '../../../src/filter/oracle/evaluate-leaf.js';
 import { forEachLeaf, type ValueLeaf } from '../../../src/filter/ir.js';
 import { exclusionOf, isAlwaysDecided, matchesMissing } from '../../../src/filter/advice/leaf-overlap.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 import { FILTER_TEXTS, randomFilter } from '../../support/random/random-filter.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -57,7 +58,7 @@ describe('an exclusion', () => {
     const seeded = new Seeded(4);
     let claimed = 0;
     let possible = 0;
-    for (let round = 0; round < 6000; round += 1) {
+    for (let round = 0; round < fuzzScale(6000); round += 1) {
       const a = leaves[seeded.below(leaves.length)]!;
       // Beside one another on one field, whatever field each was drawn for.
       const b = { ...leaves[seeded.below(leaves.length)]!, source: a.source };
@@ -76,8 +77,8 @@ describe('an exclusion', () => {
         expect({ a, b, exclusion, both }).toMatchObject({ both: undefined });
       }
     }
-    expect(claimed).toBeGreaterThan(1000);
-    expect(possible).toBeGreaterThan(500);
+    expect(claimed).toBeGreaterThan(fuzzScale(1000));
+    expect(possible).toBeGreaterThan(fuzzScale(500));
   });
 
   it('says of a leaf whether a missing field matches it and whether it is always decided', () => {

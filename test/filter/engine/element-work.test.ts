@@ -21,7 +21,7 @@ function withTests(count: number, items: readonly unknown[] = [1]): LoweredFilte
   return loweredIn('iii', JSON.stringify({ 'input.list': { $any: { $or: tests } } }));
 }
 
-/** A document of exactly this size. Elements fill it, or a quarter of it in `npm test`; the rest is spaces. */
+/** A document of exactly this size. Elements fill it, or a twentieth of it in `npm test`; the rest is spaces. */
 function documentOf(bytes: number): Uint8Array {
   const [open, close] = ['{"input":{"list":[0', ']}}'];
   const elements = ',0'.repeat(fuzzScale((bytes - open.length - close.length) >> 1));

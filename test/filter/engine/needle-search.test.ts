@@ -7,7 +7,7 @@ import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../src/core/limits/limits.js';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { GatedProgram, type GatedRecord, runGateDifferential } from '../../support/filter/needle-differential.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { newKernel } from '../../support/kernel.js';
 import { DEFAULT_LIMITS, shown } from '../../support/filter/program.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
@@ -46,11 +46,11 @@ function judge(filter: ReturnType<typeof lowered>, one: GatedRecord): { verdict:
 
 describe('the gate on random filters and records', () => {
   it('loses no match and hides no fault', () => {
-    const { records, barren, selected, faults } = runGateDifferential(SEED, 60);
-    expect(records).toBeGreaterThan(15_000);
-    expect(barren).toBeGreaterThan(700);
-    expect(selected).toBeGreaterThan(300);
-    expect(faults).toBeGreaterThan(300);
+    const { records, barren, selected, faults } = runGateDifferential(SEED, fuzzScale(60));
+    expect(records).toBeGreaterThan(fuzzScale(15_000));
+    expect(barren).toBeGreaterThan(fuzzScale(700));
+    expect(selected).toBeGreaterThan(fuzzScale(300));
+    expect(faults).toBeGreaterThan(fuzzScale(300));
   });
 });
 

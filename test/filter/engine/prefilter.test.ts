@@ -9,7 +9,7 @@ import { compileProgram, type Program } from '../../../src/filter/engine/program
 import { programInputs } from '../../../src/scan/compile/program-inputs.js';
 import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
 import { beginRecord, DEFAULT_LIMITS } from '../../support/filter/program.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import {
   FILTER_HEADER_KEYS,
   FILTER_INTEGERS,
@@ -22,7 +22,7 @@ import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const SEED = fuzzSeed(4_096);
-const SETS = 100;
+const SETS = fuzzScale(100);
 const RECORDS_PER_SET = 40;
 
 const utf8 = new TextEncoder();
@@ -143,9 +143,9 @@ describe('the index on random filters and records', () => {
         });
       }
     }
-    expect(skipped).toBeGreaterThan(5_000);
-    expect(evaluated).toBeGreaterThan(5_000);
-    expect(unskippable).toBeGreaterThan(2_000);
+    expect(skipped).toBeGreaterThan(fuzzScale(5_000));
+    expect(evaluated).toBeGreaterThan(fuzzScale(5_000));
+    expect(unskippable).toBeGreaterThan(fuzzScale(2_000));
   });
 });
 

@@ -6,7 +6,7 @@ import { compileProgram } from '../../../src/filter/engine/program.js';
 import type { ProgramDeps } from '../../../src/filter/engine/deps.js';
 import { programInputs } from '../../../src/scan/compile/program-inputs.js';
 import { beginRecord, shown } from '../../support/filter/program.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { randomFilter } from '../../support/random/random-filter.js';
 import { RANDOM_RECORD_LIMITS, randomRecord } from '../../support/random/random-record.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
@@ -73,7 +73,7 @@ describe('slots in rows', () => {
   it('give every filter the verdicts that slots of one row give, with and without the index', () => {
     const random = new Seeded(fuzzSeed(41));
     const inputs = programInputs(cachedRegexEngine, RANDOM_RECORD_LIMITS);
-    for (let round = 0; round < 400; round++) {
+    for (let round = 0; round < fuzzScale(400); round++) {
       const filters = Array.from(
         { length: 4 },
         () => compileLaser(randomFilter(random), { strict: true, regex: cachedRegexEngine }).lowered,

@@ -7,7 +7,7 @@ import { compileProgram } from '../../../src/filter/engine/program.js';
 import { readsHeaders } from '../../../src/filter/ir.js';
 import { programInputs } from '../../../src/scan/compile/program-inputs.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { newKernel } from '../../support/kernel.js';
 import { DEFAULT_LIMITS } from '../../support/filter/program.js';
@@ -60,7 +60,7 @@ describe('passing over rows', () => {
     let passed = 0;
     let met = 0;
     let evaluated = 0;
-    for (let round = 0; round < 200; round++) {
+    for (let round = 0; round < fuzzScale(200); round++) {
       const filters = Array.from(
         { length: 1 + random.below(4) },
         () => compileLaser(randomFilter(random), { strict: true, regex: cachedRegexEngine }).lowered,
@@ -77,7 +77,7 @@ describe('passing over rows', () => {
       }
       const bytes = encodeIggySegment(Array.from({ length: 200 }, (_, offset) => randomRecord(random, offset)));
       kernel.window.set(bytes);
-      frames.begin(kernel.exports.readFrames(0, bytes.length, 200, 0));
+      frames.begin(kernel.exports.readFrames(0, bytes.length, fuzzScale(200), 0));
       for (let row = 0; row < frames.count;) {
         const end = Math.min(frames.count, row + 1 + random.below(60));
         const count = program.skipRejected(frames, kernel.window, row, end);
@@ -110,9 +110,9 @@ describe('passing over rows', () => {
         row += 1;
       }
     }
-    expect(passed).toBeGreaterThan(10_000);
-    expect(met).toBeGreaterThan(2_000);
-    expect(evaluated).toBeGreaterThan(100);
+    expect(passed).toBeGreaterThan(fuzzScale(10_000));
+    expect(met).toBeGreaterThan(fuzzScale(2_000));
+    expect(evaluated).toBeGreaterThan(fuzzScale(100));
   });
 });
 

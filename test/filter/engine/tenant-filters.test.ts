@@ -6,8 +6,9 @@ import { compileProgram, type Program } from '../../../src/filter/engine/program
 import { loweredIn } from '../../support/filter/languages.js';
 import { beginRecord } from '../../support/filter/program.js';
 import { WALKER_ENGINES } from '../../support/codec/walker-engines.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 
-const TENANTS = 4000;
+const TENANTS = fuzzScale(4000);
 const LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX };
 
 describe.each(WALKER_ENGINES)('$name', (engine) => {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
+import { longTest } from '../../support/long-test.js';
 
 const module = loadRegexModule();
 const engine = rustRegexEngine(module);
@@ -113,7 +114,7 @@ async function compileAndDrop(times: number): Promise<NodeJS.MemoryUsage> {
   return process.memoryUsage();
 }
 
-test('patterns that are dropped give their memory back', async () => {
+longTest('patterns that are dropped give their memory back', async () => {
   const before = await compileAndDrop(20);
   let after = before;
   for (let round = 0; round < 10; round++) after = await compileAndDrop(50);

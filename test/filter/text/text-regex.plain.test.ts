@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { rustRegexEngine } from '../../../src/filter/text/rust-regex.js';
 import { compileText, TEXT_YES } from '../../../src/filter/text/text.js';
 import { loadRegexModule } from '../../../workers/regex-module.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const engine = rustRegexEngine(loadRegexModule());
@@ -49,7 +50,7 @@ function randomSubject(): string {
 test('both engines find and miss the same matches', () => {
   let found = 0;
   let missed = 0;
-  for (let round = 0; round < 300; round++) {
+  for (let round = 0; round < fuzzScale(300); round++) {
     const pattern = randomPattern(2);
     const caseInsensitive = random.chance(0.3);
     const matcher = compileText('regex', pattern, caseInsensitive, engine);
@@ -63,5 +64,5 @@ test('both engines find and miss the same matches', () => {
       else missed++;
     }
   }
-  expect(Math.min(found, missed)).toBeGreaterThan(1_000);
+  expect(Math.min(found, missed)).toBeGreaterThan(fuzzScale(1_000));
 });

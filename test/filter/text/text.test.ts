@@ -169,7 +169,7 @@ test('a glob that ends in a lone backslash is refused', () => {
 });
 
 test('hostile globs and literals take linear time', () => {
-  const subject = new Uint8Array(1024 * 1024).fill(0x61);
+  const subject = new Uint8Array(32 * 1024).fill(0x61);
   const patterns: [TextKind, string][] = [
     ['contains', `${'a'.repeat(1000)}b`],
     ['contains', `b${'a'.repeat(1000)}`],
@@ -178,12 +178,13 @@ test('hostile globs and literals take linear time', () => {
     ['glob', `${'*?a'.repeat(300)}*b`],
     ['glob', `*${'?'.repeat(1000)}b*`],
   ];
-  const started = performance.now();
   for (const [kind, pattern] of patterns) {
-    expect(compileText(kind, pattern, false, regex).match(subject, 0, subject.length)).toBe(TEXT_NO);
+    let reads = 0;
+    const counted = new Proxy(subject, { get: (bytes, key) => (reads++, Reflect.get(bytes, key)) });
+    expect(compileText(kind, pattern, false, regex).match(counted, 0, subject.length)).toBe(TEXT_NO);
+    // A quadratic search would read each byte hundreds of times.
+    expect(reads, pattern).toBeLessThan(4 * subject.length);
   }
-  // A quadratic search of one of them would take longer than all of this.
-  expect(performance.now() - started).toBeLessThan(5_000);
 });
 
 test('a subject of regex is bounded, one of any other kind is not', () => {

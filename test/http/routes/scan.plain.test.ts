@@ -83,7 +83,7 @@ function comparable(page: Record<string, unknown>): Record<string, unknown> {
 
 describe('the form of a reply', () => {
   it('one filter and one page are answered with a page object', async () => {
-    const reply = await scan();
+    const reply = await scan({ deadline_ms: undefined });
     expect(reply.headers['content-type']).toMatch(/^application\/json/);
     expect(JSON.parse(reply.text)).toMatchObject({
       v: 1,

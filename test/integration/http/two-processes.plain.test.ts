@@ -34,7 +34,6 @@ beforeAll(async () => {
   const settings = {
     ...TEST_SETTINGS,
     WINNOW_STORES_DATA: folder,
-    WINNOW_POOL_WORKERS: '1',
     WINNOW_POOL_ENGINE: 'walker',
     WINNOW_CATALOG_URL: postgres.createDatabase(),
   };

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import type { SliceRunner } from '../../../src/scan/slice.js';
 import type { ReplyForm } from '../../../src/scan/plan/spec.js';
 import type { Page } from '../../../src/wire/page.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { oracleOf } from '../../support/filter/oracle.js';
 import { newRunner, scan, type ScanOptions, type ScanResult, SteppingClock } from '../../support/scan/scan-harness.js';
 import {
@@ -26,9 +26,9 @@ import {
 } from '../../support/scan/scan-model.js';
 import { Seeded } from '../../support/random/seeded.js';
 
-const CHAINS = 1_200;
-const SCANS_MIN = 2_000;
-const HITS_MIN = 50;
+const CHAINS = fuzzScale(1_200);
+const SCANS_MIN = fuzzScale(2_000);
+const HITS_MIN = fuzzScale(50);
 const SEED = fuzzSeed(20_261_130);
 
 const LEAVES = [

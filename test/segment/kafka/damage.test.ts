@@ -6,10 +6,11 @@ import { describe, expect, it } from 'vitest';
 import { Batch } from '../../../src/segment/batch.js';
 import { FRAME_END, FRAME_NEEDS_BYTES, FRAME_TORN } from '../../../src/segment/frame.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { drainKafka, storedBatches } from '../../support/kafka/kafka-drain.js';
 import { KAFKA_PARTITIONS } from '../../support/kafka/kafka-fixtures.js';
 import { kafkaBatch, sealBatch, varint } from '../../support/kafka/kafka-writer.js';
+import { longTest } from '../../support/long-test.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 const SEALED = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true };
@@ -34,7 +35,7 @@ const SEGMENTS = KAFKA_PARTITIONS.flatMap(({ name, segments }) =>
 
 describe('a segment that was cut at any byte', () => {
   it('is torn where the batch starts that is not there in full', () => {
-    for (const { name, bytes, starts } of SEGMENTS) {
+    for (const { name, bytes, starts } of fuzzSample(SEGMENTS, 7)) {
       const batch = new Batch();
       for (const options of [SEALED, UNSEALED]) {
         const reader = kafkaReader(options);
@@ -207,7 +208,7 @@ describe('a batch that lies', () => {
     expect(endingWith(Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff))).toBe('length at 0');
   });
 
-  it('has no room for millions of headers in one record', () => {
+  longTest('has no room for millions of headers in one record', () => {
     const count = 7_000_000;
     const headers = Uint8Array.from({ length: 2 * count }, (_, index) => index % 2);
     const content = Buffer.concat([Uint8Array.of(0, 0, 0), varint(-1), varint(-1), varint(count), headers]);

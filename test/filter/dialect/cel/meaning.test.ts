@@ -6,7 +6,7 @@ import { Refusal } from '../../../../src/core/error-codes.js';
 import { compileProgram } from '../../../../src/filter/engine/program.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { encodeHeaders, type HeaderValueInput } from '../../../../src/segment/header-encode.js';
-import { fuzzScale, fuzzSeed, testSize } from '../../../support/fuzz-mode.js';
+import { fuzzSample, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { givenRecord, storedRecord } from '../../../support/filter/oracle.js';
 import { beginRecord, DEFAULT_LIMITS, shown } from '../../../support/filter/program.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
@@ -64,12 +64,17 @@ describe('an expression', () => {
     expect(answerOf('headers.a != 1 && !(headers.a < 1) && !(headers.a in [1, 2])', record)).toBe(true);
   });
 
-  it.each([
-    ['a.exists(x, a.exists(y, x < y))', fuzzScale(600), 2000],
-    ['a.exists(x, text.endsWith("b"))', 100, 1000],
-    ['a.exists(x, nested != nested)', 100, 3000],
-    ['a.exists(x, longKey != longKey)', 100, 1000],
-  ])('is a fault that nothing absorbs if it needs too much work: %s', (text, fits, tooMany) => {
+  it.each(
+    fuzzSample(
+      [
+        ['a.exists(x, a.exists(y, x < y))', fuzzScale(600), 2000],
+        ['a.exists(x, text.endsWith("b"))', 100, 1000],
+        ['a.exists(x, nested != nested)', 100, 3000],
+        ['a.exists(x, longKey != longKey)', 100, 1000],
+      ] as const,
+      3,
+    ),
+  )('is a fault that nothing absorbs if it needs too much work: %s', (text, fits, tooMany) => {
     const payload = (length: number): string => {
       const a = Array.from({ length }, () => 0);
       return JSON.stringify({ a, nested: [a], longKey: { ['k'.repeat(50_000)]: 0 }, text: 'a'.repeat(50_000) });
@@ -173,7 +178,7 @@ describe('`matches`', () => {
       '.*',
       'a{,2}',
     ];
-    for (let round = 0; round < (testSize === 'quick' ? 80 : fuzzScale(1000, 5000)); round++) {
+    for (let round = 0; round < fuzzScale(1000, 5000); round++) {
       const pattern = [...new Set(Array.from({ length: 1 + random.below(3) }, () => random.pick(pieces)))].join('');
       const text = `a.matches(r"${pattern}")`;
       const theirs = plan(celEnv(), parse(text));

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type IiiFilter, iiiFilter, iiiPath } from '../../../../src/filter/dialect/iii/build.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
+import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomIiiFilter } from '../../../support/random/random-iii-filter.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { Seeded } from '../../../support/random/seeded.js';
@@ -32,7 +33,7 @@ describe('the text of a built filter', () => {
 
   it('is what the service answers as canonical, for any filter', () => {
     const random = new Seeded(71);
-    for (let round = 0; round < 2_000; round += 1) {
+    for (let round = 0; round < fuzzScale(2_000); round += 1) {
       const filter = JSON.parse(randomIiiFilter(random)) as IiiFilter;
       const built = iiiFilter(filter);
       if (compileIii(JSON.stringify(filter), options).canonical !== built) expect.fail(JSON.stringify(filter));

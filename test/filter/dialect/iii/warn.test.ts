@@ -4,6 +4,7 @@ import type { FilterOptions } from '../../../../src/filter/dialect/compiled-filt
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { referenceMatches } from '../../../support/filter/iii-reference.js';
 import { iiiBeside } from '../../../support/filter/iii-options.js';
+import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomIiiDocument, randomIiiFilter } from '../../../support/random/random-iii-filter.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { Seeded } from '../../../support/random/seeded.js';
@@ -64,7 +65,7 @@ describe('a warning', () => {
 it('what is said never to hold never does, and what always holds does', () => {
   const random = new Seeded(61);
   let tried = 0;
-  for (let round = 0; round < 6_000; round += 1) {
+  for (let round = 0; round < fuzzScale(6_000); round += 1) {
     const whole = JSON.parse(randomIiiFilter(random)) as Record<string, unknown>;
     const path = Object.keys(whole).find((key) => !key.startsWith('$'));
     if (path === undefined) continue;
@@ -76,5 +77,5 @@ it('what is said never to hold never does, and what always holds does', () => {
     const document = JSON.parse(randomIiiDocument(random)) as unknown;
     if (referenceMatches(text, document)) expect.fail(`${text} matches ${JSON.stringify(document)}`);
   }
-  expect(tried).toBeGreaterThan(200);
+  expect(tried).toBeGreaterThan(fuzzScale(200));
 });

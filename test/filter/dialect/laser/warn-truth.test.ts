@@ -51,7 +51,7 @@ describe('a warning about truth', () => {
     const seeded = new Seeded(21);
     const leaves = leafTexts(seeded, 400);
     const claims = { never: 0, always: 0 };
-    for (let round = 0; round < 1500; round += 1) {
+    for (let round = 0; round < fuzzScale(1500); round += 1) {
       const group = seeded.pick(['all', 'any']);
       const children = [seeded.pick(leaves), seeded.pick(leaves), seeded.pick(leaves)];
       const text = `{"v":1,"evaluator_version":1,"expr":{"${group}":[${children.join(',')}]},"codec":"json"}`;
@@ -74,7 +74,7 @@ describe('a warning about truth', () => {
         });
       }
     }
-    expect(claims.never).toBeGreaterThan(300);
+    expect(claims.never).toBeGreaterThan(fuzzScale(300));
     expect(claims.always).toBeGreaterThan(0);
   });
 });
@@ -133,7 +133,7 @@ describe('a warning about a pattern', () => {
       }
     }
     for (const reason of ['regex_literal', 'regex_leading_any', 'matches_any_text']) {
-      expect({ reason, met: met.get(reason) ?? 0 }).toSatisfy((one: { met: number }) => one.met > 20);
+      expect({ reason, met: met.get(reason) ?? 0 }).toSatisfy((one: { met: number }) => one.met > fuzzScale(20));
     }
   });
 

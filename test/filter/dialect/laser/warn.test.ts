@@ -6,6 +6,7 @@ import { WARNING_REASONS, type WarningReason } from '../../../../src/filter/advi
 import { ORBIT_GROUPS, SELECTIVITY_PERCENTS, selectivityFilter } from '../../../../bench/datasets/orbit-filters.js';
 import { WEBHOOK_GROUPS } from '../../../../bench/datasets/webhook-groups.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
+import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomFilter } from '../../../support/random/random-filter.js';
 import { givenRecord, oracleOf } from '../../../support/filter/oracle.js';
 import { Seeded } from '../../../support/random/seeded.js';
@@ -366,7 +367,7 @@ describe('the reasons', () => {
 
   it('and pointers of random filters are known and lead into the document; the number of warnings is bounded', () => {
     const seeded = new Seeded(11);
-    for (let round = 0; round < 500; round += 1) {
+    for (let round = 0; round < fuzzScale(500); round += 1) {
       const filter = randomFilter(seeded);
       const document: unknown = JSON.parse(filter);
       const { warnings } = compileLaser(filter, { strict: false, regex: cachedRegexEngine, seeksMistakes: true });

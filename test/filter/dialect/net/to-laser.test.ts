@@ -8,6 +8,7 @@ import { compileNet } from '../../../../src/filter/dialect/net/compile.js';
 import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import { netOptions } from '../../../support/filter/net-options.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
+import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomNetFilter } from '../../../support/random/random-net.js';
 import { RANDOM_RECORD_LIMITS, randomRecord } from '../../../support/random/random-record.js';
 import { problemFrom } from '../../../support/refused.js';
@@ -93,7 +94,7 @@ describe('a converted filter', () => {
     const random = new Seeded(51);
     let filters = 0;
     let selected = 0;
-    while (filters < 250) {
+    while (filters < fuzzScale(250)) {
       const pair = pairOf(randomNetFilter(random, 3));
       if (pair === undefined) continue;
       filters += 1;
@@ -104,7 +105,7 @@ describe('a converted filter', () => {
         selected += expected === SELECTED ? 1 : 0;
       }
     }
-    expect(selected).toBeGreaterThan(200);
+    expect(selected).toBeGreaterThan(fuzzScale(200));
   });
 
   it('reads as a person would write it where nothing stands against that', () => {
