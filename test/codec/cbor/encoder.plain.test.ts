@@ -9,7 +9,7 @@ import type { Value } from '../../../src/codec/value.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { cborOnKernel } from '../../support/codec/binary-engines.js';
 import { pathsWithin } from '../../support/codec/payload-corpus.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { ANY_CBOR, randomCborValue } from '../../support/random/random-cbor.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { compareWithDecoder } from '../../support/codec/walker-comparison.js';
@@ -64,7 +64,7 @@ describe.each(SETTINGS)('payloads written with %j', (settings) => {
       [orbitDataset(), 300],
       [webhooksDataset(), 100],
     ] as const) {
-      for (let index = 0; index < count; index++) {
+      for (let index = 0; index < fuzzScale(count); index++) {
         const decoded = decodeJson(dataset.record(index).payload, LIMITS);
         if (!decoded.ok) throw new Error(`record ${index} is no JSON`);
         check(decoded.value);

@@ -104,7 +104,7 @@ class Member {
   }
 }
 
-it('members under fire handle every record in order, and leave no partition idle', FUZZ_SUITE, async () => {
+it('members under fire handle every record in order, and repeat one only after a failure', FUZZ_SUITE, async () => {
   const random = new Seeded(fuzzSeed(5));
   const topic = await sharedTopic(
     Array.from({ length: PARTITIONS }, () => 'm'),

@@ -23,7 +23,7 @@ export interface TestDatabase {
 }
 
 /** Returns the rows for `describe.each`. Call it once, at the top of a file: its databases last until the file ends. */
-export function testDatabases(): ['SQLite' | 'PostgreSQL', TestDatabase][] {
+export function testDatabases(): [['SQLite' | 'PostgreSQL', TestDatabase]] {
   return testSuite === 'integration' ? [['PostgreSQL', postgresDatabases()]] : [['SQLite', sqliteDatabases()]];
 }
 
