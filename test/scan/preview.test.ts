@@ -200,7 +200,7 @@ describe('a diff of a random range', () => {
         ['only_b', b.filter((offset) => !a.includes(offset))],
         ['both', a.filter((offset) => b.includes(offset))],
       ] as const) {
-        expect(reply[part]).toMatchObject({ count: offsets.length, examples: offsets.slice(0, fuzzScale(10)) });
+        expect(reply[part]).toMatchObject({ count: offsets.length, examples: offsets.slice(0, 10) });
       }
       const { only_a: onlyA, only_b: onlyB, both, neither } = reply;
       const parts = [onlyA, onlyB, both, neither];

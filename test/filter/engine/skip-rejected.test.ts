@@ -77,7 +77,7 @@ describe('passing over rows', () => {
       }
       const bytes = encodeIggySegment(Array.from({ length: 200 }, (_, offset) => randomRecord(random, offset)));
       kernel.window.set(bytes);
-      frames.begin(kernel.exports.readFrames(0, bytes.length, fuzzScale(200), 0));
+      frames.begin(kernel.exports.readFrames(0, bytes.length, 200, 0));
       for (let row = 0; row < frames.count;) {
         const end = Math.min(frames.count, row + 1 + random.below(60));
         const count = program.skipRejected(frames, kernel.window, row, end);
