@@ -10,7 +10,7 @@
  *
  *   no-eval   most files; `eval` and `new Function` are forbidden, as they are in the workers
  *   plain     `*.plain.test.ts`: they use a library that generates code, such as the HTTP router
- *   walker    the scan tests once more, with the adapter instead of the kernel
+ *   walker    the scan tests once more, with the adapter instead of the kernel; only in `long` and `fuzz`
  *   long      `*.long.test.ts`, each in its own process
  *
  * The files of a project share their processes, because loading our modules takes longer than most tests do. So a test
@@ -27,9 +27,9 @@ const root = resolve(import.meta.dirname, '..');
 
 /** A mock needs freshly loaded modules, which Vitest must load itself. */
 const MOCKS_MODULES = /\bvi\.mock\(/;
-/** Memory figures depend on what the process has run before. */
+/** Memory figures depend on what the process has run before. Such tests are `longTest`s, so `npm test` has none. */
 const MEASURES_MEMORY = /\bheapGrowth\b|\bmemoryUsage\b/;
-const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|fuzzSample|longTest|testSize)\b/;
+const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|fuzzSample|longTests?|testSize)\b/;
 const RUNS_ON_BOTH_DATABASES = /\btestDatabases\(/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
 
@@ -84,11 +84,13 @@ const BUILT_MODULES: Plugin = {
 /** The examples import the package by its name. They must get the same modules as their tests, not the bundle. */
 const CLIENT = join(root, isBuildCurrent ? 'dist/src/client/client.js' : 'src/client/client.ts');
 
+function needsOwnProcess(file: string): boolean {
+  return file.endsWith('.long.test.ts') || (testSuite !== 'quick' && contains(file, MEASURES_MEMORY));
+}
+
 function projectsOf(name: string, files: readonly string[], options: Options): TestProjectInlineConfiguration[] {
   const mocking = files.filter((file) => contains(file, MOCKS_MODULES));
-  const isolated = files.filter(
-    (file) => !mocking.includes(file) && (name === 'long' || contains(file, MEASURES_MEMORY)),
-  );
+  const isolated = files.filter((file) => !mocking.includes(file) && needsOwnProcess(file));
   const shared = files.filter((file) => !mocking.includes(file) && !isolated.includes(file));
   const built = { root, plugins: [BUILT_MODULES], resolve: { alias: { 'winnow/client': CLIENT } } };
   return [
@@ -98,11 +100,12 @@ function projectsOf(name: string, files: readonly string[], options: Options): T
   ].filter(({ test }) => test.include.length > 0);
 }
 
-const chosen = filesIn('test').filter((file) => file.endsWith('.test.ts') && isInSuite(file));
+const all = filesIn('test').filter((file) => file.endsWith('.test.ts'));
+const chosen = all.filter(isInSuite);
 const long = chosen.filter((file) => file.endsWith('.long.test.ts'));
 const plain = chosen.filter((file) => file.endsWith('.plain.test.ts'));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
-const scans = chosen.filter((file) => SCAN_TESTS.test(file));
+const scans = testSuite === 'long' || testSuite === 'fuzz' ? all.filter((file) => SCAN_TESTS.test(file)) : [];
 
 const projects = [
   ...projectsOf('no-eval', noEval, NO_EVAL),

@@ -1,4 +1,4 @@
-/** CBOR and Avro values that don't fit the kernel's tape are laid in parts, which may end at any cell. */
+/** CBOR and Avro values that don't fit the kernel's tape are written in parts, which may end at any cell. */
 import { describe, expect, it } from 'vitest';
 import { compileAvro } from '../../src/codec/avro/schema.js';
 import type { Value } from '../../src/codec/value.js';
@@ -6,7 +6,7 @@ import { ValueTape } from '../../src/core/record/value-tape.js';
 import { NO_REASON } from '../../src/core/record/verdict.js';
 import { avroOnKernel, cborOnKernel, kernel } from '../support/codec/binary-engines.js';
 import { fromHex } from '../support/codec/cbor-bytes.js';
-import { compareLaid } from '../support/codec/tape-comparison.js';
+import { compareTapes } from '../support/codec/tape-comparison.js';
 
 const LIMITS = { maxPayloadBytes: 32 << 20, maxDepth: 64 };
 /** The item takes seven cells, so seven parts in a row end at a different cell of it. */
@@ -40,7 +40,7 @@ describe.each([
     const bytes = fromHex(hexOf(count));
     const before = tape.count;
     expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
-    compareLaid(
+    compareTapes(
       walker,
       [[]],
       tape,

@@ -6,7 +6,7 @@ import { BackgroundBuilds } from '../../src/column-cache/background-builds.js';
 import type { BlockTask, WorkerReply, WorkerTask } from '../../src/scan/task.js';
 import { startMark } from '../../src/source/cursor-place.js';
 import { blockName, removeFolders } from '../support/scan/column-store.js';
-import { keeperWith, metrics, specOf } from '../support/scan/column-cache-stage.js';
+import { cacheWith, metrics, specOf } from '../support/scan/column-cache-stage.js';
 
 const MADE = { segment: 0, records: 1, bytes: new Uint8Array(3000), fileVersion: '' };
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
@@ -17,9 +17,9 @@ afterEach(() => {
   removeFolders();
 });
 
-/** The keeper has room for four blocks. */
+/** The column cache has room for four blocks. */
 function open({ fails = false } = {}) {
-  const { cache, has } = keeperWith({ WINNOW_COLUMNS_MEMORY_MAX: '17 KiB' });
+  const { cache, has } = cacheWith({ WINNOW_COLUMNS_MEMORY_MAX: '17 KiB' });
   const turns = new FairSemaphore({ units: 1, holdersPerShard: 9, queuePerShard: 0, queue: 9 });
   const stopping = new AbortController();
   const started: number[] = [];

@@ -1,4 +1,4 @@
-/** What the keeper keeps and deletes, in memory and in a folder. */
+/** What the column cache keeps and deletes, in memory and in a folder. */
 import {
   appendFileSync,
   chmodSync,
@@ -17,7 +17,7 @@ import { blockFileName } from '../../src/column-cache/block-file.js';
 import { LruList } from '../../src/column-cache/lru-list.js';
 import { blockName, newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 import { eventually } from '../support/http-service.js';
-import { keeperWith, specOf } from '../support/scan/column-cache-stage.js';
+import { cacheWith, specOf } from '../support/scan/column-cache-stage.js';
 
 const NOTHING = { used: [], wanted: [], made: [], stale: [], recordsSkipped: 0, bytesSkipped: 0 };
 
@@ -26,9 +26,9 @@ afterEach(() => {
   removeFolders();
 });
 
-describe.each(['memory', 'folder'])('with room for four blocks in %s, the keeper', (mode) => {
+describe.each(['memory', 'folder'])('with room for four blocks in %s, the column cache', (mode) => {
   const open = () =>
-    keeperWith(
+    cacheWith(
       mode === 'memory'
         ? { WINNOW_COLUMNS_MEMORY_MAX: '17 KiB' }
         : { WINNOW_COLUMNS_FOLDER: newFolder(), WINNOW_COLUMNS_FOLDER_MAX: '17 KiB' },
@@ -90,10 +90,10 @@ it('keeps a bounded number of blocks, however small they are', () => {
 describe('the folder', () => {
   function open() {
     const env = { WINNOW_COLUMNS_FOLDER: newFolder() };
-    const stage = keeperWith(env);
+    const stage = cacheWith(env);
     const folder = join(env.WINNOW_COLUMNS_FOLDER, 'winnow-blocks');
     const restart = async (more: Record<string, string> = {}) => {
-      const next = keeperWith({ ...env, ...more }, stage.root);
+      const next = cacheWith({ ...env, ...more }, stage.root);
       await next.cache.sweep();
       return next;
     };
@@ -185,7 +185,7 @@ describe('a forbidden topic', () => {
     const root = newFolder();
     symlinkSync(writeUnder(root, `${folder}/file`, ''), join(root, 'link'));
     writeUnder(root, `${other}/file`, '');
-    const { view } = keeperWith(
+    const { view } = cacheWith(
       { WINNOW_COLUMNS_FORBIDDEN_TOPICS: pattern, WINNOW_STORES_INNER: join(root, folder) },
       root,
     );
@@ -194,6 +194,6 @@ describe('a forbidden topic', () => {
   });
 
   it('must be written with its stream', () => {
-    expect(() => keeperWith({ WINNOW_COLUMNS_FORBIDDEN_TOPICS: 'cards' })).toThrow('expected STREAM/TOPIC');
+    expect(() => cacheWith({ WINNOW_COLUMNS_FORBIDDEN_TOPICS: 'cards' })).toThrow('expected STREAM/TOPIC');
   });
 });

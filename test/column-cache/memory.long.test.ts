@@ -5,7 +5,7 @@ import { BuildQueue } from '../../src/column-cache/build-queue.js';
 import { startMark } from '../../src/source/cursor-place.js';
 import { blockName, newFolder, ordersWith, removeFolders, writeOrders } from '../support/scan/column-store.js';
 import { ask, LATER_WORKER, serviceWith, stat, stopServices } from '../support/http-service.js';
-import { keeperWith } from '../support/scan/column-cache-stage.js';
+import { cacheWith } from '../support/scan/column-cache-stage.js';
 
 const MIB = 1024 * 1024;
 const SEGMENTS = 1000;
@@ -57,7 +57,7 @@ it.for(['memory', 'folder'])(
 );
 
 it('lists 1,000 segments of 64 blocks in 1 KiB per segment and 200 bytes per block', async ({ annotate }) => {
-  const { cache, keep } = keeperWith({ WINNOW_COLUMNS_MEMORY_MAX: '128 MiB' });
+  const { cache, keep } = cacheWith({ WINNOW_COLUMNS_MEMORY_MAX: '128 MiB' });
   const before = usage().heapUsed;
   for (let block = 0; block < 64 * SEGMENTS; block++) await keep(`shop/orders/0/${block >> 6}`, block % 64, 1);
   const grown = usage().heapUsed - before;

@@ -1,6 +1,7 @@
 /** How a tape grows, and when it gives its memory back. */
 import { describe, expect, it } from 'vitest';
 import { ValueTape } from '../../src/core/record/value-tape.js';
+import { longTest } from '../support/long-test.js';
 
 const MIB = 1 << 20;
 
@@ -16,7 +17,7 @@ describe('a tape', () => {
     expect([tape.slots.numbers[8191], tape.slots.numbers[39_999], tape.past[39_999]]).toEqual([-0, 7, 40_000]);
   });
 
-  it('keeps as many cells as a large payload can need, so that no value is laid twice', () => {
+  it('keeps as many cells as a large payload can need, so that no value is written twice', () => {
     const tape = new ValueTape();
     tape.reserve(2 * MIB);
     tape.count = 2 * MIB;
@@ -26,7 +27,7 @@ describe('a tape', () => {
     expect(tape.count).toBe(0);
   });
 
-  it('frees very large columns on release, without waiting for the garbage collector', () => {
+  longTest('frees very large columns on release, without waiting for the garbage collector', () => {
     const tape = new ValueTape();
     tape.reserve(4 * MIB);
     const { epoch } = tape;

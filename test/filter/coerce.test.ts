@@ -20,6 +20,7 @@ import { decimalLiteral, instantLiteral, literalCoerces } from '../../src/filter
 import type { TimestampFormat } from '../../src/filter/ir.js';
 import { heapGrowth } from '../support/allocation.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
+import { longTest } from '../support/long-test.js';
 import { Seeded } from '../support/random/seeded.js';
 
 const INTEGER_MIN = -(2n ** 63n);
@@ -147,7 +148,7 @@ test('an integer is its own decimal text', () => {
       expect(shown(out)).toBe(shown(decimal(String(value))!));
       expect(shown(decimalLiteral({ kind: 'integer', value })!)).toBe(shown(out));
     }),
-    { seed: 6, numRuns: 5_000 },
+    { seed: 6, numRuns: fuzzScale(5_000) },
   );
 });
 
@@ -187,7 +188,7 @@ test('a double is the shortest decimal that round-trips it', () => {
     1e-22,
   ];
   const out = new Decimal();
-  for (let round = 0; round < 20_000; round++) {
+  for (let round = 0; round < fuzzScale(20_000); round++) {
     const value = specials[round] ?? (random.chance(0.5) ? anyDouble() : shortDouble());
     if (!Number.isFinite(value)) continue;
     decimalOfDouble(value, out);
@@ -252,7 +253,7 @@ test.each(['epoch_seconds', 'epoch_millis', 'epoch_micros'] as const)(
             );
         expect(parses ? microsOf(out) : undefined).toBe(expected);
       }),
-      { seed: 9, numRuns: 5_000 },
+      { seed: 9, numRuns: fuzzScale(5_000) },
     );
     for (const text of ['', '+', '-', '1.0', '1e3', ' 1', '1 ', 'x', '--1', '٣']) {
       expect(instant(text, format), text).toBeUndefined();
@@ -283,7 +284,7 @@ test('rfc 3339 instants are those of the calendar', () => {
         expect(instant(text, 'rfc3339'), text).toBe(BigInt(date.getTime()) * 1000n + BigInt(extra));
       },
     ),
-    { seed: 10, numRuns: 5_000 },
+    { seed: 10, numRuns: fuzzScale(5_000) },
   );
 });
 
@@ -341,7 +342,7 @@ test('instants are ordered by their microseconds', () => {
   }
 });
 
-test('coercing values allocates nothing', () => {
+longTest('coercing values allocates nothing', () => {
   const utf8 = new TextEncoder().encode('2031-03-09T14:15:16.123Z -00123.4500 1700000000123');
   const one = new Decimal();
   const other = new Decimal();

@@ -176,7 +176,7 @@ test('texts are ordered by code points, not by UTF-16 units', () => {
       );
       expect(found).toBe(Buffer.compare(Buffer.from(value), Buffer.from(literal)));
     }),
-    { seed: 4, numRuns: 2_000 },
+    { seed: 4, numRuns: fuzzScale(2_000) },
   );
   const ship = new TextEncoder().encode('🚢');
   expect(orderText(ship, 0, ship.length, new CompareLiteral({ kind: 'string', value: '～' }, 'exact'))).toBe(1);

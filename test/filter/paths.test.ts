@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../src/core/limits/limits.js';
 import { parsePath, pathText } from '../../src/filter/paths.js';
+import { fuzzScale } from '../support/fuzz-mode.js';
 import { problemFrom } from '../support/refused.js';
 import { Seeded } from '../support/random/seeded.js';
 
@@ -79,14 +80,14 @@ describe('a path text', () => {
         fc.pre(Buffer.byteLength(pathText(path)) <= PATH_BYTES_MAX);
         expect(parsePath(pathText(path))).toEqual(path);
       }),
-      { numRuns: 2_000, seed: 3 },
+      { numRuns: fuzzScale(2_000), seed: 3 },
     );
   });
 
   it('reads back as itself whenever it is accepted at all', () => {
     const seeded = new Seeded(9);
     let accepted = 0;
-    for (let round = 0; round < 20_000; round += 1) {
+    for (let round = 0; round < fuzzScale(20_000); round += 1) {
       const text = Array.from({ length: seeded.below(9) }, () =>
         seeded.pick(['a', '.', '[', ']', '\\', '0', '1', 'é', ' ']),
       ).join('');
@@ -103,6 +104,6 @@ describe('a path text', () => {
       accepted += 1;
       expect(pathText(path)).toBe(text);
     }
-    expect(accepted).toBeGreaterThan(1_000);
+    expect(accepted).toBeGreaterThan(fuzzScale(1_000));
   });
 });

@@ -8,6 +8,7 @@ import { compileAvro } from '../../src/codec/avro/schema.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../src/core/record/verdict.js';
 import { avroOnKernel } from '../support/codec/binary-engines.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { longTests } from '../support/long-test.js';
 import { randomAvroDatum, randomAvroSchema } from '../support/random/random-avro.js';
 import { AvroTrial, randomAvroPaths } from '../support/random/random-avro-trial.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -54,35 +55,39 @@ describe('counts without bytes behind them', () => {
   const HOSTILE = Uint8Array.from(Buffer.from('80e2d72f00', 'hex'));
   const EMPTY = { type: 'record', name: 'Empty', fields: [] };
 
-  it.each(['null', 'int', 'string', 'bytes', EMPTY, { type: 'array', items: 'null' }])(
-    'of %j take no memory',
-    (items) => {
-      for (const schema of [
-        { type: 'array', items },
-        { type: 'map', values: items },
-      ]) {
-        const compiled = compileAvro(JSON.stringify(schema));
-        const walker = avroOnKernel([[], [0], ['a']], limits, [compiled]);
-        const decode = avroDecoder(compiled);
-        globalThis.gc!();
-        const before = process.memoryUsage();
-        expect(walker.walk(HOSTILE, 0, HOSTILE.length)).toBe(TOO_LARGE);
-        expect(decode(HOSTILE, limits)).toEqual({ ok: false, reason: TOO_LARGE });
-        const after = process.memoryUsage();
-        expect(after.heapUsed - before.heapUsed).toBeLessThan(1 << 20);
-        expect(after.arrayBuffers - before.arrayBuffers).toBeLessThan(1 << 20);
-      }
-    },
-  );
+  longTests('of items', () => {
+    it.each(['null', 'int', 'string', 'bytes', EMPTY, { type: 'array', items: 'null' }])(
+      'of %j take no memory',
+      (items) => {
+        for (const schema of [
+          { type: 'array', items },
+          { type: 'map', values: items },
+        ]) {
+          const compiled = compileAvro(JSON.stringify(schema));
+          const walker = avroOnKernel([[], [0], ['a']], limits, [compiled]);
+          const decode = avroDecoder(compiled);
+          globalThis.gc!();
+          const before = process.memoryUsage();
+          expect(walker.walk(HOSTILE, 0, HOSTILE.length)).toBe(TOO_LARGE);
+          expect(decode(HOSTILE, limits)).toEqual({ ok: false, reason: TOO_LARGE });
+          const after = process.memoryUsage();
+          expect(after.heapUsed - before.heapUsed).toBeLessThan(1 << 20);
+          expect(after.arrayBuffers - before.arrayBuffers).toBeLessThan(1 << 20);
+        }
+      },
+    );
+  });
 
-  it.each(['bytes', 'string'])('of a length of %s take no memory', (type) => {
-    const compiled = compileAvro(JSON.stringify(type));
-    const walker = avroOnKernel([[]], limits, [compiled]);
-    globalThis.gc!();
-    const before = process.memoryUsage();
-    expect(walker.walk(HOSTILE, 0, HOSTILE.length)).toBe(MALFORMED);
-    expect(avroDecoder(compiled)(HOSTILE, limits)).toEqual({ ok: false, reason: MALFORMED });
-    expect(process.memoryUsage().heapUsed - before.heapUsed).toBeLessThan(1 << 20);
+  longTests('of bytes', () => {
+    it.each(['bytes', 'string'])('of a length of %s take no memory', (type) => {
+      const compiled = compileAvro(JSON.stringify(type));
+      const walker = avroOnKernel([[]], limits, [compiled]);
+      globalThis.gc!();
+      const before = process.memoryUsage();
+      expect(walker.walk(HOSTILE, 0, HOSTILE.length)).toBe(MALFORMED);
+      expect(avroDecoder(compiled)(HOSTILE, limits)).toEqual({ ok: false, reason: MALFORMED });
+      expect(process.memoryUsage().heapUsed - before.heapUsed).toBeLessThan(1 << 20);
+    });
   });
 
   it('as many as the budget allows are accepted', () => {

@@ -8,7 +8,7 @@ import { decodeJson } from '../../src/codec/json/decode.js';
 import type { Value } from '../../src/codec/value.js';
 import { MALFORMED, NO_REASON, type Reason, TOO_DEEP } from '../../src/core/record/verdict.js';
 import { AROUND_ITEM, fromHex, WELL_FORMED_ITEMS } from '../support/codec/cbor-bytes.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { pathsInOrder, pathsWithin } from '../support/codec/payload-corpus.js';
 import { ANY_CBOR, breakCbor, encodeCbor, randomCborValue } from '../support/random/random-cbor.js';
 import { CborTrial } from '../support/random/random-cbor-trial.js';
@@ -37,7 +37,7 @@ function trials(random: Seeded): [Uint8Array, CborTrial][] {
   const shape = { ...ANY_CBOR, wide: 0 };
   const payloads: [Uint8Array, CborTrial][] = [];
   const shared = new CborTrial(RANDOM_PATHS, LIMITS);
-  for (const [index, [hex]] of WELL_FORMED_ITEMS.entries()) {
+  for (const [index, [hex]] of fuzzSample(WELL_FORMED_ITEMS.entries())) {
     payloads.push([fromHex(AROUND_ITEM[index % AROUND_ITEM.length]!(hex)), shared]);
   }
   while (payloads.length < PAYLOADS) {

@@ -85,7 +85,7 @@ function randomPayloads(random: Seeded, pool: readonly Uint8Array[]): Uint8Array
 }
 
 describe.each(WALKER_ENGINES)('$name', FUZZ_SUITE, (engine) => {
-  it(`says the same of a record in any batch, order and company, seed ${SEED}`, () => {
+  it(`says the same of a record in any batch and at any place in it, seed ${SEED}`, () => {
     const random = new Seeded(SEED);
     const pool = [...shortPayloads(random, 400, 60, 300), ...datasetPayloads(60, 40)];
     const readers = readersOver(engine, pool.at(-1)!);

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { afterEach, expect, it } from 'vitest';
-import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed, testSize } from '../support/fuzz-mode.js';
 import { ask, eventually, open, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { Seeded } from '../support/random/seeded.js';
 
@@ -156,13 +156,14 @@ it('what replies said of records, bytes, pages, faults and stops is what is coun
   expect(sum(totals, 'pages_total')).toBe(sum(said, 'pages_total'));
   expect(sum(totals, 'record_faults_total')).toBe(sum(said, 'record_faults_total'));
   expect(totals['requests_total scan ok']).toBe(times);
-  // The traffic was of every kind: every outcome, several stops, both kinds of fault.
+  if (testSize === 'quick') return;
+  // At full size, the traffic was of every kind: every outcome, several stops, both kinds of fault.
   for (const name of ['matched', 'rejected', 'unevaluated', 'dropped'])
-    expect(said[`records_total ${name}`]).toBeGreaterThan(fuzzScale(100));
+    expect(said[`records_total ${name}`]).toBeGreaterThan(100);
   for (const stop of ['filled', 'budget', 'fault', 'end_of_visible', 'flushed'])
-    expect(said[`pages_total ${stop}`]).toBeGreaterThanOrEqual(fuzzScale(11));
+    expect(said[`pages_total ${stop}`]).toBeGreaterThan(10);
   for (const reason of ['malformed', 'type_mismatch'])
-    expect(said[`record_faults_total ${reason}`]).toBeGreaterThanOrEqual(fuzzScale(11));
+    expect(said[`record_faults_total ${reason}`]).toBeGreaterThan(10);
 });
 
 it('clients that leave in the middle cost nothing that is not accounted for', async () => {
@@ -189,6 +190,6 @@ it('clients that leave in the middle cost nothing that is not accounted for', as
   });
   const totals = await counted(service);
   expectLaws(totals);
-  expect(totals['requests_total scan ok']).toBeGreaterThan(times / 4);
+  expect(totals['requests_total scan ok']).toBeGreaterThan(testSize === 'quick' ? 0 : times / 4);
   expect(totals['request_seconds scan']).toBe(times);
 });

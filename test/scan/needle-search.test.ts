@@ -1,5 +1,5 @@
 /**
- * Scans behind the needle gate: pages, positions, counts and stops of a scan over the kernel, whose gate is on for most
+ * Scans behind the needle search: pages, positions, counts and stops of a scan over the kernel, whose needle search is on for most
  * of its records, are those of a scan over the walker, which has none (docs/contract/scan-protocol.md §3).
  */
 import { describe, expect, it } from 'vitest';
@@ -45,19 +45,22 @@ function answer(runner: SliceRunner, segment: Uint8Array, filters: readonly stri
   };
 }
 
-describe('a scan whose gate is on', () => {
-  it.each(['stop', 'pass', 'drop'])('tells the same under fault policy %s as one without a gate', (fault_policy) => {
-    const random = new Seeded(fuzzSeed(17));
-    const segment = segmentOf(payloads(random, fault_policy === 'stop' ? 0.001 : 0.03));
-    const safe = filterText({ expr: eq('a', 'safe'), fault_policy });
-    const both = filterText({ expr: { all: [eq('a', 'safe'), { not: eq('b', 'x') }] }, fault_policy });
-    const free = filterText({
-      expr: { pred: { field: 'n', op: 'eq', value: { kind: 'int', value: 3 } } },
-      fault_policy,
-    });
-    for (const filters of [[safe], [safe, both], [safe, free]]) {
-      const gated = answer(newRunner({ kernel }), segment, filters);
-      expect(gated).toEqual(answer(newRunner({ kernel: undefined }), segment, filters));
-    }
-  });
+describe('a scan whose needle search is on', () => {
+  it.each(['stop', 'pass', 'drop'])(
+    'tells the same under fault policy %s as one without a needle search',
+    (fault_policy) => {
+      const random = new Seeded(fuzzSeed(17));
+      const segment = segmentOf(payloads(random, fault_policy === 'stop' ? 0.001 : 0.03));
+      const safe = filterText({ expr: eq('a', 'safe'), fault_policy });
+      const both = filterText({ expr: { all: [eq('a', 'safe'), { not: eq('b', 'x') }] }, fault_policy });
+      const free = filterText({
+        expr: { pred: { field: 'n', op: 'eq', value: { kind: 'int', value: 3 } } },
+        fault_policy,
+      });
+      for (const filters of [[safe], [safe, both], [safe, free]]) {
+        const searching = answer(newRunner({ kernel }), segment, filters);
+        expect(searching).toEqual(answer(newRunner({ kernel: undefined }), segment, filters));
+      }
+    },
+  );
 });

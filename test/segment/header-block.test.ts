@@ -4,6 +4,7 @@ import type { HeaderValue } from '../../src/core/record/header-value.js';
 import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../src/segment/header-block.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
 import { blockCases, headerBlock } from '../support/filter/cases.js';
+import { fuzzScale } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 
 function headersOf(block: Uint8Array, contentTypeOnly: boolean): ReadonlyMap<string, HeaderValue> | undefined {
@@ -56,7 +57,7 @@ test('random damage never reads past the block, and what only needs the content 
     { key: 'share', value: { kind: 'float', value: 0.5 } },
   ]);
   let malformed = 0;
-  for (let round = 0; round < 5_000; round++) {
+  for (let round = 0; round < fuzzScale(5_000); round++) {
     const damaged = block.slice(0, random.chance(0.5) ? block.length : random.below(block.length));
     for (let flips = random.below(4); flips > 0 && damaged.length > 0; flips--) {
       damaged[random.below(damaged.length)] = random.below(256);
@@ -66,5 +67,5 @@ test('random damage never reads past the block, and what only needs the content 
     if (whole === undefined) malformed++;
     else expect(contentType?.get('agdx.ct')).toEqual(whole.get('agdx.ct'));
   }
-  expect(malformed).toBeGreaterThan(1_000);
+  expect(malformed).toBeGreaterThan(fuzzScale(1_000));
 });

@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeHeaderBlock } from '../../src/segment/header-block.js';
 import { encodeHeaders, HEADER_KIND_CODES, type HeaderInput } from '../../src/segment/header-encode.js';
 import { replyHeaders } from '../../src/segment/header-reply.js';
+import { fuzzScale } from '../support/fuzz-mode.js';
 
 const text = fc.string({ unit: 'binary', minLength: 1, maxLength: 60 });
 const bytes = fc.uint8Array({ minLength: 1, maxLength: 255 });
@@ -70,7 +71,7 @@ describe('encoded header blocks', () => {
           })),
         );
       }),
-      { seed: 20, numRuns: 300 },
+      { seed: 20, numRuns: fuzzScale(300) },
     );
   });
 

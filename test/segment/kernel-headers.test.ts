@@ -91,7 +91,7 @@ describe('against the decoder of whole blocks', () => {
   it('blocks like the one before with one byte changed are judged alike', () => {
     const random = new Seeded(6);
     const reader = readerOf(RANDOM_HEADER_KEYS);
-    for (let round = 0; round < 150; round++) {
+    for (let round = 0; round < fuzzScale(150); round++) {
       const block = encodeHeaders(Array.from({ length: 1 + random.below(10) }, () => randomEntry(random)));
       const changed = Array.from({ length: 60 }, (_, index) => {
         if (index % 2 === 0) return block;
@@ -163,7 +163,7 @@ describe('against the decoder of whole blocks', () => {
   it('a block that stands in no row is judged alike', () => {
     const random = new Seeded(4);
     const reader = readerOf(RANDOM_HEADER_KEYS);
-    for (let round = 0; round < 500; round++) compareWithBlockDecoder(reader, randomBlock(random));
+    for (let round = 0; round < fuzzScale(500); round++) compareWithBlockDecoder(reader, randomBlock(random));
   });
 });
 
@@ -264,7 +264,7 @@ describe('reading ahead', () => {
     const blocks = Array.from({ length: kernel.frames.rows }, () => encodeHeaders([{ key: 'a', value: text('v') }]));
     const random = new Seeded(8);
     let used = 0;
-    for (let round = 0; round < 100; round++) {
+    for (let round = 0; round < fuzzScale(100); round++) {
       load(blocks);
       for (let row = 0; row < blocks.length; row += 1 + random.below(1 + (round % 50))) {
         used += 1;

@@ -1,8 +1,16 @@
-/** For a test that is slow and can't shrink, such as one that fills a limit of 64 MiB. It stays beside its relatives. */
-import { test } from 'vitest';
+/**
+ * Tests that `npm test` leaves to the long suite, although they stand in one of its files. They are slow and can't
+ * shrink, or they measure memory, which takes a process of their own.
+ */
+import { describe, test } from 'vitest';
 import { testSize } from './fuzz-mode.js';
 
-/** Defines a test that `npm test` leaves to the long suite. */
+/** Like `test`. */
 export function longTest(name: string, run: () => void | Promise<void>): void {
   if (testSize !== 'quick') test(name, run);
+}
+
+/** Like `describe`. */
+export function longTests(name: string, define: () => void): void {
+  if (testSize !== 'quick') describe(name, define);
 }

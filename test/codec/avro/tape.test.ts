@@ -6,6 +6,7 @@ import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { avroOnKernel, kernel } from '../../support/codec/binary-engines.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
+import { longTests } from '../../support/long-test.js';
 import { randomAvroDatum, randomAvroSchema } from '../../support/random/random-avro.js';
 import { AvroTrial } from '../../support/random/random-avro-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -57,7 +58,7 @@ describe('a value on a tape', () => {
 });
 
 describe('a walker of several schemas', () => {
-  it('lays what was walked last, whatever schema was chosen since', () => {
+  it('writes what was walked last, whatever schema was chosen since', () => {
     const schemas = [
       { type: 'array', items: 'int' },
       { type: 'map', values: 'string' },
@@ -78,8 +79,8 @@ describe('a walker of several schemas', () => {
   });
 });
 
-describe('memory', () => {
-  it('is not taken by laying, once the tape has grown', () => {
+longTests('memory', () => {
+  it('is not taken by writing the tape, once the tape has grown', () => {
     const random = new Seeded(5);
     const schema = compile(TREE);
     const walker = avroOnKernel([[], ['all']], LIMITS, [schema]);

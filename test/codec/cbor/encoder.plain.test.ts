@@ -74,7 +74,7 @@ describe.each(SETTINGS)('payloads written with %j', (settings) => {
 
   it('of random values have the same values', () => {
     const random = new Seeded(fuzzSeed(7));
-    for (let round = 0; round < 1_500; round++) check(randomCborValue(random, ANY_CBOR));
+    for (let round = 0; round < fuzzScale(1_500); round++) check(randomCborValue(random, ANY_CBOR));
   });
 
   it('are arrays of integers where they are bytes', () => {

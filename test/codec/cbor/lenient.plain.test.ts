@@ -74,7 +74,7 @@ describe('lenient CBOR', FUZZ_SUITE, () => {
     expectLikeJson(fromHex(`${'c1'.repeat(50_000)}00`), '0');
   });
 
-  it('lays a value that is longer than the tape', () => {
+  it('writes a value that is longer than the tape', () => {
     const payload = fromHex(`9f${`bf015f54${'ff'.repeat(20)}4101ffff`.repeat(3000)}ff`);
     expect(new CborTrial([[]], LENIENT).check(payload)).toBe(NO_REASON);
   });

@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { MALFORMED, NO_REASON, TOO_DEEP } from '../../../src/core/record/verdict.js';
 import { cborOnKernel } from '../../support/codec/binary-engines.js';
 import { fromHex } from '../../support/codec/cbor-bytes.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
+import { longTest } from '../../support/long-test.js';
 import { cborMap, CborTrial } from '../../support/random/random-cbor-trial.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -30,7 +32,7 @@ describe('a duplicate key in a wide map', () => {
     const random = new Seeded(2);
     const walker = cborOnKernel([], LIMITS);
     let found = 0;
-    for (let round = 0; round < 2_000; round++) {
+    for (let round = 0; round < fuzzScale(2_000); round++) {
       const keys = Array.from(
         { length: 60 + random.below(40) },
         () => 'k'.repeat(random.below(30)) + random.below(150),
@@ -40,8 +42,8 @@ describe('a duplicate key in a wide map', () => {
       expect(walker.walk(bytes, 0, bytes.length)).toBe(isRepeated ? MALFORMED : NO_REASON);
       if (isRepeated) found++;
     }
-    expect(found).toBeGreaterThan(300);
-    expect(found).toBeLessThan(1_700);
+    expect(found).toBeGreaterThan(fuzzScale(300));
+    expect(found).toBeLessThan(fuzzScale(1_700));
   });
 
   it('is found however its length is written', () => {
@@ -72,7 +74,7 @@ describe('a duplicate key in a wide map', () => {
     expect(reasonOf(bytes)).toBe(MALFORMED);
   });
 
-  it('is found among the most keys that 32 MiB can hold', () => {
+  longTest('is found among the most keys that 32 MiB can hold', () => {
     expect(reasonOf(mapOf((16 << 20) - 3, fromHex('6000')))).toBe(MALFORMED);
   });
 });

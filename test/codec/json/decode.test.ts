@@ -152,7 +152,7 @@ test('whatever JSON can say is read as JSON.parse reads it, in any spacing', () 
       expect(decoded.ok).toBe(true);
       if (decoded.ok) expect(lossy(decoded.value)).toEqual(JSON.parse(spaced));
     }),
-    { seed: 41, numRuns: 500 },
+    { seed: 41, numRuns: fuzzScale(500) },
   );
 });
 

@@ -1,12 +1,12 @@
 /** Decimal text to the nearest double, against the language's own conversion. */
 import { test } from 'vitest';
 import { checkDouble, midpoint, randomDouble } from '../../support/codec/double-check.js';
-import { fuzzSeed } from '../../support/fuzz-mode.js';
+import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 test('random doubles, in shortest and in other spellings', () => {
   const random = new Seeded(fuzzSeed(4));
-  for (let round = 0; round < 20_000; round++) {
+  for (let round = 0; round < fuzzScale(20_000); round++) {
     const value = randomDouble(random);
     checkDouble(String(value));
     checkDouble(value.toPrecision(1 + random.below(30)));
@@ -18,7 +18,7 @@ test('random doubles, in shortest and in other spellings', () => {
 
 test('midpoints between doubles round to even, a digit more or less to its own side', () => {
   const random = new Seeded(5);
-  for (let round = 0; round < 1500; round++) {
+  for (let round = 0; round < fuzzScale(1500); round++) {
     const { digits, exponent } = midpoint(Math.abs(randomDouble(random)));
     checkDouble(`${digits}e${exponent}`);
     checkDouble(`${digits}00000000000000000001e${exponent - 20}`);
@@ -49,7 +49,7 @@ test('the first digits of a midpoint, at every size of double', () => {
 
 test('numbers next to powers of two and to zero', () => {
   const random = new Seeded(6);
-  for (let round = 0; round < 200; round++) {
+  for (let round = 0; round < fuzzScale(200); round++) {
     const value = randomDouble(random);
     checkDouble(String(value));
     checkDouble(value.toPrecision(1 + random.below(30)));

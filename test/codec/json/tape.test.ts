@@ -14,7 +14,7 @@ import { longTest } from '../../support/long-test.js';
 import { ANY_DOCUMENT, randomJson } from '../../support/random/random-json.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { bareRecords, gapsFor, stageBatch } from '../../support/codec/staged-batch.js';
-import { compareLaid } from '../../support/codec/tape-comparison.js';
+import { compareTapes } from '../../support/codec/tape-comparison.js';
 import { valueOfTape } from '../../support/codec/tape-value.js';
 import { RANDOM_PATHS } from '../../support/codec/walker-comparison.js';
 import type { WalkerEngine } from '../../support/codec/walker-engine.js';
@@ -62,7 +62,7 @@ describe('a value on a tape', () => {
   });
 });
 
-/** Lays the root of `text`, which stands alone in the stage, from the cell on that the engine's tape has come to. */
+/** Writes the root of `text`, which stands alone in the stage, from the cell on that the engine's tape has come to. */
 function writeTape({ stage, tape, makeWalker, moveTo }: WalkerEngine, text: string): PayloadWalker {
   const payload = utf8.encode(text);
   moveTo?.(-1);
@@ -80,17 +80,17 @@ describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
     // What came before may have left it grown.
     for (const serial of [1, 2]) tape.beginFor(engine, serial);
     const { past } = tape;
-    const laid = [`[${'1,'.repeat(40_000)}2]`, '[1e-300,{"a":1}]', `[${'3,'.repeat(40_000)}4]`].map((text) => {
+    const written = [`[${'1,'.repeat(40_000)}2]`, '[1e-300,{"a":1}]', `[${'3,'.repeat(40_000)}4]`].map((text) => {
       const cell = tape.count;
       const walker = writeTape(engine, text);
       return { cell, values: () => valueOfTape(tape, cell, stage, walker) as unknown[] };
     });
-    expect(laid.map(({ cell }) => cell)).toEqual([0, 40_002, 40_006]);
-    expect(laid[0]!.values().at(-1)).toBe(2n);
-    expect(laid[1]!.values()[0]).toBe(1e-300);
-    expect(laid[2]!.values().at(-1)).toBe(4n);
+    expect(written.map(({ cell }) => cell)).toEqual([0, 40_002, 40_006]);
+    expect(written[0]!.values().at(-1)).toBe(2n);
+    expect(written[1]!.values()[0]).toBe(1e-300);
+    expect(written[2]!.values().at(-1)).toBe(4n);
     expect(tape.past).not.toBe(past);
-    // Once a record was small again, the tape goes back to where it was, and the kernel can lay there.
+    // Once a record was small again, the tape goes back to where it was, and the kernel can write there.
     tape.beginFor(engine, 3);
     writeTape(engine, '[1]');
     tape.beginFor(engine, 4);
@@ -103,7 +103,7 @@ describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
       (payload) => decodeJson(payload, LIMITS).ok,
     );
     const walker = engine.makeWalker(RANDOM_PATHS, LIMITS);
-    let laid = 0;
+    let written = 0;
     for (let round = 0; round < 20; round++) {
       const records = bareRecords(Array.from({ length: 100 }, () => random.pick(pool)));
       for (const [index, record] of stageBatch(engine, records, gapsFor(random, records)).entries()) {
@@ -113,13 +113,13 @@ describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
         expect(walker.walk(bytes, start, payloadEnd)).toBe(NO_REASON);
         const decoded = decodeJson(bytes.slice(start, payloadEnd), LIMITS);
         tape.clear();
-        if (decoded.ok) laid += compareLaid(walker, RANDOM_PATHS, tape, bytes, decoded.value);
+        if (decoded.ok) written += compareTapes(walker, RANDOM_PATHS, tape, bytes, decoded.value);
       }
     }
-    expect(laid).toBeGreaterThan(1000);
+    expect(written).toBeGreaterThan(1000);
   });
 
-  it('are laid of bytes outside the stage, and on any tape', () => {
+  it('are written from bytes outside the stage, and on any tape', () => {
     const walker = engine.makeWalker([['a']], LIMITS);
     engine.moveTo?.(-1);
     const payload = utf8.encode('{"a":[1,"x",{"b":2.5}]}');
@@ -127,9 +127,9 @@ describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
     stage.set(payload, 5);
     for (const on of [tape, new ValueTape()]) {
       expect(walker.walk(payload, 0, payload.length)).toBe(NO_REASON);
-      expect(compareLaid(walker, [['a']], on, payload, value)).toBe(1);
+      expect(compareTapes(walker, [['a']], on, payload, value)).toBe(1);
       expect(walker.walk(stage, 5, 5 + payload.length)).toBe(NO_REASON);
-      expect(compareLaid(walker, [['a']], on, stage, value)).toBe(1);
+      expect(compareTapes(walker, [['a']], on, stage, value)).toBe(1);
     }
   });
 });
@@ -159,7 +159,7 @@ describe('cells that the kernel writes', () => {
     }
   });
 
-  it('leave nothing on the heap', () => {
+  longTest('leave nothing on the heap', () => {
     const items = Array.from({ length: 50 }, (_, at) => {
       return `{"id":${at}.25,"é":"t\\n","w":1844674407370955161${at % 6},"h":9007199254740993e${at}}`;
     });

@@ -8,6 +8,7 @@ import { ValueTape } from '../../../src/core/record/value-tape.js';
 import { NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
+import { longTests } from '../../support/long-test.js';
 import { fittingProtobufPaths, randomDescriptorSet, randomPayload } from '../../support/random/random-protobuf.js';
 import { ProtobufBytes } from '../../support/random/random-protobuf-bytes.js';
 import { EVERY_KIND, EVERY_KIND_MESSAGE } from '../../support/random/random-protobuf-messages.js';
@@ -23,7 +24,7 @@ const write = new ProtobufBytes();
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
 
 /** A tape with the root of `bytes`. */
-function laid(walker: CopyingWalker, bytes: Uint8Array): ValueTape {
+function writtenTape(walker: CopyingWalker, bytes: Uint8Array): ValueTape {
   const tape = new ValueTape();
   expect(walker.walk(bytes, 0, bytes.length)).toBe(NO_REASON);
   walker.writeTape(tape, bytes, 0);
@@ -81,7 +82,7 @@ describe('a value on a tape', () => {
     );
     const walker = new CopyingWalker([[]], LIMITS, [schema]);
     const bytes = bytesOf('0a02 0a00 1202 0708 1a02 0102 1803 1a00 2206 0805 1202 1801 0a00');
-    const { count } = laid(walker, bytes);
+    const { count } = writtenTape(walker, bytes);
     for (let left = 0; left <= count + 2; left++) {
       const tape = kernelTape();
       const first = tape.past.length - left;
@@ -120,12 +121,12 @@ describe('defaults', () => {
   it('take no cells of their own in every message: a tape has few more than the payload has bytes', () => {
     const bytes = new Uint8Array(1 << 20);
     for (let at = 0; at < bytes.length; at += 2) bytes[at] = 0x0a;
-    expect(laid(walker, bytes).count).toBeLessThan(bytes.length + 1000);
+    expect(writtenTape(walker, bytes).count).toBeLessThan(bytes.length + 1000);
   });
 
-  it('are laid once for all values on a tape, and again when it was cleared or is another', () => {
+  it('are written once for all values on a tape, and again when it was cleared or is another', () => {
     const bytes = bytesOf('0a00 1005');
-    const tape = laid(walker, bytes);
+    const tape = writtenTape(walker, bytes);
     const first = tape.count;
     walker.writeTape(tape, bytes, 0);
     expect(tape.count - first).toBeLessThan(10);
@@ -133,7 +134,7 @@ describe('defaults', () => {
     expect(value.size).toBe(501);
     expect([value.get('f0'), value.get('f499')]).toEqual([5n, 0n]);
     expect(valueOfTape(tape, first, bytes, walker)).toEqual(value);
-    expect(valueOfTape(laid(walker, bytes), 0, bytes, walker)).toEqual(value);
+    expect(valueOfTape(writtenTape(walker, bytes), 0, bytes, walker)).toEqual(value);
     tape.clear();
     walker.writeTape(tape, bytes, 0);
     expect(tape.count).toBe(first);
@@ -141,8 +142,8 @@ describe('defaults', () => {
   });
 });
 
-describe('memory', () => {
-  it('is not taken by laying', () => {
+longTests('memory', () => {
+  it('is not taken by writing the tape', () => {
     const random = new Seeded(3);
     const schema = compileProtoText(EVERY_KIND, EVERY_KIND_MESSAGE);
     const walker = new CopyingWalker([[], ['kinds'], ['many']], LIMITS, [schema]);

@@ -22,7 +22,7 @@ import {
 } from '../../../src/core/record/slots.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { heapGrowth } from '../../support/allocation.js';
-import { longTest } from '../../support/long-test.js';
+import { longTest, longTests } from '../../support/long-test.js';
 import { ProtobufBytes } from '../../support/random/random-protobuf-bytes.js';
 import { CopyingWalker, kernelTape, ProtobufTrial } from '../../support/random/random-protobuf-trial.js';
 import { problemFrom } from '../../support/refused.js';
@@ -42,7 +42,7 @@ function kinds(walker: CopyingWalker, hex: string): number[] {
   return [...walker.slots.kinds];
 }
 
-function laid(walker: CopyingWalker, bytes: Uint8Array, slot: number): unknown {
+function tapeValue(walker: CopyingWalker, bytes: Uint8Array, slot: number): unknown {
   const tape = kernelTape();
   walker.writeTape(tape, bytes, slot);
   return valueOfTape(tape, 0, bytes, walker);
@@ -145,30 +145,30 @@ describe('elements', () => {
     'M',
   );
 
-  it('can be laid again, of one array after another', () => {
+  it('can be written again, of one array after another', () => {
     const walker = new CopyingWalker([['b'], ['l'], ['m', 'l']], LIMITS, [schema]);
     const bytes = bytesOf('0801 1202 0708 0802 1a03 0a0109 2001 0a02 0304');
     walker.walk(bytes, 0, bytes.length);
     for (let round = 0; round < 2; round++) {
-      expect(laid(walker, bytes, 0)).toEqual([7n, 8n]);
-      expect(laid(walker, bytes, 2)).toEqual([9n]);
-      expect(laid(walker, bytes, 1)).toEqual([1n, 2n, 3n, 4n]);
+      expect(tapeValue(walker, bytes, 0)).toEqual([7n, 8n]);
+      expect(tapeValue(walker, bytes, 2)).toEqual([9n]);
+      expect(tapeValue(walker, bytes, 1)).toEqual([1n, 2n, 3n, 4n]);
     }
   });
 
-  it('and defaults are laid rightly after another walker has used the kernel', () => {
+  it('and defaults are written correctly after another walker has used the kernel', () => {
     const walker = new CopyingWalker([['b'], ['l'], ['m']], LIMITS, [schema]);
     const sibling = new CopyingWalker([['m'], ['x']], LIMITS, [schema]);
     const bytes = bytesOf('0801 1a00 0802');
     walker.walk(bytes, 0, bytes.length);
     const values = [0, 1, 2].map((slot) => {
       sibling.walk(bytes, 0, bytes.length);
-      return laid(walker, bytes, slot);
+      return tapeValue(walker, bytes, slot);
     });
     expect(values).toEqual([[], [1n, 2n], new Map(Object.entries({ l: [], b: [], x: 0n }))]);
   });
 
-  it('are found in a hundred thousand runs', () => {
+  longTest('are found in a hundred thousand runs', () => {
     const count = 100_000;
     const bytes = new Uint8Array(count * 4);
     for (let index = 0; index < count; index++) bytes.set([0x08, index & 0x7f, 0x20, 0], index * 4);
@@ -177,7 +177,7 @@ describe('elements', () => {
   });
 });
 
-describe('memory', () => {
+longTests('memory', () => {
   const schema = compileProtoText(
     `message M {
       required int32 id = 1; repeated M many = 2; map<string, M> map = 3; optional M one = 4; repeated int32 packed = 5;
@@ -241,7 +241,7 @@ describe('memory', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 << 20);
   });
 
-  longTest('and time stay in bounds where thousands of entries of a map replace each other', () => {
+  it('and time stay in bounds where thousands of entries of a map replace each other', () => {
     const trial = new ProtobufTrial([schema], [['map', 'k77', 'id']], LIMITS);
     const entry = (key: string, value: string): Uint8Array => {
       const text = Buffer.from(key);

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { filterCost, type FilterCost } from '../../../src/filter/advice/cost.js';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import { readsPayload, type Predicate } from '../../../src/filter/ir.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 import { randomFilter } from '../../support/random/random-filter.js';
 import { cachedRegexEngine } from '../../support/filter/regex-engine.js';
 import { Seeded } from '../../support/random/seeded.js';
@@ -48,7 +49,7 @@ describe('the cost class', () => {
 describe('the score', () => {
   it('is a whole number of at least one', () => {
     const seeded = new Seeded(2);
-    for (let round = 0; round < 300; round += 1) {
+    for (let round = 0; round < fuzzScale(300); round += 1) {
       const compiled = compileLaser(randomFilter(seeded), { strict: true, regex: cachedRegexEngine });
       expect(Number.isInteger(compiled.summary.cost.score)).toBe(true);
       expect(compiled.summary.cost.score).toBeGreaterThanOrEqual(1);
@@ -58,7 +59,7 @@ describe('the score', () => {
   it('grows with what is added behind, and puts any payload filter above one header', () => {
     const seeded = new Seeded(6);
     let grown = 0;
-    for (let round = 0; round < 300; round += 1) {
+    for (let round = 0; round < fuzzScale(300); round += 1) {
       const [first, more] = [seeded, seeded].map(
         (source) => compileLaser(randomFilter(source), { strict: true, regex: cachedRegexEngine }).lowered.root,
       ) as [Predicate, Predicate];
@@ -69,7 +70,7 @@ describe('the score', () => {
         expect(filterCost({ node, children: [first, more] }).score).toBeGreaterThan(filterCost(first).score);
       }
     }
-    expect(grown).toBeGreaterThan(100);
+    expect(grown).toBeGreaterThan(fuzzScale(100));
     expect(costOf({ present: 'a' }).score).toBeGreaterThan(costOf(header).score);
   });
 

@@ -143,8 +143,8 @@ describe('shortcuts', () => {
     ['items.exists(i, record.key == "k")', undefined],
     ['mode == "safe" && a.all(x, a.all(y, x == y))', undefined],
   ])('%s has the needles %j', (text, needles) => {
-    const gate = needleSearchOf([loweredIn('cel', text)]);
-    expect(gate?.choices.flat(2).map((needle) => Buffer.from(needle).toString())).toEqual(needles);
+    const search = needleSearchOf([loweredIn('cel', text)]);
+    expect(search?.choices.flat(2).map((needle) => Buffer.from(needle).toString())).toEqual(needles);
   });
 
   it.each([

@@ -1,12 +1,12 @@
 /**
- * The needle gate over the kernel: it loses no match and hides no fault, and what every rule of it keeps from being
- * called barren, one by one.
+ * The needle search in the kernel loses no match and hides no fault. Each of its rules has a case that would be
+ * rejected wrongly without it.
  */
 import { describe, expect, it } from 'vitest';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../src/core/limits/limits.js';
 import { compileLaser } from '../../../src/filter/dialect/laser/compile.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import { GatedProgram, type GatedRecord, runGateDifferential } from '../../support/filter/needle-differential.js';
+import { NeedleProgram, type NeedleRecord, runNeedleDifferential } from '../../support/filter/needle-differential.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { newKernel } from '../../support/kernel.js';
 import { DEFAULT_LIMITS, shown } from '../../support/filter/program.js';
@@ -16,7 +16,7 @@ const SEED = fuzzSeed(53);
 
 const utf8 = new TextEncoder();
 const kernel = newKernel();
-const EMPTY: GatedRecord = { payload: utf8.encode('{"z":1}'), headerBlock: new Uint8Array(0) };
+const EMPTY: NeedleRecord = { payload: utf8.encode('{"z":1}'), headerBlock: new Uint8Array(0) };
 const WARM = Array.from({ length: 64 }, () => EMPTY);
 
 const text = (value: string) => ({ kind: 'string', value });
@@ -27,28 +27,28 @@ function lowered(expr: unknown, more: Record<string, unknown> = {}) {
   return compileLaser(JSON.stringify(document), { strict: false, regex: cachedRegexEngine }).lowered;
 }
 
-function record(payload: string | Uint8Array, headerBlock: Uint8Array = new Uint8Array(0)): GatedRecord {
+function record(payload: string | Uint8Array, headerBlock: Uint8Array = new Uint8Array(0)): NeedleRecord {
   return { payload: typeof payload === 'string' ? utf8.encode(payload) : payload, headerBlock };
 }
 
-/** What a filter whose gate is on says of a record, and whether that took finding values. */
-function judge(filter: ReturnType<typeof lowered>, one: GatedRecord): { verdict: string; lacksNeedles: boolean } {
-  const gated = new GatedProgram([filter], kernel, true, DEFAULT_LIMITS);
-  gated.pass(WARM, () => gated.program.evaluate(0));
-  const before = gated.barren;
+/** What a filter whose needle search is on says of a record, and whether that took finding values. */
+function judge(filter: ReturnType<typeof lowered>, one: NeedleRecord): { verdict: string; lacksNeedles: boolean } {
+  const searching = new NeedleProgram([filter], kernel, true, DEFAULT_LIMITS);
+  searching.pass(WARM, () => searching.program.evaluate(0));
+  const before = searching.lackingNeedles;
   let verdict = '';
-  gated.pass([one], () => {
-    const { verdict: name, reason } = shown(gated.program.evaluate(0));
+  searching.pass([one], () => {
+    const { verdict: name, reason } = shown(searching.program.evaluate(0));
     verdict = reason === null ? name : `${name} ${reason}`;
   });
-  return { verdict, lacksNeedles: gated.barren > before };
+  return { verdict, lacksNeedles: searching.lackingNeedles > before };
 }
 
-describe('the gate on random filters and records', () => {
+describe('the needle search on random filters and records', () => {
   it('loses no match and hides no fault', () => {
-    const { records, barren, selected, faults } = runGateDifferential(SEED, fuzzScale(60));
+    const { records, lackingNeedles, selected, faults } = runNeedleDifferential(SEED, fuzzScale(60));
     expect(records).toBeGreaterThan(fuzzScale(15_000));
-    expect(barren).toBeGreaterThan(fuzzScale(700));
+    expect(lackingNeedles).toBeGreaterThan(fuzzScale(700));
     expect(selected).toBeGreaterThan(fuzzScale(300));
     expect(faults).toBeGreaterThan(fuzzScale(300));
   });
@@ -108,32 +108,37 @@ describe('a payload without the text that a filter needs', () => {
   });
 });
 
-describe('the gate of several filters', () => {
+describe('the needle search of several filters', () => {
   it('opens for the text of any of them', () => {
-    const gated = new GatedProgram([lowered(eq('a', 'one')), lowered(eq('b', 'two'))], kernel, true, DEFAULT_LIMITS);
-    gated.pass(WARM, () => gated.program.select());
+    const searching = new NeedleProgram(
+      [lowered(eq('a', 'one')), lowered(eq('b', 'two'))],
+      kernel,
+      true,
+      DEFAULT_LIMITS,
+    );
+    searching.pass(WARM, () => searching.program.select());
     const seen: number[][] = [];
     const payloads = ['{"a":"one"}', '{"b":"two"}', '{"a":"two","b":"one"}', '{"a":"none"}'];
-    const before = gated.barren;
-    gated.pass(
+    const before = searching.lackingNeedles;
+    searching.pass(
       payloads.map((one) => record(one)),
       () => {
-        const count = gated.program.select();
-        seen.push([...gated.program.candidates.subarray(0, count)]);
+        const count = searching.program.select();
+        seen.push([...searching.program.candidates.subarray(0, count)]);
       },
     );
     expect(seen).toEqual([[0], [1], [], []]);
-    expect(gated.barren - before).toBe(1);
+    expect(searching.lackingNeedles - before).toBe(1);
   });
 
   it('is never on where one of them can match without a text', () => {
     const free = lowered({ present: 'z' });
-    const gated = new GatedProgram([lowered(eq('a', 'one')), free], kernel, true, DEFAULT_LIMITS);
+    const searching = new NeedleProgram([lowered(eq('a', 'one')), free], kernel, true, DEFAULT_LIMITS);
     let selected = 0;
-    gated.pass([...WARM, ...WARM], () => {
-      if (shown(gated.program.evaluate(1)).verdict === 'selected') selected += 1;
+    searching.pass([...WARM, ...WARM], () => {
+      if (shown(searching.program.evaluate(1)).verdict === 'selected') selected += 1;
     });
-    expect([selected, gated.barren]).toEqual([128, 0]);
+    expect([selected, searching.lackingNeedles]).toEqual([128, 0]);
   });
 });
 
@@ -142,22 +147,22 @@ describe('the choice of the text', () => {
 
   it('is the rarest of those that a filter needs', () => {
     const filter = lowered({ all: [eq('t', 'common'), eq('a', 'rare')] });
-    const gated = new GatedProgram([filter], kernel, true, DEFAULT_LIMITS);
-    gated.pass(
+    const searching = new NeedleProgram([filter], kernel, true, DEFAULT_LIMITS);
+    searching.pass(
       Array.from({ length: 200 }, () => common),
-      () => gated.program.evaluate(0),
+      () => searching.program.evaluate(0),
     );
-    expect(gated.barren).toBeGreaterThan(100);
+    expect(searching.lackingNeedles).toBeGreaterThan(100);
   });
 
   it('is none where most payloads hold it, and is given up where they come to', () => {
-    const gated = new GatedProgram([lowered(eq('t', 'common'))], kernel, true, DEFAULT_LIMITS);
-    gated.pass(
+    const searching = new NeedleProgram([lowered(eq('t', 'common'))], kernel, true, DEFAULT_LIMITS);
+    searching.pass(
       Array.from({ length: 200 }, () => common),
-      () => gated.program.evaluate(0),
+      () => searching.program.evaluate(0),
     );
-    expect(gated.barren).toBe(0);
-    const hopeful = new GatedProgram([lowered(eq('t', 'common'))], kernel, true, DEFAULT_LIMITS);
+    expect(searching.lackingNeedles).toBe(0);
+    const hopeful = new NeedleProgram([lowered(eq('t', 'common'))], kernel, true, DEFAULT_LIMITS);
     hopeful.pass(WARM, () => hopeful.program.evaluate(0));
     for (let turn = 0; turn < 3; turn++) {
       hopeful.pass(
@@ -166,32 +171,32 @@ describe('the choice of the text', () => {
       );
     }
     hopeful.pass(WARM, () => hopeful.program.evaluate(0));
-    expect(hopeful.barren).toBeLessThan(64);
+    expect(hopeful.lackingNeedles).toBeLessThan(64);
   });
 
   it('is looked at again, since records change', () => {
-    const gated = new GatedProgram([lowered(eq('t', 'common'))], kernel, true, DEFAULT_LIMITS);
-    gated.pass(
+    const searching = new NeedleProgram([lowered(eq('t', 'common'))], kernel, true, DEFAULT_LIMITS);
+    searching.pass(
       Array.from({ length: 200 }, () => common),
-      () => gated.program.evaluate(0),
+      () => searching.program.evaluate(0),
     );
-    for (let turn = 0; turn < 300; turn++) gated.pass(WARM, () => gated.program.evaluate(0));
-    expect(gated.barren).toBeGreaterThan(1_000);
+    for (let turn = 0; turn < 300; turn++) searching.pass(WARM, () => searching.program.evaluate(0));
+    expect(searching.lackingNeedles).toBeGreaterThan(1_000);
   });
 });
 
 describe('a program beside another on the same kernel', () => {
-  it('is not held back by the gate of the other', () => {
-    const gated = new GatedProgram([lowered(eq('a', 'rare'))], kernel, true, DEFAULT_LIMITS);
-    const plain = new GatedProgram([lowered({ present: 'z' })], kernel, true, DEFAULT_LIMITS);
+  it('is not held back by the needle search of the other', () => {
+    const searching = new NeedleProgram([lowered(eq('a', 'rare'))], kernel, true, DEFAULT_LIMITS);
+    const plain = new NeedleProgram([lowered({ present: 'z' })], kernel, true, DEFAULT_LIMITS);
     let selected = 0;
     for (let turn = 0; turn < 5; turn++) {
-      gated.pass(WARM, () => gated.program.evaluate(0));
+      searching.pass(WARM, () => searching.program.evaluate(0));
       plain.pass(WARM, () => {
         if (shown(plain.program.evaluate(0)).verdict === 'selected') selected += 1;
       });
     }
     expect(selected).toBe(5 * WARM.length);
-    expect(gated.barren).toBeGreaterThan(100);
+    expect(searching.lackingNeedles).toBeGreaterThan(100);
   });
 });

@@ -16,11 +16,11 @@ function lowered(expr: unknown, more: Record<string, unknown> = {}): LoweredFilt
   return compileLaser(JSON.stringify(document), { strict: false, regex: cachedRegexEngine }).lowered;
 }
 
-/** The legs of each filter, needles as text; null where there is no gate. */
+/** The legs of each filter, needles as text; null where there is no needle search. */
 function legsOf(...filters: readonly LoweredFilter[]): string[][][] | null {
-  const gate = needleSearchOf(filters);
+  const search = needleSearchOf(filters);
   const written = (needle: Uint8Array) => Buffer.from(needle).toString();
-  return gate && gate.choices.map((legs) => legs.map((needles) => needles.map(written)));
+  return search && search.choices.map((legs) => legs.map((needles) => needles.map(written)));
 }
 
 describe('a leg', () => {
@@ -71,7 +71,7 @@ describe('a leg', () => {
   ])('is none in %j', (expr) => expect(legsOf(lowered({ all: [expr, { present: 'p' }] }))).toBeNull());
 });
 
-describe('the gate', () => {
+describe('the needle search', () => {
   it('offers every conjunct of a filter, nested ones too', () => {
     const filter = lowered({ all: [eq('x'), pred('ne', text('y')), { all: [eq('z'), match('suffix', 'w')] }] });
     expect(legsOf(filter)).toEqual([[['"x"'], ['"z"'], ['w"']]]);

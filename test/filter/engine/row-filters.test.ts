@@ -132,7 +132,7 @@ describe('filters judged in batches', () => {
     expect(taken(Array.from({ length: 300 }, () => long900(0)))).toHaveLength(ROW_FILTERS_MAX);
   });
 
-  it('have room in the kernel for the largest image, even with a band for each filter', () => {
+  it('have room in the kernel for the largest image, even with a filter group for each filter', () => {
     const { exports } = newKernel();
     expect(exports.ROW_IMAGE_BYTES.value).toBe(ROW_IMAGE_BYTES_MAX);
     expect(exports.ROW_ANSWERS_BYTES.value).toBe(ROW_FILTERS_MAX * 256);

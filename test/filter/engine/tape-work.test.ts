@@ -1,5 +1,5 @@
 /**
- * What one record costs grows with its payload plus the filter, not with their product: counted in values laid and keys
+ * What one record costs grows with its payload plus the filter, not with their product: counted in values written and keys
  * read, since times differ.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -80,7 +80,7 @@ describe('the work for one record', () => {
     expect(hops).toBeLessThan(MEMBERS + (MEMBERS / 7 + 5) * 258);
   });
 
-  it('lays an array once for all that search it or the arrays in it, and lays nothing else for `contains`', () => {
+  it('writes an array once for all that search it or the arrays in it, and writes nothing else for `contains`', () => {
     const writeTape = vi.spyOn(Adapter.prototype, 'writeTape');
     const contains = (field: string, value: unknown) =>
       [
@@ -110,7 +110,7 @@ describe('the work for one record', () => {
     expect(writeTape).toHaveBeenCalledTimes(2);
   });
 
-  it('lays no value twice where the paths of filters lie within each other', () => {
+  it('writes no value twice where the paths of filters lie within each other', () => {
     const writeTape = vi.spyOn(Adapter.prototype, 'writeTape');
     const paths = Array.from({ length: 12 }, (_, i) => '.a'.repeat(i + 1));
     const payload = `${'{"a":'.repeat(12)}[1,{"b":2}]${'}'.repeat(12)}`;

@@ -60,7 +60,7 @@ test('a pattern that does not compile is refused in the words of the engine and 
   }
 });
 
-test('a pattern beyond the bound of the engine is refused', () => {
+longTest('a pattern beyond the bound of the engine is refused', () => {
   expect(refusalOf(() => engine.compile('(?:a{1000}){1000}', false)).problem.code).toBe('invalid_request');
   expect(refusalOf(() => engine.compile(String.raw`(?:\pL{1000}){1000}`, true)).problem.code).toBe('invalid_request');
 });
@@ -88,7 +88,7 @@ test('subjects of every size up to the bound are searched to their last byte', (
   }
 });
 
-test('hundreds of thousands of searches leave heap and engine memory where they were', () => {
+longTest('hundreds of thousands of searches leave heap and engine memory where they were', () => {
   const regex = engine.compile(String.raw`\bz\w+\d{3}$`, false);
   const bytes = utf8('some words and zebra12 and more words that never match at the end');
   const run = (times: number): number => {

@@ -8,6 +8,7 @@ import { compileText, literalMatcher, TEXT_NO, TEXT_TOO_LARGE, TEXT_YES } from '
 import { loadRegexModule } from '../../../workers/regex-module.js';
 import { heapGrowth } from '../../support/allocation.js';
 import { fuzzScale } from '../../support/fuzz-mode.js';
+import { longTest } from '../../support/long-test.js';
 import { problemFrom } from '../../support/refused.js';
 
 const regex = rustRegexEngine(loadRegexModule());
@@ -65,7 +66,7 @@ test.each(LITERAL_KINDS)('%s is what strings say, with and without case', (kind)
         expect(matches(kind, pattern, subject, true)).toBe(lowered);
       }
     }),
-    { seed: 21, numRuns: 2_000 },
+    { seed: 21, numRuns: fuzzScale(2_000) },
   );
 });
 
@@ -75,7 +76,7 @@ test('a search for a literal that nearly repeats finds every place', () => {
     fc.property(few, fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 7 }), (subject, pattern) => {
       expect(matches('contains', pattern, subject)).toBe(subject.includes(pattern));
     }),
-    { seed: 22, numRuns: 5_000 },
+    { seed: 22, numRuns: fuzzScale(5_000) },
   );
 });
 
@@ -195,7 +196,7 @@ test('a subject of regex is bounded, one of any other kind is not', () => {
   expect(literalMatcher('suffix', 'aa').match(bytes, 0, bytes.length)).toBe(TEXT_YES);
 });
 
-test('matching in place allocates nothing', () => {
+longTest('matching in place allocates nothing', () => {
   const subject = new TextEncoder().encode('a subject of ASCII characters with Some Capitals in it');
   const kinds: readonly [TextKind, string][] = [
     ['equals', 'other'],

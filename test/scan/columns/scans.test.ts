@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { FILE_SETTLED_MS } from '../../../src/scan/columns/limits.js';
-import { fuzzSample } from '../../support/fuzz-mode.js';
+import { longTest } from '../../support/long-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
 import { ColumnStage, replyOf } from '../../support/scan/column-stage.js';
@@ -161,10 +161,10 @@ describe('listed partitions give the same pages and log identities with columns'
     return stage.totals.skipped;
   }
 
-  it('as Kafka wrote them', () => {
-    const skipped = fuzzSample(KAFKA_PARTITIONS, 4)
-      .filter(({ name }) => name !== 'tiered')
-      .map(({ name }) => compare(join(folder, name), `data/${layOut(join(folder, name), name).topic}/0`));
+  longTest('as Kafka wrote them', () => {
+    const skipped = KAFKA_PARTITIONS.filter(({ name }) => name !== 'tiered').map(({ name }) =>
+      compare(join(folder, name), `data/${layOut(join(folder, name), name).topic}/0`),
+    );
     expect(Math.max(...skipped)).toBeGreaterThan(0);
   });
 

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { OPEN_PAGES_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
-import { longTest } from '../../support/long-test.js';
+import { longTests } from '../../support/long-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { request } from '../../support/scan/number-scans.js';
 import {
@@ -94,45 +94,42 @@ describe('pages: 0', () => {
   });
 });
 
-describe('open pages that together reach what a scan may hold', () => {
-  longTest(
-    'leave at the end of a slice that ends there, even on one record, and every filter gets every record once',
-    () => {
-      const filters = 5;
-      const records = 13;
-      const payload = new Uint8Array(3 * 2 ** 20).fill(0x20);
-      const headers = encodeHeaders([{ key: 'h', value: { kind: 'i32', value: 1 } }]);
-      const bytes = encodeIggySegment(Array.from({ length: records }, (_, offset) => ({ offset, payload, headers })));
-      const plan = planOf(
-        {
-          ...request([]),
-          segments: [{ format: 'iggy', bytes }],
-          filters: [{ id: 'f', filter: EVERY_RECORD }],
-          max_reply_bytes: 8 * 2 ** 20,
-          pages: 0,
-        },
-        { framed: true },
-      );
-      const [entry] = plan.spec.filters;
-      const spec = { ...plan.spec, filters: Array.from({ length: filters }, (_, at) => ({ ...entry!, id: `f${at}` })) };
-      const result = runPlan(
-        [newRunner(), newRunner()],
-        { ...plan, spec },
-        { ...slicesOf(1_000), pickRunner: (n) => n % 2 },
-      );
-      if ('problem' in result) throw new Error(result.problem.detail);
-      for (const { id } of spec.filters) {
-        const own = result.pages.filter((page) => page.id === id);
-        const offsets = own.flatMap((page) => (page.records as { offsets: number[] }).offsets);
-        expect(offsets).toEqual(Array.from({ length: records }, (_, offset) => offset));
-      }
-      expect(result.pages.some(({ stop }) => stop === 'flushed')).toBe(true);
-      // No slice delivered more than a scan may hold and the record on which it ended.
-      for (const { bytesReturned } of result.counters) {
-        expect(bytesReturned).toBeLessThan(OPEN_PAGES_BYTES_MAX + 4 * 2 ** 20);
-      }
-      expect(result.slices).toBeGreaterThan(filters);
-      expect(result.counters.reduce((sum, one) => sum + one.matched, 0)).toBe(filters * records);
-    },
-  );
+longTests('open pages that together reach what a scan may hold', () => {
+  test('leave at the end of a slice that ends there, even on one record, and every filter gets every record once', () => {
+    const filters = 5;
+    const records = 13;
+    const payload = new Uint8Array(3 * 2 ** 20).fill(0x20);
+    const headers = encodeHeaders([{ key: 'h', value: { kind: 'i32', value: 1 } }]);
+    const bytes = encodeIggySegment(Array.from({ length: records }, (_, offset) => ({ offset, payload, headers })));
+    const plan = planOf(
+      {
+        ...request([]),
+        segments: [{ format: 'iggy', bytes }],
+        filters: [{ id: 'f', filter: EVERY_RECORD }],
+        max_reply_bytes: 8 * 2 ** 20,
+        pages: 0,
+      },
+      { framed: true },
+    );
+    const [entry] = plan.spec.filters;
+    const spec = { ...plan.spec, filters: Array.from({ length: filters }, (_, at) => ({ ...entry!, id: `f${at}` })) };
+    const result = runPlan(
+      [newRunner(), newRunner()],
+      { ...plan, spec },
+      { ...slicesOf(1_000), pickRunner: (n) => n % 2 },
+    );
+    if ('problem' in result) throw new Error(result.problem.detail);
+    for (const { id } of spec.filters) {
+      const own = result.pages.filter((page) => page.id === id);
+      const offsets = own.flatMap((page) => (page.records as { offsets: number[] }).offsets);
+      expect(offsets).toEqual(Array.from({ length: records }, (_, offset) => offset));
+    }
+    expect(result.pages.some(({ stop }) => stop === 'flushed')).toBe(true);
+    // No slice delivered more than a scan may hold and the record on which it ended.
+    for (const { bytesReturned } of result.counters) {
+      expect(bytesReturned).toBeLessThan(OPEN_PAGES_BYTES_MAX + 4 * 2 ** 20);
+    }
+    expect(result.slices).toBeGreaterThan(filters);
+    expect(result.counters.reduce((sum, one) => sum + one.matched, 0)).toBe(filters * records);
+  });
 });

@@ -5,6 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
 import type { Page } from '../../../src/wire/page.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 import { drainBatches } from '../../support/segment/batch-drain.js';
 import { asRecorded, expectedOf, KAFKA_PARTITIONS, recordedBytes } from '../../support/kafka/kafka-fixtures.js';
 import { batchesOf, EVERYTHING, pagesOf } from '../../support/kafka/kafka-pages.js';
@@ -128,7 +129,7 @@ describe('the bytes of a page', () => {
 
   it('are never more than asked for, and the pages are the same in every encoding', () => {
     const random = new Seeded(20_261_224);
-    for (let trial = 0; trial < 100; trial += 1) {
+    for (let trial = 0; trial < fuzzScale(100); trial += 1) {
       const input = Array.from({ length: 1 + random.below(6) }, () => randomRecord(random));
       const most = 70 + random.below(600);
       const request = requestOf([{ format: 'kafka', bytes: kafkaBatch({ records: input }) }], {

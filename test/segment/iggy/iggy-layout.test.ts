@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { HEAD_BYTES } from '../../../src/segment/head.js';
 import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { recogniseIggy, recogniseIggyPolled } from '../../../src/segment/iggy/layout.js';
+import { fuzzScale } from '../../support/fuzz-mode.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { fixtureBytes, recordedPartitions, recordedReplies } from '../../support/segment/iggy-fixtures.js';
 import { earlyHeaders, encodeBatch, encodeEarlySegment, encodeReply, join } from '../../support/segment/iggy-writer.js';
@@ -119,7 +120,7 @@ describe('the layout of a segment', () => {
     const text = Buffer.from('{"seq": 1, "mode": "safe"}\n'.repeat(400));
     expect(recognise(new Uint8Array(text))).toBeNull();
     const random = new Seeded(7);
-    for (let round = 0; round < 200; round += 1) {
+    for (let round = 0; round < fuzzScale(200); round += 1) {
       const bytes = Uint8Array.from({ length: 64 + random.below(400) }, () => random.below(256));
       expect(recognise(bytes)).toBeNull();
     }

@@ -7,7 +7,7 @@ import { MISSING, slotValue, textAt } from './slot-value.js';
 
 type Unescaper = Pick<PayloadWalker, 'unescape' | 'unescaped'>;
 
-/** The value that begins at `cell`, which `walker` laid from `bytes`. Throws an `Error` where the cells are in disorder. */
+/** The value that begins at `cell`, which `walker` wrote from `bytes`. Throws an `Error` where the cells are in disorder. */
 export function valueOfTape(tape: ValueTape, cell: number, bytes: Uint8Array, walker: Unescaper): Value {
   const past = tape.past[cell]!;
   if (past <= cell || past > tape.count) throw new Error(`cell ${cell} ends at ${past} of ${tape.count}`);

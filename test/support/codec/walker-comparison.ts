@@ -11,7 +11,7 @@ import { SLOT_ARRAY } from '../../../src/core/record/slots.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';
 import { NO_REASON, REASON_NAMES, type Reason } from '../../../src/core/record/verdict.js';
 import { type MISSING, slotValue, valueAt } from './slot-value.js';
-import { compareLaid } from './tape-comparison.js';
+import { compareTapes } from './tape-comparison.js';
 import { valueOfTape } from './tape-value.js';
 
 /** Paths that random documents have, and the root, in order. */
@@ -72,7 +72,7 @@ export function compareWithDecoded(
       throw new Error(`another value at ${JSON.stringify(path)}`);
     }
   }
-  compareLaid(walker, paths, tape, bytes, decoded.value);
+  compareTapes(walker, paths, tape, bytes, decoded.value);
   return reason;
 }
 

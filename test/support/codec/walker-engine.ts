@@ -17,7 +17,7 @@ export interface WalkerEngine {
   readonly name: string;
   /** What records are copied into; one that does not fit is read where it is. */
   readonly stage: Uint8Array;
-  /** What its programs lay values on, and the engine itself can fill where it does. */
+  /** What its programs write values on, and the engine itself can fill where it does. */
   readonly tape: ValueTape;
   makeWalker(paths: readonly Path[], limits: DecoderLimits): PayloadWalker;
   programInputs(limits: EvaluationLimits): ProgramDeps<WriterSchema>;

@@ -81,7 +81,7 @@ export class WalkerTrial {
       const { walker, bytes, start } = runner;
       beginWatched(runner.engine.name, payload);
       try {
-        // As programs begin each record, so that a tape that has grown comes back to where the kernel lays.
+        // As programs begin each record, so that a tape that has grown comes back to where the kernel writes.
         runner.engine.tape.beginFor(this, this.checks++);
         compareWithDecoded(walker, paths, bytes, start, start + payload.length, decoded, runner.engine.tape);
       } catch (thrown) {

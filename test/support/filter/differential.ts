@@ -119,7 +119,7 @@ export function runDifferential(
       const program = compileProgram(
         oracles.map(({ filter }) => filter),
         engine.programInputs(RANDOM_RECORD_LIMITS),
-        // A gate leaves out why a policy rejects; `needle-differential.ts` is for it.
+        // A needle search leaves out why a policy rejects; `needle-differential.ts` is for it.
         { isGated: false },
       );
       const fault = firstDifference(program, engine, records, gaps, wanted, random.below(2 ** 31));

@@ -157,7 +157,7 @@ function count(map: Map<string, number>, key: string): void {
 
 /**
  * The first pair that the program judges in another way. Under the index only what it selects is evaluated, and what it
- * leaves out has to be rejected; a gate leaves out why.
+ * leaves out has to be rejected; a needle search leaves out why.
  */
 function firstDifference(
   program: Program,

@@ -1,8 +1,8 @@
 /**
- * Compares programs that use the needle gate with the oracle. The random filters require certain strings, and the
+ * Compares programs that use the needle search with the oracle. The random filters require certain strings, and the
  * records have them whole, escaped, split, in keys, at the edges of blocks and payloads, or not at all.
  *
- * Each program first sees records without those strings, which turns its gate on.
+ * Each program first sees records without those strings, which turns its needle search on.
  */
 import { decodeJson } from '../../../src/codec/json/decode.js';
 import type { PayloadWalker } from '../../../src/codec/walker.js';
@@ -47,17 +47,17 @@ const TEXTS = [
 
 const utf8 = new TextEncoder();
 
-export interface GatedRecord {
+export interface NeedleRecord {
   readonly payload: Uint8Array;
   readonly headerBlock: Uint8Array;
 }
 
-/** A program over the kernel, and how many payloads its walker has called barren so far. */
-export class GatedProgram {
+/** A program over the kernel, and how many payloads its walker has found to lack the needles. */
+export class NeedleProgram {
   readonly program: Program;
   private readonly kernel: Kernel;
   private walker: PayloadWalker | null = null;
-  barren = 0;
+  lackingNeedles = 0;
 
   constructor(filters: readonly LoweredFilter[], kernel: Kernel, isGated = true, limits = LIMITS) {
     this.kernel = kernel;
@@ -67,8 +67,8 @@ export class GatedProgram {
     for (const filter of filters.keys()) this.program.setActive(filter, true);
   }
 
-  /** Lays records into the window as one batch and stands on each in turn. At most as many as the frame table has rows. */
-  pass(records: readonly GatedRecord[], take: (index: number) => void): void {
+  /** Writes records into the window as one batch and stands on each in turn. At most as many as the frame table has rows. */
+  pass(records: readonly NeedleRecord[], take: (index: number) => void): void {
     const { window, frames } = this.kernel;
     let at = 0;
     for (const [row, { payload, headerBlock }] of records.entries()) {
@@ -85,34 +85,34 @@ export class GatedProgram {
       const end = frames.payloadEnds[row]!;
       this.program.begin(window, frames.payloadStarts[row]!, end, end, frames.frameEnds[row]!);
       take(row);
-      if (this.walker?.lacksNeedles === true) this.barren += 1;
+      if (this.walker?.lacksNeedles === true) this.lackingNeedles += 1;
     }
   }
 }
 
-export interface GateSpread {
+export interface NeedleSpread {
   records: number;
-  barren: number;
+  lackingNeedles: number;
   selected: number;
   faults: number;
 }
 
-/** Throws an `Error` that names filter and payload where a gated program and the oracle differ. */
-export function runGateDifferential(seed: number, programs: number): GateSpread {
+/** Throws an `Error` that names filter and payload where a program with needles and the oracle differ. */
+export function runNeedleDifferential(seed: number, programs: number): NeedleSpread {
   const random = new Seeded(seed);
   const kernel = newKernel();
-  const spread: GateSpread = { records: 0, barren: 0, selected: 0, faults: 0 };
+  const spread: NeedleSpread = { records: 0, lackingNeedles: 0, selected: 0, faults: 0 };
   for (let round = 0; round < programs; round++) {
     // Few words a round, so that filters and records meet.
     const words = Array.from({ length: 1 + random.below(4) }, () => random.pick(TEXTS));
     const texts = Array.from({ length: 1 + random.below(2) }, () => gatedFilter(random, words));
     const filters = texts.map((text) => compileLaser(text, { strict: false, regex: cachedRegexEngine }).lowered);
     const oracles = filters.map((filter) => new Evaluator(filter, decodeJson, cachedRegexEngine));
-    const gated = new GatedProgram(filters, kernel);
-    const { program } = gated;
+    const searching = new NeedleProgram(filters, kernel);
+    const { program } = searching;
     const warm = Array.from({ length: WARM_RECORDS }, () => ({ payload: utf8.encode('{"z":1}'), headerBlock: NONE }));
     const records = [...warm, ...Array.from({ length: RECORDS }, () => anyRecord(random, words))];
-    gated.pass(records, (index) => {
+    searching.pass(records, (index) => {
       const { payload, headerBlock } = records[index]!;
       const candidates = new Set(program.candidates.slice(0, program.select()));
       const record = storedRecord(headerBlock, payload);
@@ -138,7 +138,7 @@ export function runGateDifferential(seed: number, programs: number): GateSpread 
         );
       }
     });
-    spread.barren += gated.barren;
+    spread.lackingNeedles += searching.lackingNeedles;
   }
   return spread;
 }
@@ -176,7 +176,7 @@ function gatedFilter(random: Seeded, words: readonly string[]): string {
   return `{"v":1,"evaluator_version":1,"expr":${expr},"codec":"json"${policies.join('')}}`;
 }
 
-function anyRecord(random: Seeded, words: readonly string[]): GatedRecord {
+function anyRecord(random: Seeded, words: readonly string[]): NeedleRecord {
   const record = randomRecord(random);
   return random.chance(0.25)
     ? record

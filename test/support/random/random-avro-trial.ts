@@ -16,7 +16,7 @@ import { randomAvroDatum, randomAvroSchema } from './random-avro.js';
 import type { Seeded } from './seeded.js';
 import { slotValue, valueAt } from '../codec/slot-value.js';
 import { placeAmid, SURROUNDINGS } from './surroundings.js';
-import { compareLaid } from '../codec/tape-comparison.js';
+import { compareTapes } from '../codec/tape-comparison.js';
 
 const STEPS: readonly (string | number)[] = ['a', 'b', 'c', 'mode', 'k_1', 'é', '', '键🛰', 0, 1, 2];
 
@@ -97,7 +97,7 @@ export class AvroTrial {
       const isResolved = holds(walker, walker.slots, slot, bytes, value);
       if (!isResolved) throw new Error(`${name} has another value at ${JSON.stringify(path)}`);
     }
-    compareLaid(walker, this.paths, this.tape, bytes, decoded.value);
+    compareTapes(walker, this.paths, this.tape, bytes, decoded.value);
   }
 }
 

@@ -8,7 +8,7 @@ import type { DecoderLimits, PayloadWalker } from '../../../src/codec/walker.js'
 import type { Path } from '../../../src/core/record/path.js';
 import { NO_REASON, type Reason } from '../../../src/core/record/verdict.js';
 import { CBOR_ENGINES, kernel } from '../codec/binary-engines.js';
-import { compareLaid } from '../codec/tape-comparison.js';
+import { compareTapes } from '../codec/tape-comparison.js';
 import { compareWithDecoded } from '../codec/walker-comparison.js';
 import { beginWatched, endWatched } from '../watchdog.js';
 
@@ -60,7 +60,7 @@ export class CborTrial {
 
   private compare(walker: PayloadWalker, bytes: Uint8Array, start: number, end: number, decoded: Decoded): void {
     compareWithDecoded(walker, this.paths, bytes, start, end, decoded);
-    if (decoded.ok) compareLaid(walker, this.paths, this.tape, bytes, decoded.value);
+    if (decoded.ok) compareTapes(walker, this.paths, this.tape, bytes, decoded.value);
   }
 }
 

@@ -20,7 +20,7 @@ import { fittingProtobufPaths, randomDescriptorSet, randomPayload, randomProtobu
 import { Seeded } from './seeded.js';
 import { MISSING, slotValue, valueAt } from '../codec/slot-value.js';
 import { placeAmid, SURROUNDINGS } from './surroundings.js';
-import { compareLaid } from '../codec/tape-comparison.js';
+import { compareTapes } from '../codec/tape-comparison.js';
 
 /** What surrounds a payload for the adapter: nothing, or bytes that would go on with anything. */
 const FILLERS = [0x00, 0x80, 0x0a, 0xff];
@@ -92,7 +92,7 @@ export class ProtobufTrial {
     try {
       for (const tape of walker === this.adapter ? [this.tape] : [this.tape, kernelTape()]) {
         tape.clear();
-        compareLaid(walker, this.paths, tape, bytes, decoded.value);
+        compareTapes(walker, this.paths, tape, bytes, decoded.value);
       }
     } catch (thrown) {
       throw this.difference(payload, `${name}: ${(thrown as Error).message}`);

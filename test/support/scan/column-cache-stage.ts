@@ -1,4 +1,4 @@
-/** A keeper without workers, and made-up blocks of real files to give it. */
+/** A column cache without workers, and made-up blocks of real files to give it. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '../../../src/config/load.js';
@@ -11,7 +11,7 @@ import { blockName, newFolder, writeUnder } from './column-store.js';
 
 export const metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
 
-/** The members of a plan that the keeper reads. */
+/** The members of a plan that the column cache reads. */
 export function specOf(path: string, store = 'data'): ScanSpec {
   return {
     stream: 's',
@@ -22,7 +22,7 @@ export function specOf(path: string, store = 'data'): ScanSpec {
   } as unknown as ScanSpec;
 }
 
-export function keeperWith(env: Record<string, string> = {}, root: string = newFolder()) {
+export function cacheWith(env: Record<string, string> = {}, root: string = newFolder()) {
   const config = loadConfig('', { WINNOW_STORES_DATA: root, ...env });
   const warnings: string[] = [];
   const cache = new ColumnCache({ config, metrics, warn: (_, message) => warnings.push(message) });

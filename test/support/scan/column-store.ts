@@ -1,4 +1,4 @@
-/** Temporary stores and made-up blocks for the tests of the keeper. `removeFolders` deletes what was written. */
+/** Temporary stores and made-up blocks for the tests of the column cache. `removeFolders` deletes what was written. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -11,7 +11,7 @@ import { Seeded } from '../../../support/random/seeded.js';
 import { celAnswerOf, compiled } from './judge.js';
 import { randomExpression, randomPayload } from './random-expression.js';
 
-const EXPRESSIONS = testSize === 'quick' ? 500 : 200_000;
+const EXPRESSIONS = testSize === 'quick' ? 200 : 200_000;
 const { BOOL, DOUBLE, DYN, INT, STRING } = CelScalar;
 
 const MIXED: Record<string, (a: number, b: number) => number> = {

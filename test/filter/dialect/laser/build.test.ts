@@ -6,6 +6,7 @@ import { compileLaser } from '../../../../src/filter/dialect/laser/compile.js';
 import { parseLaser } from '../../../../src/filter/dialect/laser/parse.js';
 import type * as tree from '../../../../src/filter/dialect/laser/tree.js';
 import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
+import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomFilter } from '../../../support/random/random-filter.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
@@ -62,7 +63,7 @@ describe('a built document', () => {
 
   it('has the text of the document it says, for random documents', () => {
     const random = new Seeded(43);
-    for (let round = 0; round < 1_000; round += 1) {
+    for (let round = 0; round < fuzzScale(1_000); round += 1) {
       const { canonical } = compileLaser(randomFilter(random), strict);
       const { expr, codec, ...members } = parseLaser(new FilterReader(readJson(canonical), true));
       expect(textOf({ expr: rebuilt(expr), codec, ...members })).toBe(canonical);

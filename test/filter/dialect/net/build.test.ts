@@ -14,6 +14,7 @@ import type { NetNode } from '../../../../src/filter/dialect/net/tree.js';
 import { readJson } from '../../../../src/core/json/exact-json.js';
 import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { netOptions } from '../../../support/filter/net-options.js';
+import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomNetFilter } from '../../../support/random/random-net.js';
 import { problemFrom } from '../../../support/refused.js';
 import { Seeded } from '../../../support/random/seeded.js';
@@ -75,7 +76,7 @@ describe('a built filter', () => {
 
   it('has the text of the filter it says, for random filters', () => {
     const random = new Seeded(41);
-    for (let round = 0; round < 1_000; round += 1) {
+    for (let round = 0; round < fuzzScale(1_000); round += 1) {
       const { canonical } = compileNet(randomNetFilter(random), netOptions());
       const tree = parseNet(new FilterReader(readJson(canonical), true));
       expect(textOf(rebuilt(tree))).toBe(netText(inShorthand(tree)));

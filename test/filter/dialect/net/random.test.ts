@@ -14,7 +14,7 @@ const compat = netOptions({ netCompat: true });
 describe('random filters', () => {
   it('have a text form that reads back as itself, in both modes alike', () => {
     const random = new Seeded(31);
-    for (let round = 0; round < 1_000; round += 1) {
+    for (let round = 0; round < fuzzScale(1_000); round += 1) {
       const compiled = compileNet(randomNetFilter(random), strict);
       expect(compiled.warnings).toEqual([]);
       expect(compileNet(compiled.canonical, strict)).toEqual(compiled);
@@ -25,7 +25,7 @@ describe('random filters', () => {
   it('keep text form, digest and meaning however they are written', () => {
     const random = new Seeded(32);
     const reasons = new Map<string, number>();
-    for (let round = 0; round < 1_000; round += 1) {
+    for (let round = 0; round < fuzzScale(1_000); round += 1) {
       const text = randomNetFilter(random);
       const compiled = compileNet(text, strict);
       expect(compileNet(untidiedNet(text, random), strict)).toEqual(compiled);
@@ -39,7 +39,7 @@ describe('random filters', () => {
     }
     const expected = ['equality_as_list', 'ignored_form', 'malformed_form', 'repeated_key', 'unknown_member'];
     expect([...reasons.keys()].toSorted()).toEqual(expected);
-    expect(Math.min(...reasons.values())).toBeGreaterThan(20);
+    expect(Math.min(...reasons.values())).toBeGreaterThan(fuzzScale(20));
   });
 });
 

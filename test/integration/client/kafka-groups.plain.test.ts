@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { Winnow } from '../../src/client/client.js';
-import { winnow } from '../support/command.js';
-import { serviceWith, stopServices } from '../support/http-service.js';
-import { expectedOf, KAFKA_PARTITIONS } from '../support/kafka/kafka-fixtures.js';
-import { layOut } from '../support/kafka/kafka-stores.js';
+import { Winnow } from '../../../src/client/client.js';
+import { winnow } from '../../support/command.js';
+import { serviceWith, stopServices } from '../../support/http-service.js';
+import { expectedOf, KAFKA_PARTITIONS } from '../../support/kafka/kafka-fixtures.js';
+import { layOut } from '../../support/kafka/kafka-stores.js';
 
 /** Serves a recorded partition, with a group that reads it uncommitted. */
 async function served(name: string) {

@@ -5,7 +5,6 @@
 import { expect, test } from 'vitest';
 import type { SliceTask } from '../../src/scan/task.js';
 import { encodeHeaders } from '../../src/segment/header-encode.js';
-import { longTest } from '../support/long-test.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { engineKernel } from '../support/kernel.js';
@@ -60,7 +59,7 @@ test.each([
   expectQuiet([filterOf(expr)]);
 });
 
-longTest('records rejected by a thousand equalities, without being asked', () => {
+test('records rejected by a thousand equalities, without being asked', () => {
   expectQuiet(Array.from({ length: 1000 }, (_, i) => numbered('eq', RECORDS + i)));
 });
 

@@ -13,7 +13,6 @@ import { segmentBytes } from '../../bench/datasets/write.js';
 import { WEBHOOK_GROUPS } from '../../bench/datasets/webhook-groups.js';
 import { webhooksDataset } from '../../bench/datasets/webhooks.js';
 import { ENGINE_NAMES } from '../../src/core/engine.js';
-import { fuzzSample } from '../support/fuzz-mode.js';
 import { ask, scanBody, serviceWith, stat, stopServices, type TestService } from '../support/http-service.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-engines-'));
@@ -84,7 +83,7 @@ describe('the service says which engine it runs', () => {
 describe('both engines', () => {
   it.each(Object.keys(SEGMENTS))('deliver the same records of %s', async (path) => {
     const format = path.split('.')[1]!;
-    for (const [id, filter] of fuzzSample(Object.entries(FILTERS).reverse(), 7)) {
+    for (const [id, filter] of Object.entries(FILTERS)) {
       for (const fault_policy of ['pass', 'drop', 'stop']) {
         const text = await answered(
           scanBody({
