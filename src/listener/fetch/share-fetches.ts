@@ -239,7 +239,7 @@ interface FilterCheck {
 class FilterChecks {
   readonly #options: FilteringOptions;
   /** One for each group and topic, so that an outage costs one copy however many partitions there are. */
-  readonly #checks = new RecentlyUsed<FilterCheck | undefined>(PAUSES_KEPT, SHARE_CHECK_BYTES_KEPT);
+  readonly #checks = new RecentlyUsed<FilterCheck>(PAUSES_KEPT, SHARE_CHECK_BYTES_KEPT);
 
   constructor(options: FilteringOptions) {
     this.#options = options;
@@ -261,7 +261,7 @@ class FilterChecks {
     const filtered = (await fetchFilter.filter([check.request], gone))[0]!;
     check.dueAtMs = clock.nowMs() + PAUSE_MS;
     if ('problem' in filtered) return filtered.problem;
-    this.#checks.set(checkKeyOf(common), undefined, 0);
+    this.#checks.delete(checkKeyOf(common));
     return undefined;
   }
 }
