@@ -103,12 +103,13 @@ export async function replyTo(request: ClientRequest): Promise<Reply> {
   return { status: response.statusCode!, headers: response.headers, bytes, text: bytes.toString() };
 }
 
-/** The frames of an NDJSON reply. */
+/** The frames of an NDJSON reply, without `progress` frames: a slow machine adds those to any reply. */
 export function framesOfText(text: string): Record<string, unknown>[] {
   return text
     .trimEnd()
     .split('\n')
-    .map((line) => JSON.parse(line) as Record<string, unknown>);
+    .map((line) => JSON.parse(line) as Record<string, unknown>)
+    .filter(({ frame }) => frame !== 'progress');
 }
 
 /** Connections that the service has. */
@@ -150,6 +151,7 @@ export function scanBody(more: object = {}): string {
     source: { stream: 's', topic: 'single' },
     partition_id: 0,
     deadline_ms: 60_000,
+    progress_ms: 60_000,
     segments: [{ format: 'ndjson', bytes: Buffer.from('{"a":1}\n{"b":1}\n{"a":2}\n').toString('base64') }],
     filters: [{ id: 'f', filter: { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' } }],
     ...more,

@@ -10,6 +10,7 @@ import {
   ask,
   connections,
   eventually,
+  framesOfText,
   open,
   replyTo,
   scanBody,
@@ -29,13 +30,6 @@ function start(env: Record<string, string> = {}, more: { graceMs?: number } = {}
   return serviceWith(env, { workerUrl: SCRIPTED_WORKER, ...more });
 }
 
-function frames(text: string): Record<string, unknown>[] {
-  return text
-    .trimEnd()
-    .split('\n')
-    .map((line) => JSON.parse(line) as Record<string, unknown>);
-}
-
 describe('a worker that is lost in the middle', () => {
   it.each([
     ['dies', 'crashed'],
@@ -44,7 +38,7 @@ describe('a worker that is lost in the middle', () => {
     const service = await start(topic === 'hangs' ? { WINNOW_SLICE_KILL_AFTER: '2s' } : {});
     const reply = await ask(service, { body: scanBody(script(topic)), headers: STREAM });
     expect(reply.status).toBe(200);
-    const all = frames(reply.text);
+    const all = framesOfText(reply.text);
     expect(all.map((frame) => frame['frame'])).toEqual(['begin', 'page', 'page', 'error']);
     expect(all[3]).toMatchObject({
       problem: { code: 'backend', status: 500, retryable: true },
@@ -60,7 +54,7 @@ describe('a worker that is lost in the middle', () => {
   it('a fault inside a slice ends the stream the same way and costs no worker', async () => {
     const service = await start();
     const reply = await ask(service, { body: scanBody(script('throws')), headers: STREAM });
-    expect(frames(reply.text).at(-1)).toMatchObject({ frame: 'error', problem: { code: 'backend' } });
+    expect(framesOfText(reply.text).at(-1)).toMatchObject({ frame: 'error', problem: { code: 'backend' } });
     expect(await stat(service, 'winnow_worker_restarts_total')).toBe(0);
     expect(reply.text).not.toContain('on purpose');
   });
@@ -98,7 +92,7 @@ describe('a client that does not read', () => {
     await eventually(async () => (await stat(service, 'winnow_scans_running')) === 0);
     let text = '';
     for await (const chunk of response) text += String(chunk);
-    expect(frames(text).at(-1)).toMatchObject({ frame: 'end', filters: [{ stop: 'deadline' }] });
+    expect(framesOfText(text).at(-1)).toMatchObject({ frame: 'end', filters: [{ stop: 'deadline' }] });
   });
 });
 
@@ -137,7 +131,7 @@ describe('closing the service', () => {
     request.end(scanBody(script('endless')));
     await eventually(async () => (await stat(service, 'winnow_slice_seconds')) > 3);
     await service.close();
-    const all = frames((await reply).text);
+    const all = framesOfText((await reply).text);
     expect(all.slice(-2)).toMatchObject([
       { frame: 'page', stop: 'cancelled' },
       { frame: 'end', filters: [{ stop: 'cancelled' }] },
@@ -207,7 +201,7 @@ describe('closing the service', () => {
     request.end(scanBody(script('hangs')));
     await eventually(async () => (await stat(service, 'winnow_slice_seconds')) === 2);
     await service.close();
-    expect(frames((await reply).text).at(-1)).toMatchObject({
+    expect(framesOfText((await reply).text).at(-1)).toMatchObject({
       frame: 'error',
       problem: { code: 'backend', retryable: true },
       filters: [{ next_scan_offset: 2 }],

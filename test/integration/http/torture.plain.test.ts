@@ -197,7 +197,7 @@ describe('a worker', () => {
       ask(service, { body: scanBody(LONG), headers: { ...STREAM, 'winnow-shard': `s${at}` } }),
     );
     const lost = await ask(service, { body: scanBody({ ...script(topic), deadline_ms: 60_000 }), headers: STREAM });
-    const frames = framesOfText(lost.text).filter((frame) => frame['frame'] !== 'progress');
+    const frames = framesOfText(lost.text);
     expect(frames.map((frame) => frame['frame'])).toEqual(['begin', 'page', 'page', 'error']);
     expect(frames.at(-1)).toMatchObject({
       problem: { code: 'backend', retryable: true },
