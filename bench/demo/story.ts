@@ -56,7 +56,7 @@ export async function tellStory(folder: string, count: number): Promise<void> {
   say('4. The rest was never sent:', [
     ...aligned(savings, [0]),
     '',
-    `The group's offset is ${figure(storedOffset)}, the end of the topic, so nothing is read twice.`,
+    `The group's offset is ${figure(storedOffset)}, the topic's last record, so nothing is read twice.`,
     'Checked: the consumer received exactly the matching records, byte for byte.',
   ]);
 }
@@ -72,8 +72,9 @@ export function showNextCommands(folder: string): void {
     '# See which part of a filter rejects most records.',
     `${winnow} preview --where '${FILTER} && after.fuel < 100' ${segment}`,
     '',
-    '# Start the service on this topic, and try its routes at http://127.0.0.1:7373/docs',
-    `WINNOW_STORES_KAFKA=${quoted(folder)} ${winnow} serve`,
+    '# Start the service, and try its routes at http://127.0.0.1:7373/docs. A scan names this topic with',
+    `#   "store": "kafka", "source": {"stream": "kafka", "topic": "${TOPIC}"}, "partition_id": 0`,
+    `WINNOW_STORES_KAFKA=${quoted(folder)} WINNOW_CATALOG_FILE=${quoted(join(folder, 'catalog.db'))} ${winnow} serve`,
   ]);
 }
 

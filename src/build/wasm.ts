@@ -33,7 +33,8 @@ export async function compileWasm(root: string, target: WasmTarget): Promise<boo
   if (existsSync(output) && existsSync(stamp) && readFileSync(stamp, 'utf8') === digest()) return false;
   const command = [COMPILER, target.entry, ...target.options, '--outFile', target.output];
   const { stderr } = await promisify(execFile)(process.execPath, command, { cwd: root });
-  process.stderr.write(stderr);
+  // The optimizer repeats its passes until one gains nothing. Its note about that last pass reads like a fault.
+  process.stderr.write(stderr.replace(/^Last converge was suboptimal\.\s*/m, ''));
   writeFileSync(stamp, digest());
   return true;
 }

@@ -10,6 +10,7 @@ import {
   REGEX_SUBJECT_BYTES_FLOOR,
   SEGMENTS_PER_SCAN_MAX,
 } from '../../core/limits/limits.js';
+import { VERSION } from '../../core/version.js';
 import { refuse } from '../../core/error-codes.js';
 import { CapabilitiesSchema, EVALUATOR_VERSION, type Capabilities } from '../../wire/capabilities.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
@@ -170,7 +171,7 @@ export const SERVICE: Resource = {
         },
         example: {
           openapi: '3.1.0',
-          info: { title: 'Winnow', version: '0.1.0' },
+          info: { title: 'Winnow', version: VERSION },
           paths: {},
           components: { schemas: {} },
         },

@@ -66,43 +66,14 @@ it('names the version and the license of the package', () => {
   expect(document.openapi).toBe('3.1.0');
 });
 
-it('has every route of the contract that is built', () => {
-  expect(Object.keys(document.paths).toSorted()).toEqual(
-    [
-      '/livez',
-      '/metrics',
-      '/openapi.json',
-      '/readyz',
-      '/stats',
-      '/v1/capabilities',
-      '/v1/filters',
-      '/v1/filters/{id}',
-      '/v1/filters/{id}/revisions',
-      '/v1/filters/{id}/revisions/{revision}/state',
-      '/v1/groups',
-      '/v1/groups/{stream}/{topic}/by-id/{id}',
-      '/v1/groups/{stream}/{topic}/{group}',
-      '/v1/groups/{stream}/{topic}/{group}/acks',
-      '/v1/groups/{stream}/{topic}/{group}/filter',
-      '/v1/groups/{stream}/{topic}/{group}/filter/preview',
-      '/v1/groups/{stream}/{topic}/{group}/filter/revise',
-      '/v1/groups/{stream}/{topic}/{group}/filter/test',
-      '/v1/groups/{stream}/{topic}/{group}/offsets',
-      '/v1/groups/{stream}/{topic}/{group}/offsets/reset',
-      '/v1/groups/{stream}/{topic}/{group}/offsets/skip',
-      '/v1/groups/{stream}/{topic}/{group}/members/heartbeat',
-      '/v1/groups/{stream}/{topic}/{group}/members/leave',
-      '/v1/operations/{operation}',
-      '/v1/filters/diff',
-      '/v1/filters/preview',
-      '/v1/filters/test',
-      '/v1/filters/validate',
-      '/v1/index',
-      '/v1/index/build',
-      '/v1/scan',
-      '/v1/schemas',
-    ].toSorted(),
+it('has every route that was released', () => {
+  const file = new URL('../../fixtures/release-0.2.0/public-names.json', import.meta.url);
+  const released = Object.keys(JSON.parse(readFileSync(file, 'utf8'))).filter((name) => name.startsWith('route '));
+  const routes = Object.entries(document.paths).flatMap(([path, methods]) =>
+    Object.keys(methods).map((method) => `route ${method} ${path}`),
   );
+  expect(new Set(released.map((route) => route.split(' ')[2])).size).toBe(32);
+  expect(routes).toEqual(expect.arrayContaining(released));
 });
 
 describe('what OpenAPI linters and client generators require', () => {
