@@ -33,6 +33,22 @@ describe('a message', () => {
     expect(message.read(bytesOf('01 00'), 2)).toEqual({ old: 7, name: '' });
   });
 
+  it('lets text that is not UTF-8 grow only by what one long string can', () => {
+    const message = new Message(list(string()), FLEXIBLE, ITEMS_MAX);
+    const longest = [bytesOf('7fff'), Buffer.alloc(0x7fff, 0xff)];
+    expect(message.read(Buffer.concat([bytesOf('00000001'), ...longest]), 0)).toEqual(['\ufffd'.repeat(0x7fff)]);
+    const more = Buffer.concat([bytesOf('00000002'), ...longest, bytesOf('0001 ff')]);
+    expect(() => message.read(more, 0)).toThrow('too much text that is not UTF-8');
+    const valid = Array(4).fill('\ufffd'.repeat(10_000));
+    expect(message.read(Buffer.from(message.write(valid, 0)), 0)).toEqual(valid);
+  });
+
+  it('refuses a tag of more than 32 bits, which would be written as another tag', () => {
+    const message = new Message(struct({}), FLEXIBLE, ITEMS_MAX);
+    expect(hex(message.write(message.read(bytesOf('01 ffffffff0f 00'), FLEXIBLE), FLEXIBLE))).toBe('01ffffffff0f00');
+    expect(() => message.read(bytesOf('01 8180808010 00'), FLEXIBLE)).toThrow('more than 32 bits');
+  });
+
   it('passes unknown tags on in order with the declared ones, unless it drops them', () => {
     const sent = bytesOf('03 0001aa 010105 0902bbcc');
     const passed = [{}, { tags: DROPPED }].map((more) => {

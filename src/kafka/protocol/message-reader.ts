@@ -5,6 +5,12 @@
  * throws `BrokenMessage` before it can allocate memory.
  */
 
+/**
+ * A byte that isn't UTF-8 is read as U+FFFD, as Kafka reads it, and written again as three bytes. A message may grow by
+ * this much, which allows for Kafka's longest string. Otherwise a request could triple on its way to the broker.
+ */
+const GROWTH_BYTES_MAX = 2 * 0x7fff;
+
 /** A request or a reply that breaks the protocol. */
 export class BrokenMessage extends Error {
   override readonly name = 'BrokenMessage';
@@ -21,6 +27,7 @@ export class MessageReader {
   position = 0;
   /** How many more items all lists and tagged fields may have together. */
   itemsLeft: number;
+  #growthLeft = GROWTH_BYTES_MAX;
 
   constructor(buffer: Buffer, itemsMax: number) {
     this.buffer = buffer;
@@ -50,7 +57,7 @@ export class MessageReader {
     for (let factor = 1; factor <= 2 ** 28; factor *= 128) {
       const byte = this.buffer[this.take(1)]!;
       value += (byte & 0x7f) * factor;
-      if (byte < 0x80) return value;
+      if (byte < 0x80 && value < 2 ** 32) return value;
     }
     throw new BrokenMessage('a length of more than 32 bits');
   }
@@ -61,7 +68,10 @@ export class MessageReader {
   }
 
   text(bytes: number, encoding: 'utf8' | 'hex'): string {
-    return this.buffer.toString(encoding, this.take(bytes), this.position);
+    const text = this.buffer.toString(encoding, this.take(bytes), this.position);
+    if (text.includes('\ufffd')) this.#growthLeft -= Buffer.byteLength(text) - bytes;
+    if (this.#growthLeft < 0) throw new BrokenMessage('too much text that is not UTF-8');
+    return text;
   }
 
   /** Doesn't copy. */
