@@ -23,5 +23,6 @@ it('SQLite leaves all in one file when it closes, whatever characters its name h
   await database.write((sql) => sql.run('CREATE TABLE texts (text TEXT)'));
   await database.read((sql) => sql.rows('SELECT text FROM texts'));
   await database.close();
+  await expect(database.close()).resolves.toBeUndefined();
   expect(readdirSync(dirname(file)).filter((name) => name.startsWith(basename(file)))).toEqual([basename(file)]);
 });

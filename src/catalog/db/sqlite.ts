@@ -129,10 +129,8 @@ class SqliteConnection implements Writer {
     this.#mode = mode;
     try {
       if (file !== undefined) checkFile(path, file);
-      this.#connection = new DatabaseSync(`${pathToFileURL(path).href}?mode=${file === undefined ? 'rwc' : 'rw'}`, {
-        timeout: BUSY_MS_MAX,
-        readBigInts: true,
-      });
+      const location = file === undefined ? path : `${pathToFileURL(path).href}?mode=rw`;
+      this.#connection = new DatabaseSync(location, { timeout: BUSY_MS_MAX, readBigInts: true });
       this.file = file ?? fileAt(path);
       this.#connection.exec('PRAGMA journal_mode = WAL');
       this.#connection.exec('PRAGMA synchronous = FULL');
@@ -211,7 +209,7 @@ class SqliteConnection implements Writer {
   }
 
   close(): void {
-    this.#connection.close();
+    if (this.#connection.isOpen) this.#connection.close();
   }
 
   /**
