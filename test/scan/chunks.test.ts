@@ -1,5 +1,5 @@
 /**
- * Scans of a broker's log, which comes piece after piece: what they deliver and where they go on doesn't depend on how the log
+ * Scans of a broker's log, which comes chunk after chunk: what they deliver and where they go on doesn't depend on how the log
  * is cut, and they ask for no more than they use.
  */
 import { describe, expect, it } from 'vitest';
@@ -48,7 +48,7 @@ async function read(log: FakeLog, request: object, recordsMax = WIDE_BOUNDS.reco
   for (;;) {
     const reply = runner.run({
       kind: 'slice',
-      scanKey: `pieces-${scans}`,
+      scanKey: `chunks-${scans}`,
       spec: shared,
       control: new SharedArrayBuffer(4 * CONTROL_CELLS),
       inline: [],
@@ -70,7 +70,7 @@ async function read(log: FakeLog, request: object, recordsMax = WIDE_BOUNDS.reco
   }
 }
 
-describe('a log in pieces', () => {
+describe('a log in chunks', () => {
   it('is read whole and once, from any start, however it is cut', async () => {
     const random = new Seeded(20_261_225);
     for (let round = 0; round < 60; round += 1) {

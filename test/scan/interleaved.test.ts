@@ -17,13 +17,13 @@ const SEED = fuzzSeed(4096);
 const ROUNDS = fuzzScale(8);
 const SCANS = 6;
 
-interface Order {
+interface ScanCase {
   readonly request: object;
   readonly options: ScanOptions;
 }
 
 /** A scan with up to three filters over a partition of any format, or over records with anything in them. */
-function randomOrder(random: Seeded): Order {
+function randomCase(random: Seeded): ScanCase {
   const filters = Array.from({ length: 1 + random.below(3) }, (_, i) => ({
     id: `f${i}`,
     filter: randomFilter(random),
@@ -52,7 +52,7 @@ function randomSegments(random: Seeded): object[] {
 const runnerOf = () => newRunner({ regex: cachedRegexEngine });
 
 /** Starts the scan on a runner; the id of a request is the number of its plan, so it is left out. */
-function begin({ request, options }: Order, runner = runnerOf()) {
+function begin({ request, options }: ScanCase, runner = runnerOf()) {
   const plan = planOf(request, options);
   const slices = slicesOf([runner], { ...plan, spec: { ...plan.spec, requestId: 'same' } }, options);
   return {
@@ -67,8 +67,8 @@ function begin({ request, options }: Order, runner = runnerOf()) {
   };
 }
 
-function answerOf(order: Order): object {
-  const scan = begin(order);
+function answerOf(scanCase: ScanCase): object {
+  const scan = begin(scanCase);
   for (;;) {
     const answer = scan.step();
     if (answer !== undefined) return answer;
@@ -80,9 +80,9 @@ test(`scans take turns on one runner and answer as if each were alone (seed ${SE
   const runner = runnerOf();
   let changesOfTurn = 0;
   for (let round = 0; round < ROUNDS; round += 1) {
-    const orders = Array.from({ length: SCANS }, () => randomOrder(random));
-    const wanted = orders.map(answerOf);
-    const running = orders.map((order, index) => ({ index, scan: begin(order, runner) }));
+    const cases = Array.from({ length: SCANS }, () => randomCase(random));
+    const wanted = cases.map(answerOf);
+    const running = cases.map((scanCase, index) => ({ index, scan: begin(scanCase, runner) }));
     let last = -1;
     while (running.length > 0) {
       const turn = random.below(running.length);

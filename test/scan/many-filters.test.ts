@@ -102,12 +102,12 @@ function randomStart(random: Seeded, { isDamaged, hasTimestamps, records }: Sour
 
 type Answer = ScanResult | { readonly problem: object };
 
-interface Order {
+interface ScanCase {
   readonly body: object;
   readonly options: ScanOptions;
 }
 
-function run(runners: readonly SliceRunner[], { body, options }: Order, filters: readonly object[]): Answer {
+function run(runners: readonly SliceRunner[], { body, options }: ScanCase, filters: readonly object[]): Answer {
   return runPlan(runners, planOf({ ...body, filters }, options), options);
 }
 
@@ -181,7 +181,7 @@ test('a filter gets the pages that it gets alone', () => {
       ...(random.chance(0.4) ? { max_examined_bytes: 1 + random.below(4000) } : {}),
       ...(random.chance(0.4) ? { max_reply_bytes: 1 + random.below(900) } : {}),
     };
-    const order = {
+    const scanCase = {
       body: {
         v: 1,
         source: { stream: 's', topic: 't' },
@@ -197,12 +197,12 @@ test('a filter gets the pages that it gets alone', () => {
         pickRunner: () => random.below(2),
       },
     };
-    const indexed = run(INDEXED, order, filters);
-    const plain = run(PLAIN, order, filters);
+    const indexed = run(INDEXED, scanCase, filters);
+    const plain = run(PLAIN, scanCase, filters);
     const places = filters.map((_, i) => i);
     while (places.length > ALONE_MAX) places.splice(random.below(places.length), 1);
     const alone = new Map(
-      places.map((i) => [i, run(random.chance(0.5) ? INDEXED : PLAIN, order, [filters[i]!])] as const),
+      places.map((i) => [i, run(random.chance(0.5) ? INDEXED : PLAIN, scanCase, [filters[i]!])] as const),
     );
     if ('problem' in indexed || 'problem' in plain) {
       expect(indexed).toEqual(plain);
@@ -240,12 +240,15 @@ test('a filter gets the pages that it gets alone', () => {
 
 test('damage gives a page to every filter that examined a record, and none to the others', () => {
   const bytes = segmentOf(['{"n":1}', '{"n":1}']).subarray(0, -1);
-  const order = { body: requestOf([bytes], { count: 1, pages: 9 }), options: { framed: true, wantsWholePages: true } };
+  const scanCase = {
+    body: requestOf([bytes], { count: 1, pages: 9 }),
+    options: { framed: true, wantsWholePages: true },
+  };
   const filters = [
     { id: 'reads', filter: filterText() },
     { id: 'waits', filter: filterText(), start: { offset: 1 } },
   ];
-  const both = run(INDEXED, order, filters);
+  const both = run(INDEXED, scanCase, filters);
   if ('problem' in both) throw new Error(JSON.stringify(both.problem));
   expect(both.pages.map(({ id, stop }) => [id, stop])).toEqual([
     ['reads', 'filled'],
@@ -256,7 +259,7 @@ test('damage gives a page to every filter that examined a record, and none to th
     ['corrupt', 2],
     ['corrupt', 0],
   ]);
-  const alone = run(INDEXED, order, filters.slice(1));
+  const alone = run(INDEXED, scanCase, filters.slice(1));
   expect('problem' in alone && alone.problem).toMatchObject({ code: 'source_corrupt', offset_before: 0 });
 });
 
@@ -267,8 +270,8 @@ longTest('many filters are compiled into one scan, each with its own start, up t
     start: { offset: i % 64 },
   }));
   const records = Array.from({ length: 128 }, (_, i) => `{"n":${i % 64}}`);
-  const order = { body: requestOf([segmentOf(records)], { reply: 'offsets' }), options: { framed: true } };
-  const result = run(INDEXED, order, filters);
+  const scanCase = { body: requestOf([segmentOf(records)], { reply: 'offsets' }), options: { framed: true } };
+  const result = run(INDEXED, scanCase, filters);
   if ('problem' in result) throw new Error(JSON.stringify(result.problem));
   expect(result.pages).toHaveLength(4096);
   for (const [i, { id, matched, examined, offsets }] of result.pages.entries()) {
@@ -288,7 +291,7 @@ longTest('a slice whose time is used up ends within a record, and every filter j
     filter: filterText({ expr: { pred: { field: 'n', op: 'ne', value: integer(i % 5) } } }),
   }));
   const records = Array.from({ length: 6 }, (_, n) => `{"n":${n}}`);
-  const order = {
+  const scanCase = {
     body: requestOf([segmentOf(records)], { reply: 'offsets', deadline_ms: 60_000 }),
     options: {
       framed: true,
@@ -299,8 +302,8 @@ longTest('a slice whose time is used up ends within a record, and every filter j
   };
   // A millisecond goes by between two looks at the clock.
   const runners = [newRunner({ clock: new SteppingClock(1) }), newRunner({ clock: new SteppingClock(1) })];
-  const result = run(runners, order, filters);
-  const whole = run(INDEXED, order, filters);
+  const result = run(runners, scanCase, filters);
+  const whole = run(INDEXED, scanCase, filters);
   if ('problem' in result || 'problem' in whole) throw new Error('the scan was refused');
   const byFilter = ({ pages }: ScanResult) => new Map(pages.map((page) => [page.id, page]));
   const wanted = byFilter(whole);

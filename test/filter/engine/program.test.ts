@@ -23,8 +23,8 @@ function headerEq(key: string, value: unknown, kind = 'string') {
   return { header: { key, op: 'eq', value: { kind, value } } };
 }
 
-/** The program of `texts` with its inputs watched: what was read is written into the list. */
-function watched(...texts: string[]): { program: Program; reads: string[]; wanted: string[] } {
+/** The program of `texts` with its inputs traced: what was read is written into the list. */
+function traced(...texts: string[]): { program: Program; reads: string[]; wanted: string[] } {
   const reads: string[] = [];
   const wanted: string[] = [];
   const inputs = programInputs(cachedRegexEngine, DEFAULT_LIMITS);
@@ -74,7 +74,7 @@ const BAD_ENTRY: HeaderInput = { key: 'other', value: { kind: 'code', code: 2, v
 
 describe('one program of many filters', () => {
   it('asks for the union of paths and keys once, and walks a payload once per record', () => {
-    const { program, reads, wanted } = watched(
+    const { program, reads, wanted } = traced(
       document({ all: [eq('b', 'x'), eq('a.c', 'y')] }),
       document({ any: [eq('a.b', 'x'), eq('b', 'z'), headerEq('unit', 'thruster')] }),
     );
@@ -113,17 +113,17 @@ describe('one program of many filters', () => {
   });
 
   it('reads nothing but headers for a headers_only filter, and only the content type beside a payload', () => {
-    const headersOnly = watched(document(headerEq('unit', 'thruster'), { codec: 'headers_only' }));
+    const headersOnly = traced(document(headerEq('unit', 'thruster'), { codec: 'headers_only' }));
     expect(evaluate(headersOnly.program, 'not JSON', [UNIT])).toEqual(['selected']);
     expect(headersOnly.reads).toEqual(['all headers']);
     expect(headersOnly.wanted).toEqual(['headers agdx.ct,unit']);
-    const payloadOnly = watched(document(eq('a', 1, 'int')));
+    const payloadOnly = traced(document(eq('a', 1, 'int')));
     expect(evaluate(payloadOnly.program, '{"a":1}', [UNIT])).toEqual(['selected']);
     expect(payloadOnly.reads).toEqual(['agdx.ct', 'payload']);
   });
 
   it('leaves the payload alone where a header decides, written before or after', () => {
-    const { program, reads } = watched(document({ all: [eq('a', 'x'), headerEq('unit', 'other')] }));
+    const { program, reads } = traced(document({ all: [eq('a', 'x'), headerEq('unit', 'other')] }));
     expect(evaluate(program, '{"a":', [UNIT])).toEqual(['rejected']);
     expect(reads).toEqual(['all headers']);
   });
