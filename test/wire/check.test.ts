@@ -69,15 +69,17 @@ describe('a checked body', () => {
   });
 
   test('lists and objects out of all bounds are refused without looking at what they hold', () => {
-    const segments = Array.from({ length: 300_000 }, () => ({ format: 'ndjson', bytes: '', base_offset: -1 }));
-    const members = Object.fromEntries(Array.from({ length: 300_000 }, (_, i) => [`m/${i}`, i]));
-    const startedAt = performance.now();
-    expect(problemFrom({ ...GOOD, segments })).toMatchObject({ field: '/segments', limit: 1024, given: 300_000 });
-    expect(problemFrom({ ...GOOD, schemas: segments })).toMatchObject({ field: '/schemas', given: 300_000 });
+    let reads = 0;
+    const segment = new Proxy({ format: 'ndjson', bytes: '' }, { get: (...read) => (reads++, Reflect.get(...read)) });
+    const segments = Array.from({ length: 30_000 }, () => segment);
+    const members = new Proxy(Object.fromEntries(segments.map((_, i) => [`m/${i}`, i])), {
+      get: (...read) => (reads++, Reflect.get(...read)),
+    });
+    expect(problemFrom({ ...GOOD, segments })).toMatchObject({ field: '/segments', limit: 1024, given: 30_000 });
+    expect(problemFrom({ ...GOOD, schemas: segments })).toMatchObject({ field: '/schemas', given: 30_000 });
     expect(problemFrom(members)).toMatchObject({ field: '/m~10' });
     expect(problemFrom({ ...GOOD, filters: [members] })).toMatchObject({ field: '/filters/0/m~10' });
-    // Item by item it would be some ten seconds.
-    expect(performance.now() - startedAt).toBeLessThan(2_000);
+    expect(reads).toBeLessThan(1_000);
   });
 
   test('a value of no allowed kind is told the kinds', () => {
