@@ -276,11 +276,11 @@ function groupMonitorOf({ progress }: Catalog, log: Log): GroupMonitor {
 
 /** Describes a dialect for `GET /v1/capabilities`. */
 function detailsOf(dialect: Dialect): DialectDetails {
-  const { name, versions, limits, beside } = dialect;
+  const { name, versions, limits, filterOptions } = dialect;
   return {
     name,
     versions: [...versions],
-    codecs: [...(beside?.codecs ?? CODEC_NAMES)],
+    codecs: [...(filterOptions?.codecs ?? CODEC_NAMES)],
     beside: [...optionMembers(dialect)],
     limits: Object.fromEntries(
       Object.entries(limits).map(([limit, value]) => [limit, Number.isSafeInteger(value) ? value : String(value)]),

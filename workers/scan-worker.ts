@@ -48,7 +48,7 @@ export default function runTask(task: WorkerTask): WorkerReply<unknown> {
     switch (task.kind) {
       case 'slice':
         return runner.run(task);
-      case 'trim':
+      case 'fetch':
         return { ok: runFetchTask(runner, task) };
       case 'block':
         return { ok: runner.build(task) };

@@ -93,8 +93,8 @@ export class FilterGuard {
 
   private compile({ filter, dialect: name = DEFAULT_DIALECT, strict = false, ...members }: GuardedFilter) {
     const dialect = dialectNamed(name);
-    const beside = filterOptionsOf(dialect, members);
-    const options = { strict, regex: this.regex, ...(beside === undefined ? {} : { beside }) };
+    const filterOptions = filterOptionsOf(dialect, members);
+    const options = { strict, regex: this.regex, ...(filterOptions === undefined ? {} : { filterOptions }) };
     return dialect.compile(typeof filter === 'string' ? filter : textOf(filter), options);
   }
 
@@ -118,7 +118,7 @@ function entryOf({ dialect, filter_text: filter, beside }: SavedFilter): Guarded
   return { ...(beside as GivenOptions), dialect, filter };
 }
 
-function filterOptionsOf({ name, beside: rules }: Dialect, members: GivenOptions): FilterOptions | undefined {
+function filterOptionsOf({ name, filterOptions: rules }: Dialect, members: GivenOptions): FilterOptions | undefined {
   if (rules === null) return undefined;
   const byDefault = optionDefaults(rules);
   const codec = members.codec ?? byDefault.codec;

@@ -39,7 +39,7 @@ export class KillTimer {
 function largeRecordBytes(task: WorkerTask): number {
   if (task.kind === 'test') return Buffer.byteLength(task.record);
   if ('slice' in task) return largeRecordBytes(task.slice);
-  return task.kind === 'slice' || task.kind === 'trim'
+  return task.kind === 'slice' || task.kind === 'fetch'
     ? Atomics.load(new Int32Array(task.control), CONTROL_LARGE_RECORD)
     : 0;
 }

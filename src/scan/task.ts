@@ -345,7 +345,7 @@ export interface BlockReply {
 
 /** One turn of filtering fetched batches for the Kafka listener. */
 export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
-  readonly kind: 'trim';
+  readonly kind: 'fetch';
   readonly jobs: readonly FetchJob[];
 }
 

@@ -177,10 +177,10 @@ describe('the documentation', () => {
         rowsOf(section).find(([first]) => first === name)!,
       );
       for (const [index, name] of ['net', 'iii'].entries()) {
-        const { beside } = DIALECTS.get(name)!;
+        const { filterOptions } = DIALECTS.get(name)!;
         const named = [...codecs![index + 1]!.matchAll(/`([a-z]+)`/g)].map(([, codec]) => codec);
-        expect(named).toEqual(beside!.codecs);
-        expect(faults![index + 1]).toBe(`\`${beside!.faultPolicy}\` by default`);
+        expect(named).toEqual(filterOptions!.codecs);
+        expect(faults![index + 1]).toBe(`\`${filterOptions!.faultPolicy}\` by default`);
       }
       const options = { strict: true, regex: cachedRegexEngine };
       const { depthMax } = compileFilter('net', '{"path":"a","value":1}', options).lowered;

@@ -40,9 +40,11 @@ function judge(
   texts: readonly string[],
   random: Seeded,
 ): { pairs: number; selected: number } {
-  const beside = { codec: schema.family, schemaRefs: [SCHEMA_ID] } as const;
+  const filterOptions = { codec: schema.family, schemaRefs: [SCHEMA_ID] } as const;
   const filters = texts.map((text) =>
-    text.startsWith('{') ? loweredIn('iii', text, { ...beside, document: 'input' }) : loweredIn('cel', text, beside),
+    text.startsWith('{')
+      ? loweredIn('iii', text, { ...filterOptions, document: 'input' })
+      : loweredIn('cel', text, filterOptions),
   );
   const decoders = new Map([[SCHEMA_ID, { family: schema.family, decode }]]);
   const oracles = filters.map((filter) => new Evaluator(filter, decoders, cachedRegexEngine));

@@ -62,7 +62,7 @@ export interface Dialect {
   /** Bounds on its filters, for `GET /v1/capabilities`: snake_case names with the unit last. */
   readonly limits: Readonly<Record<string, number>>;
   /** Null if the codec and policies are part of the filter itself. Such a filter may name any codec. */
-  readonly beside: OptionRules | null;
+  readonly filterOptions: OptionRules | null;
   /** True if filters are not JSON, so that a request can give them only as `filter_text`. */
   readonly isPlainText?: boolean;
   readonly compile: CompileFilter;
@@ -79,7 +79,7 @@ export interface CompileOptions {
   /** Refuse unknown members instead of reporting them. */
   readonly strict: boolean;
   /** Only for languages with {@link OptionRules}. If omitted, the defaults of those rules apply. */
-  readonly beside?: FilterOptions;
+  readonly filterOptions?: FilterOptions;
   /** Used to check that each `regex` pattern compiles. Wrap it in a cache to keep the compiled patterns. */
   readonly regex: RegexEngine;
   /** The writer schemas to check ids, paths and literals against. If omitted, these checks are skipped. */

@@ -112,14 +112,14 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   /** If false, `select` returns every active filter. Defaults to true; tests compare both settings. */
   readonly isIndexed?: boolean;
   /** If false, walkers search for no needles. Defaults to true; tests and benchmarks compare both settings. */
-  readonly isGated?: boolean;
+  readonly usesNeedles?: boolean;
 }
 
 /** Compiles validated filters into one program. Throws an `invalid_request` refusal if a regex doesn't compile. */
 export function compileProgram<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],
   deps: ProgramDeps<Schema>,
-  { schemas = new Map(), isIndexed = true, isGated = true }: ProgramOptions<Schema> = {},
+  { schemas = new Map(), isIndexed = true, usesNeedles = true }: ProgramOptions<Schema> = {},
 ): InspectableProgram {
   const keys = wantedKeys(filters);
   const keySlots = new Map(keys.map((key, slot) => [key, slot]));
@@ -131,7 +131,7 @@ export function compileProgram<Schema extends FamilySchema>(
     filters.some(judgesHeaders),
   );
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
-  const payloads = payloadSources(filters, record, deps, schemas, isGated);
+  const payloads = payloadSources(filters, record, deps, schemas, usesNeedles);
   const payloadOf = (filter: LoweredFilter): Payload => {
     const payload = payloads.get(payloadKey(filter));
     if (payload === undefined) throw new Error('a filter without a payload codec reads the payload');

@@ -150,7 +150,7 @@ export class FetchFilter implements FiltersFetches {
     // A long compilation ends the turn, so there is only one.
     const compileMs = Math.max(...passes.map(({ program }) => program.compileMs));
     const reply = await pool.run<FetchTaskReply>(
-      { kind: 'trim', jobs: passes.map(({ job }) => job), control, bounds },
+      { kind: 'fetch', jobs: passes.map(({ job }) => job), control, bounds },
       compileMs,
     );
     // A lost worker may still write to its cells.

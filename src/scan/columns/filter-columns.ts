@@ -33,7 +33,7 @@ export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<
     places,
     plan,
     conditions: once(() => compileConditions(plan()!, deps)),
-    builder: once(() => compileProgram(filters, deps, { schemas, isIndexed: false, isGated: false })),
+    builder: once(() => compileProgram(filters, deps, { schemas, isIndexed: false, usesNeedles: false })),
   };
 }
 

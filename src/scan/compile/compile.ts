@@ -144,17 +144,17 @@ export class ScanCompiler {
    */
   compileText(filter: FilterTextSpec, schemas: SeenSchemas, seeksMistakes = false): CompiledFilter {
     const known = { find: (id: number) => schemas.find(id), mayLack: seeksMistakes };
-    const { beside } = filter;
+    const { filterOptions } = filter;
     let ofSchemas: readonly FilterWarning[] = [];
     let compiled: CompiledFilter;
     try {
-      if (beside !== undefined) ofSchemas = checkOptionSchemas(beside, known);
+      if (filterOptions !== undefined) ofSchemas = checkOptionSchemas(filterOptions, known);
       compiled = compileFilter(filter.dialect, filter.text, {
         strict: filter.strict,
         regex: this.patterns,
         seeksMistakes,
         schemas: known,
-        ...(beside === undefined ? {} : { beside }),
+        ...(filterOptions === undefined ? {} : { filterOptions }),
       });
     } catch (thrown) {
       if (thrown instanceof Refusal) throw new Refusal(inRequest(thrown.problem, filter));
@@ -232,8 +232,8 @@ function descriptionOf({ stream, topic, generation, partitionId, filters }: Scan
 }
 
 function filterSetKey({ filters }: ScanSpec, schemas: SeenSchemas): string {
-  const texts = filters.map(({ dialect, strict, beside, text, resolved }) =>
-    isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, beside, text],
+  const texts = filters.map(({ dialect, strict, filterOptions, text, resolved }) =>
+    isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, filterOptions, text],
   );
   return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(texts)}`);
 }
@@ -328,8 +328,8 @@ export function optionsOf(filter: FilterTextSpec, lowered: LoweredFilter, schema
 }
 
 /** Returns the options that only some dialects have. Empty if the dialect keeps all options inside the filter. */
-function ownOptions({ beside }: FilterTextSpec): readonly unknown[] {
-  return beside === undefined ? [] : [beside.netCompat, beside.document];
+function ownOptions({ filterOptions }: FilterTextSpec): readonly unknown[] {
+  return filterOptions === undefined ? [] : [filterOptions.netCompat, filterOptions.document];
 }
 
 /**

@@ -25,7 +25,7 @@ type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group
 /** Plans the filter of the entry at `field`, which is empty for `validate` and `test`. Throws a `Refusal`. */
 export function planFilterText(entry: FilterMembers, field: string): FilterTextSpec {
   const dialect = dialectNamed(entry.dialect ?? DEFAULT_DIALECT, `${field}/dialect`);
-  const beside = planOptions(dialect, entry, field);
+  const filterOptions = planOptions(dialect, entry, field);
   if ((entry.filter === undefined) === (entry.filter_text === undefined)) {
     refuse(
       'invalid_request',
@@ -49,7 +49,7 @@ export function planFilterText(entry: FilterMembers, field: string): FilterTextS
   return {
     dialect: dialect.name,
     text,
-    ...(beside === undefined ? {} : { beside }),
+    ...(filterOptions === undefined ? {} : { filterOptions }),
     pointer,
     asText,
     ...(entry.expect_digest === undefined ? {} : { expectDigest: entry.expect_digest.toLowerCase() }),
@@ -68,18 +68,18 @@ export function planDefine(request: DefineRequest): DefineTask {
 }
 
 /** Returns a planned filter's options as a request would write them, with all defaults spelled out. */
-export function writtenOptions({ dialect, beside }: FilterTextSpec): Readonly<Record<string, unknown>> {
-  if (beside === undefined) return {};
+export function writtenOptions({ dialect, filterOptions }: FilterTextSpec): Readonly<Record<string, unknown>> {
+  if (filterOptions === undefined) return {};
   const known = optionMembers(dialectNamed(dialect));
   const members: OptionMembers = {
-    codec: beside.codec,
-    ...(beside.schemaRefs.length === 0 ? {} : { schema_refs: [...beside.schemaRefs] }),
-    ...(beside.readerSchema === undefined ? {} : { reader_schema: beside.readerSchema }),
-    fault_policy: beside.faultPolicy,
-    foreign_policy: beside.foreignPolicy,
-    mismatch_policy: beside.mismatchPolicy,
-    ...(known.includes('net_compat') ? { net_compat: beside.netCompat } : {}),
-    ...(known.includes('document') ? { document: beside.document } : {}),
+    codec: filterOptions.codec,
+    ...(filterOptions.schemaRefs.length === 0 ? {} : { schema_refs: [...filterOptions.schemaRefs] }),
+    ...(filterOptions.readerSchema === undefined ? {} : { reader_schema: filterOptions.readerSchema }),
+    fault_policy: filterOptions.faultPolicy,
+    foreign_policy: filterOptions.foreignPolicy,
+    mismatch_policy: filterOptions.mismatchPolicy,
+    ...(known.includes('net_compat') ? { net_compat: filterOptions.netCompat } : {}),
+    ...(known.includes('document') ? { document: filterOptions.document } : {}),
   };
   return members;
 }
@@ -96,8 +96,8 @@ export function planTest(request: TestRequest): TestTask {
 }
 
 /** Returns the schema ids that a filter names, without compiling it. A mistake in it is left for the worker to find. */
-export function namedSchemaIds({ beside, text }: FilterTextSpec): readonly number[] {
-  if (beside !== undefined) return schemaIdsOf(beside);
+export function namedSchemaIds({ filterOptions, text }: FilterTextSpec): readonly number[] {
+  if (filterOptions !== undefined) return schemaIdsOf(filterOptions);
   if (!text.includes('"schema_refs"')) return [];
   try {
     const ids: unknown = JSON.parse(text).schema_refs;

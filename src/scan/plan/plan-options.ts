@@ -22,10 +22,10 @@ const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema', 
 export type OptionMembers = Pick<ValidateRequest, (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number]>;
 
 /** Returns the members that a dialect allows next to its filters. */
-export function optionMembers({ beside }: Dialect): readonly (keyof OptionMembers)[] {
-  if (beside === null) return [];
-  const members = [...COMMON_MEMBERS, ...beside.members];
-  return beside.codecs.includes('avro') ? [...members, 'reader_schema'] : members;
+export function optionMembers({ filterOptions }: Dialect): readonly (keyof OptionMembers)[] {
+  if (filterOptions === null) return [];
+  const members = [...COMMON_MEMBERS, ...filterOptions.members];
+  return filterOptions.codecs.includes('avro') ? [...members, 'reader_schema'] : members;
 }
 
 /**
@@ -33,7 +33,7 @@ export function optionMembers({ beside }: Dialect): readonly (keyof OptionMember
  * `invalid_request` pointing at a wrong member.
  */
 export function planOptions(dialect: Dialect, entry: OptionMembers, field: string): FilterOptions | undefined {
-  const { name: language, beside: rules } = dialect;
+  const { name: language, filterOptions: rules } = dialect;
   const known = optionMembers(dialect);
   for (const name of [...COMMON_MEMBERS, ...OWN_MEMBERS]) {
     if (entry[name] === undefined || known.includes(name)) continue;

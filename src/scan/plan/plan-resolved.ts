@@ -96,13 +96,13 @@ export function planResolvedFilter(
     return { resolved: policy, dialect: '', text: '', pointer, asText: true, strict: false };
   }
   checkExpected(entry, definition.digest, field);
-  const { dialect, text, beside } = savedFilter(definition, pointer);
+  const { dialect, text, filterOptions } = savedFilter(definition, pointer);
   return {
     resolved: policy,
     savedOptions: definition.options,
     dialect,
     text,
-    ...(beside === undefined ? {} : { beside }),
+    ...(filterOptions === undefined ? {} : { filterOptions }),
     pointer,
     asText: true,
     expectDigest: definition.digest,

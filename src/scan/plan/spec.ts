@@ -48,7 +48,7 @@ export interface FilterEntrySpec {
   /** JSON text of the filter document. */
   readonly text: string;
   /** The options given next to the filter. Absent if the dialect keeps them inside. */
-  readonly beside?: FilterOptions;
+  readonly filterOptions?: FilterOptions;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */
   readonly pointer: string;
   /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */
@@ -123,5 +123,5 @@ export interface ScanSpec {
 
 export type FilterTextSpec = Pick<
   FilterEntrySpec,
-  'dialect' | 'text' | 'beside' | 'pointer' | 'asText' | 'expectDigest' | 'strict' | 'savedOptions'
+  'dialect' | 'text' | 'filterOptions' | 'pointer' | 'asText' | 'expectDigest' | 'strict' | 'savedOptions'
 >;

@@ -105,9 +105,9 @@ const CASES: readonly Siblings[] = [
 ];
 
 describe.each(CASES)('$codec filters with different limits', ({ codec, schema, decode, limits, large, small }) => {
-  const beside = { codec, schemaRefs: schema ? [SCHEMA_ID] : [], document: 'input' } as const;
+  const filterOptions = { codec, schemaRefs: schema ? [SCHEMA_ID] : [], document: 'input' } as const;
   const filters = limits.flatMap((own) =>
-    CONDITIONS.map((condition) => ({ ...loweredIn('iii', JSON.stringify(condition), beside), ...own })),
+    CONDITIONS.map((condition) => ({ ...loweredIn('iii', JSON.stringify(condition), filterOptions), ...own })),
   );
   const schemas = new Map(schema ? [[SCHEMA_ID, schema]] : []);
   const decoders = schema ? new Map([[SCHEMA_ID, { family: schema.family, decode }]]) : decode;

@@ -5,11 +5,11 @@ import type { OptionRules, Dialect } from '../../../src/filter/dialect/compiled-
 import { type OptionMembers, optionMembers, planOptions } from '../../../src/scan/plan/plan-options.js';
 import { problemFrom } from '../../support/refused.js';
 
-function dialectWith(beside: OptionRules | null): Dialect {
+function dialectWith(filterOptions: OptionRules | null): Dialect {
   const compile = () => {
     throw new Error('nothing is compiled while planning');
   };
-  return { name: 'sample', code: 9, versions: [1], limits: {}, beside, compile };
+  return { name: 'sample', code: 9, versions: [1], limits: {}, filterOptions, compile };
 }
 
 const INSIDE = dialectWith(null);

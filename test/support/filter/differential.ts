@@ -120,7 +120,7 @@ export function runDifferential(
         oracles.map(({ filter }) => filter),
         engine.programInputs(RANDOM_RECORD_LIMITS),
         // A needle search leaves out why a policy rejects; `needle-differential.ts` is for it.
-        { isGated: false },
+        { usesNeedles: false },
       );
       const fault = firstDifference(program, engine, records, gaps, wanted, random.below(2 ** 31));
       if (fault !== null) throw new Error(`seed ${seed}: ${fault.text}\nfilter  ${texts[fault.filter]!}`);

@@ -4,6 +4,6 @@ import type { FilterOptions } from '../../../src/filter/dialect/compiled-filter.
 import { III_OPTIONS } from '../../../src/filter/dialect/iii/compile.js';
 
 /** The defaults of the language, and what a test says otherwise. */
-export function iiiBeside(more: Partial<FilterOptions> = {}): FilterOptions {
+export function iiiFilterOptions(more: Partial<FilterOptions> = {}): FilterOptions {
   return { ...optionDefaults(III_OPTIONS), ...more };
 }

@@ -90,7 +90,7 @@ export function compareFilters(
   const gaps = gapsFor(random, records);
   for (const engine of WALKER_ENGINES) {
     for (const isIndexed of [false, true]) {
-      const program = compileProgram(filters, engine.programInputs(limits), { isIndexed, isGated: isIndexed });
+      const program = compileProgram(filters, engine.programInputs(limits), { isIndexed, usesNeedles: isIndexed });
       const difference = firstDifference(program, engine, records, gaps, wanted, isIndexed);
       if (difference === null) continue;
       throw new Error(`${difference.text}\n${names[difference.filter]!}, indexed ${isIndexed}`);
@@ -100,18 +100,18 @@ export function compareFilters(
 }
 
 function writtenIn(dialect: string, codec: 'json' | 'cbor', random: Seeded): Written {
-  const beside: Partial<FilterOptions> = { faultPolicy: random.pick(['stop', 'pass', 'drop']) };
+  const filterOptions: Partial<FilterOptions> = { faultPolicy: random.pick(['stop', 'pass', 'drop']) };
   if (dialect === 'laser') {
     const text = randomFilter(random);
     return { dialect, text, filter: loweredIn(dialect, text) };
   }
   if (dialect === 'net') {
     const text = randomNetFilter(random);
-    return { dialect, text, filter: loweredIn(dialect, text, beside) };
+    return { dialect, text, filter: loweredIn(dialect, text, filterOptions) };
   }
   const text = randomIiiFilter(random);
   const document = random.chance(0.3) ? 'input' : 'payload';
-  return { dialect, text, filter: loweredIn(dialect, text, { ...beside, codec, document }) };
+  return { dialect, text, filter: loweredIn(dialect, text, { ...filterOptions, codec, document }) };
 }
 
 /** A record of the language's vocabulary; a tenth of the payloads is broken. */

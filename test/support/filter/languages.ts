@@ -5,12 +5,12 @@ import { compileFilter, DIALECTS } from '../../../src/filter/dialect/dialects.js
 import type { LoweredFilter } from '../../../src/filter/ir.js';
 import { cachedRegexEngine } from './regex-engine.js';
 
-/** Compiles a filter under the defaults of its language but for `beside`. */
-export function loweredIn(dialect: string, text: string, beside: Partial<FilterOptions> = {}): LoweredFilter {
-  const rules = DIALECTS.get(dialect)!.beside;
+/** Compiles a filter under the defaults of its language but for `filterOptions`. */
+export function loweredIn(dialect: string, text: string, filterOptions: Partial<FilterOptions> = {}): LoweredFilter {
+  const rules = DIALECTS.get(dialect)!.filterOptions;
   return compileFilter(dialect, text, {
     strict: false,
     regex: cachedRegexEngine,
-    ...(rules === null ? {} : { beside: { ...optionDefaults(rules), ...beside } }),
+    ...(rules === null ? {} : { filterOptions: { ...optionDefaults(rules), ...filterOptions } }),
   }).lowered;
 }

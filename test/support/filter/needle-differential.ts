@@ -59,11 +59,11 @@ export class NeedleProgram {
   private walker: PayloadWalker | null = null;
   lackingNeedles = 0;
 
-  constructor(filters: readonly LoweredFilter[], kernel: Kernel, isGated = true, limits = LIMITS) {
+  constructor(filters: readonly LoweredFilter[], kernel: Kernel, usesNeedles = true, limits = LIMITS) {
     this.kernel = kernel;
     const inputs = programInputs(cachedRegexEngine, limits, kernel);
     const makeWalker: typeof inputs.makeWalker = (...wanted) => (this.walker = inputs.makeWalker(...wanted));
-    this.program = compileProgram(filters, { ...inputs, makeWalker }, { isGated });
+    this.program = compileProgram(filters, { ...inputs, makeWalker }, { usesNeedles });
     for (const filter of filters.keys()) this.program.setActive(filter, true);
   }
 

@@ -12,13 +12,13 @@ const noPatterns: RegexEngine = {
 };
 
 export function netOptions(
-  beside: Partial<FilterOptions> = {},
-  options: Partial<Omit<CompileOptions, 'beside'>> = {},
+  filterOptions: Partial<FilterOptions> = {},
+  options: Partial<Omit<CompileOptions, 'filterOptions'>> = {},
 ): CompileOptions {
   return {
     strict: false,
     regex: noPatterns,
-    beside: { ...optionDefaults(NET_OPTIONS), ...beside },
+    filterOptions: { ...optionDefaults(NET_OPTIONS), ...filterOptions },
     ...options,
   };
 }

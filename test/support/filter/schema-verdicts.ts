@@ -23,8 +23,12 @@ export function avroSource(schema: unknown): SchemaSource {
 }
 
 /** Returns a filter that selects payloads whose whole value is `value`. */
-export function equalTo(value: unknown, beside: Partial<FilterOptions>): LoweredFilter {
-  return loweredIn('iii', JSON.stringify({ input: { $eq: value } }), { codec: 'avro', document: 'input', ...beside });
+export function equalTo(value: unknown, filterOptions: Partial<FilterOptions>): LoweredFilter {
+  return loweredIn('iii', JSON.stringify({ input: { $eq: value } }), {
+    codec: 'avro',
+    document: 'input',
+    ...filterOptions,
+  });
 }
 
 /** Returns results such as "selected" or "fault malformed", record by record and then filter by filter. */

@@ -32,7 +32,7 @@ export const CEL_OPTIONS: OptionRules = { codecs: CODEC_NAMES, faultPolicy: 'sto
  */
 export function compileCel(text: string, options: CompileOptions): CompiledFilter {
   const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy } =
-    options.beside ?? optionDefaults(CEL_OPTIONS);
+    options.filterOptions ?? optionDefaults(CEL_OPTIONS);
   const refuseAt: RefuseAt = (index, detail, more) => refuseIn(text)(index, detail, { field: '', ...more });
   const tree = parseCel(text, refuseAt);
   checkCel(tree, codec === 'headers_only', refuseAt);
@@ -47,7 +47,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     foreignPolicy,
     mismatchPolicy,
     schemaRefs,
-    ...(options.beside?.readerSchema === undefined ? {} : { readerSchema: options.beside.readerSchema }),
+    ...(options.filterOptions?.readerSchema === undefined ? {} : { readerSchema: options.filterOptions.readerSchema }),
     payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_MAX,
     heedsHeaders: true,

@@ -47,8 +47,8 @@ function fromCel(compile: CompileFilter, write: (text: string) => string, notes:
 export function toCel(compile: CompileFilter, rules: OptionRules | null): ConvertFilter {
   return (text, options) => {
     const { regex, netCompat, document } = options;
-    const beside = rules === null ? {} : { beside: { ...optionDefaults(rules), netCompat, document } };
-    const { lowered, warnings } = compile(text, { strict: false, regex, ...beside });
+    const filterOptions = rules === null ? {} : { filterOptions: { ...optionDefaults(rules), netCompat, document } };
+    const { lowered, warnings } = compile(text, { strict: false, regex, ...filterOptions });
     if (lowered.mismatchPolicy === 'pass') {
       const detail = '`mismatch_policy: pass` has no exact form in CEL, where other records count as mismatches.';
       refuse('invalid_request', detail, { field: '/mismatch_policy' });

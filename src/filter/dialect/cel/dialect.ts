@@ -21,7 +21,7 @@ export const cel: Dialect = {
     compiled_patterns_max: COMPILED_PATTERNS_MAX,
     regex_program_bytes_max: REGEX_PROGRAM_BYTES_MAX,
   },
-  beside: CEL_OPTIONS,
+  filterOptions: CEL_OPTIONS,
   isPlainText: true,
   compile: compileCel,
   conversions: FROM_CEL,

@@ -32,10 +32,10 @@ export const III_OPTIONS: OptionRules = {
  * bytes into `text`), plus `limit` and `given` if a limit was exceeded.
  */
 export function compileIii(text: string, options: CompileOptions): CompiledFilter {
-  const beside = options.beside ?? optionDefaults(III_OPTIONS);
-  const schemas = readRootSchemas(beside);
+  const filterOptions = options.filterOptions ?? optionDefaults(III_OPTIONS);
+  const schemas = readRootSchemas(filterOptions);
   try {
-    return compileText(text, options, beside, schemas);
+    return compileText(text, options, filterOptions, schemas);
   } catch (thrown) {
     if (!(thrown instanceof Refusal) || thrown.code !== 'invalid_request') throw thrown;
     throw new Refusal({ filter_code: 'INVALID_FILTER', field: '', ...thrown.problem });
@@ -45,7 +45,7 @@ export function compileIii(text: string, options: CompileOptions): CompiledFilte
 function compileText(
   text: string,
   { strict, seeksMistakes = false, regex }: CompileOptions,
-  beside: FilterOptions,
+  filterOptions: FilterOptions,
   schemas: RootSchemas,
 ): CompiledFilter {
   const reader = new FilterReader(readJson(text), strict);
@@ -58,16 +58,16 @@ function compileText(
   const normal = normalForm(reader.document, filter);
   const isNormal = source === normal.text;
   if (sourceBytes > III_LIMITS.source_bytes_max && !isNormal) refuseLongSource(reader, sourceBytes);
-  const { portable = false } = beside;
+  const { portable = false } = filterOptions;
   const excesses = portable || seeksMistakes ? beyondLanguage(filter, isNormal ? null : sourceBytes) : [];
   if (portable && excesses[0] !== undefined) refuseExcess(reader, excesses[0]);
   const ofSchemas = checkSchemas(reader, filter, schemas);
   const digest = iiiDigest(normal.text);
-  const lowered = lowerIii(normal.part, digest, beside);
+  const lowered = lowerIii(normal.part, digest, filterOptions);
   const warnings = seeksMistakes
     ? [
         ...warnOfSmallerPayloads(lowered),
-        ...warnIii(reader.document, filter, beside, regex),
+        ...warnIii(reader.document, filter, filterOptions, regex),
         ...ofSchemas,
         ...excesses.map(warnOfExcess),
       ]

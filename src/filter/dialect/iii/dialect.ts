@@ -9,7 +9,7 @@ export const iii: Dialect = {
   code: 3,
   versions: [1],
   limits: III_LIMITS,
-  beside: III_OPTIONS,
+  filterOptions: III_OPTIONS,
   compile: compileIii,
   conversions: { cel: toCel(compileIii, III_OPTIONS) },
 };

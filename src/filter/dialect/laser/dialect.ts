@@ -17,7 +17,7 @@ import type { Dialect } from '../compiled-filter.js';
 import { compileLaser } from './compile.js';
 import { LASER_VERSION } from './tree.js';
 
-/** `beside` is null because a `laser` document contains its own codec and policies. */
+/** `filterOptions` is null because a `laser` document contains its own codec and policies. */
 export const laser: Dialect = {
   name: 'laser',
   code: 1,
@@ -35,7 +35,7 @@ export const laser: Dialect = {
     compiled_patterns_max: COMPILED_PATTERNS_MAX,
     regex_program_bytes_max: REGEX_PROGRAM_BYTES_MAX,
   },
-  beside: null,
+  filterOptions: null,
   compile: compileLaser,
   conversions: { cel: toCel(compileLaser, null) },
 };

@@ -61,11 +61,11 @@ export function readNet(text: string, strict: boolean, netCompat: boolean): Read
 
 /** Compiles the JSON text of a `net` filter. Throws what {@link readNet} throws. */
 export function compileNet(text: string, options: CompileOptions): CompiledFilter {
-  const beside = options.beside ?? optionDefaults(NET_OPTIONS);
-  const { filter, canonical } = readNet(text, options.strict, beside.netCompat);
+  const filterOptions = options.filterOptions ?? optionDefaults(NET_OPTIONS);
+  const { filter, canonical } = readNet(text, options.strict, filterOptions.netCompat);
   const digest = domainDigest(DIGEST_DOMAIN, canonical);
-  const lowered = lowerNet(filter, digest, beside);
-  const mistakes = options.seeksMistakes === true ? warnNet(filter, beside) : [];
+  const lowered = lowerNet(filter, digest, filterOptions);
+  const mistakes = options.seeksMistakes === true ? warnNet(filter, filterOptions) : [];
   const warnings = [...warnOfIgnored(filter), ...mistakes];
   return { lowered, canonical, digest, warnings, summary: summarize(lowered.root) };
 }

@@ -18,7 +18,7 @@ export const net: Dialect = {
     filter_objects_max: NET_FILTERS_MAX,
     text_depth_max: NET_TEXT_DEPTH_MAX,
   },
-  beside: NET_OPTIONS,
+  filterOptions: NET_OPTIONS,
   compile: compileNet,
   conversions: { laser: netToLaser, cel: toCel(compileNet, NET_OPTIONS) },
 };

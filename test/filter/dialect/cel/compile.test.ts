@@ -52,8 +52,8 @@ describe('a refusal', () => {
   });
 
   it('points at a payload field if the codec reads only headers', () => {
-    const beside = { ...optionDefaults(CEL_OPTIONS), codec: 'headers_only' } as const;
-    const options = { strict: true, regex: cachedRegexEngine, beside };
+    const filterOptions = { ...optionDefaults(CEL_OPTIONS), codec: 'headers_only' } as const;
+    const options = { strict: true, regex: cachedRegexEngine, filterOptions };
     expect(problemFrom(() => compileCel('headers.a && b', options)).position).toBe(13);
   });
 });

@@ -22,11 +22,11 @@ function converted(from: string, to: string, text: string): ConvertedFilter {
 
 /** Whether the filter selects each record. All records here can be read. */
 function selection(dialect: string, text: string): boolean[] {
-  const { compile, beside: rules } = dialectNamed(dialect);
+  const { compile, filterOptions: rules } = dialectNamed(dialect);
   const { lowered } = compile(text, {
     strict: true,
     regex,
-    ...(rules && { beside: { ...optionDefaults(rules), document } }),
+    ...(rules && { filterOptions: { ...optionDefaults(rules), document } }),
   });
   const evaluator = new Evaluator(lowered, decodersOf(lowered, NO_SOURCES), regex);
   return RECORDS.map(({ record }) => {

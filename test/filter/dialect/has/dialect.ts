@@ -13,11 +13,11 @@ import { FilterReader } from '../../../../src/filter/dialect/filter-reader.js';
 import { parsePath } from '../../../../src/filter/paths.js';
 import { summarize } from '../../../../src/filter/advice/summary.js';
 
-const BESIDE: OptionRules = { codecs: ['json', 'cbor'], faultPolicy: 'drop', members: [] };
+const OPTIONS: OptionRules = { codecs: ['json', 'cbor'], faultPolicy: 'drop', members: [] };
 
-export const has: Dialect = { name: 'has', code: 99, versions: [1], limits: {}, beside: BESIDE, compile };
+export const has: Dialect = { name: 'has', code: 99, versions: [1], limits: {}, filterOptions: OPTIONS, compile };
 
-function compile(text: string, { strict, beside = optionDefaults(BESIDE) }: CompileOptions): CompiledFilter {
+function compile(text: string, { strict, filterOptions = optionDefaults(OPTIONS) }: CompileOptions): CompiledFilter {
   // Parse and validate: refusals point into the text.
   const reader = new FilterReader(readJson(text), strict);
   const whole = { json: reader.document.root, pointer: '' };
@@ -28,7 +28,7 @@ function compile(text: string, { strict, beside = optionDefaults(BESIDE) }: Comp
   const digest = domainDigest('winnow.has-filter.v1', canonical);
   // Lower.
   const lowered = {
-    ...beside,
+    ...filterOptions,
     digest,
     payloadBytesMax: PAYLOAD_BYTES_CEILING,
     depthMax: DEPTH_MAX,

@@ -3,16 +3,16 @@ import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../../../src/core/error-codes.js';
 import type { FilterWarning } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
-import { iiiBeside } from '../../../support/filter/iii-options.js';
+import { iiiFilterOptions } from '../../../support/filter/iii-options.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 function warnings(filter: unknown, inputSchema: unknown, outputSchema?: unknown): readonly FilterWarning[] {
-  const beside = iiiBeside({
+  const filterOptions = iiiFilterOptions({
     inputSchema: typeof inputSchema === 'string' ? inputSchema : JSON.stringify(inputSchema),
     ...(outputSchema === undefined ? {} : { outputSchema: JSON.stringify(outputSchema) }),
   });
-  const options = { strict: true, regex: cachedRegexEngine, seeksMistakes: true, beside };
+  const options = { strict: true, regex: cachedRegexEngine, seeksMistakes: true, filterOptions };
   return compileIii(JSON.stringify(filter), options).warnings;
 }
 

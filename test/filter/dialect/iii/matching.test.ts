@@ -11,7 +11,7 @@ import { Evaluator } from '../../../../src/filter/oracle/evaluate.js';
 import type { HeaderEntry } from '../../../support/filter/cases.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { referenceMatches } from '../../../support/filter/iii-reference.js';
-import { iiiBeside } from '../../../support/filter/iii-options.js';
+import { iiiFilterOptions } from '../../../support/filter/iii-options.js';
 import { corpus } from '../../../support/jsonl.js';
 import { givenRecord } from '../../../support/filter/oracle.js';
 import {
@@ -40,8 +40,8 @@ function matches(
   headers: readonly HeaderEntry[] = [],
   document: 'payload' | 'input' = 'payload',
 ): boolean {
-  const beside = iiiBeside({ document });
-  const { lowered } = iii.compile(filterText, { strict: true, regex: cachedRegexEngine, beside });
+  const filterOptions = iiiFilterOptions({ document });
+  const { lowered } = iii.compile(filterText, { strict: true, regex: cachedRegexEngine, filterOptions });
   const evaluator = new Evaluator(lowered, decodersOf(lowered, NO_SOURCES), cachedRegexEngine);
   const result = evaluator.evaluate(givenRecord(headers, new TextEncoder().encode(payload)), LIMITS);
   if (result === outcome(SELECTED, NO_REASON)) return true;

@@ -1,12 +1,12 @@
 /** The limits of the language itself: nothing is said at a limit, and one past it gets a warning or a refusal. */
 import { describe, expect, it } from 'vitest';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
-import { iiiBeside } from '../../../support/filter/iii-options.js';
+import { iiiFilterOptions } from '../../../support/filter/iii-options.js';
 import { problemFrom } from '../../../support/refused.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 
 const options = { strict: true, regex: cachedRegexEngine };
-const portable = { ...options, beside: iiiBeside({ portable: true }) };
+const portable = { ...options, filterOptions: iiiFilterOptions({ portable: true }) };
 
 const warned = (text: string): string[] =>
   compileIii(text, { ...options, seeksMistakes: true })

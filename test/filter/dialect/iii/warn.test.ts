@@ -3,14 +3,19 @@ import { describe, expect, it } from 'vitest';
 import type { FilterOptions } from '../../../../src/filter/dialect/compiled-filter.js';
 import { compileIii } from '../../../../src/filter/dialect/iii/compile.js';
 import { referenceMatches } from '../../../support/filter/iii-reference.js';
-import { iiiBeside } from '../../../support/filter/iii-options.js';
+import { iiiFilterOptions } from '../../../support/filter/iii-options.js';
 import { fuzzScale } from '../../../support/fuzz-mode.js';
 import { randomIiiDocument, randomIiiFilter } from '../../../support/random/random-iii-filter.js';
 import { cachedRegexEngine } from '../../../support/filter/regex-engine.js';
 import { Seeded } from '../../../support/random/seeded.js';
 
 function warned(text: string, more: Partial<FilterOptions> = {}): string[] {
-  const options = { strict: true, regex: cachedRegexEngine, seeksMistakes: true, beside: iiiBeside(more) };
+  const options = {
+    strict: true,
+    regex: cachedRegexEngine,
+    seeksMistakes: true,
+    filterOptions: iiiFilterOptions(more),
+  };
   return compileIii(text, options).warnings.map(({ pointer, reason }) => `${reason} ${pointer}`);
 }
 

@@ -78,7 +78,7 @@ describe('strict mode', () => {
   });
 
   it('is the default where nothing is said beside the filter', () => {
-    const { beside: _, ...options } = strict;
+    const { filterOptions: _, ...options } = strict;
     expect(placeOf('{"$eq":["a",1]}', options).field).toBe('/$eq');
     expect(compileNet('{"path":"a","value":1}', options).lowered.faultPolicy).toBe('drop');
   });
@@ -209,15 +209,21 @@ describe('lowering', () => {
   });
 
   it('reads payloads to the ceiling of nesting and no headers', () => {
-    const beside = { foreignPolicy: 'pass', mismatchPolicy: 'pass', faultPolicy: 'stop' } as const;
-    const { lowered } = compileNet('{"path":"a","value":1}', netOptions(beside));
-    expect(lowered).toMatchObject({ codec: 'json', depthMax: 127, heedsHeaders: false, schemaRefs: [], ...beside });
+    const filterOptions = { foreignPolicy: 'pass', mismatchPolicy: 'pass', faultPolicy: 'stop' } as const;
+    const { lowered } = compileNet('{"path":"a","value":1}', netOptions(filterOptions));
+    expect(lowered).toMatchObject({
+      codec: 'json',
+      depthMax: 127,
+      heedsHeaders: false,
+      schemaRefs: [],
+      ...filterOptions,
+    });
   });
 });
 
 describe('looking for mistakes', () => {
-  const warningsOf = (text: string, beside = {}) =>
-    compileNet(text, netOptions(beside, { seeksMistakes: true })).warnings.map(({ pointer, reason }) => [
+  const warningsOf = (text: string, filterOptions = {}) =>
+    compileNet(text, netOptions(filterOptions, { seeksMistakes: true })).warnings.map(({ pointer, reason }) => [
       pointer,
       reason,
     ]);
@@ -244,7 +250,7 @@ describe('the dialect', () => {
       code: 2,
       versions: [1],
       limits: { canonical_bytes_max: 8192, filter_objects_max: 1024, text_depth_max: 127 },
-      beside: { codecs: ['json'], faultPolicy: 'drop', members: ['net_compat'] },
+      filterOptions: { codecs: ['json'], faultPolicy: 'drop', members: ['net_compat'] },
     });
     expect(net.compile('{"$or":[]}', strict).digest).toBe(compileNet('{"$or":[]}', strict).digest);
   });
