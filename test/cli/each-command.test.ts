@@ -9,6 +9,7 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { VERSION } from '../../src/core/version.js';
 import { MAIN, winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
+import { TEST_SETTINGS } from '../support/test-settings.js';
 
 const folder = newFolder();
 writeUnder(folder, 'lines', '{"a":1}\n{"a":2}\n{"a":3}\n');
@@ -31,7 +32,10 @@ it.each([
 });
 
 it('winnow serve answers other commands, and leaves a sound catalog when it is stopped', async () => {
-  const child = spawn(process.execPath, [MAIN, 'serve', '--config', 'winnow.toml'], { cwd: folder });
+  const child = spawn(process.execPath, [MAIN, 'serve', '--config', 'winnow.toml'], {
+    cwd: folder,
+    env: TEST_SETTINGS,
+  });
   onTestFinished(() => void child.kill('SIGKILL'));
   const closed = once(child, 'close');
   let address: string | undefined;

@@ -22,13 +22,14 @@ import { workerModules } from '../support/kernel.js';
 import { linesFilter, randomLines } from '../support/random/random-lines.js';
 import { KEYS } from '../support/scan/scan-harness.js';
 import { Seeded } from '../support/random/seeded.js';
+import { TEST_SETTINGS } from '../support/test-settings.js';
 
 /** Small enough that the longest random line is too large for a reply. */
 const REPLY_BYTES = 4096;
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-spans-'));
 const file = join(folder, 'lines');
-const config = loadConfig('', {});
+const config = loadConfig('', TEST_SETTINGS);
 const runtime = await startRuntime({
   config: { ...config, stores: { file: { folder } } },
   workers: 2,

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { AckTracker } from '../../src/client/ack-tracker.js';
 import { Seeded } from '../support/random/seeded.js';
 
-describe('the ledger of acknowledgments', () => {
+describe('the tracker of acknowledgments', () => {
   it('knows nothing before anything is finished', () => {
     const acks = new AckTracker();
     expect(acks.done).toBeUndefined();

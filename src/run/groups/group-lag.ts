@@ -16,7 +16,7 @@ import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Runner } from '../runner.js';
 import { scanPage } from '../scan-page.js';
 
-/** Surveys have their own shard, so they don't use up the slots of a consumer's. */
+/** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
 
 /** The ids of a measurement's pages, which nobody acknowledges. */

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { MAIN } from '../../support/command.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 function configWith(key: string): string {
   const entry = `${key} sha256:${createHash('sha256').update(key).digest('hex')} scan admin stream:*/*`;
@@ -18,7 +19,7 @@ it('SIGUSR2 during the start reloads the keys once the service runs', async () =
   const file = join(folder, 'winnow.toml');
   // A named pipe holds the service at the point where it reads its configuration.
   execFileSync('mkfifo', [file]);
-  const child = spawn(process.execPath, [MAIN, 'serve', '--config', file]);
+  const child = spawn(process.execPath, [MAIN, 'serve', '--config', file], { env: TEST_SETTINGS });
   const closed = once(child, 'close');
   onTestFinished(async () => {
     child.kill('SIGKILL');

@@ -10,6 +10,7 @@ import { Winnow } from '../../../src/client/winnow.js';
 import { MAIN, winnow } from '../../support/command.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { freePorts, type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 const SAFE = { dialect: 'cel', filter: 'mode == "safe"' } as const;
 const folder = mkdtempSync(join(tmpdir(), 'winnow-kafka-check-'));
@@ -35,7 +36,7 @@ beforeAll(async () => {
     WINNOW_KAFKA_BROKER: broker.address,
     WINNOW_KAFKA_PORTS: `1=${ports[1]}`,
   };
-  service = await startService(settings, [], MAIN);
+  service = await startService({ ...TEST_SETTINGS, ...settings }, [], MAIN);
   client = new Winnow({ address: service.address });
 }, 180_000);
 

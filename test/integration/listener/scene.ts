@@ -17,6 +17,7 @@ import {
   type KafkaBrokerOptions,
   startKafkaBroker,
 } from '../../support/kafka/kafka-broker.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 export const FILTER = cel`level == "alarm"`;
 
@@ -111,7 +112,11 @@ export class Scene {
       WINNOW_KAFKA_SETTLE_TIME: '1s',
       WINNOW_KAFKA_PORTS: `1=${this.#ports[1]},2=${this.#ports[2]}`,
     };
-    this.#service = await startService({ ...own, ...settings }, [], 'dist/src/cli/main.js');
+    this.#service = await startService(
+      { ...TEST_SETTINGS, WINNOW_POOL_WORKERS: '2', ...own, ...settings },
+      [],
+      'dist/src/cli/main.js',
+    );
   }
 
   async killListener(): Promise<void> {

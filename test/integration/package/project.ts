@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Ended, winnow } from '../../support/command.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 export const ROOT = join(import.meta.dirname, '../../..');
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
@@ -72,7 +73,7 @@ export class Project {
       cwd: this.folder,
       env: {
         ...SHELL,
-        WINNOW_HTTP_PORT: '0',
+        ...TEST_SETTINGS,
         WINNOW_LOG_LEVEL: 'error',
         XDG_CACHE_HOME: this.path('cache'),
         ...variables,
