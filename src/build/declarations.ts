@@ -11,6 +11,10 @@ const EXPORTS = ['src/client/client.d.ts', 'src/guard/guard.d.ts'];
 /** Matches both forms that `tsc` writes: `from './page.js'` and `import("./page.js")`. */
 const RELATIVE_IMPORT = /(?:from |import[ (])['"](\.[^'"]+)\.js['"]/g;
 
+/** Only these files keep their comments. The others describe the engine, and are there to make the types complete. */
+const SEEN_BY_USERS = /\b(client|guard|wire|build|error-codes|header-value)\b/;
+const DOC_COMMENT = /^ *\/\*\*[^]*?\*\/\n/gm;
+
 export async function writeDeclarations(): Promise<void> {
   await promisify(execFile)(process.execPath, COMPILE, { cwd: ROOT });
   // The compiler also writes types that only function bodies use. The package gets those that the exports lead to.
@@ -20,10 +24,11 @@ export async function writeDeclarations(): Promise<void> {
     const text = readFileSync(join(COMPILED, file), 'utf8');
     const copy = join(BUNDLE, 'types', file);
     mkdirSync(dirname(copy), { recursive: true });
+    const kept = SEEN_BY_USERS.test(file) ? text : text.replaceAll(DOC_COMMENT, '');
     // The types of schemas nest deeply, so tabs make them much smaller.
     writeFileSync(
       copy,
-      text.replaceAll(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
+      kept.replaceAll(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
     );
     for (const [, path] of text.matchAll(RELATIVE_IMPORT)) {
       files.add(join(file, '..', `${path}.d.ts`));

@@ -110,7 +110,7 @@ it('says what to do if the SQLite driver has no binary for this system', async (
 it('lets no dependency run an install script, so nothing is compiled or downloaded', () => {
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8'));
   const withScript = Object.keys(packages)
-    .filter((path) => path !== '' && !packages[path].os && existsSync(join(ROOT, path)))
+    .filter((path) => path !== '' && !path.endsWith('/fsevents') && existsSync(join(ROOT, path)))
     .map((path) => JSON.parse(readFileSync(join(ROOT, path, 'package.json'), 'utf8')))
     .filter(({ scripts }) => scripts?.preinstall ?? scripts?.install ?? scripts?.postinstall);
   expect(MANIFEST.allowScripts).toEqual(Object.fromEntries(withScript.map(({ name }) => [name, false])));

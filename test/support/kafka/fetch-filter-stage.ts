@@ -1,4 +1,5 @@
 /** A fetch filter whose workers run in this thread, and saved filters for it. */
+import { setMaxListeners } from 'node:events';
 import { createAdmission } from '../../../src/admission/admission.js';
 import { definitionOf } from '../../../src/run/definition.js';
 import type { Filtered, FilteredRecords, FetchFilterRequest } from '../../../src/listener/filtering/filter-request.js';
@@ -11,6 +12,8 @@ import { runFetchTask } from '../../../src/scan/fetch/fetch-pass.js';
 import { CAPS, newRunner, SteppingClock, WIDE_BOUNDS } from '../scan/scan-harness.js';
 
 export const STAYS: AbortSignal = new AbortController().signal;
+// Each connection has a signal of its own, but here all fetches share this one.
+setMaxListeners(0, STAYS);
 export const LOST = { code: 'backend', detail: 'The worker was lost.' } as const;
 
 export type Asked = Partial<FetchFilterRequest> & Pick<FetchFilterRequest, 'entry' | 'records'>;
