@@ -11,7 +11,6 @@ import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { KafkaListener } from '../../../src/listener/kafka-listener.js';
 import { readRequest, replyBody, replyHeader, type Request } from '../../../src/listener/request.js';
-import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 export const HOST = '127.0.0.1';
 export const MIB = 1024 * 1024;
@@ -182,7 +181,7 @@ export async function listenTo(
   const [warnings, readers, faults] = [[] as string[], [] as Reader[], [] as unknown[]];
   let skippedMs = 0;
   const listener = await KafkaListener.open({
-    settings: loadConfig('', { ...TEST_SETTINGS, ...env }).kafka!,
+    settings: loadConfig('', env).kafka!,
     clock: { nowMs: () => PROCESS_CLOCK.nowMs() + skippedMs },
     handleFetch: async (call) => {
       readers.push(call.reader());
