@@ -73,7 +73,12 @@ function writeTape({ stage, tape, makeWalker, moveTo }: WalkerEngine, text: stri
   return walker;
 }
 
-describe.each(WALKER_ENGINES)('cells of the $name', (engine) => {
+// The adapter gets a new tape. Other files share its usual one, and a tape that they made a little larger stays so.
+const ENGINES = WALKER_ENGINES.map((engine) =>
+  engine === KERNEL_ENGINE ? engine : { ...engine, tape: new ValueTape() },
+);
+
+describe.each(ENGINES)('cells of the $name', (engine) => {
   const { stage, tape } = engine;
 
   it('stand behind those that were there before, which keep their values when the tape grows', () => {
