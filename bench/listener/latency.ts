@@ -5,7 +5,7 @@
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
 import { batchesFrom } from '../../src/kafka/client/questions.js';
 import { APIS } from '../../src/kafka/protocol/apis.js';
-import { OFFSET_FETCH } from '../../src/kafka/protocol/messages.js';
+import { OFFSET_FETCH } from '../../src/kafka/protocol/group-messages.js';
 import { readAddress } from '../../src/config/broker-url.js';
 import { BATCH_RECORDS, type Stage } from './stage.js';
 

@@ -7,10 +7,10 @@
 import { APIS_BY_KEY } from '../kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { NO_UUID } from '../kafka/protocol/fields.js';
+import { FIND_COORDINATOR } from '../kafka/protocol/group-messages.js';
 import {
   API_VERSIONS,
   DESCRIBE_CLUSTER,
-  FIND_COORDINATOR,
   METADATA,
   METADATA_START,
   PRODUCE,

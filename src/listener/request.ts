@@ -1,15 +1,7 @@
 /** Reads what the listener must know of a request: its header, the groups that it names, and whether it has a reply. */
 import { type ApiName, APIS, APIS_BY_KEY, headerVersions } from '../kafka/protocol/apis.js';
-import {
-  FIND_COORDINATOR,
-  MEMBER_APIS,
-  METADATA,
-  OFFSET_FETCH,
-  PRODUCE,
-  REPLY_HEADER,
-  REQUEST_HEADER,
-  REQUEST_START,
-} from '../kafka/protocol/messages.js';
+import { FIND_COORDINATOR, MEMBER_APIS, OFFSET_FETCH } from '../kafka/protocol/group-messages.js';
+import { METADATA, PRODUCE, REPLY_HEADER, REQUEST_HEADER, REQUEST_START } from '../kafka/protocol/messages.js';
 import { ConnectionFault } from './connection-fault.js';
 import { HEADER_TAGS_MAX } from './limits.js';
 

@@ -1,10 +1,11 @@
 /** What Winnow's own client asks brokers. A question is a request, and what its sender wants to know from the reply. */
 import type { BrokerAddress } from '../../config/broker-url.js';
 import type { Api } from '../protocol/apis.js';
+import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { type Given, NO_UUID, offsetOf } from '../protocol/fields.js';
+import * as groupMessages from '../protocol/group-messages.js';
 import * as messages from '../protocol/messages.js';
-import type { Messages } from '../protocol/messages.js';
 import { BrokerFault } from './broker-fault.js';
 
 export interface Question<Answer> {
@@ -18,7 +19,11 @@ export interface Question<Answer> {
 export type Ask = <Answer>(question: Question<Answer>) => Promise<Answer>;
 
 /** Narrows an API to some versions, and makes questions in them. */
-function speak<Request, Reply>({ api, request, reply }: Messages<Request, Reply>, oldest: number, newest: number) {
+export function speak<Request, Reply>(
+  { api, request, reply }: Messages<Request, Reply>,
+  oldest: number,
+  newest: number,
+) {
   const spoken = { ...api, oldest, newest };
   const question = <Answer>(value: Given<Request>, answer: (reply: Reply) => Answer): Question<Answer> => ({
     api: spoken,
@@ -35,8 +40,8 @@ const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
 const FETCH_BY_NAME = speak(messages.FETCH, 12, 12);
 /** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
 const FETCH = speak(messages.FETCH, 12, 13);
-const LIST_GROUPS = speak(messages.LIST_GROUPS, 2, 2);
-const DESCRIBE_GROUPS = speak(messages.DESCRIBE_GROUPS, 2, 2);
+const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 2, 2);
+const DESCRIBE_GROUPS = speak(groupMessages.DESCRIBE_GROUPS, 2, 2);
 export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
 export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 1, 1);
 

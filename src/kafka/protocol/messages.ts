@@ -1,41 +1,19 @@
 /**
- * Every Kafka message that Winnow reads or writes. To add a field, add its line; `fields.ts` explains the notation.
+ * Kafka's messages about connections, the cluster and records. To add a field, add its line; `fields.ts` explains the notation.
  *
  * Fields have the order and the versions of Kafka's own definitions, and a test compares the two. Names are ours, and the
  * same everywhere: a topic has `name`, `id` and `partitions`, and a broker has `nodeId`, `host` and `port`. A message
  * ends in `rest` where Winnow reads no further. Some structures that the listener changes drop unknown tags, because
  * those could contradict the change or hold a broker's address.
  */
-import { GROUPS_READ_MAX, REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
-import { type Api, type ApiName, APIS } from './apis.js';
+import { REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
+import { ADDRESS, api, OUTCOME, topics, UNREAD } from './declare.js';
 import { boolean, bytes, DROPPED, int8, int16, int32, int64, offset, string, uuid } from './fields.js';
-import { lazy, list, listStart, Message, neverCompact, rest, struct, tagged } from './fields.js';
-import type { Field, Fields, Struct } from './fields.js';
+import { lazy, list, Message, neverCompact, rest, struct, tagged } from './fields.js';
 
-/** The messages of one API. */
-export interface Messages<Request, Reply> {
-  readonly api: Api;
-  readonly request: Message<Request>;
-  readonly reply: Message<Reply>;
-}
-
-function api<Request extends Fields, Reply extends Fields>(
-  name: ApiName,
-  { request, reply }: { request: Request; reply: Reply },
-): Messages<Struct<Request>, Struct<Reply>> {
-  return {
-    api: APIS[name],
-    request: new Message(struct(request), APIS[name].flexibleFrom, REQUEST_ITEMS_MAX),
-    reply: new Message(struct(reply), APIS[name].flexibleFrom, REPLY_ITEMS_MAX),
-  };
-}
-
-const UNREAD = { rest: rest() };
 const START = { key: int16(), version: int16(), correlationId: int32() };
-const ADDRESS = { nodeId: int32(), host: string(), port: int32() };
 const ENDPOINTS = list(struct({ ...ADDRESS, rack: string('0+', null) }));
 const LEADER = struct({ nodeId: int32('0+', -1), epoch: int32('0+', -1) });
-const OUTCOME = { error: int16(), errorMessage: string('0+', null) };
 
 /** The start of a request's header, which tells the version of the whole. */
 export const REQUEST_START = new Message(struct(START), Infinity, 0);
@@ -115,78 +93,7 @@ export const DESCRIBE_CLUSTER = api('DescribeCluster', {
   },
 });
 
-// Groups
-
-export const FIND_COORDINATOR = api('FindCoordinator', {
-  request: { key: string('0-3'), keyType: int8('1+'), keys: listStart(string(), GROUPS_READ_MAX, '4+'), rest: rest() },
-  reply: {
-    throttleMs: int32('1+'),
-    error: int16('0-3'),
-    errorMessage: string('1-3', null),
-    nodeId: int32('0-3', -1),
-    host: string('0-3'),
-    port: int32('0-3'),
-    coordinators: list(struct({ key: string(), ...ADDRESS, ...OUTCOME }), '4+'),
-    rest: rest(),
-  },
-});
-
-const GROUP_FIRST = { group: string(), rest: rest() };
-export const OFFSET_FETCH = api('OffsetFetch', {
-  request: { group: string('0-7'), groups: listStart(struct(GROUP_FIRST), 1, '8+'), rest: rest() },
-  reply: UNREAD,
-});
-
-/** The requests that begin with the sender's group. */
-export const MEMBER_APIS = new Map(
-  (
-    ['JoinGroup', 'SyncGroup', 'Heartbeat', 'OffsetCommit', 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat'] as const
-  ).map((name: ApiName) => [name, api(name, { request: GROUP_FIRST, reply: UNREAD })]),
-);
-
-export const LIST_GROUPS = api('ListGroups', {
-  request: { states: list(string(), '4+'), types: list(string(), '5+') },
-  reply: {
-    throttleMs: int32('1+'),
-    error: int16(),
-    groups: list(struct({ group: string(), protocolType: string(), state: string('4+'), type: string('5+') })),
-  },
-});
-
-const GROUP_MEMBER = struct({
-  memberId: string(),
-  instanceId: string('4+', null),
-  clientId: string(),
-  clientHost: string(),
-  metadata: bytes(),
-  assignment: bytes(),
-});
-const GROUP = struct({
-  error: int16(),
-  errorMessage: string('6+', null),
-  group: string(),
-  state: string(),
-  protocolType: string(),
-  protocol: string(),
-  members: list(GROUP_MEMBER),
-  operations: int32('3+', -(2 ** 31)),
-});
-export const DESCRIBE_GROUPS = api('DescribeGroups', {
-  request: { groups: list(string()), wantsOperations: boolean('3+') },
-  reply: { throttleMs: int32('1+'), groups: list(GROUP) },
-});
-
 // Records
-
-/** Topics with their partitions. Later versions have a topic's id in place of its name. */
-function topics<Partition>(partition: Field<Partition>, idsFrom = Infinity, versions = '0+') {
-  const topic = {
-    name: string(idsFrom === 0 ? 'none' : `0-${idsFrom - 1}`),
-    id: uuid(`${idsFrom}+`),
-    partitions: list(partition),
-  };
-  return list(struct(topic), versions);
-}
 
 const PRODUCED_PARTITION = struct({
   index: int32(),

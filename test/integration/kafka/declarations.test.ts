@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Api } from '../../../src/kafka/protocol/apis.js';
 import type { Lazy, Message } from '../../../src/kafka/protocol/fields.js';
+import * as groupMessages from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 import { covers, readDefinitions } from '../../support/kafka/kafka-definitions.js';
 import { fuzzSeed } from '../../support/fuzz-mode.js';
@@ -9,7 +10,7 @@ import { Seeded } from '../../support/random/seeded.js';
 import { Definition } from '../listener/definitions.js';
 
 const DEFINITIONS = readDefinitions();
-const DECLARED = [...Object.values(messages), ...messages.MEMBER_APIS.values()]
+const DECLARED = [...[messages, groupMessages].flatMap(Object.values), ...groupMessages.MEMBER_APIS.values()]
   .filter((one) => typeof one === 'object' && 'api' in one)
   .flatMap(({ api, request, reply }): [string, Api, Message<unknown>][] => [
     [`${api.name}Request`, api, request],

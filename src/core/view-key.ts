@@ -1,0 +1,14 @@
+/**
+ * A view's filter is bound to the group without a name on the view's own topic: every reader of that topic gets it. So
+ * revisions, faults, skips and counts work for a view as they do for a group. No user can make a group with this name.
+ */
+const EVERY_READER = '';
+
+export function viewKey(stream: string, view: string): { stream: string; topic: string; group: string } {
+  return { stream, topic: view, group: EVERY_READER };
+}
+
+/** If true, `topic` is the view's name. */
+export function isViewKey({ group }: { readonly group: string }): boolean {
+  return group === EVERY_READER;
+}

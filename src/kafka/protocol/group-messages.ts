@@ -1,0 +1,64 @@
+/** Kafka's messages about consumer groups. `messages.ts` explains the conventions. */
+import { GROUPS_READ_MAX } from '../../core/limits/broker-limits.js';
+import type { ApiName } from './apis.js';
+import { ADDRESS, api, OUTCOME, UNREAD } from './declare.js';
+import { boolean, bytes, int8, int16, int32, list, listStart, rest, string, struct } from './fields.js';
+
+export const FIND_COORDINATOR = api('FindCoordinator', {
+  request: { key: string('0-3'), keyType: int8('1+'), keys: listStart(string(), GROUPS_READ_MAX, '4+'), rest: rest() },
+  reply: {
+    throttleMs: int32('1+'),
+    error: int16('0-3'),
+    errorMessage: string('1-3', null),
+    nodeId: int32('0-3', -1),
+    host: string('0-3'),
+    port: int32('0-3'),
+    coordinators: list(struct({ key: string(), ...ADDRESS, ...OUTCOME }), '4+'),
+    rest: rest(),
+  },
+});
+
+const GROUP_FIRST = { group: string(), rest: rest() };
+export const OFFSET_FETCH = api('OffsetFetch', {
+  request: { group: string('0-7'), groups: listStart(struct(GROUP_FIRST), 1, '8+'), rest: rest() },
+  reply: UNREAD,
+});
+
+/** The requests that begin with the sender's group. */
+export const MEMBER_APIS = new Map(
+  (
+    ['JoinGroup', 'SyncGroup', 'Heartbeat', 'OffsetCommit', 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat'] as const
+  ).map((name: ApiName) => [name, api(name, { request: GROUP_FIRST, reply: UNREAD })]),
+);
+
+export const LIST_GROUPS = api('ListGroups', {
+  request: { states: list(string(), '4+'), types: list(string(), '5+') },
+  reply: {
+    throttleMs: int32('1+'),
+    error: int16(),
+    groups: list(struct({ group: string(), protocolType: string(), state: string('4+'), type: string('5+') })),
+  },
+});
+
+const GROUP_MEMBER = struct({
+  memberId: string(),
+  instanceId: string('4+', null),
+  clientId: string(),
+  clientHost: string(),
+  metadata: bytes(),
+  assignment: bytes(),
+});
+const GROUP = struct({
+  error: int16(),
+  errorMessage: string('6+', null),
+  group: string(),
+  state: string(),
+  protocolType: string(),
+  protocol: string(),
+  members: list(GROUP_MEMBER),
+  operations: int32('3+', -(2 ** 31)),
+});
+export const DESCRIBE_GROUPS = api('DescribeGroups', {
+  request: { groups: list(string()), wantsOperations: boolean('3+') },
+  reply: { throttleMs: int32('1+'), groups: list(GROUP) },
+});
