@@ -43,12 +43,13 @@ const SHARED_MEMBERS = {
   problem: Type.Optional(LagProblemSchema),
 } as const;
 
-const PartitionStatusSchema = Type.Object({
+const OFFSET_MEMBERS = {
   partition_id: Uint53,
-  stored_offset: Figure('The last acknowledged offset.'),
+  stored_offset: Figure('The last acknowledged offset. A commit in Kafka is one higher.'),
   end_offset: Figure('The offset after the last visible record.'),
-  ...SHARED_MEMBERS,
-});
+} as const;
+
+const PartitionStatusSchema = Type.Object({ ...OFFSET_MEMBERS, ...SHARED_MEMBERS });
 
 const ListenerCountsSchema = Type.Object(
   {
@@ -63,13 +64,8 @@ const ListenerCountsSchema = Type.Object(
   { description: "What this replica's Kafka listener has filtered for the group since it started." },
 );
 
-const GroupStatusSchema = Type.Object({
-  ...GroupObjectSchema.properties,
-  ...SHARED_MEMBERS,
-  partitions: Type.Array(PartitionStatusSchema),
-  offsets_in_kafka: Type.Optional(
-    Type.Literal(true, { description: 'The group reads through the Kafka listener, so it has no lag here.' }),
-  ),
+/** What only the answering replica knows. */
+const REPLICA_MEMBERS = {
   listener: Type.Optional(ListenerCountsSchema),
   waiting: Type.Optional(
     Type.Array(PartitionWaitSchema, { description: "The partitions that wait in this replica's Kafka listener." }),
@@ -79,6 +75,39 @@ const GroupStatusSchema = Type.Object({
   mostly_left_out: Type.Optional(
     Type.Literal(true, { description: 'All or nearly all of the recent records were left out.' }),
   ),
+} as const;
+
+const GroupStatusSchema = Type.Object({
+  ...GroupObjectSchema.properties,
+  ...SHARED_MEMBERS,
+  partitions: Type.Array(PartitionStatusSchema),
+  offsets_in_kafka: Type.Optional(
+    Type.Literal(true, { description: 'The group reads through the Kafka listener, so its offsets are its commits.' }),
+  ),
+  ...REPLICA_MEMBERS,
+});
+
+const { lag, problem, stuck, last_fault } = SHARED_MEMBERS;
+
+const ViewReaderSchema = Type.Object({
+  group: Type.String(),
+  lag,
+  problem,
+  partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),
+});
+
+/** The part of a view's status that is measured. */
+export const ViewFiguresSchema = Type.Object({
+  stuck,
+  last_fault,
+  partitions: Type.Array(Type.Object({ partition_id: Uint53, stuck, last_fault }), {
+    description: 'The partitions in which the filter has met a fault.',
+  }),
+  groups: Type.Array(ViewReaderSchema, { description: 'The Kafka groups that have commits on the view, by name.' }),
+  groups_problem: Type.Optional(
+    Type.Object(LagProblemSchema.properties, { description: 'Why groups may be missing.' }),
+  ),
+  ...REPLICA_MEMBERS,
 });
 
 export const GroupListSchema = Type.Object(
@@ -94,4 +123,6 @@ export type GroupFault = Type.Static<typeof GroupFaultSchema>;
 export type PartitionWait = Type.Static<typeof PartitionWaitSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
 export type GroupStatus = Type.Static<typeof GroupStatusSchema>;
+export type ViewReader = Type.Static<typeof ViewReaderSchema>;
+export type ViewFigures = Type.Static<typeof ViewFiguresSchema>;
 export type GroupList = Type.Static<typeof GroupListSchema>;

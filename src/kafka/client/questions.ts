@@ -67,6 +67,30 @@ export const OUTLINE: Question<ClusterOutline> = METADATA.question({ topics: [],
   nodes: new Map(reply.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
 }));
 
+export interface TopicOutline {
+  readonly error: number;
+  /** As 32 hex digits. `NO_UUID` if the cluster gives topics none. */
+  readonly id: string;
+  /** One for each partition, in their order. Undefined while a partition has none. */
+  readonly leaders: readonly (BrokerAddress | undefined)[];
+}
+
+const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, leaders: [] };
+
+/** Answers in the order of `names`. Creates no topic. */
+export function topicsNamed(names: readonly string[]): Question<readonly TopicOutline[]> {
+  const asked = [...new Set(names)].map((name) => ({ name }));
+  return METADATA.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
+    const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
+    const found = new Map<string | null, TopicOutline>();
+    for (const { error, name, id, partitions } of topics) {
+      const leaders = new Map(partitions.decode().map(({ index, leaderId }) => [index, nodes.get(leaderId)]));
+      found.set(name, { error, id, leaders: Array.from({ length: leaders.size }, (_, index) => leaders.get(index)) });
+    }
+    return names.map((name) => found.get(name) ?? NO_TOPIC);
+  });
+}
+
 export interface TopicPlace {
   readonly error: number;
   /** Undefined while the partition has none. */

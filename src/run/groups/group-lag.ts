@@ -10,7 +10,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { GroupStatus, LagProblem, PartitionStatus } from '../../wire/group-status.js';
+import type { GroupStatus, LagProblem, PartitionStatus, ViewFigures } from '../../wire/group-status.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Runner } from '../runner.js';
@@ -82,6 +82,16 @@ export class LagMeasurement {
       ...(last === undefined ? {} : { last_fault: last.fault }),
       partitions,
     };
+  }
+
+  /** `progress` is that of the view's key, if the catalog has one. */
+  async ofView(progress: Progress | undefined, _view: { name: string; topic: string }): Promise<ViewFigures> {
+    const partitions = [...(progress?.faults ?? [])].map(([partition_id, { isStuck, fault }]) => ({
+      partition_id,
+      stuck: isStuck,
+      last_fault: fault,
+    }));
+    return { stuck: partitions.some(({ stuck }) => stuck), partitions, groups: [] };
   }
 
   async #topic({
