@@ -60,10 +60,13 @@ export const VERSIONS: Question<Versions> = API_VERSIONS.question(
 export interface ClusterOutline {
   readonly id: string;
   readonly nodes: ReadonlyMap<number, BrokerAddress>;
+  /** The node that takes requests to create and delete topics. */
+  readonly controllerId: number;
 }
 
 export const OUTLINE: Question<ClusterOutline> = METADATA.question({ topics: [], createsTopics: false }, (reply) => ({
   id: reply.clusterId ?? '',
+  controllerId: reply.controllerId,
   nodes: new Map(reply.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }])),
 }));
 
@@ -71,11 +74,20 @@ export interface TopicOutline {
   readonly error: number;
   /** As 32 hex digits. `NO_UUID` if the cluster gives topics none. */
   readonly id: string;
+  readonly isInternal: boolean;
+  /** How many copies its first partition has. */
+  readonly replicas: number;
   /** One for each partition, in their order. Undefined while a partition has none. */
   readonly leaders: readonly (BrokerAddress | undefined)[];
 }
 
-const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, leaders: [] };
+const NO_TOPIC: TopicOutline = {
+  error: KAFKA_ERRORS.unknownTopic,
+  id: NO_UUID,
+  isInternal: false,
+  replicas: 0,
+  leaders: [],
+};
 
 /** Answers in the order of `names`. Creates no topic. */
 export function topicsNamed(names: readonly string[]): Question<readonly TopicOutline[]> {
@@ -83,9 +95,10 @@ export function topicsNamed(names: readonly string[]): Question<readonly TopicOu
   return METADATA.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
     const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
     const found = new Map<string | null, TopicOutline>();
-    for (const { error, name, id, partitions } of topics) {
-      const leaders = new Map(partitions.decode().map(({ index, leaderId }) => [index, nodes.get(leaderId)]));
-      found.set(name, { error, id, leaders: Array.from({ length: leaders.size }, (_, index) => leaders.get(index)) });
+    for (const { error, name, id, isInternal, partitions } of topics) {
+      const byIndex = new Map(partitions.decode().map((one) => [one.index, one]));
+      const leaders = Array.from({ length: byIndex.size }, (_, index) => nodes.get(byIndex.get(index)?.leaderId ?? -1));
+      found.set(name, { error, id, isInternal, replicas: byIndex.get(0)?.replicas.length ?? 0, leaders });
     }
     return names.map((name) => found.get(name) ?? NO_TOPIC);
   });
