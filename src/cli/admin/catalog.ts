@@ -8,13 +8,10 @@ import type { Command } from 'commander';
 import type { CatalogPlace } from '../../catalog/open-catalog.js';
 import { guarded, readText, STANDARD_OUTPUT } from '../command-output.js';
 import { figure } from '../terminal-text.js';
+import { catalogOption, type ConfigArguments, configOf } from './config-options.js';
 
 const EXIT_DONE = 0;
 const EXIT_DAMAGED = 1;
-
-interface ConfigArguments {
-  readonly config?: string;
-}
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
@@ -23,7 +20,8 @@ export function register(program: Command): void {
     catalog
       .command(name)
       .description(description)
-      .option('--config <file>', "the service's TOML file; WINNOW_CATALOG_… variables also apply");
+      .option('--config <file>', "the service's TOML file; WINNOW_CATALOG_… variables also apply")
+      .addOption(catalogOption());
   configured('backup', 'write a consistent snapshot of the catalog to a new file')
     .argument('<file>', 'file to write')
     .action(async (file: string, options: ConfigArguments) => run('backup', options, (place) => backup(place, file)));
@@ -40,12 +38,11 @@ export function register(program: Command): void {
 
 async function run(
   name: string,
-  { config }: ConfigArguments,
+  options: ConfigArguments,
   work: (place: CatalogPlace) => Promise<number>,
 ): Promise<void> {
   process.exitCode = await guarded(`catalog ${name}`, STANDARD_OUTPUT, async () => {
-    const { loadConfig } = await import('../../config/load.js');
-    const { catalog } = loadConfig(config === undefined ? '' : readText(config), process.env);
+    const { catalog } = await configOf(options.config === undefined ? '' : readText(options.config), options);
     return work({ ...catalog, warn: (message) => STANDARD_OUTPUT.error(`warning: ${message}`) });
   });
 }

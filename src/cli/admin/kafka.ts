@@ -7,14 +7,13 @@
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { readText } from '../command-output.js';
+import { type ConfigArguments, configOf, kafkaOption } from './config-options.js';
 import { reportLines } from './kafka-report.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';
 
 const EXIT_PROBLEM = 1;
 
-interface CheckArguments extends ServiceArguments {
-  readonly config?: string;
-}
+type CheckArguments = ServiceArguments & ConfigArguments;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
@@ -22,14 +21,14 @@ export function register(program: Command): void {
   serviceCommand(kafka, 'check', 'connect through the listener, and say what each group receives and what is wrong')
     .argument('[listener]', 'HOST:PORT or kafka:// URL, as clients reach it; default: from the configuration')
     .option('--config <file>', "the service's TOML file; WINNOW_KAFKA_… variables also apply")
+    .addOption(kafkaOption())
     .action(check);
 }
 
 function check(listener: string | undefined, options: CheckArguments): Promise<void> {
   return withService('kafka check', options, async ({ winnow, output }) => {
-    const { loadConfig } = await import('../../config/load.js');
     const { checkListener } = await import('./kafka-check.js');
-    const { kafka } = loadConfig(options.config === undefined ? '' : readText(options.config), process.env);
+    const { kafka } = await configOf(options.config === undefined ? '' : readText(options.config), options);
     if (kafka === undefined) {
       return refuse(
         'invalid_request',

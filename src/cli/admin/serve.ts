@@ -8,9 +8,11 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { Config } from '../../config/load.js';
-import { problemOf } from '../../core/error-codes.js';
+import { problemOf, refuse } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
 import type { Log } from '../../http/log.js';
+import { messageOf } from '../command-output.js';
+import { catalogOption, type ConfigArguments, configOf, kafkaOption } from './config-options.js';
 
 /** Exit code when the service could not start. */
 const EXIT_NOT_STARTED = 2;
@@ -19,33 +21,39 @@ const EXIT_NOT_STARTED = 2;
 const RENEW_SIGNAL = 'SIGUSR2';
 
 const EXAMPLE = `
-Example, with a folder of logs as the store "data" and a catalog for groups:
-  WINNOW_STORES_DATA=$PWD/logs WINNOW_CATALOG_FILE=$PWD/catalog.db WINNOW_HTTP_PORT=7373 winnow serve`;
+Examples, in front of a Kafka broker, and with a folder of logs as the store "data":
+  winnow serve --kafka localhost:9092 --catalog catalog.db
+  WINNOW_STORES_DATA=$PWD/logs WINNOW_HTTP_PORT=7373 winnow serve --catalog catalog.db
+
+Other users can see command lines. Put a URL with a password in WINNOW_KAFKA_BROKER or WINNOW_CATALOG_URL.`;
 
 export function register(program: Command): void {
   program
     .command('serve')
-    .description('run the scan service')
-    .option('--config <file>', 'TOML configuration file; WINNOW_* variables override it')
+    .description('run the service, and with --kafka the listener for Kafka consumers')
+    .option('--config <file>', 'TOML configuration file; WINNOW_* variables override it, and options override both')
+    .addOption(kafkaOption())
+    .addOption(catalogOption())
     .addHelpText('after', EXAMPLE)
-    .action(async (options: { config?: string }) => serve(options.config));
+    .action(serve);
 }
 
-async function serve(file: string | undefined): Promise<void> {
+async function serve(options: ConfigArguments): Promise<void> {
+  const { config: file } = options;
   // This comes first, because the signal ends a process that doesn't listen for it.
   const startRenewing = queueRenewals();
   // Loaded here, so that the other commands do not pay for the network and the router.
-  const [{ loadConfig }, { faultPlace, openLog }, { startService }, { default: closeWithGrace }] = await Promise.all([
-    import('../../config/load.js'),
+  const [{ faultPlace, openLog }, { startService }, { default: closeWithGrace }] = await Promise.all([
     import('../../http/log.js'),
     import('../../service.js'),
     import('close-with-grace'),
   ]);
-  const load = async (): Promise<Config> =>
-    loadConfig(file === undefined ? '' : await readFile(file, 'utf8'), process.env);
+  const load = async (): Promise<Config> => configOf(file === undefined ? '' : await readFile(file, 'utf8'), options);
   let config: Config;
   try {
     config = await load();
+    if (options.kafka !== undefined && config.catalog.file === '' && config.catalog.url === '')
+      refuse('invalid_request', '--kafka needs a catalog to keep views and filters in. Add --catalog catalog.db');
   } catch (thrown) {
     const { code, detail } = problemOf(thrown);
     const reason = code === 'backend' ? `cannot read ${file}: ${messageOf(thrown)}` : detail;
@@ -108,8 +116,4 @@ async function notStarted(log: Log & { flush(): Promise<void> }, thrown: unknown
   log.error({ fault: `${messageOf(thrown)}${cause}` }, 'the service could not start');
   await log.flush();
   process.exitCode = EXIT_NOT_STARTED;
-}
-
-function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
 }
