@@ -25,6 +25,7 @@ import { VERSION } from './core/version.js';
 import type { Dialect } from './filter/dialect/compiled-filter.js';
 import { DIALECTS } from './filter/dialect/dialects.js';
 import { isGuarded } from './http/auth/access.js';
+import type { KafkaSide } from './http/app-options.js';
 import { buildApp } from './http/app.js';
 import { KeyRing } from './http/auth/key-ring.js';
 import { Listener } from './http/listen.js';
@@ -32,6 +33,7 @@ import { faultPlace, type Log } from './http/log.js';
 import { ROUTE_LABELS } from './http/routes/resources.js';
 import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
+import { Cluster } from './kafka/client/cluster.js';
 import type { FilteringOptions } from './listener/filtering/options.js';
 import type { KafkaListener } from './listener/kafka-listener.js';
 import { type LiveFigures, Metrics } from './metrics/metrics.js';
@@ -126,8 +128,14 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const groupMonitor = options.catalog && groupMonitorOf(options.catalog, log);
   const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
+  const kafkaSide: KafkaSide | undefined = config.kafka && {
+    settings: config.kafka,
+    cluster: new Cluster('kafka.broker', config.kafka.broker),
+    address: () => kafka!.address,
+  };
   const app = await buildApp({
     groupMonitor,
+    kafka: kafkaSide,
     config,
     keys,
     version: VERSION,
@@ -198,6 +206,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const stop = async (graceMs: number): Promise<void> => {
     await stopService(app, listener, runtime, graceMs, kafka);
     groupMonitor?.stop();
+    await kafkaSide?.cluster.close();
     await runtime.close();
     await cache.close();
     metrics.close();

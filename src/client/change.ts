@@ -4,6 +4,7 @@
  */
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
+import type { ViewObject } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
 import type { Ask, Connection } from './connection.js';
 import { pathNamed } from './group-address.js';
@@ -12,13 +13,15 @@ import { wireText } from './wire-text.js';
 type Result = NonNullable<OutcomeReply['result']>;
 
 /** A saved filter, as the service shows it. */
-export type FilterObject = Extract<Result, { name: string }>;
+export type FilterObject = Extract<Result, { description: string }>;
 /** One immutable text of a filter. */
 export type Revision = Extract<Result, { enabled: boolean }>;
 /** A consumer group after one of its offsets was reset. */
 export type ResetGroup = Extract<Result, { reset: object }>;
 /** A consumer group, as the service shows it. */
 export type GroupObject = Exclude<Extract<Result, { identity: object }>, ResetGroup>;
+/** A view, as the catalog has it. */
+export type { ViewObject };
 
 /** The result of a change that took a filter. `warnings` are those of `validate`, and are absent if there are none. */
 export type Warned<T> = T & { readonly warnings?: readonly Warning[] };
@@ -47,15 +50,15 @@ export function definitionBody({ filter, ...options }: FilterDefinition): object
 }
 
 /** Sends a change, with retries, and resolves to the changed object. */
-export async function change<R extends Result>(
+export async function change<R extends Result | ViewObject>(
   connection: Connection,
-  { body, ...ask }: Pick<Ask, 'method' | 'path'> & { readonly body?: object },
+  { body, ...ask }: Pick<Ask, 'method' | 'path' | 'headers'> & { readonly body?: object },
   { operationId = newOperationId() }: ChangeOptions = {},
 ): Promise<Warned<R>> {
   const outcome = await connection.askAgain<OutcomeReply>({
     ...ask,
     body: body ?? {},
-    headers: { 'idempotency-key': operationId },
+    headers: { ...ask.headers, 'idempotency-key': operationId },
   });
   const { result, catalog_position: position, warnings } = outcome;
   if (result !== undefined && 'identity' in result) {

@@ -25,8 +25,10 @@ export {
   type GroupObject,
   type ResetGroup,
   type Revision,
+  type ViewObject,
   type Warned,
 } from './change.js';
+export { View, type ChangeViewOptions, type DeleteViewOptions, type ViewFilter } from './view.js';
 export { ReaderBuilder, type Start } from './reader-builder.js';
 export { GroupReader, type Waiting } from './reader.js';
 export { Commit, Consumer, type CommitPolicy, type ConsumerOptions } from './consumer.js';
@@ -48,7 +50,8 @@ export {
   ServiceError,
   WinnowError,
 } from './errors.js';
-export type { GroupFault, GroupStatus, PartitionStatus, PartitionWait } from '../wire/group-status.js';
+export type { GroupFault, GroupStatus, PartitionStatus, PartitionWait, ViewReader } from '../wire/group-status.js';
+export type { ViewProblem, ViewStatus } from '../wire/views.js';
 export type { LeftOut } from '../wire/page.js';
 export type { Warning } from '../wire/warnings.js';
 export type { PayloadCodec } from '../core/codecs.js';

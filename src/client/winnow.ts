@@ -6,6 +6,7 @@ import type { Capabilities } from '../wire/capabilities.js';
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { GroupList, GroupStatus } from '../wire/group-status.js';
 import type { ScanRequest } from '../wire/scan-request.js';
+import type { ViewList, ViewStatus } from '../wire/views.js';
 import { Connection, type WinnowOptions } from './connection.js';
 import { queryText, SavedFilters } from './filters.js';
 import type { TopicAddress } from './group-address.js';
@@ -13,6 +14,7 @@ import { ConsumerGroup } from './group.js';
 import type { ScanPage } from './page.js';
 import { integer } from './reader-builder.js';
 import { type ScanEnd, scanPages } from './scan.js';
+import { View } from './view.js';
 
 export class Winnow {
   /** Filters that are saved for any group. */
@@ -55,6 +57,20 @@ export class Winnow {
       yield* page.groups;
       before_id = page.next_before_id;
     } while (before_id !== undefined);
+  }
+
+  /** Yields the views that this caller may see, by name. A deleted view is listed while its empty topic exists. */
+  async *views(): AsyncGenerator<ViewStatus> {
+    let after: string | undefined;
+    do {
+      const page: ViewList = await this.connection.askAgain({ path: `/v1/views${queryText({ after })}` });
+      yield* page.views;
+      after = page.next_after;
+    } while (after !== undefined);
+  }
+
+  view(name: string): View {
+    return new View(this.connection, name);
   }
 
   stream(stream: string): Stream {

@@ -2,10 +2,12 @@
  * The dependencies of the HTTP server, and the properties that we add to Fastify's requests and routes.
  */
 import type { Catalog } from '../catalog/catalog.js';
+import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { EngineName } from '../core/engine.js';
 import type { ColumnIndex } from '../column-cache/column-index.js';
+import type { Cluster } from '../kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { GroupMonitor } from '../run/groups/group-monitor.js';
 import type { Runner } from '../run/runner.js';
@@ -39,6 +41,14 @@ declare module 'fastify' {
   }
 }
 
+export interface KafkaSide {
+  readonly settings: ListenerSettings;
+  /** The broker behind the listener, with Winnow's own login. */
+  readonly cluster: Cluster;
+  /** Returns the `HOST:PORT` that clients are told. */
+  address(): string;
+}
+
 export interface AppOptions {
   readonly config: Config;
   /** The API keys. They can be replaced while the service runs. */
@@ -58,6 +68,8 @@ export interface AppOptions {
   readonly catalog?: Catalog;
   /** Present with a catalog. */
   readonly groupMonitor: GroupMonitor | undefined;
+  /** Present with a Kafka listener. */
+  readonly kafka: KafkaSide | undefined;
   /** A function, because the routes are built before the runner exists (`service.ts` explains why). */
   readonly runner: () => Runner;
   readonly index: () => ColumnIndex;

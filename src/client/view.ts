@@ -1,0 +1,71 @@
+/**
+ * A view: a name that Kafka clients read like a topic, and that stands for a topic and a filter
+ * (docs/contract/views.md). Constructing this object doesn't call the service.
+ */
+import type { ViewStatus } from '../wire/views.js';
+import { change, type ChangeOptions, definitionBody } from './change.js';
+import type { FilterDefinition, ViewObject, Warned } from './change.js';
+import type { Connection } from './connection.js';
+
+/** A filter of the view's own, or a revision of a saved filter. */
+export type ViewFilter = FilterDefinition | { readonly filter_id: number; readonly revision: number };
+
+export interface ChangeViewOptions extends ChangeOptions {
+  /** Makes the call fail with `conflict` unless the view still has this `changed_at`. */
+  readonly ifChangedAt?: number;
+}
+
+export interface DeleteViewOptions extends ChangeOptions {
+  /** Also deletes the view's empty topic, and with it the offsets of the groups that read the view. */
+  readonly deleteTopic?: boolean;
+}
+
+export class View {
+  private readonly connection: Connection;
+  private readonly path: string;
+
+  constructor(connection: Connection, name: string) {
+    this.connection = connection;
+    this.path = `/v1/views/${encodeURIComponent(name)}`;
+  }
+
+  /** Creates the view of `topic`, and its empty topic on the broker. The same definition again changes nothing. */
+  create(topic: string, filter: ViewFilter, options?: ChangeOptions): Promise<Warned<ViewObject>> {
+    return change(this.connection, { method: 'PUT', path: this.path, body: { topic, ...bodyOf(filter) } }, options);
+  }
+
+  /** Replaces the filter. The new one applies from each consumer's position on. */
+  change(filter: ViewFilter, { ifChangedAt, ...options }: ChangeViewOptions = {}): Promise<Warned<ViewObject>> {
+    const path = `${this.path}?replace=true`;
+    const headers = ifChangedAt === undefined ? {} : { 'if-match': `"${ifChangedAt}"` };
+    return change(this.connection, { method: 'PUT', path, headers, body: bodyOf(filter) }, options);
+  }
+
+  /** Returns the view with its filter, problems, faults and groups. */
+  status(): Promise<ViewStatus> {
+    return this.connection.askAgain({ path: this.path });
+  }
+
+  /** Consumers then get nothing, and keep their positions. */
+  pause(options?: ChangeOptions): Promise<ViewObject> {
+    return change(this.connection, { method: 'PATCH', path: this.path, body: { paused: true } }, options);
+  }
+
+  resume(options?: ChangeOptions): Promise<ViewObject> {
+    return change(this.connection, { method: 'PATCH', path: this.path, body: { paused: false } }, options);
+  }
+
+  /** Drops one record for all readers. Throws `conflict` unless the view is stuck at it. */
+  async skip(partitionId: number, offset: number): Promise<void> {
+    const body = { partition_id: partitionId, offset };
+    await this.connection.askAgain({ method: 'POST', path: `${this.path}/skip`, body });
+  }
+
+  delete({ deleteTopic = false, ...options }: DeleteViewOptions = {}): Promise<ViewObject> {
+    return change(this.connection, { method: 'DELETE', path: `${this.path}?delete_topic=${deleteTopic}` }, options);
+  }
+}
+
+function bodyOf(filter: ViewFilter): object {
+  return 'filter' in filter ? definitionBody(filter) : filter;
+}

@@ -1,0 +1,90 @@
+/** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
+import Type from 'typebox';
+import { OPERATION_MEMBER, DEFINITION_MEMBERS, GroupObjectSchema, RevisionSchema } from './catalog.js';
+import { ViewFiguresSchema } from './group-status.js';
+import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
+import { CLOSED, Uint53, words } from './primitives.js';
+
+const { stream, topic, binding, policy_generation, changed_at } = GroupObjectSchema.properties;
+
+const ViewObjectSchema = Type.Object({
+  stream,
+  name: Type.String(),
+  topic,
+  base_id: Type.String(),
+  topic_id: Type.String(),
+  state: words(['active', 'paused', 'deleted'], 'Only an active view delivers records.'),
+  binding,
+  policy_generation,
+  changed_at,
+});
+export type ViewObject = Type.Static<typeof ViewObjectSchema>;
+
+const { filter_id, revision } = ConfigureGroupRequestSchema.properties;
+
+export const PutViewRequestSchema = Type.Object(
+  {
+    topic: Type.Optional(Type.String({ description: 'The base topic. Required unless `replace` is true.' })),
+    filter_id,
+    revision,
+    ...DEFINITION_MEMBERS,
+    ...OPERATION_MEMBER,
+  },
+  { ...CLOSED, $id: 'PutViewRequest', description: 'Send a filter, or the `filter_id` and `revision` of a saved one.' },
+);
+
+export const ChangeViewRequestSchema = Type.Object(
+  { paused: Type.Boolean({ description: 'A paused view delivers nothing.' }), ...OPERATION_MEMBER },
+  { ...CLOSED, $id: 'ChangeViewRequest' },
+);
+
+export const DeleteViewRequestSchema = Type.Object(OPERATION_MEMBER, { ...CLOSED, $id: 'DeleteViewRequest' });
+
+export const ViewSkipRequestSchema = Type.Object(
+  { partition_id: PartitionId, offset: Uint53 },
+  { ...CLOSED, $id: 'ViewSkipRequest', description: 'Names the record at which the view is stuck.' },
+);
+
+const ViewProblemSchema = Type.Object({
+  code: words(
+    [
+      'unknown',
+      'no_filter',
+      'base_missing',
+      'base_replaced',
+      'topic_missing',
+      'topic_replaced',
+      'topic_has_records',
+      'topic_too_small',
+    ],
+    '`unknown` means that the broker could not be asked. `topic` is the empty topic.',
+  ),
+  detail: Type.String({ description: 'What is wrong, and what to do.' }),
+});
+
+export const ViewStatusSchema = Type.Object(
+  {
+    ...ViewObjectSchema.properties,
+    address: Type.String({ description: 'The `HOST:PORT` at which consumers read the view.' }),
+    revision: Type.Optional(Type.Object(RevisionSchema.properties, { description: 'Requires `filter:read`.' })),
+    saved_filter: Type.Optional(
+      Type.String({ description: "With `revision`: its filter's name, if it is a saved one." }),
+    ),
+    problems: Type.Array(ViewProblemSchema, { description: 'Empty if the view and its topics are in order.' }),
+    ...ViewFiguresSchema.properties,
+  },
+  { $id: 'ViewStatus' },
+);
+
+export const ViewListSchema = Type.Object(
+  {
+    views: Type.Array(Type.Object(ViewStatusSchema.properties), { description: 'Sorted by name.' }),
+    next_after: Type.Optional(Type.String({ description: 'Present if more views follow. Send it as `after`.' })),
+  },
+  { $id: 'ViewList' },
+);
+
+export type PutViewRequest = Type.Static<typeof PutViewRequestSchema>;
+export type ViewProblem = Type.Static<typeof ViewProblemSchema>;
+export type ViewStatus = Type.Static<typeof ViewStatusSchema>;
+export type ViewList = Type.Static<typeof ViewListSchema>;
