@@ -10,12 +10,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.NewPartitionReassignment;
+import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.admin.ScramCredentialInfo;
@@ -25,7 +27,10 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.ElectionType;
+import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.TopicPartitionInfo;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.header.internals.RecordHeader;
@@ -79,6 +84,7 @@ public final class OfficialClient {
     return switch (command.get("do").asText()) {
       case "createTopic" -> createTopic(command);
       case "deleteTopic" -> admin.deleteTopics(List.of(topic(command))).all().get();
+      case "grow" -> grow(topic(command), command.get("partitions").asInt());
       case "deleteRecords" -> deleteRecords(command);
       case "produce" -> produce(command);
       case "endTransaction" -> endTransaction(command);
@@ -88,7 +94,9 @@ public final class OfficialClient {
       case "shareLags" -> shareLags(command.get("group").asText());
       case "configureGroup" -> configureGroup(command);
       case "move" -> move(command);
+      case "elect" -> admin.electLeaders(ElectionType.PREFERRED, Set.of(partition(command))).partitions().get().size();
       case "leaders" -> leaders(topic(command));
+      case "inSync" -> inSync(topic(command));
       case "createUser" -> createUser(command.get("name").asText(), command.get("password").asText());
       default -> throw new IllegalArgumentException("unknown command " + command.get("do"));
     };
@@ -97,13 +105,18 @@ public final class OfficialClient {
   private String createTopic(JsonNode command) throws Exception {
     Map<String, String> configs = new HashMap<>();
     command.path("config").properties().forEach(one -> configs.put(one.getKey(), one.getValue().asText()));
-    NewTopic topic = new NewTopic(topic(command), command.path("partitions").asInt(1), (short) 1).configs(configs);
+    var partitions = Optional.of(command.path("partitions").asInt(1));
+    NewTopic topic = new NewTopic(topic(command), partitions, Optional.empty()).configs(configs);
     var id = admin.createTopics(List.of(topic)).topicId(topic.name()).get();
     // The controller answers before the broker has heard of the topic.
     while (admin.listTopics().listings().get().stream().noneMatch(one -> one.topicId().equals(id))) {
       Thread.onSpinWait();
     }
     return id.toString();
+  }
+
+  private Object grow(String topic, int partitions) throws Exception {
+    return admin.createPartitions(Map.of(topic, NewPartitions.increaseTo(partitions))).all().get();
   }
 
   private long deleteRecords(JsonNode command) throws Exception {
@@ -132,13 +145,22 @@ public final class OfficialClient {
   }
 
   private Object move(JsonNode command) throws Exception {
-    var target = Optional.of(new NewPartitionReassignment(List.of(command.get("node").asInt())));
+    List<Integer> nodes = new ArrayList<>();
+    command.get("nodes").forEach(node -> nodes.add(node.asInt()));
+    var target = Optional.of(new NewPartitionReassignment(nodes));
     return admin.alterPartitionReassignments(Map.of(partition(command), target)).all().get();
   }
 
   private List<Integer> leaders(String topic) throws Exception {
-    var partitions = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions();
-    return partitions.stream().map(one -> one.leader() == null ? -1 : one.leader().id()).toList();
+    return partitionsOf(topic).stream().map(one -> one.leader() == null ? -1 : one.leader().id()).toList();
+  }
+
+  private List<List<Integer>> inSync(String topic) throws Exception {
+    return partitionsOf(topic).stream().map(one -> one.isr().stream().map(Node::id).sorted().toList()).toList();
+  }
+
+  private List<TopicPartitionInfo> partitionsOf(String topic) throws Exception {
+    return admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions();
   }
 
   private Object createUser(String name, String password) throws Exception {

@@ -1,10 +1,8 @@
 /** Real consumers read through the listener while it or the broker crashes, with logins, and from two brokers. */
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
-import { KAFKA_VERSIONS, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import { KAFKA_VERSIONS } from '../../support/kafka/kafka-broker.js';
 import { eventually, isWanted, type Reading, receivedBy, Scene, type Topic } from './scene.js';
 
 interface Member {
@@ -101,18 +99,12 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
     let user: { username: string; password: string; ca: string };
 
     beforeAll(async () => {
-      const [cert, key] = [join(scene.folder, 'cert.pem'), join(scene.folder, 'key.pem')];
-      const request = 'req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=winnow -addext subjectAltName=IP:127.0.0.1';
-      execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', key], { stdio: 'pipe' });
+      const certificate = scene.certificate();
       const { address, ca } = scene.broker.secure!;
-      const settings = {
-        WINNOW_KAFKA_BROKER: `kafkas://${address}?ca=${ca}`,
-        WINNOW_KAFKA_TLS_CERT: cert,
-        WINNOW_KAFKA_TLS_KEY: key,
-      };
+      const settings = { WINNOW_KAFKA_BROKER: `kafkas://${address}?ca=${ca}`, ...certificate.settings };
       listen = () => scene.listen(settings);
       await listen();
-      user = { username: KAFKA_USER, password: KAFKA_PASSWORD, ca: cert };
+      user = { username: KAFKA_USER, password: KAFKA_PASSWORD, ca: certificate.ca };
       topic = await scene.topic(2);
       await scene.write(topic, BACKLOG);
     });
@@ -145,8 +137,7 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
     const { topic, members } = await startReading();
     // A running consumer of `@platformatic/kafka` keeps asking the old leader, so it is started anew after each move.
     const at = members.findIndex(({ group }) => group.startsWith('platformatic'));
-    const second = await startKafkaBroker({ version, joins: scene.broker, settings: ['log.retention.ms=-1'] });
-    onTestFinished(() => second.stop());
+    await scene.addBrokers(1);
     for (const leaders of [
       [1, 2],
       [2, 1],
@@ -154,7 +145,7 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
       const { group, consumer: former } = members[at]!;
       await former.close();
       for (const [partition, node] of leaders.entries())
-        await scene.official.move({ topic: topic.name, partition, node });
+        await scene.official.move({ topic: topic.name, partition, nodes: [node] });
       await eventually(async () => expect(await scene.official.leaders(topic.name)).toEqual(leaders));
       await scene.log(topic);
       members[at] = { group, consumer: scene.open('platformatic', topic, { group }) };

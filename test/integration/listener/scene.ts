@@ -1,14 +1,15 @@
 /**
- * A real broker, `winnow serve` in front of it, and a driver for each client library. What consumers should receive
+ * Real brokers, `winnow serve` in front of them, and a driver for each client library. What consumers should receive
  * comes from Kafka's own client, which reads straight from the broker, and from `isWanted`.
  */
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { type ServiceProcess, startService } from '../../../bench/service-process.js';
 import { cel, type FilterDefinition, Winnow } from '../../../src/client/client.js';
-import { type Consumer, Driver, LIBRARIES, type Library } from '../../support/consumers/driver.js';
+import { type Consumer, Driver, type Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
 import { KafkaClient, type KafkaRecordToSend, type ProduceRequest } from '../../support/kafka/kafka-broker-client.js';
 import {
@@ -59,39 +60,55 @@ const BROKER_SETTINGS = [
   'broker.session.timeout.ms=6000',
 ];
 
+export interface SceneOptions extends Omit<KafkaBrokerOptions, 'joins'> {
+  /** 1 by default, and at most 3. */
+  readonly brokers?: number;
+}
+
 export class Scene {
-  readonly broker: KafkaBroker;
+  /** By node id, from 1 on. */
+  readonly brokers: KafkaBroker[];
   readonly official: KafkaClient;
   readonly folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
-  /** The listener's own port, and those for nodes 1 and 2. */
-  readonly #ports: readonly number[];
-  readonly #drivers: ReadonlyMap<Library, Driver>;
+  /** The listener's own port, and those for nodes 1 to 3. */
+  readonly ports: readonly number[];
+  readonly #options: KafkaBrokerOptions;
+  readonly #drivers = new Map<Library, Driver>();
   readonly #consumers: Consumer[] = [];
   #service: ServiceProcess | undefined;
   #names = 0;
   #written = 0;
 
-  private constructor(broker: KafkaBroker, ports: readonly number[], { version }: KafkaBrokerOptions) {
-    this.broker = broker;
+  private constructor(broker: KafkaBroker, ports: readonly number[], options: KafkaBrokerOptions) {
+    this.brokers = [broker];
     this.official = KafkaClient.start(broker.address);
-    this.#ports = ports;
-    this.#drivers = new Map(LIBRARIES.map((library) => [library, new Driver(library, version)]));
+    this.ports = ports;
+    this.#options = options;
   }
 
   /** Starts all but the listener. */
-  static async start(options: KafkaBrokerOptions): Promise<Scene> {
-    const scene = new Scene(
-      await startKafkaBroker({ ...options, settings: BROKER_SETTINGS }),
-      await freePorts(3),
-      options,
-    );
+  static async start({ brokers = 1, settings = [], ...rest }: SceneOptions): Promise<Scene> {
+    const options = { ...rest, settings: [...BROKER_SETTINGS, ...settings] };
+    const scene = new Scene(await startKafkaBroker(options), await freePorts(4), options);
+    await scene.addBrokers(brokers - 1);
     // The first question about a group starts the coordinator. kafkajs would report its loading as a crash.
     await scene.official.committed('nobody');
     return scene;
   }
 
+  async addBrokers(count: number): Promise<void> {
+    const nodes = Array.from({ length: count }, (_, index) => this.brokers.length + 1 + index);
+    const starts = nodes.map((node) => startKafkaBroker({ ...this.#options, joins: { first: this.broker, node } }));
+    this.brokers.push(...(await Promise.all(starts)));
+  }
+
+  /** Node 1, which is also the controller. */
+  get broker(): KafkaBroker {
+    return this.brokers[0]!;
+  }
+
   get address(): string {
-    return `127.0.0.1:${this.#ports[0]}`;
+    return `127.0.0.1:${this.ports[0]}`;
   }
 
   get httpAddress(): string {
@@ -105,18 +122,31 @@ export class Scene {
   /** Starts the listener on the same ports and catalog as before. One that still runs is killed first. */
   async listen(settings: Record<string, string> = {}): Promise<void> {
     await this.killListener();
+    this.#service = await this.serve(settings);
+  }
+
+  /** Starts a service that the caller must stop. */
+  serve(settings: Record<string, string>): Promise<ServiceProcess> {
     const own = {
       WINNOW_CATALOG_FILE: join(this.folder, 'catalog.db'),
-      WINNOW_KAFKA_LISTEN: `127.0.0.1:${this.#ports[0]}`,
+      WINNOW_KAFKA_LISTEN: this.address,
       WINNOW_KAFKA_BROKER: this.broker.address,
       WINNOW_KAFKA_SETTLE_TIME: '1s',
-      WINNOW_KAFKA_PORTS: `1=${this.#ports[1]},2=${this.#ports[2]}`,
+      WINNOW_KAFKA_PORTS: [1, 2, 3].map((node) => `${node}=${this.ports[node]}`).join(),
     };
-    this.#service = await startService(
+    return startService(
       { ...TEST_SETTINGS, WINNOW_POOL_WORKERS: '2', ...own, ...settings },
       [],
       'dist/src/cli/main.js',
     );
+  }
+
+  /** Makes a certificate for the listener. Returns its file, and the settings that use it. */
+  certificate(): { ca: string; settings: Record<string, string> } {
+    const [cert, key] = [join(this.folder, 'cert.pem'), join(this.folder, 'key.pem')];
+    const request = 'req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=winnow -addext subjectAltName=IP:127.0.0.1';
+    execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', key], { stdio: 'pipe' });
+    return { ca: cert, settings: { WINNOW_KAFKA_TLS_CERT: cert, WINNOW_KAFKA_TLS_KEY: key } };
   }
 
   async killListener(): Promise<void> {
@@ -141,6 +171,18 @@ export class Scene {
     const name = `${label}-${++this.#names}`;
     await this.winnow.stream('kafka').topic(topic.name).consumerGroup(name).create({ filter });
     return name;
+  }
+
+  /** Creates a view of a topic. Consumers open the result as they would a topic. */
+  async view(base: Topic, filter: FilterDefinition = FILTER): Promise<Topic> {
+    const name = `view-${++this.#names}`;
+    const reply = await fetch(`${this.httpAddress}/v1/views/${name}`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ topic: base.name, ...filter }),
+    });
+    expect(reply.ok, await reply.text()).toBe(true);
+    return { name, partitions: base.partitions };
   }
 
   async shareGroup(topic: Topic, isolation = 'read_uncommitted'): Promise<string> {
@@ -194,6 +236,7 @@ export class Scene {
   /** The consumers of a group share a client id, as copies of one program do. */
   open(library: Library, topic: Topic, reading: Reading): Consumer {
     const options = { address: this.address, topic: topic.name, clientId: `program-${reading.group}`, ...reading };
+    if (!this.#drivers.has(library)) this.#drivers.set(library, new Driver(library, this.#options.version));
     const consumer = this.#drivers.get(library)!.open(options);
     this.#consumers.push(consumer);
     return consumer;
@@ -220,7 +263,9 @@ export class Scene {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#drivers.values(), this.official].map((program) => program.stop()));
-    await Promise.all([this.#service?.stop(), this.broker.stop()]);
+    // A broker that leaves in order waits for the others to take its partitions.
+    await Promise.all(this.brokers.slice(1).map((broker) => broker.kill()));
+    await Promise.all([this.#service?.stop(), ...this.brokers.map((broker) => broker.stop())]);
     rmSync(this.folder, { recursive: true });
   }
 }

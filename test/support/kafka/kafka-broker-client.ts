@@ -71,6 +71,11 @@ export class KafkaClient {
     await this.ask({ do: 'deleteTopic', topic });
   }
 
+  /** `partitions` is the new total. The brokers hear of it a little later. */
+  async grow(topic: string, partitions: number): Promise<void> {
+    await this.ask({ do: 'grow', topic, partitions });
+  }
+
   /** Deletes the records before an offset; its result is the new start of the log. */
   deleteRecords(partition: KafkaPartition & { readonly before: number }): Promise<number> {
     return this.ask({ do: 'deleteRecords', ...partition });
@@ -114,14 +119,24 @@ export class KafkaClient {
     await this.ask({ do: 'configureGroup', group, name, value });
   }
 
-  /** Starts to move a partition's only copy to that broker. */
-  async move(request: KafkaPartition & { readonly node: number }): Promise<void> {
+  /** Starts to move a partition's copies to these brokers. */
+  async move(request: KafkaPartition & { readonly nodes: readonly number[] }): Promise<void> {
     await this.ask({ do: 'move', ...request });
+  }
+
+  /** Makes the first of a partition's brokers its leader, if that one is in sync. */
+  async elect(partition: KafkaPartition): Promise<void> {
+    await this.ask({ do: 'elect', ...partition });
   }
 
   /** Returns the node that leads each partition. */
   leaders(topic: string): Promise<number[]> {
     return this.ask({ do: 'leaders', topic });
+  }
+
+  /** Returns, for each partition, the nodes whose copies are in sync, in ascending order. */
+  inSync(topic: string): Promise<number[][]> {
+    return this.ask({ do: 'inSync', topic });
   }
 
   /** Lets a user log in by SCRAM-SHA-256 and SCRAM-SHA-512. */

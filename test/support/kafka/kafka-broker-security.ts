@@ -8,8 +8,14 @@ import { join } from 'node:path';
 export const KAFKA_USER = 'alice';
 export const KAFKA_PASSWORD = 'pass-word%/@';
 
-/** Lines of `server.properties` for a listener called SECURE. Its certificate, for localhost, is made in `folder`. */
-export function secureListener(folder: string): { readonly settings: readonly string[]; readonly ca: string } {
+export interface SecureListener {
+  /** Lines of `server.properties`. */
+  readonly settings: readonly string[];
+  readonly ca: string;
+}
+
+/** Describes a listener called SECURE. Its certificate, for localhost, is made in `folder`. */
+export function secureListener(folder: string): SecureListener {
   const [store, ca] = [join(folder, 'broker.p12'), join(folder, 'ca.pem')];
   const own = ['-alias', 'broker', '-keystore', store, '-storepass', 'changeit'];
   const names = ['-dname', 'CN=localhost', '-ext', 'san=dns:localhost'];

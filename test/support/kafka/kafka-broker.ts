@@ -11,7 +11,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cacheFolder, endingWithUs } from '../installed.js';
-import { secureListener } from './kafka-broker-security.js';
+import { type SecureListener, secureListener } from './kafka-broker-security.js';
 
 /** The newest version, and the last one that also runs with ZooKeeper. */
 export const KAFKA_VERSIONS = ['4.4.0', '3.9.2'] as const;
@@ -26,20 +26,22 @@ export interface KafkaBrokerOptions {
   readonly settings?: readonly string[];
   /** True for a second listener with TLS and logins: `KafkaBroker.secure`. */
   readonly isSecured?: boolean;
-  /** Makes this broker node 2 in the cluster of that one. */
-  readonly joins?: KafkaBroker;
+  /** Makes this broker a further node in the cluster of that one, with the same certificate. */
+  readonly joins?: { readonly first: KafkaBroker; readonly node: number };
 }
 
 export interface KafkaBroker {
   /** `127.0.0.1:PORT`, without TLS or a password. */
   readonly address: string;
   /** The listener that takes only known users, over TLS; `ca` is the file that its certificate is checked with. */
-  readonly secure?: { readonly address: string; readonly ca: string };
+  readonly secure?: SecureListener & { readonly address: string };
   /** The address of the cluster's controller. */
   readonly controller: string;
   /** Holds the folders `TOPIC-PARTITION` and the checkpoints. */
   readonly dataFolder: string;
-  /** Ends the broker at once, as a crash would, and starts it on the same data and port. */
+  /** Ends the broker at once, as a crash would. */
+  kill(): Promise<void>;
+  /** Kills the broker if it runs, and starts it on the same data and port. */
   restart(): Promise<void>;
   /** A second time it does nothing. */
   stop(): Promise<void>;
@@ -62,12 +64,13 @@ export async function startKafkaBroker({
   const dataFolder = join(folder, 'data');
   const properties = join(folder, 'server.properties');
   const [port, controllerPort, securePort] = await freePorts(3);
-  const secure = isSecured ? secureListener(folder) : undefined;
+  const secure = isSecured ? (joins?.first.secure ?? secureListener(folder)) : undefined;
   const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(isSecured ? [`SECURE://localhost:${securePort}`] : [])];
-  const controller = joins?.controller ?? `127.0.0.1:${controllerPort}`;
+  const controller = joins?.first.controller ?? `127.0.0.1:${controllerPort}`;
   if (joins === undefined) listeners.push(`CONTROLLER://${controller}`);
   const own = [
-    ...(joins === undefined ? ['process.roles=broker,controller', 'node.id=1'] : ['process.roles=broker', 'node.id=2']),
+    `process.roles=${joins === undefined ? 'broker,controller' : 'broker'}`,
+    `node.id=${joins?.node ?? 1}`,
     `listeners=${listeners.join(',')}`,
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL,CONTROLLER:PLAINTEXT',
     'inter.broker.listener.name=PLAINTEXT',
@@ -91,9 +94,10 @@ export async function startKafkaBroker({
   let server = await startServer(jars, properties);
   return {
     address: `127.0.0.1:${port}`,
-    ...(secure === undefined ? {} : { secure: { address: `localhost:${securePort}`, ca: secure.ca } }),
+    ...(secure === undefined ? {} : { secure: { ...secure, address: `localhost:${securePort}` } }),
     controller,
     dataFolder,
+    kill: () => end(server, 'SIGKILL'),
     async restart() {
       await end(server, 'SIGKILL');
       server = await startServer(jars, properties);
