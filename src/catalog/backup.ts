@@ -19,7 +19,7 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import { findDamage } from './check.js';
 import type { Database, Sql, SqlRow, SqlValue } from './db/database.js';
 import { beginEpoch, type NewEpoch } from './epochs.js';
-import { EPOCHS_SCHEMA, migrate, MIGRATIONS, schemaVersion } from './db/migrations.js';
+import { EPOCHS_SCHEMA, migrate, MIGRATIONS, schemaVersion, VIEWS_SCHEMA } from './db/migrations.js';
 import { type CatalogPlace, openDatabase } from './open-catalog.js';
 
 const FORMAT = 'winnow-catalog';
@@ -33,6 +33,7 @@ const TABLES: Readonly<Record<string, readonly string[]>> = {
   stored_offsets: ['identity', 'partition_id'],
   operations: ['operation_id'],
   catalog_epochs: ['epoch'],
+  views: ['stream', 'name'],
 };
 
 /** Rows per query. Kept small because a revision can have tens of kilobytes. */
@@ -152,6 +153,7 @@ async function writeBackup(sql: Sql, schema: number, write: (text: string) => Pr
   await writeLines([{ format: FORMAT, schema }]);
   for (const [table, key] of Object.entries(TABLES)) {
     if (table === 'catalog_epochs' && schema < EPOCHS_SCHEMA) continue;
+    if (table === 'views' && schema < VIEWS_SCHEMA) continue;
     for await (const rows of pagesOf(sql, table, key)) {
       await writeLines(rows.map((row) => [table, row]));
       count += rows.length;

@@ -1,6 +1,6 @@
 /**
  * The interface of the catalog (docs/contract/catalog.md §1). The catalog stores filters and their revisions, groups
- * and their bindings, offsets, and the outcomes of operations.
+ * and their bindings, views, offsets, and the outcomes of operations.
  *
  * It doesn't interpret filters: they arrive compiled, as text with a digest. Every change is a `Mutation`. It runs in
  * an exclusive transaction and increases the catalog's position, so a reader can ask for data at least as new as a
@@ -16,6 +16,8 @@ import type { Problem } from '../core/error-codes.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup } from '../wire/policy.js';
+import type { ViewMutation, ViewName, ViewObject } from './views/view.js';
+import type { KafkaTopics } from './views/views.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -54,6 +56,8 @@ export interface FilterObject {
   readonly state: FilterState;
   /** The group that owns the filter, if any. */
   readonly owner?: GroupKey;
+  /** The view that owns the filter, if any. */
+  readonly owner_view?: ViewName;
   readonly created_at_micros: number;
   /** The highest revision. */
   readonly revision: number;
@@ -66,6 +70,9 @@ export interface FilterWithGroups extends FilterObject {
   /** The oldest groups, up to `FILTER_GROUPS_NAMED_MAX`. */
   readonly groups?: readonly GroupKey[];
   readonly group_count?: number;
+  /** The same for views. */
+  readonly views?: readonly ViewName[];
+  readonly view_count?: number;
 }
 
 export interface Revision extends Definition {
@@ -94,8 +101,18 @@ export interface ResetGroup extends GroupObject {
   readonly reset: { readonly partition_id: number; readonly stored_before?: number; readonly stored_offset?: number };
 }
 
+/** The filter that a group or a view is to run: a new definition, which it will own, or a saved revision. */
+export interface FilterUse {
+  readonly use: { readonly definition: Definition } | { readonly filter_id: number; readonly revision: number };
+  /** The codec that the request names. `json` and `auto` are one selection, so only this moves a group between them. */
+  readonly named_codec?: string;
+  /** Allows another selection than the one that has run so far. */
+  readonly replace?: true;
+}
+
 /** A change to the catalog (docs/contract/catalog.md §2). */
 export type Mutation =
+  | ViewMutation
   | { readonly kind: 'register'; readonly name: string; readonly description: string; readonly definition: Definition }
   | {
       readonly kind: 'revise';
@@ -120,14 +137,13 @@ export type Mutation =
       readonly expected_digest: string;
       readonly expected_identity?: GroupIdentity;
     }
-  | {
+  | (FilterUse & {
       readonly kind: 'configure_group';
       readonly group: GroupKey;
-      readonly use: { readonly definition: Definition } | { readonly filter_id: number; readonly revision: number };
-      /** The codec that the request names. `json` and `auto` are one selection, so only this moves a group between them. */
-      readonly named_codec?: string;
+      /** Does what `create_group` does, in the same change. */
+      readonly create?: { readonly source_generation: string };
       readonly expected_identity?: GroupIdentity;
-    }
+    })
   | { readonly kind: 'release' | 'delete_group_filter'; readonly group: GroupKey }
   /** Creates the group unless it exists. A broker may supply `group_id`; otherwise the catalog allocates one. */
   | {
@@ -180,7 +196,7 @@ export interface Operation {
 
 /** The final outcome of an operation. `result` is the changed object. */
 export type Outcome = { readonly operation_id: string; readonly catalog_position: number } & (
-  | { readonly status: 'applied'; readonly result: FilterWithGroups | Revision | GroupObject | ResetGroup }
+  | { readonly status: 'applied'; readonly result: FilterWithGroups | Revision | GroupObject | ResetGroup | ViewObject }
   | { readonly status: 'rejected'; readonly problem: Problem }
 );
 
@@ -287,7 +303,7 @@ export interface Progress {
 }
 
 export interface GroupProgress {
-  /** Yields the groups whose `identity` is below `before`, newest first. */
+  /** Yields the groups whose `identity` is below `before`, newest first. Views are left out. */
   groups(before?: number): AsyncGenerator<{ readonly group: GroupObject; readonly identity: number }>;
   /** Returns undefined if the group is gone. */
   of(key: GroupKey): Promise<Progress | undefined>;
@@ -331,6 +347,11 @@ export interface Catalog {
   group(key: GroupKey): Promise<GroupObject>;
   /** Finds a group by its current id. Throws `conflict` if the broker gave that id to several groups. */
   groupWithId(topic: Pick<GroupKey, 'stream' | 'topic'>, groupId: number): Promise<GroupObject>;
+  /** Returns a view, even a deleted one. Throws `not_found` if there is none. */
+  view(stream: string, name: string): Promise<ViewObject>;
+  /** Returns the views of a stream by name, deleted ones too. */
+  views(stream: string): Promise<readonly ViewObject[]>;
+  kafkaTopics(stream: string): Promise<KafkaTopics>;
   /**
    * Returns a group's policy. Throws `not_found` for an unknown group, `source_changed` if it belongs to another source
    * generation, and `revision_disabled` if its revision is paused.

@@ -3,7 +3,7 @@
  * entry describes one kind of damage and has a query that counts it. In a healthy catalog, all counts are 0.
  */
 import type { Sql } from './db/database.js';
-import { EPOCHS_SCHEMA, MIGRATIONS } from './db/migrations.js';
+import { EPOCHS_SCHEMA, MIGRATIONS, VIEWS_SCHEMA } from './db/migrations.js';
 
 const faultsIn = (schema: number): readonly (readonly [string, string])[] => [
   ['the counters are missing', 'SELECT 1 - count(*) AS n FROM catalog_state'],
@@ -66,6 +66,21 @@ const faultsIn = (schema: number): readonly (readonly [string, string])[] => [
       OR tombstones <> (SELECT count(*) FROM filters WHERE state = 'dropped')
       OR group_identities <> (SELECT count(*) FROM group_identities WHERE is_current = 1)
       OR catalog_state.revision_bytes <> (SELECT coalesce(sum(f.revision_bytes), 0) FROM filters f)`,
+  ],
+  ...(schema < VIEWS_SCHEMA ? [] : VIEW_FAULTS),
+];
+
+const VIEW_FAULTS: readonly (readonly [string, string])[] = [
+  [
+    'views without an identity, or whose binding does not fit their state',
+    `SELECT count(*) AS n FROM views v WHERE NOT EXISTS (
+      SELECT 1 FROM group_identities g WHERE g.stream = v.stream AND g.topic = v.name AND g.group_name = ''
+      AND g.is_current = 1 AND (g.filter_id IS NULL) = (v.state = 'deleted'))`,
+  ],
+  [
+    'identities of views that are missing',
+    `SELECT count(*) AS n FROM group_identities g WHERE g.group_name = '' AND g.is_current = 1 AND NOT EXISTS (
+      SELECT 1 FROM views v WHERE v.stream = g.stream AND v.name = g.topic)`,
   ],
 ];
 

@@ -7,9 +7,10 @@ import type { Mutation } from './catalog.js';
 import type { Sql } from './db/database.js';
 import { findGroupRow } from './groups/groups.js';
 import { integerOf } from './rows.js';
+import { findView } from './views/views.js';
 
 /**
- * Throws `conflict` unless the mutation's group or filter was last changed at one of `positions`. A missing object is
+ * Throws `conflict` unless the mutation's group, view or filter was last changed at one of `positions`. A missing object is
  * left for the mutation to report, unless the mutation would create it.
  */
 export async function checkUnchanged(
@@ -19,7 +20,7 @@ export async function checkUnchanged(
 ): Promise<void> {
   if (positions === undefined) return;
   const given = await lastChange(sql, mutation);
-  const isMaking = mutation.kind === 'register' || mutation.kind === 'create_group';
+  const isMaking = ['register', 'create_group', 'put_view'].includes(mutation.kind) || 'create' in mutation;
   if (given === undefined ? !isMaking : positions.includes(given)) return;
   refuse(
     'conflict',
@@ -33,6 +34,7 @@ export async function checkUnchanged(
 
 async function lastChange(sql: Sql, mutation: Mutation): Promise<number | undefined> {
   if ('group' in mutation) return (await findGroupRow(sql, mutation.group))?.group.changed_at;
+  if ('stream' in mutation) return (await findView(sql, mutation))?.changed_at;
   if (!('filter_id' in mutation)) return undefined;
   const [row] = await sql.rows('SELECT changed_at FROM filters WHERE id = ?', mutation.filter_id);
   return row === undefined ? undefined : integerOf(row, 'changed_at');

@@ -59,16 +59,7 @@ export async function createFilter(
     changedAt,
   );
   await insertRevision(change, id, 1, encoded);
-  return {
-    id,
-    name,
-    description,
-    state: 'active',
-    ...(owner === undefined ? {} : { owner }),
-    created_at_micros: change.nowMicros,
-    revision: 1,
-    changed_at: changedAt,
-  };
+  return readFilter(change.sql, id);
 }
 
 function checkId(id: number): void {
@@ -167,7 +158,13 @@ export async function drop(
   { filter_id, unused }: { filter_id: number; unused?: true },
 ): Promise<FilterWithGroups> {
   const filter = await withGroups(change.sql, await livingFilter(change.sql, filter_id));
-  const { group_count: given = 0 } = filter;
+  const { group_count: given = 0, view_count: views = 0 } = filter;
+  if (views > 0) {
+    const detail =
+      `Filter ${filter_id} is used by ${views === 1 ? '1 view' : `${views} views`}, and a view needs a filter. First ` +
+      `run \`winnow view change\` or \`winnow view delete\`. List the views with: winnow filter show ${filter_id}`;
+    refuse('conflict', detail, { limit: 0, given: views });
+  }
   if (unused === true && given > 0) {
     const detail =
       `Filter ${filter_id} is used by ${given === 1 ? '1 group' : `${given} groups`}, which would receive every ` +

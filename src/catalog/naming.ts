@@ -5,6 +5,7 @@ import { FILTER_DESCRIPTION_BYTES_MAX, FILTER_NAME_BYTES_MAX } from '../core/lim
 import { refuse } from '../core/error-codes.js';
 import { LOG_IDENTITY_BYTES_MAX } from '../core/log-identity.js';
 import type { GroupKey } from './catalog.js';
+import type { ViewName, ViewTopics } from './views/view.js';
 
 /** PostgreSQL can't store U+0000. UTF-8 can't encode unpaired surrogates, so two such names could collide. */
 const UNSTORABLE = /[\0\p{Surrogate}]/u;
@@ -36,6 +37,21 @@ export function checkGroupKey({ stream, topic, group }: GroupKey): void {
     checkBytes(name, field, SOURCE_NAME_BYTES_MAX);
     if (name === '') refuse('invalid_request', `The ${field} name must not be empty.`, { field: `/${field}` });
   }
+}
+
+/** Throws `invalid_request` unless Kafka accepts this name for a topic. */
+export function checkTopicName(name: string, field: 'name' | 'topic'): void {
+  if (/^(?!\.\.?$)[A-Za-z0-9._-]{1,249}$/.test(name)) return;
+  const detail = `The ${field} must be a Kafka topic name: 1 to 249 of A-Z a-z 0-9 . _ - and neither "." nor "..".`;
+  refuse('invalid_request', detail, { field: `/${field}` });
+}
+
+export function checkView({ stream, name, topic }: ViewName & Pick<ViewTopics, 'topic'>): void {
+  checkBytes(stream, 'stream', SOURCE_NAME_BYTES_MAX);
+  checkTopicName(name, 'name');
+  checkTopicName(topic, 'topic');
+  if (name === topic)
+    refuse('invalid_request', 'A view cannot have the name of its base. Choose another name.', { field: '/topic' });
 }
 
 export function checkGeneration(generation: string): void {

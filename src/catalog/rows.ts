@@ -3,6 +3,7 @@
  * default.
  */
 import { refuse } from '../core/error-codes.js';
+import { isViewKey } from '../core/view-key.js';
 import type { Binding, FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
 import type { SqlRow } from './db/database.js';
 
@@ -15,19 +16,17 @@ export function filterOf(row: SqlRow): FilterObject {
     name: textOf(row, 'name'),
     description: textOf(row, 'description'),
     state: FILTER_STATES.find((known) => known === state) ?? refuseDamage('state'),
-    ...(row['owner_stream'] === null
-      ? {}
-      : {
-          owner: {
-            stream: textOf(row, 'owner_stream'),
-            topic: textOf(row, 'owner_topic'),
-            group: textOf(row, 'owner_group'),
-          },
-        }),
+    ...ownerOf(row),
     created_at_micros: integerOf(row, 'created_at_micros'),
     revision: integerOf(row, 'revision'),
     changed_at: integerOf(row, 'changed_at'),
   };
+}
+
+function ownerOf(row: SqlRow): Pick<FilterObject, 'owner' | 'owner_view'> {
+  if (row['owner_stream'] === null) return {};
+  const [stream, topic, group] = [textOf(row, 'owner_stream'), textOf(row, 'owner_topic'), textOf(row, 'owner_group')];
+  return isViewKey({ group }) ? { owner_view: { stream, name: topic } } : { owner: { stream, topic, group } };
 }
 
 export function revisionOf(row: SqlRow): Revision {

@@ -43,6 +43,9 @@ import { readPolicy } from './groups/policy.js';
 import { resetOffset } from './groups/reset-offset.js';
 import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
+import type { ViewObject } from './views/view.js';
+import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
+import { type KafkaTopics, readKafkaTopics, readView, readViews } from './views/views.js';
 
 /**
  * Creates a catalog on a migrated database. Closing the catalog closes the database. `nowMicros` returns the wall-clock
@@ -138,6 +141,18 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => groupWithId(sql, topic, groupId));
   }
 
+  view(stream: string, name: string): Promise<ViewObject> {
+    return this.#read((sql) => readView(sql, { stream, name }));
+  }
+
+  views(stream: string): Promise<readonly ViewObject[]> {
+    return this.#read((sql) => readViews(sql, stream));
+  }
+
+  kafkaTopics(stream: string): Promise<KafkaTopics> {
+    return this.#read((sql) => readKafkaTopics(sql, stream));
+  }
+
   policy(key: GroupKey, sourceGeneration: string): Promise<Policy> {
     return this.#read((sql) => readPolicy(sql, key, sourceGeneration));
   }
@@ -223,7 +238,7 @@ function rejectionOf(thrown: unknown): Problem | undefined {
 async function mutate(
   change: Change,
   { mutation, located }: Operation,
-): Promise<FilterWithGroups | Revision | GroupObject | ResetGroup> {
+): Promise<FilterWithGroups | Revision | GroupObject | ResetGroup | ViewObject> {
   switch (mutation.kind) {
     case 'register':
       return filters.register(change, mutation);
@@ -253,5 +268,11 @@ async function mutate(
       return bindings.deleteGroup(change, mutation);
     case 'reset_offset':
       return resetOffset(change, mutation, located);
+    case 'put_view':
+      return putView(change, mutation);
+    case 'set_view_paused':
+      return setViewPaused(change, mutation);
+    case 'delete_view':
+      return deleteView(change, mutation);
   }
 }

@@ -1,8 +1,8 @@
 /**
  * Manages the filter of one consumer group, which applies to all its consumers (docs/contract/catalog.md §2, §7).
  *
- * Once a group has used a filter, it can never use a different one, so a stored offset always refers to one selection
- * of records. Create another group for another filter.
+ * A group that has used a filter takes a different one only with `replace`, so that no stored offset comes to cover two
+ * selections of records by accident.
  */
 import type { PreviewReply, PreviewRequest } from '../wire/preview.js';
 import type { TestReply, TestRequest } from '../wire/filter-request.js';
@@ -30,6 +30,10 @@ export interface BoundFilter {
 export interface ConfigureOptions extends ChangeOptions {
   /** Makes the call fail if the group was recreated and has another identity. */
   readonly expectedIdentity?: GroupObject['identity'];
+  /** Swaps any other filter for this one. The offsets stay, and the new filter applies from them on. */
+  readonly replace?: boolean;
+  /** Also creates the group unless it exists. If the filter is refused, no group is created. */
+  readonly create?: boolean;
 }
 
 export class GroupFilter {
@@ -117,9 +121,14 @@ export class GroupFilter {
     return `${await groupPath(this.connection, this.group)}/filter${more}`;
   }
 
-  private async put(use: object, { expectedIdentity, ...options }: ConfigureOptions): Promise<GroupObject> {
-    const body = { ...use, expected_identity: expectedIdentity };
-    return change(this.connection, { method: 'PUT', path: await this.path(), body }, options);
+  private async put(
+    use: object,
+    { expectedIdentity, replace, create, ...options }: ConfigureOptions,
+  ): Promise<GroupObject> {
+    const source_generation = create ? this.group.generation : undefined;
+    const body = { ...use, expected_identity: expectedIdentity, source_generation };
+    const query = [...(replace ? ['replace=true'] : []), ...(create ? ['create=true'] : [])].join('&');
+    return change(this.connection, { method: 'PUT', path: await this.path(query && `?${query}`), body }, options);
   }
 }
 

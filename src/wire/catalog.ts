@@ -91,6 +91,7 @@ export const RevisionStateRequestSchema = Type.Object(
 export const OperationRequestSchema = Type.Object({ ...OPERATION_MEMBER }, { ...CLOSED, $id: 'OperationRequest' });
 
 const GROUP_KEY_MEMBERS = { stream: Type.String(), topic: Type.String(), group: Type.String() } as const;
+const VIEW_NAME_MEMBERS = { stream: Type.String(), name: Type.String() } as const;
 
 export const FilterObjectSchema = Type.Object({
   id: Id('Ids are never reused.'),
@@ -112,6 +113,14 @@ export const FilterObjectSchema = Type.Object({
   group_count: Type.Optional(
     Type.Integer({ minimum: 1, description: 'The number of those groups, including any that `groups` leaves out.' }),
   ),
+  owner_view: Type.Optional(Type.Object(VIEW_NAME_MEMBERS, { description: 'The view that owns the filter.' })),
+  views: Type.Optional(
+    Type.Array(Type.Object(VIEW_NAME_MEMBERS), {
+      maxItems: FILTER_GROUPS_NAMED_MAX,
+      description: 'As `groups`, for views.',
+    }),
+  ),
+  view_count: Type.Optional(Type.Integer({ minimum: 1, description: 'As `group_count`, for views.' })),
   created_at_micros: Uint53,
   revision: Type.Integer({ minimum: 0, maximum: ID_MAX, description: 'The latest revision.' }),
   changed_at: Type.Integer({
@@ -146,7 +155,7 @@ export const IdentitySchema = Type.Object(
 );
 
 export const BindingSchema = Type.Object({
-  filter_id: Id('The filter that the group uses.'),
+  filter_id: Id('The filter that the group or view uses.'),
   revision: Id('The revision of that filter.'),
   digest: Type.String(),
   bound_at_micros: Uint53,
@@ -178,6 +187,17 @@ export const ResetGroupSchema = Type.Object({
   ),
 });
 
+export const ViewObjectSchema = Type.Object({
+  ...VIEW_NAME_MEMBERS,
+  topic: Type.String({ description: 'The base topic, which has the records.' }),
+  base_id: Type.String({ description: "Kafka's id of the base, in 32 hex digits." }),
+  topic_id: Type.String({ description: "Kafka's id of the empty topic that has the view's name." }),
+  state: words(['active', 'paused', 'deleted'], 'The consumers of a paused or deleted view wait.'),
+  binding: GroupObjectSchema.properties.binding,
+  policy_generation: GroupObjectSchema.properties.policy_generation,
+  changed_at: GroupObjectSchema.properties.changed_at,
+});
+
 /**
  * The outcome of a change (docs/contract/catalog.md §2). The change request itself gets a rejection as a problem, with
  * the same id and position.
@@ -187,7 +207,7 @@ export const OutcomeSchema = Type.Object(
     operation_id: Type.String({ pattern: '^[1-9][0-9]{0,38}$' }),
     status: words(['applied', 'rejected'], 'The status is final.'),
     result: Type.Optional(
-      Type.Union([FilterObjectSchema, RevisionSchema, ResetGroupSchema, GroupObjectSchema], {
+      Type.Union([FilterObjectSchema, RevisionSchema, ResetGroupSchema, GroupObjectSchema, ViewObjectSchema], {
         description: 'The changed object, if the change was applied.',
       }),
     ),

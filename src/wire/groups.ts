@@ -65,13 +65,16 @@ export const ConfigureGroupRequestSchema = Type.Object(
       }),
     ),
     expected_identity: Type.Optional(IdentitySchema),
+    source_generation: Type.Optional(Generation),
     ...DEFINITION_MEMBERS,
     ...OPERATION_MEMBER,
   },
   {
     ...CLOSED,
     $id: 'ConfigureGroupRequest',
-    description: 'Send either a filter, which the group will own, or the `filter_id` and `revision` of a saved one.',
+    description:
+      'Send either a filter, which the group will own, or the `filter_id` and `revision` of a saved one. ' +
+      '`source_generation` requires `?create=true`.',
   },
 );
 

@@ -64,11 +64,33 @@ const LISTENER_SKIPS: readonly string[] = [
   )`,
 ];
 
+/** A view's binding and its last change are in its row of "group_identities" (`catalog/views/views.ts`). */
+const VIEWS: readonly string[] = [
+  `CREATE TABLE views (
+    stream TEXT NOT NULL,
+    name TEXT NOT NULL,
+    base TEXT NOT NULL,
+    base_id TEXT NOT NULL,
+    topic_id TEXT NOT NULL,
+    state TEXT NOT NULL CHECK (state IN ('active', 'paused', 'deleted')),
+    PRIMARY KEY (stream, name)
+  )`,
+];
+
 /** Entry N migrates schema N to N + 1. The SQL must work in both databases. */
-export const MIGRATIONS: readonly (readonly string[])[] = [FIRST_TABLES, LOG_IDENTITIES, SCHEMA_3, LISTENER_SKIPS];
+export const MIGRATIONS: readonly (readonly string[])[] = [
+  FIRST_TABLES,
+  LOG_IDENTITIES,
+  SCHEMA_3,
+  LISTENER_SKIPS,
+  VIEWS,
+];
 
 /** The first schema that has epochs. */
 export const EPOCHS_SCHEMA = 3;
+
+/** The first schema that has views. */
+export const VIEWS_SCHEMA = 5;
 
 /**
  * Migrates a database to the current schema. Several processes can do this at once. Throws a non-retryable

@@ -3,17 +3,28 @@
  * (docs/contract/catalog.md §2).
  *
  * Invariants:
- * - A group identity uses only one selection in its lifetime, so a stored offset never covers two different filters. The
- *   selection may only come to allow more schemas.
+ * - A group identity changes its selection only with `replace`, so no stored offset covers two filters by accident.
+ *   Without it, the selection may only come to allow more schemas.
  * - Every change of the binding increases the policy generation.
- * - A filter that a group owns is never bound to another group.
+ * - A filter that a group or a view owns is never bound to another.
  */
 import { refuse } from '../../core/error-codes.js';
-import type { Definition, FilterObject, GroupKey, GroupObject, Mutation } from '../catalog.js';
+import { isViewKey } from '../../core/view-key.js';
+import type { Definition, FilterObject, FilterUse, GroupKey, GroupObject, Mutation, Revision } from '../catalog.js';
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
 import { addRevision, createFilter, dropFilter, isNameTaken, readFilter, refuseArchived } from '../filter-mutations.js';
-import { checkIdentity, endIdentity, groupRow } from './groups.js';
+import { ownerKey } from '../filter-use.js';
+import {
+  beginIdentity,
+  checkIdentity,
+  checkRoom,
+  endIdentity,
+  findGroupRow,
+  groupRow,
+  refuseMissing,
+} from './groups.js';
+import { checkGeneration, checkGroupKey } from '../naming.js';
 import { type Encoded, encodeDefinition, readRevision, revisionRow } from '../revisions.js';
 import { filterOf, type GroupRow, revisionOf, textOf } from '../rows.js';
 import { allowsMoreSchemas } from '../selection.js';
@@ -38,27 +49,52 @@ export async function bind(change: Change, asked: Asked<'bind'>): Promise<GroupO
   return setBinding(change, row, saved);
 }
 
-/**
- * Binds a group to a definition or a saved revision. If the group already uses the same selection, it keeps its
- * binding, even to a different revision. Otherwise a new definition is saved in the group's own filter.
- */
+/** Gives a group its filter, and with `create` first creates the group. A refused filter leaves no group. */
 export async function configureGroup(change: Change, asked: Asked<'configure_group'>): Promise<GroupObject> {
+  const { group: key, create, expected_identity } = asked;
+  const current = await findGroupRow(change.sql, key);
+  if (current !== undefined) checkIdentity(current.group, expected_identity);
+  else if (create === undefined || expected_identity !== undefined) refuseMissing(key);
+  else checkRoom(change);
+  const generation = (create ?? current!.group.identity).source_generation;
+  checkGroupKey(key);
+  checkGeneration(generation);
+  const kept = current?.group.identity.source_generation === generation ? current : undefined;
+  const chosen = await chooseFilter(change, key, kept, asked);
+  if (chosen === undefined) return kept!.group;
+  return setBinding(change, kept ?? (await beginIdentity(change, key, generation, current)), chosen);
+}
+
+/**
+ * Returns the revision to bind, or undefined if the binding stays. `row` is missing for an identity that is yet to
+ * begin. A new definition is saved in the key's own filter, so this must be the last step that can refuse.
+ *
+ * A binding with the same selection stays, even to another revision. `replace` binds exactly what is asked for.
+ */
+export async function chooseFilter(
+  change: Change,
+  key: GroupKey,
+  row: GroupRow | undefined,
+  { use, named_codec, replace }: FilterUse,
+): Promise<Bindable | undefined> {
   const { sql } = change;
-  const encoded = 'definition' in asked.use ? encodeDefinition(asked.use.definition) : undefined;
-  const row = await groupRow(sql, asked.group);
-  checkIdentity(row.group, asked.expected_identity);
-  const saved =
-    'definition' in asked.use ? undefined : await readBindable(sql, asked.use.filter_id, asked.use.revision);
-  const wanted = saved ?? encoded!;
-  await refuseOtherSelection(sql, row, wanted);
-  const fits = ({ beside }: Definition): boolean =>
-    asked.named_codec === undefined || beside['codec'] === asked.named_codec;
-  const { binding } = row.group;
-  const isSame = binding !== undefined && row.ran?.selection === wanted.selection;
-  if (isSame && fits(await readRevision(sql, binding.filter_id, binding.revision))) return row.group;
-  if (saved === undefined) return setBinding(change, row, await saveOwn(change, row.group, encoded!, fits));
-  refuseHidden(await readFilter(sql, saved.filterId), row.group);
-  return setBinding(change, row, saved);
+  const wanted =
+    'definition' in use ? encodeDefinition(use.definition) : await readBindable(sql, use.filter_id, use.revision);
+  if (row !== undefined && !replace) await refuseOtherSelection(sql, row, wanted);
+  const fits = ({ beside }: Definition): boolean => named_codec === undefined || beside['codec'] === named_codec;
+  const binding = row?.ran?.selection === wanted.selection ? row.group.binding : undefined;
+  if (binding !== undefined && fits(await readRevision(sql, binding.filter_id, binding.revision))) {
+    const isAsked =
+      'filterId' in wanted
+        ? wanted.filterId === binding.filter_id && wanted.revision === binding.revision
+        : (await ownFilter(sql, key))?.id === binding.filter_id;
+    if (isAsked || !replace) return undefined;
+  }
+  // Going back to an earlier filter must not bring back its pause.
+  if (!('filterId' in wanted))
+    return saveOwn(change, key, wanted, (saved) => fits(saved) && (saved.enabled || !replace));
+  refuseHidden(await readFilter(sql, wanted.filterId), key);
+  return wanted;
 }
 
 export async function unbind(change: Change, asked: Asked<'unbind'>): Promise<GroupObject> {
@@ -130,16 +166,16 @@ async function readBindable(sql: Sql, filterId: number, revision: number): Promi
 /** Finds a revision with the same selection that `fits` in the group's own filter, or saves the definition there. */
 async function saveOwn(
   change: Change,
-  group: GroupObject,
+  group: GroupKey,
   encoded: Encoded,
-  fits: (saved: Definition) => boolean,
+  fits: (saved: Revision) => boolean,
 ): Promise<Bindable> {
   const { sql } = change;
   const own = await ownFilter(sql, group);
   const { definition, selection } = encoded;
   if (own === undefined) {
     const { stream, topic, group: name } = group;
-    const about = { name: await freeName(change), description: '', owner: { stream, topic, group: name } };
+    const about = { name: await freeName(change, group), description: '', owner: { stream, topic, group: name } };
     const { id } = await createFilter(change, about, encoded);
     return { filterId: id, revision: 1, definition, selection };
   }
@@ -154,8 +190,8 @@ async function saveOwn(
 }
 
 /** Generates a name for a group's own filter. The group's name may contain characters that filter names don't allow. */
-async function freeName(change: Change): Promise<string> {
-  const name = `group-filter-${change.nextFilterId()}`;
+async function freeName(change: Change, owner: GroupKey): Promise<string> {
+  const name = `${isViewKey(owner) ? 'view' : 'group'}-filter-${change.nextFilterId()}`;
   let free = name;
   for (let more = 2; await isNameTaken(change.sql, free); more++) free = `${name}-${more}`;
   return free;
@@ -186,19 +222,22 @@ async function refuseOtherSelection(
     ran.digest === digest ? 'the same filter with other options' : `the filter with the digest ${ran.digest}`;
   refuse(
     'conflict',
-    `This group has already used ${difference}, and its offsets are only valid for that selection. Create ` +
-      'another group for the new filter, or delete this one with its offsets (`winnow group delete`) and create it again.',
+    isViewKey(group)
+      ? `The view ${group.topic} already runs ${difference}. To swap it, run \`winnow view change ${group.topic}\` ` +
+          'with the new filter.'
+      : `This group has already used ${difference}, and its offsets are only valid for that selection. To go on from ` +
+          'them with the new filter, run `winnow group configure --replace` (`?replace=true`). Or create another group.',
   );
 }
 
 function refuseHidden(filter: FilterObject, { stream, topic, group }: GroupKey): void {
   refuseArchived(filter);
-  const { owner } = filter;
+  const owner = ownerKey(filter);
   if (owner === undefined) return;
   if (owner.stream !== stream || owner.topic !== topic || owner.group !== group) {
     refuse(
       'conflict',
-      `Filter ${filter.id} belongs to another group. Use a shared filter, or give this group its own copy.`,
+      `Filter ${filter.id} belongs to another ${isViewKey(owner) ? 'view' : 'group'}. Use a shared filter, or send a copy of this one.`,
       { field: '/filter_id' },
     );
   }
@@ -208,7 +247,11 @@ function refuseUnbound(): never {
   refuse('not_found', 'The group has no filter.');
 }
 
-async function setBinding(change: Change, { group, identity }: GroupRow, to: Bindable): Promise<GroupObject> {
+export async function setBinding(
+  change: Change,
+  { group, identity, ran }: GroupRow,
+  to: Bindable,
+): Promise<GroupObject> {
   const { digest } = to.definition;
   const generation = change.nextGeneration(group.policy_generation);
   const changedAt = change.make();
@@ -225,6 +268,9 @@ async function setBinding(change: Change, { group, identity }: GroupRow, to: Bin
     changedAt,
     identity,
   );
+  // A fault names its revision, so it would otherwise count again if the group came back to that.
+  if (ran?.selection !== to.selection)
+    await change.sql.run('UPDATE group_faults SET is_reset = 1 WHERE identity = ?', identity);
   return {
     ...group,
     policy_generation: generation,

@@ -8,6 +8,7 @@
  */
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import { FAULTS_PER_GROUP_MAX, NOTES_PER_WRITE } from '../../core/limits/status-limits.js';
+import { isViewKey } from '../../core/view-key.js';
 import { readOffset, storedOf } from './acknowledge.js';
 import type {
   FaultEvent,
@@ -47,8 +48,8 @@ export class SqlGroupProgress implements GroupProgress {
   }
 
   async *groups(before = Number.MAX_SAFE_INTEGER): AsyncGenerator<GroupRow> {
-    const select =
-      'SELECT * FROM group_identities WHERE identity < ? AND is_current = 1 ORDER BY identity DESC LIMIT ?';
+    const select = `SELECT * FROM group_identities
+      WHERE identity < ? AND group_name <> '' AND is_current = 1 ORDER BY identity DESC LIMIT ?`;
     for (let below = before; ;) {
       const rows = (await this.#database.read((sql) => sql.rows(select, below, LIST_PAGE_MAX))).map(groupRowOf);
       yield* rows;
@@ -90,14 +91,16 @@ export class SqlGroupProgress implements GroupProgress {
   skipInListener(key: GroupKey, record: RecordPlace, authorize: () => void): Promise<boolean | undefined> {
     return this.#database.write(async (sql) => {
       authorize();
-      const { identity } = await groupRow(sql, key);
-      const [row] = await sql.rows(SELECT_FAULT, identity, record.partition_id);
-      const stuck = row?.['is_stuck'] === 1 ? row : undefined;
+      const row = await groupRow(sql, key);
+      const { identity } = row;
+      const [fault] = await sql.rows(SELECT_FAULT, identity, record.partition_id);
+      const stuck = fault?.['is_stuck'] === 1 ? fault : undefined;
       const isListened =
-        stuck === undefined ? (await readPlace(sql, identity)) === 'listener' : stuck['by_listener'] === 1;
+        isViewKey(key) ||
+        (stuck === undefined ? (await readPlace(sql, identity)) === 'listener' : stuck['by_listener'] === 1);
       if (!isListened) return undefined;
       if (await isSkipped(sql, identity, record)) return false;
-      await saveSkip(sql, identity, record, stuck && eventOf(stuck).fault);
+      await saveSkip(sql, row, record, stuck && eventOf(stuck).fault);
       return true;
     });
   }

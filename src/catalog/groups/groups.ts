@@ -7,17 +7,19 @@
  * - A new identity starts without a binding, offsets or a digest restriction. The old offsets are deleted.
  */
 import { refuse } from '../../core/error-codes.js';
+import { isViewKey } from '../../core/view-key.js';
 import type { GroupIdentity, GroupKey, GroupObject, Mutation } from '../catalog.js';
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
 import { checkGeneration, checkGroupKey } from '../naming.js';
 import { type GroupRow, groupRowOf } from '../rows.js';
+import { refuseMissingView } from '../views/views.js';
 
 export async function createGroup(
   change: Change,
   { group: key, source_generation, group_id: given }: Extract<Mutation, { kind: 'create_group' }>,
 ): Promise<GroupObject> {
-  const { sql, counters } = change;
+  const { sql } = change;
   checkGroupKey(key);
   checkGeneration(source_generation);
   if (given !== undefined && (!Number.isSafeInteger(given) || given < 0)) {
@@ -42,33 +44,39 @@ export async function createGroup(
       },
     );
   }
-  if (current === undefined) {
-    change.limit('group_identities', counters.group_identities + 1, 'groups');
-    counters.group_identities += 1;
-  }
+  if (current === undefined) checkRoom(change);
+  return (await beginIdentity(change, key, source_generation, current, given)).group;
+}
+
+/** Throws `capacity_exhausted` unless one more group or view fits. */
+export function checkRoom(change: Change): void {
+  change.limit('group_identities', change.counters.group_identities + 1, 'groups and views');
+}
+
+/** Gives a key a new identity in place of `current`. It refuses nothing, so it may follow other writes. */
+export async function beginIdentity(
+  change: Change,
+  key: GroupKey,
+  generation: string,
+  current: GroupRow | undefined,
+  givenId?: number,
+): Promise<GroupRow> {
+  const { sql, counters } = change;
   const changedAt = change.make();
-  if (current !== undefined) await endIdentity(change, current);
-  const groupId = given ?? (await nextGroupId(change));
-  const identity = (counters.last_identity += 1);
+  if (current === undefined) counters.group_identities += 1;
+  else await endIdentity(change, current);
   await sql.run(
     'INSERT INTO group_identities (identity, stream, topic, group_name, source_generation, group_id, is_current, ' +
       'policy_generation, partitions, changed_at) VALUES (?, ?, ?, ?, ?, ?, 1, 1, 0, ?)',
-    identity,
+    (counters.last_identity += 1),
     key.stream,
     key.topic,
     key.group,
-    source_generation,
-    groupId,
+    generation,
+    givenId ?? (await nextGroupId(change)),
     changedAt,
   );
-  return {
-    stream: key.stream,
-    topic: key.topic,
-    group: key.group,
-    identity: { source_generation, group_id: groupId },
-    policy_generation: 1,
-    changed_at: changedAt,
-  };
+  return groupRow(sql, key);
 }
 
 /** Ends the current identity of a group, with its members, its offsets and its binding. */
@@ -99,7 +107,8 @@ export async function groupWithId(
   groupId: number,
 ): Promise<GroupObject> {
   const [row, another] = await sql.rows(
-    'SELECT * FROM group_identities WHERE group_id = ? AND stream = ? AND topic = ? AND is_current = 1 LIMIT 2',
+    `SELECT * FROM group_identities
+      WHERE group_id = ? AND stream = ? AND topic = ? AND group_name <> '' AND is_current = 1 LIMIT 2`,
     groupId,
     stream,
     topic,
@@ -110,8 +119,9 @@ export async function groupWithId(
   return groupRowOf(row).group;
 }
 
-/** Throws `not_found` for a group. */
+/** Throws `not_found` for a group or a view. */
 export function refuseMissing({ stream, topic, group }: GroupKey): never {
+  if (isViewKey({ group })) refuseMissingView(topic);
   refuse('not_found', `There is no group ${stream}/${topic}/${group}. Check the name, or create the group first.`);
 }
 

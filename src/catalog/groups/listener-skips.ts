@@ -4,10 +4,11 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { SKIPS_PER_GROUP_MAX } from '../../core/limits/fetch-limits.js';
+import { isViewKey } from '../../core/view-key.js';
 import type { GroupFault } from '../../wire/group-status.js';
 import type { RecordPlace } from '../catalog.js';
 import type { Sql } from '../db/database.js';
-import { integerOf } from '../rows.js';
+import { type GroupRow, integerOf } from '../rows.js';
 
 /** Returns the skipped offsets by partition. */
 export async function readSkips(sql: Sql, identity: number): Promise<Map<number, number[]>> {
@@ -28,19 +29,20 @@ export async function isSkipped(sql: Sql, identity: number, { partition_id, offs
 /** Throws unless the record is `stuck`, the fault that now stops the group in that partition. */
 export async function saveSkip(
   sql: Sql,
-  identity: number,
+  { identity, group }: GroupRow,
   record: RecordPlace,
   stuck: GroupFault | undefined,
 ): Promise<void> {
   const { partition_id, offset } = record;
   const refused = `Record ${offset} of partition ${partition_id} was not skipped`;
-  const advice = 'Kafka has the offsets of this group, so move them with its tools.';
+  const [who, whose] = isViewKey(group) ? ['view', "this view's groups"] : ['group', 'this group'];
+  const advice = `Kafka has the offsets of ${whose}, so move them with its tools.`;
   if (stuck?.offset !== offset) {
     const state =
       stuck === undefined
         ? `is not stuck there. ${advice}`
         : `is stuck at ${stuck.offset}. Only that record can be skipped.`;
-    refuse('conflict', `${refused}, because the group ${state}`, { field: '/offset' });
+    refuse('conflict', `${refused}, because the ${who} ${state}`, { field: '/offset' });
   }
   if (stuck.reason === 'source_corrupt')
     refuse('source_corrupt', `${refused}, because its batch can't be read. ${advice}`);

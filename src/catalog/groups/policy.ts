@@ -2,9 +2,10 @@
  * Looks up the filter that applies to a group's reads (docs/contract/catalog.md §3).
  *
  * Invariant: the result is "unfiltered" only if the group exists and has no binding. Any other missing data is an
- * error.
+ * error. A view is never unfiltered.
  */
 import { refuse } from '../../core/error-codes.js';
+import { isViewKey } from '../../core/view-key.js';
 import type { GroupKey, Policy } from '../catalog.js';
 import type { Sql } from '../db/database.js';
 import { checkIdentity, refuseMissing } from './groups.js';
@@ -24,6 +25,7 @@ export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: stri
   const { identity, policy_generation, binding } = group;
   checkIdentity(group, { source_generation: sourceGeneration, group_id: identity.group_id });
   const about = { identity, policy_generation, catalog_position: integerOf(row, 'catalog_position') };
+  if (binding === undefined && isViewKey(key)) refuseMissing(key);
   if (binding === undefined) return { ...about, mode: 'unfiltered' };
   // This throws if the revision is missing, because its columns are then NULL.
   const revision = revisionOf(row);

@@ -7,12 +7,14 @@ import type {
   Catalog,
   Definition,
   FilterObject,
+  FilterUse,
   GroupKey,
   GroupObject,
   Mutation,
   Outcome,
   Revision,
 } from '../../catalog/catalog.js';
+import { ownerKey } from '../../catalog/filter-use.js';
 import type { Action } from '../../config/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
@@ -164,14 +166,20 @@ export const GROUPS: Resource = {
       label: 'group_filter',
       access: ['filter:admin'],
       summary: "Set a group's filter",
+      query: {
+        replace: { type: 'boolean', description: 'If true, swaps any other filter for this one. The offsets stay.' },
+        create: { type: 'boolean', description: 'If true, also creates the group unless it exists, in one change.' },
+      },
       body: wire.ConfigureGroupRequestSchema,
       examples: [
         { ...SATELLITES, operation_id: '1009' },
         { filter_id: 1, revision: 1, operation_id: '1010' },
       ],
       ...change('1009', 3, BOUND_GROUP),
-      handle: async ({ body: { operation_id, ...wanted }, ...call }) => {
-        const outcome = await changeGroup(call, operation_id, ['filter:admin'], () => configurationOf(call, wanted));
+      handle: async ({ body: { operation_id, source_generation, ...wanted }, query, ...call }) => {
+        const outcome = await changeGroup(call, operation_id, ['filter:admin'], () =>
+          configurationOf(call, wanted, flagsOf(query, source_generation)),
+        );
         const entry = await ifThere(() => visibleEntry(call, wanted));
         return entry === undefined ? outcome : withWarnings(call, outcome, entry, call.group);
       },
@@ -305,10 +313,24 @@ function changeGroup(
   return applyChange(call, { operationId, actions, resource: call.group, mutation });
 }
 
+type Flags = Pick<Extract<Mutation, { kind: 'configure_group' }>, 'replace' | 'create'>;
+
+/** A flag that is off has no member, so that a retry matches an operation stored by any release. */
+function flagsOf(query: Query<'replace' | 'create'>, generation: string | undefined): Flags {
+  const isCreating = flagOf('create', query.create);
+  if (!isCreating && generation !== undefined)
+    refuse('invalid_request', 'source_generation needs ?create=true.', { field: '/source_generation' });
+  return {
+    ...(flagOf('replace', query.replace) && { replace: true }),
+    ...(isCreating && { create: { source_generation: generation ?? '' } }),
+  };
+}
+
 /** Builds the mutation that gives a group its filter. */
 async function configurationOf(
   call: GroupCall,
   { expected_identity, rebind, ...wanted }: Omit<wire.ConfigureGroupRequest, 'operation_id'>,
+  flags: Flags,
 ): Promise<Mutation> {
   const { group } = call;
   if (rebind === true && wanted.filter_id === undefined) {
@@ -316,17 +338,13 @@ async function configurationOf(
       field: '/rebind',
     });
   }
-  const use = await usedBy(call, wanted);
-  if (rebind !== true || !('revision' in use)) {
-    const named = wanted.codec === 'auto' || wanted.codec === 'json' ? { named_codec: wanted.codec } : {};
-    return {
-      kind: 'configure_group',
-      group,
-      use,
-      ...named,
-      ...(expected_identity === undefined ? {} : { expected_identity }),
-    };
-  }
+  const { use, ...named } = await filterUseOf(call, wanted);
+  if (rebind !== true || !('revision' in use))
+    return { kind: 'configure_group', group, use, ...named, ...flags, ...(expected_identity && { expected_identity }) };
+  if (flags.replace || flags.create)
+    refuse('invalid_request', '"rebind" cannot be combined with ?replace or ?create. Leave it out.', {
+      field: '/rebind',
+    });
   if (expected_identity !== undefined) {
     refuse(
       'invalid_request',
@@ -337,13 +355,14 @@ async function configurationOf(
   return { kind: 'bind', group, ...use };
 }
 
-/** Returns the filter that the request gives the group: a saved revision or a newly compiled definition. */
-async function usedBy(
+/** Returns the filter that the request gives a group or a view: a saved revision or a newly compiled definition. */
+export async function filterUseOf(
   { runner, trace }: Call,
   { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
-): Promise<Extract<Mutation, { kind: 'configure_group' }>['use']> {
+): Promise<FilterUse> {
   if (filter_id === undefined && revision === undefined) {
-    return { definition: await runner().define(entry, trace, trace.gone) };
+    const named = entry.codec === 'auto' || entry.codec === 'json' ? { named_codec: entry.codec } : {};
+    return { use: { definition: await runner().define(entry, trace, trace.gone) }, ...named };
   }
   if (filter_id === undefined || revision === undefined) {
     refuse('invalid_request', 'To use a saved filter, send both "filter_id" and "revision".', { field: '' });
@@ -356,16 +375,16 @@ async function usedBy(
       { field: `/${other}` },
     );
   }
-  return { filter_id, revision };
+  return { use: { filter_id, revision } };
 }
 
 /** Returns the filter that the request sends, or the saved one that it names if the caller may read that. */
-async function visibleEntry(
+export async function visibleEntry(
   { trace: { caller }, catalog }: Call,
   { filter_id, revision, ...entry }: wire.ConfigureGroupRequest,
 ): Promise<DefineRequest | undefined> {
   if (filter_id === undefined || revision === undefined) return entry;
-  if (caller !== undefined && !mayDo(caller, 'filter:read', (await catalog().filter(filter_id)).owner))
+  if (caller !== undefined && !mayDo(caller, 'filter:read', ownerKey(await catalog().filter(filter_id))))
     return undefined;
   return entryOf(await catalog().revision(filter_id, revision));
 }

@@ -10,6 +10,8 @@
  * - If a lookup fails, times out or isn't understood, the request is refused.
  */
 import type { Catalog, GroupKey, ListenerStops, Policy, Revision, StoredOffset } from '../../catalog/catalog.js';
+import { ownerKey } from '../../catalog/filter-use.js';
+import type { KafkaTopics } from '../../catalog/views/views.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -17,6 +19,7 @@ import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../scan/plan/plan-resolved.js';
 import { refuseWithoutCatalog } from '../../scan/plan/plan.js';
 import { checkStoredOffset, identityAt, type LogState } from '../../core/same-log.js';
+import { isViewKey } from '../../core/view-key.js';
 import type { ResolvedRevision } from '../../wire/policy.js';
 import type { FilterEntryInput, ScanRequest } from '../../wire/scan-request.js';
 import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
@@ -58,6 +61,9 @@ export class Policies {
   private readonly metrics: PoliciesOptions['metrics'];
   private readonly reads: CatalogReads;
   private readonly cache: PolicyCache;
+  /** By stream: the latest lookup of its topics with the position that it was begun at, and the latest answer. */
+  private readonly topicLookups = new Map<string, { position: number; topics: Promise<KafkaTopics> }>();
+  private readonly lastTopics = new Map<string, KafkaTopics>();
 
   constructor(options: PoliciesOptions) {
     this.clock = options.clock;
@@ -137,6 +143,8 @@ export class Policies {
   /**
    * Resolves a group that reads through the Kafka listener, or returns undefined if the catalog has no such group. A
    * Kafka client names no source generation, so the group's own counts.
+   *
+   * The key of a view always resolves to a filter. A missing or deleted view is `not_found`.
    */
   async ofKafkaGroup(key: GroupKey): Promise<{ entry: ResolvedEntry; generation: string } | undefined> {
     const under = async (generation: string) => ({
@@ -151,10 +159,36 @@ export class Policies {
       return await under('');
     } catch (thrown) {
       const code = thrown instanceof Refusal ? thrown.code : undefined;
-      if (code === 'not_found') return undefined;
+      if (code === 'not_found' && !isViewKey(key)) return undefined;
       if (code !== 'source_changed') throw thrown;
       return under((await this.reads.lookUp('', (catalog) => catalog.group(key))).identity.source_generation);
     }
+  }
+
+  /**
+   * Returns the views and filtered topics of a stream as they are now, or throws `catalog_unavailable`. It is the same
+   * object until the catalog changes, and all callers then share one lookup.
+   */
+  async kafkaTopics(stream: string): Promise<KafkaTopics> {
+    const position = (await this.reads.confirm()) ?? (await this.reads.lookUp('', (catalog) => catalog.position()));
+    const known = this.topicLookups.get(stream);
+    if (known !== undefined && known.position >= position) return known.topics;
+    const lookup = { position, topics: this.reads.lookUp('', (catalog) => catalog.kafkaTopics(stream)) };
+    const isLatest = (): boolean => this.topicLookups.get(stream) === lookup;
+    this.topicLookups.set(stream, lookup);
+    try {
+      const topics = await lookup.topics;
+      if (isLatest() || !this.lastTopics.has(stream)) this.lastTopics.set(stream, topics);
+      return topics;
+    } catch (thrown) {
+      if (isLatest()) this.topicLookups.delete(stream);
+      throw thrown;
+    }
+  }
+
+  /** Returns the latest answer of {@link kafkaTopics} without asking the catalog. It may be out of date. */
+  lastKafkaTopics(stream: string): KafkaTopics | undefined {
+    return this.lastTopics.get(stream);
   }
 
   /** Resolves the latest revision of a saved filter. */
@@ -235,7 +269,8 @@ export class Policies {
   ): Promise<Answer> {
     // Take the position first. If the catalog changes during the lookup, the cached answer then fails confirmation.
     const position = this.cache.isOn ? await confirmed() : null;
-    const { state, owner } = await this.reads.lookUp(field, (catalog) => catalog.filter(id));
+    const filter = await this.reads.lookUp(field, (catalog) => catalog.filter(id));
+    const [state, owner] = [filter.state, ownerKey(filter)];
     // The refusals below tell the filter's state, which only its owner's readers may know.
     checkOwner(owner);
     if (state === 'dropped') refuse('not_found', `Filter ${id} was dropped. Use another filter.`, { field });

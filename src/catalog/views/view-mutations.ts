@@ -1,0 +1,107 @@
+/**
+ * The mutations of views: create or change, pause, resume and delete (docs/contract/catalog.md §9).
+ *
+ * Invariants:
+ * - Every view has a current identity under its key, so `catalog.group_identities` bounds views too.
+ * - A view is bound unless it is deleted.
+ * - A view keeps its base while its empty topic exists, because that topic holds the offsets of its groups.
+ * - No base is a view.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { viewKey } from '../../core/view-key.js';
+import type { Change } from '../change.js';
+import type { Sql } from '../db/database.js';
+import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../groups/group-mutations.js';
+import { beginIdentity, checkRoom, findGroupRow } from '../groups/groups.js';
+import { checkView } from '../naming.js';
+import { textOf } from '../rows.js';
+import type { ViewMutation, ViewName, ViewObject } from './view.js';
+import { findView, readView, refuseMissingView } from './views.js';
+
+type Asked<Kind extends ViewMutation['kind']> = Extract<ViewMutation, { kind: Kind }>;
+
+const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state) VALUES (?, ?, ?, ?, ?, ?)
+  ON CONFLICT (stream, name) DO UPDATE
+  SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state`;
+
+export async function putView(change: Change, asked: Asked<'put_view'>): Promise<ViewObject> {
+  checkView(asked);
+  const { sql } = change;
+  const before = await findView(sql, asked);
+  const living = before?.state === 'deleted' ? undefined : before;
+  if (asked.replace && living === undefined) refuseMissingView(asked.name);
+  if (before !== undefined) checkSameTopics(before, asked);
+  await checkNotNested(sql, asked);
+  const key = viewKey(asked.stream, asked.name);
+  const current = await findGroupRow(sql, key);
+  if (current === undefined) checkRoom(change);
+  // Skips and faults name offsets of the base, so a new base gets a new identity.
+  const kept = living?.base_id === asked.base_id ? current : undefined;
+  const chosen = await chooseFilter(change, key, kept, asked);
+  if (chosen !== undefined) await setBinding(change, kept ?? (await beginIdentity(change, key, '', current)), chosen);
+  else if (living?.topic_id === asked.topic_id) return living;
+  return saveView(change, { ...asked, state: living?.state ?? 'active' });
+}
+
+export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<ViewObject> {
+  const view = await readView(change.sql, asked);
+  if (view.state === 'deleted') refuseMissingView(view.name);
+  const state = asked.paused ? 'paused' : 'active';
+  return view.state === state ? view : saveView(change, { ...view, state });
+}
+
+/** Drops the view's own filter, and returns the view's last state. */
+export async function deleteView(change: Change, asked: Asked<'delete_view'>): Promise<ViewObject> {
+  let view = await readView(change.sql, asked);
+  const group = viewKey(view.stream, view.name);
+  if (view.state !== 'deleted') {
+    await deleteGroupFilter(change, { group });
+    view = await saveView(change, { ...view, state: 'deleted' });
+  }
+  if (!asked.forget) return view;
+  await deleteGroup(change, { kind: 'delete_group', group });
+  await change.sql.run('DELETE FROM views WHERE stream = ? AND name = ?', view.stream, view.name);
+  return view;
+}
+
+async function saveView(
+  change: Change,
+  view: Omit<ViewObject, 'policy_generation' | 'changed_at'>,
+): Promise<ViewObject> {
+  const { stream, name, topic, base_id, topic_id, state } = view;
+  await change.sql.run(
+    `UPDATE group_identities SET changed_at = ? WHERE stream = ? AND topic = ? AND group_name = '' AND is_current = 1`,
+    change.make(),
+    stream,
+    name,
+  );
+  await change.sql.run(SAVE_VIEW, stream, name, topic, base_id, topic_id, state);
+  return readView(change.sql, view);
+}
+
+function checkSameTopics(before: ViewObject, { name, topic, base_id, topic_id, replace }: Asked<'put_view'>): void {
+  const isDeleted = before.state === 'deleted';
+  if (before.topic !== topic && !(isDeleted && before.topic_id !== topic_id)) {
+    const detail =
+      `The groups of the view ${name} have offsets of ${before.topic}, which would mean other records in ${topic}. ` +
+      `Choose another name, or first delete the view with those offsets: \`winnow view delete ${name} --delete-topic\`.`;
+    refuse('conflict', detail, { field: '/topic' });
+  }
+  if (isDeleted || replace || (before.base_id === base_id && before.topic_id === topic_id)) return;
+  refuse(
+    'conflict',
+    `The view ${name} exists, but the topic ${before.base_id === base_id ? name : topic} was deleted and created ` +
+      `again since. To go on with the new topic, run \`winnow view change ${name}\` with the filter.`,
+  );
+}
+
+async function checkNotNested(sql: Sql, { stream, name, topic }: ViewName & { readonly topic: string }): Promise<void> {
+  const base = await findView(sql, { stream, name: topic });
+  if (base !== undefined) {
+    const detail = `The topic ${topic} belongs to a view, and has no records. Use its base, ${base.topic}.`;
+    refuse('conflict', detail, { field: '/topic' });
+  }
+  const [user] = await sql.rows('SELECT name FROM views WHERE stream = ? AND base = ? LIMIT 1', stream, name);
+  if (user !== undefined)
+    refuse('conflict', `The topic ${name} is the base of the view ${textOf(user, 'name')}. Choose another name.`);
+}

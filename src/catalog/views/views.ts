@@ -1,0 +1,75 @@
+/** Reads views, and which topics of a stream have a filter (docs/contract/catalog.md §9). */
+import { refuse } from '../../core/error-codes.js';
+import type { Sql, SqlRow } from '../db/database.js';
+import { groupRowOf, refuseDamage, textOf } from '../rows.js';
+import { VIEW_STATES, type ViewName, type ViewObject } from './view.js';
+
+/** What the Kafka listener must know about the topics of a stream. It is one snapshot, and no call searches. */
+export interface KafkaTopics {
+  /** Deleted ones too. */
+  readonly views: readonly ViewObject[];
+  viewNamed(name: string): ViewObject | undefined;
+  /** Finds a view by the id of its empty topic. */
+  viewWithId(topicId: string): ViewObject | undefined;
+  /** True if any group has a filter on this topic. */
+  hasGroupFilter(topic: string): boolean;
+}
+
+/** A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary. */
+const SELECT_VIEWS = `SELECT g.*, v.base, v.base_id, v.topic_id, v.state FROM views v
+  LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
+  WHERE v.stream = ?`;
+
+/** Returns the views of a stream by name, deleted ones too. */
+export async function readViews(sql: Sql, stream: string): Promise<ViewObject[]> {
+  const views = (await sql.rows(SELECT_VIEWS, stream)).map(viewOf);
+  // PostgreSQL would sort by its locale.
+  return views.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+export async function findView(sql: Sql, { stream, name }: ViewName): Promise<ViewObject | undefined> {
+  const [row] = await sql.rows(`${SELECT_VIEWS} AND v.name = ?`, stream, name);
+  return row && viewOf(row);
+}
+
+/** Returns a view, even a deleted one. Throws `not_found` if there is none. */
+export async function readView(sql: Sql, view: ViewName): Promise<ViewObject> {
+  return (await findView(sql, view)) ?? refuseMissingView(view.name);
+}
+
+export function refuseMissingView(name: string): never {
+  refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name, or run \`winnow view create\` first.`);
+}
+
+export async function readKafkaTopics(sql: Sql, stream: string): Promise<KafkaTopics> {
+  const views = await readViews(sql, stream);
+  const rows = await sql.rows(
+    `SELECT DISTINCT topic FROM group_identities
+      WHERE stream = ? AND is_current = 1 AND group_name <> '' AND filter_id IS NOT NULL`,
+    stream,
+  );
+  const filtered = new Set(rows.map((row) => textOf(row, 'topic')));
+  const byName = new Map(views.map((view) => [view.name, view]));
+  const byId = new Map(views.map((view) => [view.topic_id, view]));
+  return {
+    views,
+    viewNamed: (name) => byName.get(name),
+    viewWithId: (topicId) => byId.get(topicId),
+    hasGroupFilter: (topic) => filtered.has(topic),
+  };
+}
+
+function viewOf(row: SqlRow): ViewObject {
+  const { stream, topic: name, binding, policy_generation, changed_at } = groupRowOf(row).group;
+  return {
+    stream,
+    name,
+    topic: textOf(row, 'base'),
+    base_id: textOf(row, 'base_id'),
+    topic_id: textOf(row, 'topic_id'),
+    state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
+    ...(binding && { binding }),
+    policy_generation,
+    changed_at,
+  };
+}
