@@ -12,3 +12,8 @@ export function viewKey(stream: string, view: string): { stream: string; topic: 
 export function isViewKey({ group }: { readonly group: string }): boolean {
   return group === EVERY_READER;
 }
+
+/** What logs and metrics call the owner of a key: `{stream, view}` or `{stream, topic, group}`. */
+export function namesOf({ stream, topic, group }: ReturnType<typeof viewKey>): Readonly<Record<string, string>> {
+  return isViewKey({ group }) ? { stream, view: topic } : { stream, topic, group };
+}

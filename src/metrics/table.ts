@@ -41,6 +41,11 @@ const WITHHELD_REASONS = [
   'filter_failed',
   'schema_pending',
   'stuck',
+  'overloaded',
+  'view_paused',
+  'view_deleted',
+  'base_replaced',
+  'view_in_share_group',
 ] as const;
 export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 

@@ -14,6 +14,7 @@ import type { PageOut } from '../../scan/task.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { PreparedScan } from '../run-request.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
+import { UnknownReaders } from './unknown-readers.js';
 
 export interface GroupMonitorOptions {
   readonly progress: GroupProgress;
@@ -36,6 +37,7 @@ export function logFaultEvent(log: Record<'info' | 'warn', Warn>, { group, fault
 
 export class GroupMonitor {
   readonly tallies: GroupTallies;
+  readonly unknownReaders: UnknownReaders;
   readonly #options: GroupMonitorOptions;
   /** When each note is news again. */
   readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
@@ -46,6 +48,7 @@ export class GroupMonitor {
   constructor(options: GroupMonitorOptions) {
     this.#options = options;
     this.tallies = new GroupTallies(options.clock, options.warn ?? (() => undefined));
+    this.unknownReaders = new UnknownReaders(options.clock);
   }
 
   start(): void {
