@@ -34,6 +34,8 @@ export interface ConfigureOptions extends ChangeOptions {
   readonly replace?: boolean;
   /** Also creates the group unless it exists. If the filter is refused, no group is created. */
   readonly create?: boolean;
+  /** Makes the call fail with `conflict` unless this is still the group's `changed_at`. */
+  readonly ifChangedAt?: number;
 }
 
 export class GroupFilter {
@@ -123,12 +125,17 @@ export class GroupFilter {
 
   private async put(
     use: object,
-    { expectedIdentity, replace, create, ...options }: ConfigureOptions,
+    { expectedIdentity, replace, create, ifChangedAt, ...options }: ConfigureOptions,
   ): Promise<GroupObject> {
     const source_generation = create ? this.group.generation : undefined;
     const body = { ...use, expected_identity: expectedIdentity, source_generation };
     const query = [...(replace ? ['replace=true'] : []), ...(create ? ['create=true'] : [])].join('&');
-    return change(this.connection, { method: 'PUT', path: await this.path(query && `?${query}`), body }, options);
+    const headers = ifChangedAt === undefined ? {} : { 'if-match': `"${ifChangedAt}"` };
+    return change(
+      this.connection,
+      { method: 'PUT', path: await this.path(query && `?${query}`), body, headers },
+      options,
+    );
   }
 }
 

@@ -14,15 +14,15 @@ import {
 } from './change.js';
 import type { Connection } from './connection.js';
 import { Consumer, type ConsumerOptions } from './consumer.js';
-import { WinnowError } from './errors.js';
+import { ServiceError, WinnowError } from './errors.js';
 import { type GroupAddress, groupPath, type StoredOffsets } from './group-address.js';
 import { GroupFilter } from './group-filter.js';
 import { ReaderBuilder } from './reader-builder.js';
 
-/** The group exists now, and its filter could not be configured. Unless it had one before, it reads unfiltered. */
+/** The group was there already, and the filter was refused. Unless the group has another one, it reads unfiltered. */
 export class ConsumerGroupSetupError extends WinnowError {
   override readonly name = 'ConsumerGroupSetupError';
-  /** The identity of the created group. */
+  /** The identity of that group. */
   readonly identity: GroupObject['identity'];
 
   constructor(identity: GroupObject['identity'], cause: WinnowError, hadFilter: boolean = false) {
@@ -37,7 +37,7 @@ export class ConsumerGroupSetupError extends WinnowError {
 export type ResetTo = 'earliest' | 'latest' | number | Date;
 
 export interface CreateGroupOptions extends ChangeOptions {
-  /** Configured as soon as the group is there; until then it would read unfiltered. */
+  /** The group has this filter from its first moment. */
   readonly filter?: FilterDefinition;
 }
 
@@ -51,21 +51,29 @@ export class ConsumerGroup {
   }
 
   /**
-   * Creates the group unless it exists, and configures its filter if one is given. Repeating the call has no effect.
-   * Throws `ConsumerGroupSetupError` if the group exists afterwards but configuring the filter failed.
+   * Creates the group unless it exists, and configures its filter if one is given. Both are one change, so a refused
+   * filter creates no group. Repeating the call has no effect. Throws `ConsumerGroupSetupError` if the group was there
+   * already and the filter is refused.
    */
   async create({ filter, operationId = newOperationId() }: CreateGroupOptions = {}): Promise<Warned<GroupObject>> {
-    const body = { source_generation: this.address.generation };
-    const path = await groupPath(this.connection, this.address);
-    const group = await change<GroupObject>(this.connection, { method: 'PUT', path, body }, { operationId });
-    if (filter === undefined) return group;
-    const options = { operationId: followingId(operationId), expectedIdentity: group.identity };
+    if (filter === undefined) {
+      const body = { source_generation: this.address.generation };
+      const path = await groupPath(this.connection, this.address);
+      return change(this.connection, { method: 'PUT', path, body }, { operationId });
+    }
     try {
-      return await this.filter().configure(filter, options);
+      return await this.filter()
+        .configure(filter, { operationId, create: true })
+        .catch(async (error: unknown) => {
+          if (!(error instanceof ServiceError && error.problem.field === '/operation_id')) throw error;
+          // Clients up to 0.2.0 made two changes for this id, and a retry must repeat those.
+          const { identity } = await this.create({ operationId });
+          return this.filter().configure(filter, { operationId: followingId(operationId), expectedIdentity: identity });
+        });
     } catch (error) {
-      if (error instanceof WinnowError)
-        throw new ConsumerGroupSetupError(group.identity, error, group.binding !== undefined);
-      throw error;
+      if (!(error instanceof ServiceError) || error.retryable) throw error;
+      const group = await this.info().catch(() => undefined);
+      throw group ? new ConsumerGroupSetupError(group.identity, error, group.binding !== undefined) : error;
     }
   }
 

@@ -88,10 +88,11 @@ function checkSameTopics(before: ViewObject, { name, topic, base_id, topic_id, r
     refuse('conflict', detail, { field: '/topic' });
   }
   if (isDeleted || replace || (before.base_id === base_id && before.topic_id === topic_id)) return;
+  const [changed, flag] = before.base_id === base_id ? [name, ''] : [topic, ' --delete-topic'];
   refuse(
     'conflict',
-    `The view ${name} exists, but the topic ${before.base_id === base_id ? name : topic} was deleted and created ` +
-      `again since. To go on with the new topic, run \`winnow view change ${name}\` with the filter.`,
+    `The view ${name} exists, but the topic ${changed} was deleted and created again since. Run ` +
+      `\`winnow view delete ${name}${flag}\`, and then create the view again.`,
   );
 }
 

@@ -18,8 +18,11 @@ export interface NamedFault {
 /** How to find the field behind a `type_mismatch`. */
 export const PREVIEW_HINT = '"winnow preview" shows which one differs, in a segment such as a partition\'s .log file.';
 
-const RECREATE_HINT =
-  'A group keeps its filter. If "winnow group configure" refuses the change, stop the consumers, run "winnow group delete", and create the group again. That forgets the offsets that Winnow stores for it.';
+const CHANGE_HINTS = {
+  group:
+    'To change the filter or its options, run "winnow group configure STREAM TOPIC GROUP --replace" with the new ones. The offsets stay.',
+  view: 'To change the filter or its options, run "winnow view change NAME" with the new ones. The offsets stay.',
+} as const;
 
 const REMEDIES: Readonly<Record<string, string>> = {
   foreign_codec: 'Give the filter the codec that the header agdx.ct names.',
@@ -105,13 +108,17 @@ export function causeOf({ reason, detail = '' }: NamedFault): Cause | undefined 
   return (Object.keys(CAUSE_WORDS) as Cause[]).find((cause) => detail.includes(CAUSE_WORDS[cause]));
 }
 
-/** Like {@link faultAdvice}, for the faults of a group. It also says how a group gets another filter. */
-export function groupAdvice(faults: readonly NamedFault[], skipHint?: string): string[] {
+/** Like {@link faultAdvice}, for the faults of a group or a view. It also says how that gets another filter. */
+export function groupAdvice(
+  faults: readonly NamedFault[],
+  skipHint?: string,
+  of: 'group' | 'view' = 'group',
+): string[] {
   const needsOtherFilter = faults.some(
     (fault) => NEEDS_OTHER_FILTER.has(fault.reason) || causeOf(fault) === 'key' || causeOf(fault) === 'reader',
   );
   const advice = faults.map((fault) => faultAdvice(fault)).filter((text) => text !== '');
-  if (needsOtherFilter) advice.push(RECREATE_HINT);
+  if (needsOtherFilter) advice.push(CHANGE_HINTS[of]);
   return skipHint !== undefined && faults.some(maySkip) ? [...advice, skipHint] : advice;
 }
 
