@@ -98,7 +98,13 @@ export interface GroupObject extends GroupKey {
 
 /** A group after an offset reset. A missing offset means that none is stored, not 0. */
 export interface ResetGroup extends GroupObject {
-  readonly reset: { readonly partition_id: number; readonly stored_before?: number; readonly stored_offset?: number };
+  readonly reset: {
+    readonly partition_id: number;
+    readonly stored_before?: number;
+    readonly stored_offset?: number;
+    readonly stuck_cleared?: true;
+    readonly kafka_unmoved?: true;
+  };
 }
 
 /** The filter that a group or a view is to run: a new definition, which it will own, or a saved revision. */

@@ -175,6 +175,10 @@ export const GroupObjectSchema = Type.Object({
   }),
 });
 
+export const KafkaUnmovedSchema = Type.Optional(
+  Type.Literal(true, { description: 'Consumers that read through the Kafka listener are where they were.' }),
+);
+
 export const ResetGroupSchema = Type.Object({
   ...GroupObjectSchema.properties,
   reset: Type.Object(
@@ -182,6 +186,10 @@ export const ResetGroupSchema = Type.Object({
       partition_id: Type.Integer({ minimum: 0, maximum: 0xffffffff }),
       stored_before: Type.Optional(Uint53),
       stored_offset: Type.Optional(Uint53),
+      stuck_cleared: Type.Optional(
+        Type.Literal(true, { description: 'No offset has moved. The Kafka listener tries the partition again.' }),
+      ),
+      kafka_unmoved: KafkaUnmovedSchema,
     },
     { description: 'The stored offset before and after the reset. A missing member means "no offset", not 0.' },
   ),

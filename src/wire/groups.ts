@@ -10,6 +10,7 @@ import {
   DEFINITION_MEMBERS,
   FilterObjectSchema,
   IdentitySchema,
+  KafkaUnmovedSchema,
   OPERATION_MEMBER,
   RevisionSchema,
   ReviseRequestSchema,
@@ -141,6 +142,7 @@ export const AcknowledgeReplySchema = Type.Object(
       maximum: OFFSET_MAX,
       description: 'The stored offset. An acknowledgment never lowers it.',
     }),
+    kafka_unmoved: KafkaUnmovedSchema,
   },
   { $id: 'AcknowledgeReply' },
 );
