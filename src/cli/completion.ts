@@ -4,6 +4,7 @@
  */
 import { Argument, type Command } from 'commander';
 import { STANDARD_OUTPUT } from './command-output.js';
+import { quoted } from './terminal-text.js';
 
 type Shell = 'bash' | 'zsh';
 
@@ -77,10 +78,6 @@ function* tree(command: Command, path: string): Generator<readonly [path: string
 function row(pattern: string, words: readonly string[]): string {
   const print = words.length === 0 ? '' : `printf '%s\\n' ${words.map(quoted).join(' ')}; `;
   return `${quoted(pattern)}) ${print}return 0 ;;`;
-}
-
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
 const SHELL_PARTS: Readonly<Record<Shell, string>> = {

@@ -36,6 +36,9 @@ type GivenOptions = Pick<
 >;
 export type GivenFilter = GivenOptions & Pick<FilterEntryInput, 'dialect'> & { readonly filter_text: string };
 
+/** The text of a filter that exists already. */
+export type Written = Required<Pick<GivenFilter, 'filter_text' | 'dialect'>>;
+
 /** Adds the filter options and `--schemas` to a command. */
 export function filterOptions(command: Command): Command {
   return codecOptions(command)
@@ -88,8 +91,10 @@ export function hasFilter(file: string | undefined, { where }: FilterArguments):
   return file !== undefined || where !== undefined;
 }
 
-function writtenFilter(file: string | undefined, { where, dialect }: FilterArguments): GivenFilter {
+function writtenFilter(file: string | undefined, { where, dialect }: FilterArguments, present?: Written): GivenFilter {
   if (where === undefined) {
+    if (file === undefined && present !== undefined)
+      return { filter_text: present.filter_text, dialect: dialect ?? present.dialect };
     if (file === undefined)
       refuse('invalid_request', `A filter is required. Give --where 'mode == "safe"', or a filter file (see --help).`);
     if (/[=!]=|[<>(]| in /.test(file) && !existsSync(file))
@@ -102,11 +107,11 @@ function writtenFilter(file: string | undefined, { where, dialect }: FilterArgum
   return { filter_text: where, dialect: EXPRESSION_DIALECT };
 }
 
-/** Makes a filter entry of the options and of either `--where` or the filter in `file` (`-` for standard input). */
-export function filterOf(file: string | undefined, options: FilterArguments): GivenFilter {
+/** Makes a filter entry of the options and of `--where`, the filter in `file` (`-` for standard input) or `present`. */
+export function filterOf(file: string | undefined, options: FilterArguments, present?: Written): GivenFilter {
   const { codec, schemaRef, readerSchema, faultPolicy, foreignPolicy, document, netCompat, portable } = options;
   return {
-    ...writtenFilter(file, options),
+    ...writtenFilter(file, options, present),
     ...(codec === undefined ? {} : { codec }),
     ...(schemaRef === undefined ? {} : { schema_refs: schemaRef.map((id) => countOf(id, '--schema-ref')) }),
     ...(readerSchema === undefined ? {} : { reader_schema: countOf(readerSchema, '--reader-schema') }),
@@ -132,16 +137,17 @@ export async function patternsOf(expression: string): Promise<{ pattern: string;
   return below(tree).map((node) => ({ pattern: textOf(node)!, start: node.start }));
 }
 
-/** Refuses filter options. For a command that was given no filter. */
-export function refuseWithoutFilter(options: FilterArguments): void {
+export function hasOptions(options: FilterArguments): boolean {
   const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas } = options;
   const given = [dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas];
-  if (
-    [...given, options.readerSchema, options.schemaRegistry, options.schemaIdBytes].every(
-      (value) => value === undefined,
-    )
-  )
-    return;
+  return [...given, options.readerSchema, options.schemaRegistry, options.schemaIdBytes].some(
+    (value) => value !== undefined,
+  );
+}
+
+/** Refuses filter options. For a command that was given no filter. */
+export function refuseWithoutFilter(options: FilterArguments): void {
+  if (!hasOptions(options)) return;
   refuse(
     'invalid_request',
     'Filter options such as --dialect and --codec need a filter. Give --where or a file, or leave them out.',

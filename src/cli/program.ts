@@ -22,6 +22,7 @@ import { register as registerSchema } from './admin/schema.js';
 import { register as registerServe } from './admin/serve.js';
 import { register as registerTest } from './explain/test.js';
 import { register as registerValidate } from './explain/validate.js';
+import { register as registerView } from './admin/view.js';
 
 /** Runs the command that the process's arguments name, and sets the exit code. */
 export async function runProgram(): Promise<void> {
@@ -42,6 +43,7 @@ export async function runProgram(): Promise<void> {
     registerConvert,
     registerInspect,
     registerSchema,
+    registerView,
     registerFilter,
     registerGroup,
     registerKafka,

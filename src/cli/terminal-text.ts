@@ -13,6 +13,18 @@ export function shown(text: string): string {
   return out;
 }
 
+/** One word for a shell. */
+export function quoted(text: string): string {
+  return `'${text.replaceAll("'", `'\\''`)}'`;
+}
+
+/** A command to paste into a shell. `names` are users' text, and stay arguments even if one looks like an option. */
+export function commandText(command: string, names: readonly string[], ...options: readonly string[]): string {
+  const words = names.map((name) => (/^[\w.:/-]+$/.test(name) ? name : quoted(name)));
+  const rest = names.some((name) => name.startsWith('-')) ? [...options, '--', ...words] : [...words, ...options];
+  return [command, ...rest].join(' ');
+}
+
 /** Shortens text to `width` characters, ending in an ellipsis if it was longer. */
 export function cut(text: string, width: number): string {
   const characters = [...text];

@@ -1,6 +1,6 @@
 /**
  * The reply of `GET /v1/capabilities`: the supported dialects, codecs, formats and limits
- * (docs/contract/scan-protocol.md §2).
+ * (docs/contract/scan-protocol.md §2). And that of `GET /v1/kafka`: how the Kafka listener is set up.
  */
 import Type from 'typebox';
 import { ENGINE_NAMES, type EngineName } from '../core/engine.js';
@@ -50,3 +50,20 @@ export const CapabilitiesSchema = Type.Object(
   { $id: 'Capabilities' },
 );
 export type Capabilities = Type.Static<typeof CapabilitiesSchema>;
+
+export const KafkaSummarySchema = Type.Object(
+  {
+    address: Type.String({ description: 'The `HOST:PORT` that clients connect to.' }),
+    tls: Type.Boolean(),
+    stream: Type.String(),
+    require_filter: Type.Boolean(),
+    clients: Type.Array(Type.Object({ client_id: Type.String(), filter: Type.Optional(Type.String()) }), {
+      description: 'The entries of `kafka.clients`. One without a filter reads everything.',
+    }),
+    unknown_readers: Type.Array(Type.Object({ client_id: Type.String(), topic: Type.String() }), {
+      description: 'Up to 64 clients that wait for a topic because their group is unknown.',
+    }),
+  },
+  { $id: 'KafkaSummary' },
+);
+export type KafkaSummary = Type.Static<typeof KafkaSummarySchema>;

@@ -1,10 +1,11 @@
 /** What `winnow kafka check` says about a group's status, and what it advises. */
 import { expect, it } from 'vitest';
-import { groupProblems } from '../../src/cli/admin/kafka-readers.js';
+import { groupSubject, readerProblems } from '../../src/cli/admin/group-status.js';
 import type { GroupStatus } from '../../src/wire/group-status.js';
 
 function problemsOf(status: Partial<GroupStatus>): string[] {
-  return groupProblems({ stream: 's', topic: 't', group: 'g', partitions: [], ...status } as GroupStatus);
+  const whole = { stream: 's', topic: 't', group: 'g', partitions: [], ...status } as GroupStatus;
+  return readerProblems(whole, groupSubject(whole));
 }
 
 function stuckAt(reason: string): string {

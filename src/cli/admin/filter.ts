@@ -18,6 +18,7 @@ import {
   type ServiceArguments,
   serviceCommand,
   timeText,
+  unless,
   withService,
 } from './service-command.js';
 import { aligned, cut, shown } from '../terminal-text.js';
@@ -224,8 +225,9 @@ function stateOf({ enabled }: Revision): string {
   return enabled ? 'enabled' : 'disabled';
 }
 
-/** Returns the group that owns the filter, or an empty string. */
-function ownerText({ owner }: FilterObject): string {
+/** Returns the group or view that owns the filter, or an empty string. */
+function ownerText({ owner, owner_view }: FilterObject): string {
+  if (owner_view !== undefined) return `view ${owner_view.name}`;
   return owner === undefined ? '' : shown(`${owner.stream}/${owner.topic}/${owner.group}`);
 }
 
@@ -237,31 +239,23 @@ async function dropFilter(
 ): Promise<FilterObject> {
   if (unused || yes || !canAsk()) return filters.drop(id, { unused });
   // Looking first would miss a group that is bound between the look and the drop.
-  const dropped = await unless('conflict', filters.drop(id, { unused: true }));
+  const dropped = await unless(filters.drop(id, { unused: true }), 'conflict');
   if (dropped !== undefined) return dropped;
   // A key may be allowed to drop filters but not to read them.
-  const filter = await unless('forbidden', filters.one(id));
+  const filter = await unless(filters.one(id), 'forbidden');
+  // A filter that a view runs is never dropped, so there is nothing to ask. The service says why.
+  if (filter?.view_count !== undefined) return filters.drop(id, { unused: true });
   if (filter !== undefined) for (const line of memberLines(groupMembers(filter))) output.error(line);
   if (await confirm(`The groups that run filter ${id} will receive every record. Drop it?`)) return filters.drop(id);
   return refuse('conflict', `Filter ${id} was not dropped.`);
 }
 
-/** One row for each group that runs the filter, or that its drop released. */
-function groupMembers({ state, groups = [], group_count = 0 }: FilterObject): Member[] {
+/** One row for each group or view that runs the filter, or each group that its drop released. */
+function groupMembers({ state, groups = [], group_count = 0, views = [], view_count = 0 }: FilterObject): Member[] {
   const names = groups.map(({ stream, topic, group }) => `${stream}/${topic}/${group}`);
-  if (group_count > groups.length) names.push(`${group_count - groups.length} not listed`);
+  names.push(...views.map(({ name }) => `view ${name}`));
+  if (group_count + view_count > names.length) names.push(`${group_count + view_count - names.length} not listed`);
   return names.map((name) => [state === 'dropped' ? 'released' : 'used by', name]);
-}
-
-/** Turns one kind of refusal into `undefined`. */
-async function unless<T>(code: 'conflict' | 'forbidden', reply: Promise<T>): Promise<T | undefined> {
-  try {
-    return await reply;
-  } catch (error) {
-    const { ServiceError } = await import('../../client/errors.js');
-    if (error instanceof ServiceError && error.problem.code === code) return undefined;
-    throw error;
-  }
 }
 
 /** True if somebody can both see a question and answer it. */

@@ -1,11 +1,24 @@
-/** Formats a group's status for `winnow group list` and `winnow group show` (docs/contract/catalog.md §8). */
+/** Formats the status of a group, and what that of a view has in common with it (docs/contract/catalog.md §8). */
 import type { GroupObject } from '../../client/change.js';
-import { WinnowError } from '../../client/errors.js';
-import { faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
-import type { GroupStatus, PartitionStatus } from '../../wire/group-status.js';
+import { faultAdvice, faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
+import type { GroupFault, GroupStatus, PartitionStatus, ViewFigures } from '../../wire/group-status.js';
 import { schemaText } from '../faults.js';
-import { shown } from '../terminal-text.js';
-import { type Member, type ServiceAccess, timeText } from './service-command.js';
+import { commandText, shown } from '../terminal-text.js';
+import { type Member, type ServiceAccess, timeText, unless } from './service-command.js';
+
+/** A group or a view, as messages and commands name it. */
+export interface Subject {
+  readonly kind: 'group' | 'view';
+  readonly title: string;
+  readonly topic: string;
+  readonly names: readonly string[];
+}
+
+type Figures = Omit<ViewFigures, 'groups' | 'groups_problem'>;
+
+export function groupSubject({ stream, topic, group }: GroupObject): Subject {
+  return { kind: 'group', title: `Group ${group}`, topic, names: [stream, topic, group] };
+}
 
 export const LIST_HEADINGS = ['group', 'partition', 'done up to', 'end', 'lag', 'matches left', 'state'];
 
@@ -28,7 +41,7 @@ function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): stri
   }
   if (wait !== undefined) notes.push(`waits at ${wait.offset}: ${faultText(wait)}`);
   if (status.mostly_left_out === true) notes.push('the group leaves out nearly all records');
-  if (status.offsets_in_kafka === true) notes.push('offsets and lag are in Kafka');
+  if (status.offsets_in_kafka === true) notes.push('offsets are in Kafka');
   if (problem !== undefined) notes.push(problem.detail);
   return [
     shown(`${status.stream}/${status.topic}/${status.group}`),
@@ -42,19 +55,13 @@ export async function statusOf(
   { winnow }: ServiceAccess,
   { stream, topic, group }: GroupObject,
 ): Promise<GroupStatus | undefined> {
-  try {
-    for await (const status of winnow.groups({ stream, topic, group })) return status;
-  } catch (thrown) {
-    if (!(thrown instanceof WinnowError)) throw thrown;
-  }
-  return undefined;
+  return (await unless(winnow.groups({ stream, topic, group }).next()))?.value;
 }
 
-/** The lines that a status adds to `winnow group show`. */
-export function statusMembers(status: GroupStatus): Member[] {
-  const { stream, topic, group, listener, partitions, waiting = [], left_out: leftOut } = status;
+/** The lines that a status adds to `winnow group show` and `winnow view show`. */
+export function statusMembers(status: Figures, subject: Subject): Member[] {
+  const { listener, partitions, waiting = [], left_out: leftOut } = status;
   const members: Member[] = [];
-  if (status.offsets_in_kafka === true) members.push(['offsets', 'in Kafka: it reads through the listener']);
   if (listener !== undefined) {
     members.push(
       ['records', `${listener.records_examined} examined, ${listener.records_matched} matched`],
@@ -68,17 +75,20 @@ export function statusMembers(status: GroupStatus): Member[] {
   }
   if (leftOut !== undefined) {
     const { counts, faults } = leftOutText(leftOut);
-    members.push(['left out', `${counts} (of ${status.examined} examined)`], ...groupAdvice(faults).map(adviceMember));
+    members.push(
+      ['left out', `${counts} (of ${status.examined} examined)`],
+      ...groupAdvice(faults, undefined, subject.kind).map(adviceMember),
+    );
   }
   for (const wait of waiting)
     members.push(['waits', `partition ${wait.partition_id} at ${wait.offset}: ${faultText(wait)}`]);
   for (const { stuck, last_fault: fault } of partitions) {
     if (!stuck || fault === undefined) continue;
     const { partition_id: id, offset } = fault;
-    const skip = `To go on without the record: winnow group skip ${stream} ${topic} ${group} --partition ${id} --offset ${offset}`;
+    const skip = `To go on without the record: ${skipCommand(subject, fault)}`;
     members.push(
       ['stuck', `partition ${id} at ${offset}: ${faultText(fault)}`],
-      ...groupAdvice([fault], skip).map(adviceMember),
+      ...groupAdvice([fault], skip, subject.kind).map(adviceMember),
     );
   }
   return members;
@@ -86,4 +96,38 @@ export function statusMembers(status: GroupStatus): Member[] {
 
 function adviceMember(advice: string): Member {
   return ['', advice];
+}
+
+/** The problems that `winnow kafka check` reports, each with its advice. */
+export function readerProblems(status: Figures, subject: Subject): string[] {
+  const { kind, title, topic } = subject;
+  const { partitions, waiting = [], examined, left_out = {}, mostly_left_out } = status;
+  const problems: string[] = [];
+  for (const { partition_id: partition, stuck, last_fault: fault } of partitions) {
+    if (!stuck || fault === undefined) continue;
+    const skip = skipCommand(subject, fault);
+    const place = `${topic}, partition ${partition}, offset ${fault.offset}`;
+    problems.push(
+      fault.reason === 'source_corrupt'
+        ? `${title} is stuck at a damaged batch (${place}). Move ${kind === 'view' ? "its groups' offsets" : 'its offset'} in Kafka.`
+        : `${title} is stuck at a record (${faultText(fault)}) in ${place}. ${groupAdvice([fault], `To go past it: ${skip}`, kind).join(' ')}`.trimEnd(),
+    );
+  }
+  for (const wait of waiting) {
+    const advice = wait.reason === 'schema_pending' ? ` ${faultAdvice(wait)}` : '';
+    problems.push(
+      `${title} waits in ${topic}, partition ${wait.partition_id}, offset ${wait.offset} (${faultText(wait)}).${advice}`,
+    );
+  }
+  if (mostly_left_out === true) {
+    const { counts, faults } = leftOutText(left_out);
+    problems.push(
+      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${examined} examined: ${counts}). ${groupAdvice(faults, undefined, kind).join(' ')}`,
+    );
+  }
+  return problems;
+}
+
+function skipCommand({ kind, names }: Subject, { partition_id, offset }: GroupFault): string {
+  return commandText(`winnow ${kind} skip`, names, `--partition ${partition_id} --offset ${offset}`);
 }

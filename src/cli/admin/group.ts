@@ -21,7 +21,8 @@ import { type FilterArguments, filterOptions, hasFilter, refuseWithoutFilter } f
 import { printPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
 import { type BoundsArguments, boundsOf, boundsOptions } from '../explain/range.js';
 import { type RecordArguments, recordOf, recordOptions } from '../explain/record-options.js';
-import { definitionOf, filterIdOf } from './saved-filter.js';
+import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
+import { definitionOf } from './saved-filter.js';
 import { type SegmentArguments, segmentOf, segmentOptions } from '../input/segment-argument.js';
 import {
   EXIT_DONE,
@@ -36,7 +37,7 @@ import {
 import { aligned, shown } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
 import { printWarnings } from '../warnings.js';
-import { LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
+import { groupSubject, LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
 
 /** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
 const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
@@ -45,9 +46,8 @@ interface GenerationArguments extends ServiceArguments {
   readonly generation?: string;
 }
 
-interface ConfigureArguments extends ServiceArguments, FilterArguments {
-  readonly saved?: string;
-  readonly revision?: string;
+interface ConfigureArguments extends ServiceArguments, ChoiceArguments {
+  readonly replace?: true;
 }
 
 interface PreviewArguments extends ServiceArguments, SegmentArguments, BoundsArguments, ShownArguments {
@@ -71,7 +71,7 @@ interface ResetArguments extends ServiceArguments {
 const TIME_PATTERN = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,3})?)?(Z|[+-]\d{2}:\d{2})$/i;
 
 const OFFSETS_HELP =
-  '\nA group that reads through the Kafka listener has its offsets in Kafka.\nUse kafka-consumer-groups to see or move those.';
+  '\nA group that reads through the Kafka listener has its offsets in Kafka.\nWinnow shows those, and kafka-consumer-groups moves them.';
 
 /** The first three arguments of every group command. */
 type Names = readonly [stream: string, topic: string, group: string];
@@ -101,17 +101,17 @@ export function register(program: Command): void {
         return one.create({});
       }),
     );
-  filterOptions(
-    command(
-      'configure',
-      'give a group a filter of its own, or a saved one; later only more schema ids, or none, can be given',
-    ),
-  )
-    .argument('[file]', 'filter file, - for standard input')
-    .option('--saved <filter>', 'name or id of a saved filter, instead of a file')
-    .option('--revision <number>', 'revision of the saved filter; default: the latest')
+  choiceOptions(command('configure', 'give a group a filter of its own, or a saved one'))
+    .option('--replace', "replace the group's filter, or only some of its options; the offsets stay")
+    .addOption(resetOption())
     .action((...[s, t, g, file, options]: [...Names, string | undefined, ConfigureArguments]) =>
-      changeGroup('configure', [s, t, g], options, (one, access) => configure(one, access, file, options)),
+      changeGroup(
+        'configure',
+        [s, t, g],
+        options,
+        (one, access) => configure(one, access, file, options),
+        (one) => [...groupLines(one), ...(options.replace === true ? ['', APPLIES_FROM_NOW] : [])],
+      ),
     );
   command('release', 'let a group read unfiltered; its filter stays saved').action(
     (...[s, t, g, options]: [...Names, ServiceArguments]) =>
@@ -192,7 +192,14 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
   const lines =
     json === true
       ? [JSON.stringify({ ...group, examined: status?.examined, left_out: status?.left_out })]
-      : groupLines(group, status && statusMembers(status));
+      : groupLines(
+          group,
+          status && [
+            ['offsets', status.offsets_in_kafka && 'in Kafka: it reads through the listener'],
+            ['lag', status.lag ?? (status.offsets_in_kafka && status.problem?.detail)],
+            ...statusMembers(status, groupSubject(group)),
+          ],
+        );
   for (const line of lines) access.output.out(line);
   return EXIT_DONE;
 }
@@ -242,18 +249,14 @@ async function configure(
   file: string | undefined,
   options: ConfigureArguments,
 ): Promise<GroupObject> {
-  const { saved, revision } = options;
-  if (hasFilter(file, options) === (saved !== undefined))
-    refuse('invalid_request', 'Give either a file or --saved or --where, but only one of them.');
-  if (saved === undefined) {
-    if (revision !== undefined)
-      refuse('invalid_request', '--revision goes with --saved. Leave it out when you give --where or a file.');
-    return group.filter().configure(definitionOf(file, options));
-  }
-  refuseWithoutFilter(options);
-  const number = revision === undefined ? undefined : countOf(revision, '--revision');
-  const id = await filterIdOf(filters, saved);
-  return group.filter().configureWith(id, number ?? (await filters.one(id)).revision);
+  const { replace = false, saved } = options;
+  const before = replace && saved === undefined ? await group.info() : undefined;
+  const present = before?.binding && (await group.filter().get()).revision;
+  const filter = await chosenFilter(filters, file, options, present);
+  const how = { replace, ...(before && { ifChangedAt: before.changed_at }) };
+  return 'filter' in filter
+    ? group.filter().configure(filter, how)
+    : group.filter().configureWith(filter.filter_id, filter.revision, how);
 }
 
 /** Returns the segment to preview: a path in one of the service's stores, or the bytes of a local file. */

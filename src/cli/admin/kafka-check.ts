@@ -15,31 +15,46 @@ import {
 } from '../../kafka/client/questions.js';
 import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import type { Winnow } from '../../client/winnow.js';
-import { type BrokerAddress, type BrokerSettings, readBrokerUrl } from '../../config/broker-url.js';
+import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } from '../../config/broker-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
-import { checkReaders } from './kafka-readers.js';
+import { checkReaders, summaryOf } from './kafka-readers.js';
 import type { CheckReport, Findings } from './kafka-report.js';
+import type { ServiceAccess } from './service-command.js';
+
+/** The service doesn't tell `broker`, which may hold a password. Without it, only the listener is asked. */
+type Settings = Pick<ListenerSettings, 'listen' | 'advertised_host' | 'stream' | 'clients' | 'require_filter'> & {
+  readonly tls?: object;
+  readonly broker?: BrokerSettings;
+};
+
+export async function settingsOfService(access: ServiceAccess): Promise<Settings> {
+  const { address, tls, clients, ...others } =
+    (await summaryOf(access, 'not_found')) ??
+    refuse('unsupported', "This service doesn't tell its listener's address. Give its configuration: --config FILE.");
+  const listen = readAddress(address)!;
+  const entries = clients.map(({ client_id, filter = null }) => [client_id, filter] as const);
+  return { ...others, listen, advertised_host: listen.host, clients: new Map(entries), ...(tls && { tls: {} }) };
+}
 
 /** `url` is the listener's address from the command line, if any. */
 export async function checkListener(
-  settings: ListenerSettings,
+  settings: Settings,
   url: string | undefined,
-  winnow: Winnow,
+  access: ServiceAccess,
 ): Promise<CheckReport> {
   const entrance = entranceOf(settings, url);
   const findings: Findings = { problems: [], warnings: [] };
   const listener = new Cluster('listener', entrance);
-  const broker = new Cluster('kafka.broker', settings.broker);
+  const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
   try {
-    const direct = await outlineOfBroker(broker, settings.broker.addresses);
+    const direct = broker && (await outlineOfBroker(broker, settings.broker!.addresses));
     const seen = await outlineOfListener(listener, entrance.addresses[0]!, findings);
     if (direct instanceof BrokerFault) {
       // A broker may be closed to this machine, or want a login that only clients have.
       if (seen === undefined) findings.problems.push(`The broker ${direct.message}. Check kafka.broker.`);
-    } else if (seen !== undefined && seen.id !== direct.id) {
+    } else if (seen !== undefined && direct !== undefined && seen.id !== direct.id) {
       findings.problems.push(
         `The listener leads to the cluster ${seen.id}, but kafka.broker is ${direct.id}. The service runs with another configuration.`,
       );
@@ -52,26 +67,23 @@ export async function checkListener(
     const nodes = [...(seen?.nodes ?? [])].sort(([a], [b]) => a - b);
     const groups: KafkaGroup[] = [];
     for (const [nodeId, address] of nodes) groups.push(...(await visitNode(listener, nodeId, address, findings)));
-    const readers = await checkReaders(settings, groups, winnow, findings);
+    const readers = await checkReaders(settings, groups, access, findings);
     if (seen !== undefined) {
-      for (const topic of new Set(readers.flatMap((reader) => reader.topic ?? [])))
+      for (const topic of new Set(readers.flatMap(({ topic: name, view }) => (view === undefined ? (name ?? []) : []))))
         await checkTopic(listener, topic, findings);
     }
     const brokers = nodes.map(([nodeId, advertised]) => {
-      const own = direct instanceof BrokerFault ? undefined : direct.nodes.get(nodeId);
+      const own = direct instanceof BrokerFault ? undefined : direct?.nodes.get(nodeId);
       return { node_id: nodeId, address: own && addressText(own), advertised: addressText(advertised) };
     });
     return { bootstrap_servers: addressText(entrance.addresses[0]!), brokers, readers, ...findings };
   } finally {
-    await Promise.all([listener.close(), broker.close()]);
+    await Promise.all([listener.close(), broker?.close()]);
   }
 }
 
 /** The login of `kafka.broker` goes only to the configured listener, never to an address from the command line. */
-function entranceOf(
-  { listen, advertised_host, tls, broker }: ListenerSettings,
-  url: string | undefined,
-): BrokerSettings {
+function entranceOf({ listen, advertised_host, tls, broker }: Settings, url: string | undefined): BrokerSettings {
   if (url !== undefined) {
     const given = readBrokerUrl(url.includes('://') ? url : `${tls === undefined ? 'kafka' : 'kafkas'}://${url}`);
     if ('fault' in given) return refuse('invalid_request', `Invalid address of the listener: ${given.fault}.`);
@@ -79,11 +91,11 @@ function entranceOf(
   }
   if (listen.port === 0) refuse('invalid_request', "kafka.listen has no fixed port. Give the listener's HOST:PORT.");
   // A password that is configured to travel over TLS must not cross a network without it.
-  const isExposed = broker.tls !== undefined && tls === undefined && !isLoopback(advertised_host);
+  const isExposed = broker?.tls !== undefined && tls === undefined && !isLoopback(advertised_host);
   return {
     addresses: [{ host: advertised_host, port: listen.port }],
     ...(tls === undefined ? {} : { tls: {} }),
-    ...(broker.login === undefined || isExposed ? {} : { login: broker.login }),
+    ...(broker?.login === undefined || isExposed ? {} : { login: broker.login }),
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * Compares Kafka's groups with the service's catalog for `winnow kafka check`, and says what each reader receives.
+ * Compares Kafka's groups with the service's views and groups for `winnow kafka check`, and says what each reader receives.
  *
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
@@ -8,28 +8,48 @@ import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { Winnow } from '../../client/winnow.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
-import { faultAdvice, faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
+import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
+import { groupSubject, readerProblems } from './group-status.js';
 import type { Delivery, Findings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
+import { type ServiceAccess, unless } from './service-command.js';
+import { viewProblems } from './view-status.js';
+
+/** The client ids that libraries give every program. Java's holds the group's name, so it tells groups apart. */
+const DEFAULT_CLIENT_ID =
+  /^(rdkafka|kgo|sarama|kafkajs|(kafka-python|aiokafka)-\d\S*|.* \(github\.com\/segmentio\/kafka-go\))$/;
+
+const CREATE_VIEW = 'winnow view create NAME --topic TOPIC --where EXPRESSION';
+
+/** Returns undefined if the call fails with one of `codes`, or without them, at all. A release before views answers `not_found`. */
+export function summaryOf({ connection }: ServiceAccess, ...codes: string[]): Promise<KafkaSummary | undefined> {
+  return unless(connection.askAgain<KafkaSummary>({ path: '/v1/kafka' }), ...codes);
+}
 
 export async function checkReaders(
-  { stream, clients, require_filter }: ListenerSettings,
+  { stream, clients, require_filter }: Pick<ListenerSettings, 'stream' | 'clients' | 'require_filter'>,
   inKafka: readonly KafkaGroup[],
-  winnow: Winnow,
+  access: ServiceAccess,
   findings: Findings,
 ): Promise<ReaderDelivery[]> {
+  const { winnow } = access;
   findings.warnings.push(...sharedClientIds(inKafka, clients), ...overriddenGroups(inKafka, clients));
   try {
-    const readers = await groupReaders(stream, inKafka, winnow, findings);
+    // A service from before views, or without a listener, has none.
+    const readers = (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? [];
+    readers.push(...(await groupReaders(stream, inKafka, readers, winnow, findings)));
+    findings.warnings.push(...defaultClientIds(inKafka, readers, clients));
+    for (const { client_id, topic } of (await summaryOf(access))?.unknown_readers ?? []) {
+      findings.problems.push(
+        `Client "${client_id}" waits for ${topic}, because its group is unknown. Let it read a view. Or list it in kafka.clients, which takes patterns such as "flink-*=SAVED_FILTER". If it has a group, give it a client.id of its own.`,
+      );
+    }
     for (const [name, filter] of clients) {
       readers.push({ kind: 'client', name, ...(await clientDelivery(name, filter, winnow.filters, findings)) });
     }
-    if (readers.every(({ receives }) => receives === 'everything')) {
-      findings.warnings.push(
-        `No group has a filter. Add one with: winnow group create ${stream} TOPIC GROUP --where EXPRESSION`,
-      );
-    }
+    if (readers.every(({ receives }) => receives === 'everything'))
+      findings.warnings.push(`There is no view, and no group has a filter. Add a view with: ${CREATE_VIEW}`);
     return require_filter ? readers.map(waitingIfUnfiltered) : readers;
   } catch (thrown) {
     if (!(thrown instanceof WinnowError)) throw thrown;
@@ -42,9 +62,28 @@ function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
   return reader.kind === 'group' && reader.receives === 'everything' ? { ...reader, receives: 'nothing' } : reader;
 }
 
+/** Returns each view, followed by the groups that read it. A deleted view counts while groups have commits on it. */
+async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Promise<ReaderDelivery[]> {
+  const readers: ReaderDelivery[] = [];
+  for await (const status of winnow.views()) {
+    const { name: view, topic, state, revision, groups } = status;
+    if (state !== 'deleted') problems.push(...viewProblems(status));
+    else if (groups.length === 0) continue;
+    else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
+    const delivery: Delivery =
+      state === 'active'
+        ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
+        : { receives: 'nothing' };
+    readers.push({ kind: 'view', name: view, topic, view, ...delivery });
+    for (const { group: name } of groups) readers.push({ kind: 'group', name, topic, view, ...delivery });
+  }
+  return readers;
+}
+
 async function groupReaders(
   stream: string,
   inKafka: readonly KafkaGroup[],
+  ofViews: readonly ReaderDelivery[],
   winnow: Winnow,
   findings: Findings,
 ): Promise<ReaderDelivery[]> {
@@ -56,7 +95,7 @@ async function groupReaders(
       readers.push({ kind: 'group', name, topic, ...(await groupDelivery(status, winnow.filters, findings)) });
     else if (status.binding !== undefined) otherStreams.set(name, status.stream);
   }
-  const inCatalog = new Set(readers.map(({ name }) => name));
+  const inCatalog = new Set([...readers, ...ofViews].flatMap(({ kind, name }) => (kind === 'group' ? name : [])));
   for (const { group: name } of inKafka.filter(({ group }) => !inCatalog.has(group))) {
     readers.push({ kind: 'group', name, receives: 'everything' });
     const other = otherStreams.get(name);
@@ -72,36 +111,8 @@ async function groupReaders(
 async function groupDelivery(status: GroupStatus, filters: SavedFilters, findings: Findings): Promise<Delivery> {
   const { group, binding } = status;
   if (binding === undefined) return { receives: 'everything' };
-  findings.problems.push(...groupProblems(status));
+  findings.problems.push(...readerProblems(status, groupSubject(status)));
   return revisionDelivery(`Group ${group}`, binding.filter_id, binding.revision, filters, findings);
-}
-
-export function groupProblems(status: GroupStatus): string[] {
-  const { stream, topic, group, partitions, waiting = [], examined, left_out = {}, mostly_left_out } = status;
-  const problems: string[] = [];
-  for (const { partition_id: partition, stuck, last_fault: fault } of partitions) {
-    if (!stuck || fault === undefined) continue;
-    const skip = `winnow group skip ${stream} ${topic} ${group} --partition ${partition} --offset ${fault.offset}`;
-    const place = `${topic}, partition ${partition}, offset ${fault.offset}`;
-    problems.push(
-      fault.reason === 'source_corrupt'
-        ? `Group ${group} is stuck at a damaged batch (${place}). Move its offset in Kafka.`
-        : `Group ${group} is stuck at a record (${faultText(fault)}) in ${place}. ${groupAdvice([fault], `To go past it: ${skip}`).join(' ')}`.trimEnd(),
-    );
-  }
-  for (const wait of waiting) {
-    const advice = wait.reason === 'schema_pending' ? ` ${faultAdvice(wait)}` : '';
-    problems.push(
-      `Group ${group} waits in ${topic}, partition ${wait.partition_id}, offset ${wait.offset} (${faultText(wait)}).${advice}`,
-    );
-  }
-  if (mostly_left_out === true) {
-    const { counts, faults } = leftOutText(left_out);
-    problems.push(
-      `Group ${group} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${examined} examined: ${counts}). ${groupAdvice(faults).join(' ')}`,
-    );
-  }
-  return problems;
 }
 
 async function clientDelivery(
@@ -151,6 +162,25 @@ function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSetting
       ({ clientId, names }) =>
         `The groups ${[...names].sort().join(', ')} share the client id "${clientId}". If they also share an address, the listener refuses their fetches. Give each its own client.id.`,
     );
+}
+
+/** A reader without a group that has the same address and client id is taken for a member of the group. */
+function defaultClientIds(
+  groups: readonly KafkaGroup[],
+  readers: readonly ReaderDelivery[],
+  clients: ListenerSettings['clients'],
+): string[] {
+  const filtered = new Set(
+    readers.flatMap(({ name, view, receives }) => (view === undefined && receives !== 'everything' ? name : [])),
+  );
+  return groups.flatMap(({ group, members }) =>
+    [...new Set(members.map(({ clientId }) => clientId))]
+      .filter((clientId) => filtered.has(group) && DEFAULT_CLIENT_ID.test(clientId) && !clients.has(clientId))
+      .map(
+        (clientId) =>
+          `Group ${group} is recognised only by its library's default client id, "${clientId}". Another program with that id and address may get its filter. Give it a client.id of its own, or let it read a view.`,
+      ),
+  );
 }
 
 function overriddenGroups(groups: readonly KafkaGroup[], clients: ListenerSettings['clients']): string[] {

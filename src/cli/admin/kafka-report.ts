@@ -25,10 +25,12 @@ export interface Delivery {
 }
 
 export interface ReaderDelivery extends Delivery {
-  readonly kind: 'group' | 'client';
+  readonly kind: 'view' | 'group' | 'client';
   readonly name: string;
   /** Absent if it holds for every topic. */
   readonly topic?: string;
+  /** For a view, and for a group that reads the topic through one. */
+  readonly view?: string;
 }
 
 export interface CheckReport extends Findings {
@@ -41,9 +43,9 @@ export function reportLines({ bootstrap_servers, brokers, readers, problems, war
   const routes = brokers.map(({ node_id, address, advertised }) =>
     shown(`Broker ${node_id}${address === undefined ? '' : ` (${address})`} is advertised as ${advertised}.`),
   );
-  const deliveries = readers.map(({ kind, name, topic = '*', receives, filter_text = '' }) => [
+  const deliveries = readers.map(({ kind, name, topic = '*', view, receives, filter_text = 'matches' }) => [
     `${kind} ${name}`,
-    topic,
+    kind === 'group' ? (view ?? topic) : topic,
     receives === 'matches' ? cut(filter_text, FILTER_CHARACTERS_SHOWN) : receives,
   ]);
   return [

@@ -1,5 +1,5 @@
 /**
- * `winnow kafka check` tries the Kafka listener as a client would, and says what each group receives (docs/kafka.md).
+ * `winnow kafka check` tries the Kafka listener as a client would, and says what each reader receives (docs/kafka.md).
  * It changes nothing and fetches no record.
  *
  * Exit codes: 0 no problem, 1 it found one, 2 the configuration or the command line is wrong.
@@ -18,27 +18,28 @@ type CheckArguments = ServiceArguments & ConfigArguments;
 /** Adds the command to the program. */
 export function register(program: Command): void {
   const kafka = program.command('kafka').description('check the listener that filters for ordinary Kafka consumers');
-  serviceCommand(kafka, 'check', 'connect through the listener, and say what each group receives and what is wrong')
-    .argument('[listener]', 'HOST:PORT or kafka:// URL, as clients reach it; default: from the configuration')
+  serviceCommand(
+    kafka,
+    'check',
+    'connect through the listener, and say what each view and group gets, and what is wrong',
+  )
+    .argument(
+      '[listener]',
+      'HOST:PORT or kafka:// URL, as clients reach it; default: from the configuration, or else from the service',
+    )
     .option('--config <file>', "the service's TOML file; WINNOW_KAFKA_… variables also apply")
     .addOption(kafkaOption())
     .action(check);
 }
 
 function check(listener: string | undefined, options: CheckArguments): Promise<void> {
-  return withService('kafka check', options, async ({ winnow, output }) => {
-    const { checkListener } = await import('./kafka-check.js');
+  return withService('kafka check', options, async (access) => {
+    const { checkListener, settingsOfService } = await import('./kafka-check.js');
     const { kafka } = await configOf(options.config === undefined ? '' : readText(options.config), options);
-    if (kafka === undefined) {
-      return refuse(
-        'invalid_request',
-        options.config === undefined
-          ? "Give the service's configuration: --config FILE, or WINNOW_KAFKA_LISTEN and WINNOW_KAFKA_BROKER."
-          : `${options.config} doesn't turn the listener on. Set listen and broker under [kafka].`,
-      );
-    }
-    const report = await checkListener(kafka, listener, winnow);
-    for (const line of options.json === true ? [JSON.stringify(report)] : reportLines(report)) output.out(line);
+    if (kafka === undefined && options.config !== undefined)
+      refuse('invalid_request', `${options.config} doesn't turn the listener on. Set listen and broker under [kafka].`);
+    const report = await checkListener(kafka ?? (await settingsOfService(access)), listener, access);
+    for (const line of options.json === true ? [JSON.stringify(report)] : reportLines(report)) access.output.out(line);
     return report.problems.length === 0 ? EXIT_DONE : EXIT_PROBLEM;
   });
 }

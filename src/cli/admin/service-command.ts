@@ -71,6 +71,17 @@ export async function withService(
   });
 }
 
+/** Turns a failure with one of these codes into `undefined`. Without codes, any failure to get the reply. */
+export async function unless<Reply>(reply: Promise<Reply>, ...codes: readonly string[]): Promise<Reply | undefined> {
+  try {
+    return await reply;
+  } catch (error) {
+    const { WinnowError } = await import('../../client/errors.js');
+    if (error instanceof WinnowError && (codes.length === 0 || codes.includes(error.code))) return undefined;
+    throw error;
+  }
+}
+
 /** A name and its value. A member without a value isn't printed. */
 export type Member = readonly [name: string, value: string | number | undefined];
 

@@ -1,0 +1,76 @@
+/**
+ * The filter that a command gives a view or a group: one of its own, a saved one, or the present one with changes.
+ *
+ * Invariant: a change loses no option of the present filter, unless `--reset-options` or `--saved` asks for that.
+ */
+import { type Command, Option } from 'commander';
+import type { FilterDefinition, Revision } from '../../client/change.js';
+import type { SavedFilters } from '../../client/filters.js';
+import type { ViewFilter } from '../../client/view.js';
+import { refuse } from '../../core/error-codes.js';
+import { countOf } from '../command-output.js';
+import { type FilterArguments, filterOptions, hasFilter, hasOptions, refuseWithoutFilter } from '../filter-options.js';
+import { definitionOf, filterIdOf } from './saved-filter.js';
+
+export const APPLIES_FROM_NOW = "The new filter applies from each consumer's position on. Nothing is read again.";
+
+export interface ChoiceArguments extends FilterArguments {
+  readonly saved?: string;
+  readonly revision?: string;
+  readonly resetOptions?: true;
+}
+
+/** Adds the argument for a file, and the options. */
+export function choiceOptions(command: Command): Command {
+  return filterOptions(command)
+    .argument('[file]', 'filter file, - for standard input')
+    .option('--saved <filter>', 'name or id of a saved filter, instead of --where or a file')
+    .option('--revision <number>', 'revision of the saved filter; default: the latest');
+}
+
+export function resetOption(): Option {
+  return new Option('--reset-options', "give filter options that you leave out their defaults, not the old filter's");
+}
+
+/** `present` is the filter that is replaced, if there is one. */
+export async function chosenFilter(
+  filters: SavedFilters,
+  file: string | undefined,
+  options: ChoiceArguments,
+  present?: Revision,
+): Promise<ViewFilter> {
+  const { saved, revision } = options;
+  const isOwn =
+    hasFilter(file, options) ||
+    (present !== undefined && saved === undefined && (hasOptions(options) || options.resetOptions === true));
+  if (isOwn === (saved !== undefined))
+    refuse('invalid_request', 'Give either a file or --saved or --where, but only one of them.');
+  if (saved === undefined) {
+    if (revision !== undefined)
+      refuse('invalid_request', '--revision goes with --saved. Leave it out when you give --where or a file.');
+    return present === undefined ? definitionOf(file, options) : changed(present, file, options);
+  }
+  refuseWithoutFilter(options);
+  const number = revision === undefined ? undefined : countOf(revision, '--revision');
+  const filter_id = await filterIdOf(filters, saved);
+  return { filter_id, revision: number ?? (await filters.one(filter_id)).revision };
+}
+
+function changed(present: Revision, file: string | undefined, options: ChoiceArguments): FilterDefinition {
+  const given = definitionOf(file, options, present);
+  if (options.resetOptions === true) return given;
+  if ((given.dialect ?? present.dialect) !== present.dialect) {
+    refuse(
+      'invalid_request',
+      `The present filter is written in ${present.dialect}, and its options don't carry over to another language. Add --reset-options, and the options that you want.`,
+    );
+  }
+  const { codec, schema_refs, reader_schema } = present.beside;
+  if ((given.codec ?? codec) !== codec && (schema_refs ?? reader_schema) !== undefined) {
+    refuse(
+      'invalid_request',
+      'The present filter names schemas for its codec. Add --reset-options, and the options that you want with the new codec.',
+    );
+  }
+  return { ...present.beside, dialect: present.dialect, ...given };
+}

@@ -1,0 +1,77 @@
+/** Formats a view's status for `winnow view` and `winnow kafka check`. */
+import type { ViewObject, ViewStatus } from '../../wire/views.js';
+import { commandText, cut, shown } from '../terminal-text.js';
+import { readerProblems, statusMembers, type Subject } from './group-status.js';
+import { type Member, memberLines } from './service-command.js';
+
+export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state', 'filter'];
+
+/** With the columns before it, a filter of this length fits a wide terminal. */
+const FILTER_CHARACTERS_SHOWN = 60;
+
+export function viewRow(status: ViewStatus): string[] {
+  const { name, topic, groups, groups_problem, state, revision } = status;
+  const lags = groups.flatMap(({ lag }) => lag ?? []);
+  const notes = [
+    ...(state === 'active' ? [] : [state]),
+    ...(status.stuck ? ['stuck'] : []),
+    ...(status.waiting?.length ? ['waits'] : []),
+    ...(status.mostly_left_out ? ['leaves out nearly all records'] : []),
+    ...status.problems.map(({ code }) => code),
+  ];
+  return [
+    name,
+    topic,
+    groups_problem === undefined ? String(groups.length) : '-',
+    groups_problem === undefined && lags.length === groups.length && lags.length > 0 ? String(Math.max(...lags)) : '-',
+    notes.join(', ') || 'ok',
+    cut(shown(revision?.filter_text ?? '-'), FILTER_CHARACTERS_SHOWN),
+  ];
+}
+
+/** What a view is and what is wrong with it, then `more`. */
+export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: readonly Member[] = []): string[] {
+  const { name, topic, revision, saved_filter, problems = [] } = view;
+  const options = Object.entries(revision?.beside ?? {}).map(([option, value]) => `${option}=${String(value)}`);
+  return memberLines([
+    ['view', name],
+    ['topic', topic],
+    ['filter', revision?.filter_text],
+    ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
+    ['options', options.join(' ')],
+    ['state', view.state === 'paused' ? `paused. ${resumeHint(name)}` : view.state],
+    ...problems.map(({ detail }): Member => ['problem', detail]),
+    ...more,
+  ]);
+}
+
+export function viewLines(status: ViewStatus): string[] {
+  const groups = status.groups.map(({ group, lag, problem, partitions }): Member => {
+    const why = (problem ?? partitions.find((partition) => partition.problem)?.problem)?.detail;
+    return ['group', `${group}, lag ${lag ?? 'unknown'}${why === undefined ? '' : `: ${why}`}`];
+  });
+  return definitionLines(status, [
+    ['address', status.address],
+    ...statusMembers(status, subjectOf(status)),
+    ...groups,
+    ['groups', status.groups_problem && `some may be missing: ${status.groups_problem.detail}`],
+  ]);
+}
+
+/** Whole sentences, each with its advice. */
+export function viewProblems(status: ViewStatus): string[] {
+  const { name, state, problems } = status;
+  return [
+    ...(state === 'paused' ? [`View ${name} is paused. ${resumeHint(name)}`] : []),
+    ...problems.map(({ detail }) => `View ${name}: ${detail}`),
+    ...readerProblems(status, subjectOf(status)),
+  ];
+}
+
+function resumeHint(name: string): string {
+  return `To resume it: ${commandText('winnow view resume', [name])}`;
+}
+
+function subjectOf({ name, topic }: ViewStatus): Subject {
+  return { kind: 'view', title: `View ${name}`, topic, names: [name] };
+}

@@ -1,0 +1,161 @@
+/**
+ * `winnow view …` manages the views of a running service (docs/views.md).
+ *
+ * Exit codes: 0 success, 2 the service refused or was unreachable.
+ */
+import type { Command } from 'commander';
+import type { ViewObject, Warned } from '../../client/change.js';
+import type { View } from '../../client/view.js';
+import { refuse } from '../../core/error-codes.js';
+import { countOf } from '../command-output.js';
+import { aligned, commandText } from '../terminal-text.js';
+import { printWarnings } from '../warnings.js';
+import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
+import {
+  EXIT_DONE,
+  type ServiceAccess,
+  type ServiceArguments,
+  serviceCommand,
+  unless,
+  withService,
+} from './service-command.js';
+import { definitionLines, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
+
+const EXAMPLES = `
+Examples:
+  winnow view create eu-orders --topic orders --where 'region == "eu"'
+  kcat -C -b 127.0.0.1:9192 -t eu-orders
+  winnow view change eu-orders --where 'region in ["eu", "uk"]'
+  winnow view change eu-orders --fault-policy drop
+  winnow view skip eu-orders --partition 0 --offset 41`;
+
+/** The options of all these commands. Each has only those that it declares. */
+interface ViewArguments extends ServiceArguments, ChoiceArguments {
+  readonly topic: string;
+  readonly partition: string;
+  readonly offset: string;
+  readonly deleteTopic?: boolean;
+}
+
+interface ViewCall extends ServiceAccess {
+  readonly name: string;
+  readonly view: View;
+  readonly file: string | undefined;
+  readonly options: ViewArguments;
+}
+
+/** What `--json` prints, and the lines for a person. */
+type Result = readonly [reply: object, lines: readonly string[]];
+
+/** Adds the command to the program. */
+export function register(program: Command): void {
+  const parent = program
+    .command('view')
+    .description('manage views: names that Kafka clients read like a topic, and that stand for a topic and a filter')
+    .addHelpText('afterAll', EXAMPLES);
+  const command = (verb: string, description: string, work: (call: ViewCall) => Promise<Result>): Command =>
+    serviceCommand(parent, verb, description)
+      .argument('<name>', 'name of the view, which consumers use as the topic')
+      .action(function (name: string) {
+        const options = this.opts<ViewArguments>();
+        return withService(`view ${verb}`, options, async (access) => {
+          const [reply, lines] = await work({
+            ...access,
+            name,
+            view: access.winnow.view(name),
+            file: this.args[1],
+            options,
+          });
+          for (const line of options.json === true ? [JSON.stringify(reply)] : lines) access.output.out(line);
+          return EXIT_DONE;
+        });
+      });
+
+  choiceOptions(
+    command('create', 'create a view, and an empty topic of its name on the broker', create).requiredOption(
+      '--topic <name>',
+      'the topic whose records the view filters',
+    ),
+  );
+  choiceOptions(command('change', "replace a view's filter, or only some of its options", change)).addOption(
+    resetOption(),
+  );
+  serviceCommand(parent, 'list', 'list views with their filters and what stops them').action(list);
+  command('show', 'show a view with its filter, counts, problems, and the lag of its groups', async ({ view }) => {
+    const status = await view.status();
+    return [status, viewLines(status)];
+  });
+  command('pause', 'stop a view from delivering records', async ({ view, name }) => [
+    await view.pause(),
+    [`View ${name} is paused. Its consumers wait, and keep their positions.`],
+  ]);
+  command('resume', 'let a paused view deliver again', async ({ view, name }) => [
+    await view.resume(),
+    [`View ${name} is active. Its consumers go on from their positions.`],
+  ]);
+  command('skip', 'drop the one record at which a view is stuck, for all its consumers', skip)
+    .requiredOption('--partition <id>', 'the partition')
+    .requiredOption('--offset <offset>', 'the record to skip');
+  command('delete', 'delete a view; its consumers wait', remove).option(
+    '--delete-topic',
+    "also delete its empty topic, and with it the groups' offsets",
+  );
+}
+
+function list(options: ServiceArguments): Promise<void> {
+  return withService('view list', options, async ({ winnow, output }) => {
+    const rows = [VIEW_HEADINGS];
+    for await (const status of winnow.views()) {
+      if (options.json === true) output.out(JSON.stringify(status));
+      else rows.push(viewRow(status));
+    }
+    if (options.json !== true) for (const line of aligned(rows, [0, 1, 4, 5])) output.out(line);
+    return EXIT_DONE;
+  });
+}
+
+async function create(call: ViewCall): Promise<Result> {
+  const { winnow, view, name, file, options } = call;
+  const created = await view.create(options.topic, await chosenFilter(winnow.filters, file, options));
+  return described(call, created, (address) =>
+    address === undefined
+      ? `Consumers read the topic ${name} from the Kafka listener.`
+      : `Consumers read the topic ${name} at ${address}, for example: kcat -C -b ${address} -t ${name}`,
+  );
+}
+
+async function change(call: ViewCall): Promise<Result> {
+  const { winnow, view, file, options } = call;
+  const status = options.saved === undefined ? await view.status() : undefined;
+  if (status?.binding !== undefined && status.revision === undefined && options.resetOptions !== true)
+    refuse('forbidden', "Keeping the filter's options requires filter:read. Give them all, with --reset-options.");
+  const filter = await chosenFilter(winnow.filters, file, options, status?.revision);
+  const changed = await view.change(filter, status && { ifChangedAt: status.changed_at });
+  const left =
+    status?.saved_filter === undefined ? '' : `The view no longer runs the saved filter ${status.saved_filter}. `;
+  return described(call, changed, () => left + APPLIES_FROM_NOW);
+}
+
+/** The change has been made, so the command succeeds even if the caller may not read the status. */
+async function described(
+  { view, output, options }: ViewCall,
+  reply: Warned<ViewObject>,
+  lastLine: (address: string | undefined) => string,
+): Promise<Result> {
+  printWarnings(output, reply.warnings, options.where);
+  const status = await unless(view.status());
+  return [{ ...reply, address: status?.address }, [...definitionLines(status ?? reply), '', lastLine(status?.address)]];
+}
+
+async function skip({ view, options }: ViewCall): Promise<Result> {
+  const [partition_id, offset] = [countOf(options.partition, '--partition'), countOf(options.offset, '--offset')];
+  await view.skip(partition_id, offset);
+  return [{ partition_id, offset }, [`partition ${partition_id} goes on at offset ${offset + 1}`]];
+}
+
+async function remove({ view, name, options: { deleteTopic = false } }: ViewCall): Promise<Result> {
+  const deleted = await view.delete({ deleteTopic });
+  if (deleteTopic) return [deleted, [`View ${name} is deleted, with its empty topic and the groups' offsets.`]];
+  const stays = `View ${name} is deleted. Its empty topic stays on the broker, because it holds the groups' offsets.`;
+  return [deleted, [stays, `To remove that too: ${commandText('winnow view delete', [name], '--delete-topic')}`]];
+}

@@ -1,0 +1,39 @@
+/** The route that tells `winnow kafka check` about the listener (docs/contract/kafka-listener.md). */
+import { refuse } from '../../core/error-codes.js';
+import { type KafkaSummary, KafkaSummarySchema } from '../../wire/capabilities.js';
+import { route } from '../route.js';
+
+export const KAFKA_ROUTE = route({
+  id: 'getKafkaListener',
+  method: 'GET',
+  url: '/v1/kafka',
+  label: 'kafka',
+  access: ['filter:read'],
+  summary: "Get the Kafka listener's address, and the clients that wait for their group",
+  reply: {
+    description: 'The listener of the replica that answers.',
+    schema: KafkaSummarySchema,
+    example: {
+      address: '127.0.0.1:9192',
+      tls: false,
+      stream: 'kafka',
+      require_filter: false,
+      clients: [],
+      unknown_readers: [],
+    },
+  },
+  handle: ({ kafka, groupMonitor, trace }): KafkaSummary => {
+    // The reply names clients of any topic.
+    trace.permit(['filter:read'], undefined);
+    if (kafka === undefined) return refuse('unsupported', 'This service has no Kafka listener. Start it with --kafka.');
+    const { tls, stream, require_filter, clients } = kafka.settings;
+    return {
+      address: kafka.address(),
+      tls: tls !== undefined,
+      stream,
+      require_filter,
+      clients: Array.from(clients, ([client_id, filter]) => ({ client_id, ...(filter !== null && { filter }) })),
+      unknown_readers: groupMonitor?.unknownReaders.list() ?? [],
+    };
+  },
+});
