@@ -44,6 +44,8 @@ import { GroupMonitor, logFaultEvent } from './run/groups/group-monitor.js';
 import { Policies } from './run/groups/policies.js';
 import { type Runtime, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
+import { TopicAdmin } from './views/topic-admin.js';
+import { ViewKeeper } from './views/view-keeper.js';
 import { type DialectDetails, EVALUATOR_VERSION } from './wire/capabilities.js';
 
 /** The HTTP instance, with its routes built. */
@@ -128,9 +130,9 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   const groupMonitor = options.catalog && groupMonitorOf(options.catalog, log);
   const policies = options.catalog && policiesOf(options.catalog, config, metrics, log);
   const cache = new ColumnCache({ config, metrics, warn: (fields, message) => log.warn(fields, message) });
-  const kafkaSide: KafkaSide | undefined = config.kafka && {
-    settings: config.kafka,
-    cluster: new Cluster('kafka.broker', config.kafka.broker),
+  const stopping = new AbortController();
+  const kafkaSide = config.kafka && {
+    ...brokerSideOf(config.kafka, options.catalog!, policies!, log, stopping.signal),
     address: () => kafka!.address,
   };
   const app = await buildApp({
@@ -201,11 +203,14 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
       'no API keys are configured: anyone who can reach this address can scan and read every store',
     );
   }
+  const keeping = kafkaSide?.keeper.run(stopping.signal);
   const listener = new Listener(app, log);
   let kafka: KafkaListener | undefined;
   const stop = async (graceMs: number): Promise<void> => {
     await stopService(app, listener, runtime, graceMs, kafka);
     groupMonitor?.stop();
+    stopping.abort();
+    await keeping;
     await kafkaSide?.cluster.close();
     await runtime.close();
     await cache.close();
@@ -236,6 +241,25 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     await stop(0);
     throw thrown;
   }
+}
+
+function brokerSideOf(
+  settings: ListenerSettings,
+  catalog: Catalog,
+  policies: Policies,
+  log: Log,
+  stopped: AbortSignal,
+): Omit<KafkaSide, 'address'> {
+  const cluster = new Cluster('kafka.broker', settings.broker);
+  const admin = new TopicAdmin(cluster, settings.broker, stopped);
+  const keeper = new ViewKeeper({
+    admin,
+    catalog,
+    views: async () => (await policies.kafkaTopics(settings.stream)).views,
+    warn: (fields, message) => log.warn(fields, message),
+    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
+  });
+  return { settings, cluster, admin, keeper };
 }
 
 /** Loads the listener's code only for a service that uses it. */

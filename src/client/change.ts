@@ -4,7 +4,6 @@
  */
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
-import type { ViewObject } from '../wire/views.js';
 import type { Warning } from '../wire/warnings.js';
 import type { Ask, Connection } from './connection.js';
 import { pathNamed } from './group-address.js';
@@ -21,7 +20,7 @@ export type ResetGroup = Extract<Result, { reset: object }>;
 /** A consumer group, as the service shows it. */
 export type GroupObject = Exclude<Extract<Result, { identity: object }>, ResetGroup>;
 /** A view, as the catalog has it. */
-export type { ViewObject };
+export type ViewObject = Extract<Result, { base_id: string }>;
 
 /** The result of a change that took a filter. `warnings` are those of `validate`, and are absent if there are none. */
 export type Warned<T> = T & { readonly warnings?: readonly Warning[] };
@@ -50,7 +49,7 @@ export function definitionBody({ filter, ...options }: FilterDefinition): object
 }
 
 /** Sends a change, with retries, and resolves to the changed object. */
-export async function change<R extends Result | ViewObject>(
+export async function change<R extends Result>(
   connection: Connection,
   { body, ...ask }: Pick<Ask, 'method' | 'path' | 'headers'> & { readonly body?: object },
   { operationId = newOperationId() }: ChangeOptions = {},

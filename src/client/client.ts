@@ -25,7 +25,6 @@ export {
   type GroupObject,
   type ResetGroup,
   type Revision,
-  type ViewObject,
   type Warned,
 } from './change.js';
 export { View, type ChangeViewOptions, type DeleteViewOptions, type ViewFilter } from './view.js';
@@ -51,7 +50,7 @@ export {
   WinnowError,
 } from './errors.js';
 export type { GroupFault, GroupStatus, PartitionStatus, PartitionWait, ViewReader } from '../wire/group-status.js';
-export type { ViewProblem, ViewStatus } from '../wire/views.js';
+export type { ViewObject, ViewProblem, ViewStatus } from '../wire/views.js';
 export type { LeftOut } from '../wire/page.js';
 export type { Warning } from '../wire/warnings.js';
 export type { PayloadCodec } from '../core/codecs.js';

@@ -303,6 +303,7 @@ async function asPolicyChange<T>(reply: Promise<T>): Promise<T> {
     return await reply;
   } catch (error) {
     if (!(error instanceof ServiceError && error.code === 'conflict')) throw error;
-    throw new PolicyChangedError(error.message, { cause: error });
+    const advice = "Call rejoin() to go on from the stored offset with the group's current filter.";
+    throw new PolicyChangedError(`${error.message} ${advice}`, { cause: error });
   }
 }

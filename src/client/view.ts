@@ -2,9 +2,8 @@
  * A view: a name that Kafka clients read like a topic, and that stands for a topic and a filter
  * (docs/contract/views.md). Constructing this object doesn't call the service.
  */
-import type { ViewStatus } from '../wire/views.js';
-import { change, type ChangeOptions, definitionBody } from './change.js';
-import type { FilterDefinition, ViewObject, Warned } from './change.js';
+import type { ViewObject, ViewStatus } from '../wire/views.js';
+import { change, type ChangeOptions, definitionBody, type FilterDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
 
 /** A filter of the view's own, or a revision of a saved filter. */

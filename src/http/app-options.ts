@@ -11,6 +11,8 @@ import type { Cluster } from '../kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { GroupMonitor } from '../run/groups/group-monitor.js';
 import type { Runner } from '../run/runner.js';
+import type { TopicAdmin } from '../views/topic-admin.js';
+import type { ViewKeeper } from '../views/view-keeper.js';
 import type { DialectDetails } from '../wire/capabilities.js';
 import type { SchemaList } from '../wire/schema-list.js';
 import type { KeyRing } from './auth/key-ring.js';
@@ -45,6 +47,8 @@ export interface KafkaSide {
   readonly settings: ListenerSettings;
   /** The broker behind the listener, with Winnow's own login. */
   readonly cluster: Cluster;
+  readonly admin: TopicAdmin;
+  readonly keeper: ViewKeeper;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
 }

@@ -1,24 +1,9 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
 import Type from 'typebox';
-import { OPERATION_MEMBER, DEFINITION_MEMBERS, GroupObjectSchema, RevisionSchema } from './catalog.js';
+import { OPERATION_MEMBER, DEFINITION_MEMBERS, RevisionSchema, ViewObjectSchema } from './catalog.js';
 import { ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
-
-const { stream, topic, binding, policy_generation, changed_at } = GroupObjectSchema.properties;
-
-const ViewObjectSchema = Type.Object({
-  stream,
-  name: Type.String(),
-  topic,
-  base_id: Type.String(),
-  topic_id: Type.String(),
-  state: words(['active', 'paused', 'deleted'], 'Only an active view delivers records.'),
-  binding,
-  policy_generation,
-  changed_at,
-});
-export type ViewObject = Type.Static<typeof ViewObjectSchema>;
 
 const { filter_id, revision } = ConfigureGroupRequestSchema.properties;
 
@@ -49,13 +34,13 @@ const ViewProblemSchema = Type.Object({
   code: words(
     [
       'unknown',
-      'no_filter',
       'base_missing',
       'base_replaced',
       'topic_missing',
       'topic_replaced',
       'topic_has_records',
       'topic_too_small',
+      'topic_too_large',
     ],
     '`unknown` means that the broker could not be asked. `topic` is the empty topic.',
   ),
@@ -88,3 +73,4 @@ export type PutViewRequest = Type.Static<typeof PutViewRequestSchema>;
 export type ViewProblem = Type.Static<typeof ViewProblemSchema>;
 export type ViewStatus = Type.Static<typeof ViewStatusSchema>;
 export type ViewList = Type.Static<typeof ViewListSchema>;
+export type ViewObject = Type.Static<typeof ViewObjectSchema>;

@@ -7,6 +7,7 @@
 import { type Caller, isGranted } from '../../config/grant.js';
 import { type Action, isPermitted, isRuledOut, type Resource } from '../../config/permission.js';
 import { refuse } from '../../core/error-codes.js';
+import { isViewKey } from '../../core/view-key.js';
 
 /** Throws `forbidden` unless one of `actions` is allowed on `resource`. */
 export type Permit = (actions: readonly Action[], resource: Resource) => void;
@@ -23,7 +24,12 @@ export function permit(
     refuse('forbidden', 'Your token expired during the request. Get a new token and try again.');
   }
   if (actions.some((action) => mayDo(caller, action, resource))) return;
-  const what = resource === undefined ? 'filters that belong to no group' : 'this group';
+  const what =
+    resource === undefined
+      ? 'filters that belong to no group'
+      : isViewKey(resource)
+        ? `${resource.stream}/${resource.topic}/*`
+        : 'this group';
   refuse('forbidden', `Your API key or token needs the permission ${actions.join(' or ')} on ${what}.`);
 }
 

@@ -9,6 +9,7 @@
 import type { FilterWithGroups, Mutation, Outcome, StoredOffset } from '../../catalog/catalog.js';
 import { isRuledOut, type Action, type Resource } from '../../config/permission.js';
 import { Refusal } from '../../core/error-codes.js';
+import { viewKey } from '../../core/view-key.js';
 import { OutcomeSchema } from '../../wire/catalog.js';
 import type { Call, Route } from '../route.js';
 import { operationIdOf } from './catalog-request.js';
@@ -112,13 +113,18 @@ export async function ifThere<T>(question: () => Promise<T>): Promise<T | undefi
 }
 
 /**
- * Leaves out the names of groups on which the caller is denied `filter:read`. They are still counted. Access to the
+ * Leaves out the names of groups and views on which the caller is denied `filter:read`. They are still counted. Access to the
  * filter covers the other groups: an owned filter has only its owner, and a shared one needs permission on all groups.
  */
 export function visibleFilter({ trace: { caller } }: Call, filter: FilterWithGroups): FilterWithGroups {
-  if (caller === undefined || filter.groups === undefined) return filter;
-  const { permissions } = caller.grant;
-  return { ...filter, groups: filter.groups.filter((group) => !isRuledOut(permissions, 'filter:read', group)) };
+  if (caller === undefined) return filter;
+  const isShown = (key: Resource): boolean => !isRuledOut(caller.grant.permissions, 'filter:read', key);
+  const { groups, views } = filter;
+  return {
+    ...filter,
+    ...(groups && { groups: groups.filter(isShown) }),
+    ...(views && { views: views.filter(({ stream, name }) => isShown(viewKey(stream, name))) }),
+  };
 }
 
 /** Applies {@link visibleFilter} to the outcome of a drop. */

@@ -51,3 +51,23 @@ export const BINDING = { filter_id: 2, revision: 1, digest: REVISION.digest, bou
 export function groupExample(key: object, group_id: number, policy_generation: number, changed_at: number): object {
   return { ...key, identity: { source_generation: '', group_id }, policy_generation, changed_at };
 }
+
+export const VIEW = {
+  stream: 'kafka',
+  name: 'satellites',
+  topic: SOURCE.topic,
+  base_id: '5b0e7c1a'.repeat(4),
+  topic_id: 'c93d02f6'.repeat(4),
+  state: 'active',
+  binding: BINDING,
+  policy_generation: 2,
+  changed_at: 14,
+};
+export const VIEW_STATUS = {
+  ...VIEW,
+  address: '127.0.0.1:9192',
+  problems: [],
+  stuck: false,
+  partitions: [],
+  groups: [],
+};

@@ -1,10 +1,11 @@
 /**
  * The routes for saved filters, their revisions and the outcomes of operations (docs/contract/catalog.md §2).
  *
- * Access to a filter requires permission on the group that owns it. A filter without an owner requires permission on
- * all groups.
+ * Access to a filter requires permission on the group or view that owns it. A filter without an owner requires
+ * permission on all groups.
  */
 import type { FilterObject, FilterWithGroups, ListQuery, Outcome } from '../../catalog/catalog.js';
+import { ownerKey } from '../../catalog/filter-use.js';
 import type { Action } from '../../config/permission.js';
 import { domainDigest } from '../../core/digest.js';
 import { refuse } from '../../core/error-codes.js';
@@ -97,7 +98,7 @@ export const SAVED_FILTERS: Resource = {
       },
       handle: async (call) => {
         const filter = visibleFilter(call, await call.catalog().filterWithGroups(numberOf(call.request, 'id')));
-        call.trace.permit(['filter:read'], filter.owner);
+        call.trace.permit(['filter:read'], ownerKey(filter));
         return unlessCached(call, filter, ...tagParts(filter));
       },
     }),
@@ -171,7 +172,7 @@ export const SAVED_FILTERS: Resource = {
       handle: async ({ request, query, trace, catalog }) => {
         const id = numberOf(request, 'id');
         const page = listQueryOf(query);
-        trace.permit(['filter:read'], (await catalog().filter(id)).owner);
+        trace.permit(['filter:read'], ownerKey(await catalog().filter(id)));
         return { revisions: await catalog().listRevisions(id, page) };
       },
     }),
@@ -235,8 +236,8 @@ async function changeFilter(
   const id = numberOf(call.request, 'id');
   const filter = await ifThere(() => call.catalog().filter(id));
   // Leave a missing filter to the mutation, so that a retry still gets its first outcome after a drop.
-  if (filter !== undefined) call.trace.permit([action], filter.owner);
-  return applyChange(call, { operationId, actions: [action], resource: filter?.owner, mutation });
+  if (filter !== undefined) call.trace.permit([action], ownerKey(filter));
+  return applyChange(call, { operationId, actions: [action], resource: filter && ownerKey(filter), mutation });
 }
 
 /** Returns a page of the filters that the caller may see. Only the last page can be short. */
@@ -246,7 +247,7 @@ async function visibleFilters({ trace: { caller }, catalog }: Call, query: ListQ
   let before = query;
   do {
     page = await catalog().listFilters(before);
-    seen.push(...page.filter(({ owner }) => caller === undefined || mayDo(caller, 'filter:read', owner)));
+    seen.push(...page.filter((one) => caller === undefined || mayDo(caller, 'filter:read', ownerKey(one))));
     if (page.length < before.page_size) break;
     // Switch to the largest page size. Otherwise a caller who sees few filters could cause thousands of queries.
     before = { ...query, page_size: LIST_PAGE_MAX, before_id: page.at(-1)!.id };
@@ -258,8 +259,11 @@ async function visibleFilters({ trace: { caller }, catalog }: Call, query: ListQ
  * Returns the parts of a filter's ETag. Groups come and go without changing the filter, so 48 bits of their digest go
  * first. A cached list then gets no 304 once it is stale, while `If-Match` still compares only the filter's part.
  */
-function tagParts({ groups, group_count, changed_at }: FilterWithGroups): number[] {
-  if (groups === undefined) return [changed_at];
-  const digest = domainDigest('winnow.filter-groups', JSON.stringify([groups, group_count]));
+function tagParts({ groups, group_count, views, view_count, changed_at }: FilterWithGroups): number[] {
+  if (groups === undefined && views === undefined) return [changed_at];
+  const digest = domainDigest(
+    'winnow.filter-groups',
+    JSON.stringify([groups, group_count, ...(views ? [views, view_count] : [])]),
+  );
   return [Number.parseInt(digest.slice(0, 12), 16), changed_at];
 }

@@ -3,11 +3,16 @@ export const KAFKA_ERRORS = {
   none: 0,
   offsetOutOfRange: 1,
   unknownTopic: 3,
+  timedOut: 7,
   invalidTopic: 17,
   /** No client expects this from a fetch, so each hands it to the application. */
   invalidGroupId: 24,
   topicForbidden: 29,
   unsupportedVersion: 35,
+  topicExists: 36,
+  /** For a topic that is to grow: it has as many already. */
+  invalidPartitions: 37,
+  notController: 41,
   wrongPassword: 58,
   /** The client then sends a full request. */
   fetchSessionIdNotFound: 70,

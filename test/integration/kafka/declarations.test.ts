@@ -1,5 +1,6 @@
 /** Each declared message against the definition in Kafka's own jar, in every version that both know. */
 import { expect, it } from 'vitest';
+import * as adminMessages from '../../../src/kafka/protocol/admin-messages.js';
 import type { Api } from '../../../src/kafka/protocol/apis.js';
 import type { Lazy, Message } from '../../../src/kafka/protocol/fields.js';
 import * as groupMessages from '../../../src/kafka/protocol/group-messages.js';
@@ -10,7 +11,10 @@ import { Seeded } from '../../support/random/seeded.js';
 import { Definition } from '../listener/definitions.js';
 
 const DEFINITIONS = readDefinitions();
-const DECLARED = [...[messages, groupMessages].flatMap(Object.values), ...groupMessages.MEMBER_APIS.values()]
+const DECLARED = [
+  ...[messages, adminMessages, groupMessages].flatMap(Object.values),
+  ...groupMessages.MEMBER_APIS.values(),
+]
   .filter((one) => typeof one === 'object' && 'api' in one)
   .flatMap(({ api, request, reply }): [string, Api, Message<unknown>][] => [
     [`${api.name}Request`, api, request],

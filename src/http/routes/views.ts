@@ -1,0 +1,287 @@
+/**
+ * The routes for views (docs/contract/views.md).
+ *
+ * A permission on a view is one on all groups of the topic with its name. Winnow acts on the broker with its own login,
+ * so whoever chooses a view's filter needs the same permission on the base.
+ */
+import type { Outcome } from '../../catalog/catalog.js';
+import { checkTopicName, checkView } from '../../catalog/naming.js';
+import type { ViewMutation, ViewName, ViewObject, ViewTopics } from '../../catalog/views/view.js';
+import { refuseMissingView } from '../../catalog/views/views.js';
+import type { Action } from '../../config/permission.js';
+import { refuse } from '../../core/error-codes.js';
+import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
+import { viewKey } from '../../core/view-key.js';
+import { checkDeletable, deleteTopic, provideTopic } from '../../views/empty-topic.js';
+import { LIST_QUERY } from '../../wire/catalog.js';
+import { AcknowledgeReplySchema } from '../../wire/groups.js';
+import * as wire from '../../wire/views.js';
+import type { KafkaSide } from '../app-options.js';
+import { mayDo } from '../auth/permissions.js';
+import { type Call, type Query, type Resource, route } from '../route.js';
+import { appliedOutcome, applyChange, change, firstOutcome, ifThere } from './catalog-change.js';
+import { VIEW, VIEW_STATUS } from './catalog-examples.js';
+import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
+import { wantedPositions } from './etag.js';
+import { lagMeasurementOf } from './group-log.js';
+import { filterUseOf, visibleEntry } from './groups.js';
+import { KAFKA_ROUTE } from './kafka.js';
+import { SATELLITES } from './openapi-examples.js';
+import { withWarnings } from './warnings.js';
+
+const SEE: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
+const ADMIN: readonly Action[] = ['filter:admin'];
+const DELETE: readonly Action[] = ['filter:delete'];
+const SKIP: readonly Action[] = ['offset:store'];
+
+/** What the routes of one view share. They check the permission on it before they read the body. */
+function ofView(access: readonly Action[]) {
+  const before = (call: Call): void => permit(call, access, viewOf(call).name);
+  return { url: '/v1/views/:name', label: 'views', params: { name: VIEW.name }, access, before };
+}
+
+export const VIEWS: Resource = {
+  name: 'Views',
+  description: 'Give a filter the name of a Kafka topic. Requires the Kafka listener.',
+  routes: [
+    route({
+      id: 'listViews',
+      method: 'GET',
+      url: '/v1/views',
+      label: 'views',
+      access: SEE,
+      summary: 'List views with their problems, faults and groups',
+      query: {
+        page_size: LIST_QUERY.page_size,
+        after: { type: 'string', description: 'The `next_after` of the previous page.' },
+      },
+      reply: {
+        description: 'The views that the caller may see.',
+        schema: wire.ViewListSchema,
+        example: { views: [VIEW_STATUS] },
+      },
+      handle: async ({ query: { after = '', ...query }, ...call }) => {
+        const { page_size } = listQueryOf(query);
+        const all = await call.catalog().views(kafkaOf(call).settings.stream);
+        const left = all.filter((view) => view.name > after && SEE.some((action) => may(call, action, view)));
+        const views = await statusesOf(call, left.slice(0, page_size));
+        return { views, ...(left.length > page_size && { next_after: left[page_size - 1]!.name }) };
+      },
+    }),
+    route({
+      ...ofView(SEE),
+      id: 'getView',
+      method: 'GET',
+      summary: 'Get a view with its problems, faults and groups',
+      reply: { description: 'The view.', schema: wire.ViewStatusSchema, example: VIEW_STATUS },
+      handle: async (call) =>
+        (await statusesOf(call, [(await storedView(call)) ?? refuseMissingView(viewOf(call).name)]))[0],
+    }),
+    route({
+      ...ofView(ADMIN),
+      id: 'putView',
+      method: 'PUT',
+      summary: 'Create a view, or replace its filter',
+      query: { replace: { type: 'boolean', description: 'If true, swaps the filter of a view that exists.' } },
+      body: wire.PutViewRequestSchema,
+      examples: [{ topic: VIEW.topic, ...SATELLITES, operation_id: '1015' }],
+      ...change('1015', 14, VIEW),
+      handle: (call) => putView(call, call.body, call.query),
+    }),
+    route({
+      ...ofView(ADMIN),
+      id: 'changeView',
+      method: 'PATCH',
+      summary: 'Pause or resume a view',
+      body: wire.ChangeViewRequestSchema,
+      examples: [{ paused: true, operation_id: '1016' }],
+      ...change('1016', 15, { ...VIEW, state: 'paused', changed_at: 15 }),
+      handle: ({ body: { operation_id, paused }, ...call }) =>
+        changeView(call, operation_id, ADMIN, { kind: 'set_view_paused', ...viewOf(call), paused }),
+    }),
+    route({
+      ...ofView(SKIP),
+      id: 'skipViewRecord',
+      method: 'POST',
+      url: '/v1/views/:name/skip',
+      summary: 'Drop the record at which a view is stuck',
+      body: wire.ViewSkipRequestSchema,
+      examples: [{ partition_id: 0, offset: 1 }],
+      reply: { description: 'The offset that was skipped.', schema: AcknowledgeReplySchema, example: { offset: 1 } },
+      handle: async ({ body, ...call }) => {
+        const { stream, name } = await livingView(call);
+        await call.groupMonitor?.saved();
+        const isNew = await call
+          .catalog()
+          .progress.skipInListener(viewKey(stream, name), body, () => permit(call, SKIP, name));
+        if (isNew) call.log.info({ request_id: call.trace.requestId, stream, view: name, ...body }, 'record skipped');
+        return { offset: body.offset };
+      },
+    }),
+    route({
+      ...ofView(DELETE),
+      id: 'deleteView',
+      method: 'DELETE',
+      summary: 'Delete a view',
+      query: {
+        delete_topic: {
+          type: 'boolean',
+          description: "If true, also deletes the empty topic, and so the groups' offsets.",
+        },
+      },
+      body: wire.DeleteViewRequestSchema,
+      mayLackBody: true,
+      examples: [{ operation_id: '1017' }],
+      ...change('1017', 16, { ...VIEW, binding: undefined, state: 'deleted', policy_generation: 3, changed_at: 16 }),
+      handle: async ({ body, query, ...call }) => {
+        const { admin, keeper } = kafkaOf(call);
+        const doomed = flagOf('delete_topic', query.delete_topic) ? await storedView(call) : undefined;
+        if (doomed !== undefined) await checkDeletable(admin, doomed);
+        const outcome = await changeView(call, body.operation_id, DELETE, { kind: 'delete_view', ...viewOf(call) });
+        // A retry gets its first outcome, even if the view has been created again since.
+        const view = doomed && (await storedView(call));
+        if (view?.state !== 'deleted' || view.topic_id !== doomed?.topic_id) return outcome;
+        await deleteTopic(admin, view);
+        await keeper.forget(view);
+        return outcome;
+      },
+    }),
+    KAFKA_ROUTE,
+  ],
+};
+
+async function putView(
+  call: Call,
+  { operation_id, topic: named, ...wanted }: wire.PutViewRequest,
+  query: Query<'replace'>,
+): Promise<Outcome> {
+  const view = viewOf(call);
+  const operationId = operationIdOf(call.request, operation_id);
+  const isReplacing = flagOf('replace', query.replace);
+  // A retry must repeat the first mutation, whatever has happened to the view since.
+  const first = await firstOutcome(call, operationId);
+  if (first?.status === 'rejected') return appliedOutcome(call, first);
+  const stored =
+    first && 'base_id' in first.result ? first.result : await (isReplacing ? livingView(call) : storedView(call));
+  const topic =
+    named ??
+    (isReplacing
+      ? stored!.topic
+      : refuse('invalid_request', 'Name the base of the view in "topic".', { field: '/topic' }));
+  checkView({ ...view, topic });
+  permit(call, ADMIN, topic);
+  const use = { ...(await filterUseOf(call, wanted)), ...(isReplacing && { replace: true as const }) };
+  const save = ({ base_id, topic_id }: ViewTopics): Promise<Outcome> =>
+    changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use });
+  // A living view keeps its topics: its groups' offsets would mean other records in a base that was created again.
+  const outcome = await (stored && stored.state !== 'deleted' ? save(stored) : createView(call, topic, wanted, save));
+  const entry = await ifThere(() => visibleEntry(call, wanted));
+  return entry === undefined ? outcome : withWarnings(call, outcome, entry, viewKey(view.stream, topic));
+}
+
+/** Refuses what it can before it touches the broker. */
+async function createView(
+  call: Call,
+  topic: string,
+  { filter_id, revision }: wire.PutViewRequest,
+  save: (topics: ViewTopics) => Promise<Outcome>,
+): Promise<Outcome> {
+  const { stream, name } = viewOf(call);
+  if (name.startsWith('__') || topic.startsWith('__'))
+    refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");
+  wantedPositions(call.request, false);
+  if (filter_id !== undefined) await call.catalog().revision(filter_id, revision!);
+  const views = await call.catalog().views(stream);
+  const other = views.find((view) => view.name === topic || view.topic === name);
+  if (other !== undefined)
+    refuse(
+      'conflict',
+      `${other.name} is a view of ${other.topic}, and a view can't be a base. Choose another ${other.name === topic ? 'topic' : 'name'}.`,
+    );
+  return provideTopic(kafkaOf(call).admin, name, topic, {
+    save: (topics) => {
+      const isStale = views.some((past) => past.topic_id === topics.topic_id && past.base_id !== topics.base_id);
+      const advice = `Choose another name, or first run \`winnow view delete ${name} --delete-topic\`.`;
+      return isStale
+        ? refuse('conflict', `The topic ${name} still holds its groups' offsets in another base. ${advice}`)
+        : save(topics);
+    },
+    abandon: async (topicId, undo) => {
+      // If the catalog can't say, the topic stays. A second try adopts it.
+      const isUndone = async () => (await storedView(call))?.topic_id === topicId || !(await undo()).error;
+      if (!(await isUndone().catch(() => false)))
+        call.log.warn({ stream, view: name }, 'a view was not created, but its empty topic stays');
+    },
+  });
+}
+
+function changeView(
+  call: Call,
+  operationId: string | number | undefined,
+  actions: readonly Action[],
+  mutation: ViewMutation,
+): Promise<Outcome> {
+  return applyChange(call, { operationId, actions, resource: viewKey(mutation.stream, mutation.name), mutation });
+}
+
+/** All views share their questions to the broker. */
+async function statusesOf(call: Call, views: readonly ViewObject[]): Promise<wire.ViewStatus[]> {
+  const { keeper, address } = kafkaOf(call);
+  const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
+  await call.groupMonitor?.saved();
+  const measured = async (view: ViewObject) => {
+    const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
+    const revision = may(call, 'filter:read', view) && progress?.revision;
+    const filter = revision && (await call.catalog().filter(revision.filter_id));
+    return {
+      ...view,
+      address: address(),
+      ...(revision && { revision }),
+      ...(filter && !filter.owner_view && { saved_filter: filter.name }),
+      ...(await lags.ofView(progress, view)),
+    };
+  };
+  const inTurn = async () => {
+    const statuses = [];
+    for (const view of views) statuses.push(await measured(view));
+    return statuses;
+  };
+  const [problems, statuses] = await Promise.all([keeper.problemsOf(views), inTurn()]);
+  return statuses.map((status, at) => ({ ...status, problems: problems[at]! }));
+}
+
+function kafkaOf({ kafka }: Call): KafkaSide {
+  return (
+    kafka ??
+    refuse(
+      'unsupported',
+      'Views need the Kafka listener. Set kafka.listen, kafka.broker, and catalog.file or catalog.url.',
+    )
+  );
+}
+
+/** Returns the view in the path. */
+function viewOf(call: Call): ViewName {
+  const { stream } = kafkaOf(call).settings;
+  const { name } = call.request.params as { readonly name: string };
+  checkTopicName(name, 'name');
+  return { stream, name };
+}
+
+function storedView(call: Call): Promise<ViewObject | undefined> {
+  const { stream, name } = viewOf(call);
+  return ifThere(() => call.catalog().view(stream, name));
+}
+
+async function livingView(call: Call): Promise<ViewObject> {
+  const view = await storedView(call);
+  return view && view.state !== 'deleted' ? view : refuseMissingView(viewOf(call).name);
+}
+
+function permit(call: Call, actions: readonly Action[], topic: string): void {
+  call.trace.permit(actions, viewKey(kafkaOf(call).settings.stream, topic));
+}
+
+function may({ trace: { caller } }: Call, action: Action, { stream, name }: ViewName): boolean {
+  return caller === undefined || mayDo(caller, action, viewKey(stream, name));
+}

@@ -1,0 +1,68 @@
+/** Kafka's messages that create, grow, configure and delete topics. `messages.ts` explains the conventions. */
+import { api, OUTCOME } from './declare.js';
+import { boolean, int8, int16, int32, list, string, struct, uuid } from './fields.js';
+
+const SETTING = { name: string(), value: string('0+', null) };
+const RESOURCE = { type: int8(), name: string() };
+const TIMING = { timeoutMs: int32(), isTrial: boolean() };
+
+const NEW_TOPIC = struct({
+  name: string(),
+  partitions: int32(),
+  replicas: int16(),
+  assignments: list(struct({ index: int32(), nodeIds: list(int32()) })),
+  settings: list(struct(SETTING)),
+});
+const DESCRIBED = { ...SETTING, isReadOnly: boolean(), source: int8(), isSensitive: boolean() };
+const CREATED_TOPIC = struct({
+  name: string(),
+  id: uuid('7+'),
+  ...OUTCOME,
+  partitions: int32('5+'),
+  replicas: int16('5+'),
+  settings: list(struct(DESCRIBED), '5+', null),
+});
+export const CREATE_TOPICS = api('CreateTopics', {
+  request: { topics: list(NEW_TOPIC), ...TIMING },
+  reply: { throttleMs: int32('2+'), results: list(CREATED_TOPIC) },
+});
+
+const GROWN_TOPIC = struct({
+  name: string(),
+  partitions: int32(),
+  assignments: list(struct({ nodeIds: list(int32()) }), '0+', null),
+});
+export const CREATE_PARTITIONS = api('CreatePartitions', {
+  request: { topics: list(GROWN_TOPIC), ...TIMING },
+  reply: { throttleMs: int32(), results: list(struct({ name: string(), ...OUTCOME })) },
+});
+
+const DELETED_TOPIC = { name: string('0+', null), id: uuid('6+') };
+export const DELETE_TOPICS = api('DeleteTopics', {
+  request: { topics: list(struct(DELETED_TOPIC), '6+'), names: list(string(), '0-5'), timeoutMs: int32() },
+  reply: {
+    throttleMs: int32('1+'),
+    results: list(struct({ ...DELETED_TOPIC, error: int16(), errorMessage: string('5+', null) })),
+  },
+});
+
+const DESCRIBED_SETTING = struct({
+  ...DESCRIBED,
+  synonyms: list(struct({ ...SETTING, source: int8() })),
+  type: int8('3+'),
+  documentation: string('3+', null),
+});
+export const DESCRIBE_CONFIGS = api('DescribeConfigs', {
+  request: {
+    resources: list(struct({ ...RESOURCE, keys: list(string(), '0+', null) })),
+    wantsSynonyms: boolean(),
+    wantsDocumentation: boolean('3+'),
+  },
+  reply: { throttleMs: int32(), results: list(struct({ ...OUTCOME, ...RESOURCE, settings: list(DESCRIBED_SETTING) })) },
+});
+
+const ALTERED_SETTING = struct({ name: string(), operation: int8(), value: string('0+', null) });
+export const ALTER_CONFIGS = api('IncrementalAlterConfigs', {
+  request: { resources: list(struct({ ...RESOURCE, settings: list(ALTERED_SETTING) })), isTrial: boolean() },
+  reply: { throttleMs: int32(), results: list(struct({ ...OUTCOME, ...RESOURCE })) },
+});

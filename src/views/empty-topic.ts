@@ -1,0 +1,138 @@
+/**
+ * Makes, adopts and deletes the empty topic that has a view's name (docs/contract/views.md).
+ *
+ * Invariants:
+ * - A topic that has ever held a record is neither adopted nor deleted.
+ * - A view is saved only once its topic refuses writes. If it isn't saved, the topic is put back as it was.
+ */
+import type { ViewObject, ViewTopics } from '../catalog/views/view.js';
+import { refuse } from '../core/error-codes.js';
+import { type TopicOutline, topicsNamed } from '../kafka/client/questions.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { NO_UUID } from '../kafka/protocol/fields.js';
+import { type TopicAdmin, type TopicSize, type Verdict, WRITE_LIMIT } from './topic-admin.js';
+
+export interface Saving<Saved> {
+  save(topics: ViewTopics): Promise<Saved>;
+  /** Gets the way back if the view isn't saved. Only the caller knows if another request has saved it meanwhile. */
+  abandon(topicId: string, undo: () => Promise<Verdict>): Promise<void>;
+}
+
+/** `undo` is missing if the topic was found as a view needs it. */
+interface Provided {
+  readonly id: string;
+  readonly undo?: () => Promise<Verdict>;
+}
+
+const OTHER_NAME = 'Choose another name for the view.';
+
+/** Provides the empty topic `name` for the base `topic`, and saves the view. Both names must be valid. */
+export async function provideTopic<Saved>(
+  admin: TopicAdmin,
+  name: string,
+  topic: string,
+  saving: Saving<Saved>,
+): Promise<Saved> {
+  const [base, found] = await admin.topics([topic, name]);
+  if (!exists(topic, base))
+    refuse('not_found', `The broker has no topic ${topic}. Check the name, or create it first.`, { field: '/topic' });
+  if (base.id === NO_UUID)
+    refuse('unsupported', 'Views need topic ids. Set inter.broker.protocol.version to 2.8 or later.');
+  const size = { name, partitions: base.leaders.length };
+  const made = exists(name, found) ? undefined : await create(admin, size, base.replicas);
+  const { id, undo } = made ?? (await adopt(admin, size));
+  let saved: Saved;
+  try {
+    // A producer may have been faster than the limit.
+    if (made === undefined) await checkEmpty(admin, name, OTHER_NAME);
+    saved = await saving.save({ topic, base_id: base.id, topic_id: id });
+  } catch (thrown) {
+    if (undo !== undefined) await saving.abandon(id, undo);
+    throw thrown;
+  }
+  // Growing can't be undone, so it comes last. If it fails, the keeper tries again and reports it.
+  if (made === undefined) await Promise.allSettled([admin.grow([size])]);
+  await admin.spread(topicsNamed([name]), ([one]) => one!.id === id && one!.leaders.length >= size.partitions);
+  return saved;
+}
+
+/** Returns undefined if someone else was faster. */
+async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Promise<Provided | undefined> {
+  const { name, partitions } = size;
+  const { id, ...verdict } = await admin.create(size, replicas);
+  const isKnown = () => admin.spread(topicsNamed([name]), ([one]) => one!.leaders.length > 0);
+  if (verdict.error === KAFKA_ERRORS.topicExists && (await isKnown())) return undefined;
+  // Kafka takes `orders_eu` and `orders.eu` for one name.
+  if (verdict.error === KAFKA_ERRORS.invalidTopic)
+    refuse('conflict', `${declined('create', name, verdict)} ${OTHER_NAME}`);
+  const options = `--create --partitions ${partitions} --replication-factor ${replicas} --config ${WRITE_LIMIT}=0`;
+  check(verdict, 'create', name, admin.advice('topics', name, options));
+  return { id, undo: () => admin.delete(name, id) };
+}
+
+/** Takes over a topic that an administrator made, that a consumer created by asking for it, or that a view left. */
+async function adopt(admin: TopicAdmin, size: TopicSize): Promise<Provided> {
+  const { name, partitions } = size;
+  const [found] = await admin.topics([name]);
+  await checkEmpty(admin, name, OTHER_NAME);
+  const { id, leaders } = found!;
+  if (leaders.length > partitions) {
+    const why = `The topic ${name} exists, and has ${leaders.length} partitions where its base has ${partitions}.`;
+    refuse(
+      'conflict',
+      `${why} Stop its clients, which might create it again. ${admin.advice('topics', name, '--delete')}`,
+    );
+  }
+  if (leaders.length < partitions)
+    check((await admin.grow([size], true)).get(name), 'grow', name, growAdvice(admin, size));
+  const { limit, ...described } = await admin.writeLimit(name);
+  check(described, 'read the settings of', name, 'Allow it the operation DescribeConfigs on that topic.');
+  if (limit === '0') return { id };
+  const advice = admin.advice('configs', name, `--alter --add-config ${WRITE_LIMIT}=0`);
+  check(await admin.setWriteLimit(name, '0'), 'stop writes to', name, advice);
+  return { id, undo: () => admin.setWriteLimit(name, limit) };
+}
+
+/** Refuses unless the view's topic is gone or can be deleted. */
+export async function checkDeletable(admin: TopicAdmin, { name, topic_id }: ViewObject): Promise<void> {
+  const [found] = await admin.topics([name]);
+  if (!exists(name, found) || found.id !== topic_id) return;
+  await checkEmpty(admin, name, 'Delete the view without its topic.');
+  if (await admin.mayDelete(name)) return;
+  check(FORBIDDEN, 'delete', name, `Delete the view without it. ${admin.advice('topics', name, '--delete')}`);
+}
+
+export async function deleteTopic(admin: TopicAdmin, { name, topic_id }: ViewObject): Promise<void> {
+  const verdict = await admin.delete(name, topic_id);
+  if (verdict.error === KAFKA_ERRORS.unknownTopicId) return;
+  check(verdict, 'delete', name, `The view is deleted all the same. ${admin.advice('topics', name, '--delete')}`);
+}
+
+export function growAdvice(admin: TopicAdmin, { name, partitions }: TopicSize): string {
+  return admin.advice('topics', name, `--alter --partitions ${partitions}`);
+}
+
+/** Says why the broker didn't do something with a topic. */
+export function declined(verb: string, name: string, { error, errorMessage }: Verdict): string {
+  if (error === KAFKA_ERRORS.topicForbidden) return `Winnow's login in kafka.broker may not ${verb} the topic ${name}.`;
+  return `The broker won't ${verb} the topic ${name}: Kafka error ${error}${errorMessage ? `, ${JSON.stringify(errorMessage)}` : ''}.`;
+}
+
+const FORBIDDEN: Verdict = { error: KAFKA_ERRORS.topicForbidden, errorMessage: null };
+
+function check(verdict: Verdict | undefined, verb: string, name: string, advice: string): void {
+  if (verdict?.error) refuse('conflict', `${declined(verb, name, verdict)} ${advice}`);
+}
+
+function exists(name: string, topic: TopicOutline | undefined): topic is TopicOutline {
+  if (topic!.error === KAFKA_ERRORS.unknownTopic) return false;
+  check({ ...topic!, errorMessage: null }, 'describe', name, 'Winnow needs the operation Describe on it.');
+  return true;
+}
+
+async function checkEmpty(admin: TopicAdmin, name: string, advice: string): Promise<void> {
+  const isWritten = (await admin.written([name])).get(name);
+  if (isWritten === undefined)
+    refuse('unavailable', `The broker doesn't say whether the topic ${name} is empty. Try again.`);
+  if (isWritten) refuse('conflict', `The topic ${name} has held records, so Winnow leaves it alone. ${advice}`);
+}

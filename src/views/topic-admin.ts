@@ -1,0 +1,190 @@
+/**
+ * Reads and changes topics on the broker behind the listener, with Winnow's own login. The rules for a view's topic are
+ * in `empty-topic.ts`. Every method refuses with `unavailable` if the cluster can't be reached.
+ */
+import type { BrokerAddress, BrokerSettings } from '../config/broker-url.js';
+import { Refusal } from '../core/error-codes.js';
+import { BrokerFault } from '../kafka/client/broker-fault.js';
+import type { Cluster } from '../kafka/client/cluster.js';
+import { LOG_END, OUTLINE, type Question, speak, type TopicOutline, topicsNamed } from '../kafka/client/questions.js';
+import * as admin from '../kafka/protocol/admin-messages.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import * as messages from '../kafka/protocol/messages.js';
+
+// Brokers from 3.0 on have these versions, and name topics by id in them.
+const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
+const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
+const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
+const DESCRIBE = speak(admin.DESCRIBE_CONFIGS, 4, 4);
+const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
+const METADATA = speak(messages.METADATA, 10, 12);
+const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
+
+/** The controller's time for a change: a third of BROKER_ANSWER_MS_MAX, so that its refusal still arrives. */
+const timeoutMs = 10_000;
+
+/** With the value 0, a broker refuses every write. */
+export const WRITE_LIMIT = 'max.message.bytes';
+
+// Kafka's numbers for a type of resource, the source of a setting, two changes to one, and the bit of an ACL operation.
+const [TOPIC, SET_ON_TOPIC, SET, UNSET, MAY_DELETE] = [2, 1, 0, 1, 1 << 6];
+
+/** How the broker answered for one topic. */
+export interface Verdict {
+  readonly error: number;
+  readonly errorMessage: string | null;
+}
+
+export interface TopicSize {
+  readonly name: string;
+  readonly partitions: number;
+}
+
+export class TopicAdmin {
+  readonly #cluster: Cluster;
+  readonly #broker: BrokerSettings;
+  readonly #signal: AbortSignal;
+
+  constructor(cluster: Cluster, broker: BrokerSettings, stopped: AbortSignal) {
+    this.#cluster = cluster;
+    this.#broker = broker;
+    this.#signal = stopped;
+  }
+
+  /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
+  advice(tool: 'topics' | 'configs', name: string, options: string): string {
+    const { addresses, login, tls } = this.#broker;
+    const { host, port } = addresses[0]!;
+    const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+    const word = /^[\w.:-]+$/.test(address) ? address : `'${address.replaceAll("'", `'\\''`)}'`;
+    const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
+    return `Run this${who}: kafka-${tool} --bootstrap-server ${word} --topic ${name} ${options}`;
+  }
+
+  topics(names: readonly string[]): Promise<readonly TopicOutline[]> {
+    return this.#ask(topicsNamed(names));
+  }
+
+  async create(size: TopicSize, replicas: number): Promise<Verdict & { readonly id: string }> {
+    const topics = [{ ...size, replicas, settings: [{ name: WRITE_LIMIT, value: '0' }] }];
+    return (await this.#change(CREATE.question({ topics, timeoutMs }, ({ results }) => results)))[0]!;
+  }
+
+  /** Returns the failures by name. A topic that another replica has just grown is none. */
+  async grow(topics: readonly TopicSize[], isTrial = false): Promise<ReadonlyMap<string, Verdict>> {
+    const verdicts = await this.#change(GROW.question({ topics, timeoutMs, isTrial }, ({ results }) => results));
+    const failed = verdicts.filter(({ error }) => error && error !== KAFKA_ERRORS.invalidPartitions);
+    return new Map(failed.map((verdict) => [verdict.name, verdict]));
+  }
+
+  mayDelete(name: string): Promise<boolean> {
+    const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
+    return this.#ask(METADATA.question(asked, ({ topics }) => topics.some((one) => one.operations & MAY_DELETE)));
+  }
+
+  /** By id, so that it never hits a later topic of the same name. */
+  async delete(name: string, id: string): Promise<Verdict> {
+    const [verdict] = await this.#change(DELETE.question({ topics: [{ id }], timeoutMs }, ({ results }) => results));
+    if (!verdict!.error) await this.spread(topicsNamed([name]), ([one]) => one!.id !== id);
+    return verdict!;
+  }
+
+  /** `limit` is null if the topic has none of its own. */
+  writeLimit(name: string): Promise<Verdict & { readonly limit: string | null }> {
+    return this.#ask(writeLimitOf(name));
+  }
+
+  async setWriteLimit(name: string, value: string | null): Promise<Verdict> {
+    const resources = [
+      { type: TOPIC, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
+    ];
+    const [verdict] = await this.#change(ALTER.question({ resources }, ({ results }) => results));
+    if (!verdict!.error) await this.spread(writeLimitOf(name), ({ limit }) => limit === value);
+    return verdict!;
+  }
+
+  /** Says for each topic whether it has ever held a record. A topic is missing if one of its leaders doesn't answer. */
+  async written(names: readonly string[]): Promise<ReadonlyMap<string, boolean>> {
+    const written = new Map<string, boolean>();
+    await this.#until(async () => {
+      const open = names.filter((name) => !written.has(name));
+      const topics = await this.#cluster.ask(undefined, topicsNamed(open));
+      const leaders = new Set(topics.flatMap((topic) => topic.leaders).filter((leader) => leader !== undefined));
+      const replies = await answersOf(
+        [...leaders].map((leader) => this.#cluster.ask(leader, endsAt(leader, open, topics))),
+      );
+      const ends = new Map(open.map((name): [string, number[]] => [name, []]));
+      for (const { name, partitions } of replies.flat())
+        for (const { error, offset } of partitions) if (!error) ends.get(name)?.push(offset);
+      for (const [at, name] of open.entries()) {
+        if (ends.get(name)!.some((end) => end > 0)) written.set(name, true);
+        else if (!topics[at]!.error && ends.get(name)!.length === topics[at]!.leaders.length) written.set(name, false);
+      }
+      return open.every((name) => written.has(name));
+    });
+    return written;
+  }
+
+  /**
+   * Brokers learn of a change one by one. Waits until all that answer give the expected answer, and returns false if
+   * that takes too long.
+   */
+  spread<Answer>(question: Question<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
+    return this.#until(async () => {
+      const { nodes } = await this.#cluster.ask(undefined, OUTLINE);
+      const answers = await answersOf([...nodes.values()].map((node) => this.#cluster.ask(node, question)));
+      return answers.length > 0 && answers.every(isExpected);
+    });
+  }
+
+  #ask<Answer>(question: Question<Answer>): Promise<Answer> {
+    return this.#cluster.settled(this.#signal, () => this.#cluster.ask(undefined, question));
+  }
+
+  /** With ZooKeeper only the controller takes changes. With KRaft, Metadata names a broker that passes them on. */
+  #change<One extends Verdict>(question: Question<readonly One[]>): Promise<readonly One[]> {
+    return this.#cluster.settled(this.#signal, async () => {
+      const { nodes, controllerId } = await this.#cluster.ask(undefined, OUTLINE);
+      const verdicts = await this.#cluster.ask(nodes.get(controllerId), question);
+      const isLost = ({ error }: Verdict): boolean =>
+        error === KAFKA_ERRORS.notController || error === KAFKA_ERRORS.timedOut;
+      if (verdicts.length === 0 || verdicts.some(isLost)) throw new BrokerFault('gets no answer from its controller');
+      return verdicts;
+    });
+  }
+
+  async #until(isDone: () => Promise<boolean>): Promise<boolean> {
+    try {
+      return await this.#cluster.settled(
+        this.#signal,
+        async () => (await isDone()) || Promise.reject(new BrokerFault('is behind')),
+      );
+    } catch (thrown) {
+      if (thrown instanceof Refusal) return false;
+      throw thrown;
+    }
+  }
+}
+
+function writeLimitOf(name: string): Question<Verdict & { readonly limit: string | null }> {
+  return DESCRIBE.question({ resources: [{ type: TOPIC, name, keys: [WRITE_LIMIT] }] }, ({ results: [result] }) => {
+    if (result === undefined) throw new BrokerFault("doesn't describe the topic");
+    return { ...result, limit: result.settings.find(({ source }) => source === SET_ON_TOPIC)?.value ?? null };
+  });
+}
+
+/** Asks for the ends of the partitions that one broker leads. */
+function endsAt(leader: BrokerAddress, names: readonly string[], outlines: readonly TopicOutline[]) {
+  const topics = names.map((name, at) => ({
+    name,
+    partitions: outlines[at]!.leaders.flatMap((one, index) =>
+      one === leader ? [{ index, timeMs: BigInt(LOG_END) }] : [],
+    ),
+  }));
+  return LIST_OFFSETS.question({ topics }, (reply) => reply.topics);
+}
+
+/** Leaves out the brokers that fail. */
+async function answersOf<Answer>(asked: readonly Promise<Answer>[]): Promise<Answer[]> {
+  return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+}
