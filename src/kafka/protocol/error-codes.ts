@@ -1,5 +1,6 @@
 /** The error codes of Kafka that Winnow reads or sends. */
 export const KAFKA_ERRORS = {
+  unknownServerError: -1,
   none: 0,
   offsetOutOfRange: 1,
   unknownTopic: 3,
@@ -8,12 +9,14 @@ export const KAFKA_ERRORS = {
   /** No client expects this from a fetch, so each hands it to the application. */
   invalidGroupId: 24,
   topicForbidden: 29,
+  groupForbidden: 30,
   unsupportedVersion: 35,
   topicExists: 36,
   /** For a topic that is to grow: it has as many already. */
   invalidPartitions: 37,
   notController: 41,
   wrongPassword: 58,
+  groupNotFound: 69,
   /** The client then sends a full request. */
   fetchSessionIdNotFound: 70,
   /** The client then asks for metadata, which tells the listener the topic's name. */
