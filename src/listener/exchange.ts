@@ -3,19 +3,33 @@ import type { BrokerAddress } from '../config/broker-url.js';
 
 export type { BrokerAddress };
 
-/** Who is reading, as far as the listener knows. */
+/** A view's base topic: its name, and the id that it had when the view was made. */
+export interface Base {
+  readonly topic: string;
+  readonly base_id: string;
+}
+
+/**
+ * Who is reading, as far as the listener knows. `otherwise` comes from a pattern in `kafka.clients`: a saved filter, or
+ * null for all records. It applies to a topic on which the reader's group can't have a filter.
+ */
 export type Reader =
-  | { readonly is: 'group'; readonly group: string }
+  | { readonly is: 'group'; readonly group: string; readonly otherwise?: string | null }
   /** The configuration names the client id, with a saved filter or with none. */
   | { readonly is: 'named'; readonly filter: string | null }
-  | { readonly is: 'unknown' }
+  | { readonly is: 'unknown'; readonly otherwise?: string | null }
   | { readonly is: 'unclear'; readonly groups: readonly string[] };
 
-/** One Fetch or ShareFetch request. Bodies have neither the length prefix nor the header. */
+/**
+ * One Fetch or ShareFetch request. Bodies have neither the length prefix nor the header. `learnTopics`, `isBaseReplaced`
+ * and `forward` use the client's connection to the broker, so only one of them may run at a time.
+ */
 export interface FetchCall {
   readonly kind: 'Fetch' | 'ShareFetch';
   readonly version: number;
   readonly clientId: string;
+  /** The client library's name, if it has given one on this connection (ApiVersions 3 and later). */
+  readonly software: string | undefined;
   readonly body: Buffer;
   /** Aborts when the client's connection ends. */
   readonly gone: AbortSignal;
@@ -23,6 +37,16 @@ export interface FetchCall {
   reader(): Reader;
   /** `id` is 32 hex digits. */
   topicNamed(id: string): string | undefined;
+  /** Asks the broker for those ids that `topicNamed` doesn't know. */
+  learnTopics(ids: readonly string[]): Promise<void>;
+  /** True if the base is gone, or its name is now another topic's. Ask after a fetch by name, whose reply stays valid. */
+  isBaseReplaced(view: Base): Promise<boolean>;
+  /**
+   * Waits until `kafka.buffer_max` has room for filtered batches, and returns how many bytes they may have, which can be
+   * less than was asked for. The room is held until the reply is sent, and a second call returns the same room. The
+   * reply to a later `forward` can't wait for memory, so ask for no more than the room there.
+   */
+  room(bytes: number): Promise<number>;
   /** Returns the address under which clients reach that broker through the listener. */
   advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress>;
   /**

@@ -6,14 +6,8 @@ import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import {
-  RELAY_DRAIN_MS_MAX,
-  TOPIC_NAME_CHARACTERS_MAX,
-  TOPIC_NAMES_MAX,
-  TRANSFER_STEP_MS_MAX,
-  WARNING_PAUSE_MS,
-  WARNINGS_KEPT_MAX,
-} from './limits.js';
+import type { Policies } from '../run/groups/policies.js';
+import { RELAY_DRAIN_MS_MAX, TRANSFER_STEP_MS_MAX, WARNING_PAUSE_MS, WARNINGS_KEPT_MAX } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
 import type { FetchHandler } from './exchange.js';
@@ -21,12 +15,14 @@ import { MessageMemory } from './message-memory.js';
 import { Ports, type Route } from './ports.js';
 import { Readers } from './readers.js';
 import { Relay, type RelayContext } from './relay.js';
+import { TopicIds } from './topic-ids.js';
 import { dialerOf, type Greet, greeterOf } from './transport.js';
 
 export interface ListenerOptions {
   readonly settings: ListenerSettings;
   readonly clock: Clock;
   readonly handleFetch: FetchHandler;
+  readonly topics?: Pick<Policies, 'kafkaTopics' | 'lastKafkaTopics'>;
   warn(fields: object, message: string): void;
   /** Gets what only a mistake in Winnow can throw. */
   onFault(fault: unknown): void;
@@ -52,7 +48,7 @@ export class KafkaListener {
 
   private constructor(options: ListenerOptions) {
     const { settings, clock, handleFetch } = options;
-    const topics = new RecentlyUsed<string>(TOPIC_NAMES_MAX, TOPIC_NAME_CHARACTERS_MAX);
+    const topicIds = new TopicIds(clock);
     this.options = options;
     this.ports = new Ports(settings, (socket, route) => this.accept(socket, route));
     this.greet = greeterOf(settings, (reason) => this.warn(CLOSED, reason));
@@ -61,12 +57,13 @@ export class KafkaListener {
       handleFetch,
       requests: new MessageMemory(settings.buffer_max, settings.request_max),
       replies: new MessageMemory(settings.buffer_max, BROKER_REPLY_BYTES_MAX),
+      filtered: new MessageMemory(settings.buffer_max, 0),
+      topicIds,
       readers: new Readers(settings, clock),
       dial: dialerOf(settings),
       cluster: {
         advertised: (nodeId, address) => this.ports.advertised(nodeId, address),
-        noteTopic: (id, name) => topics.set(id, name, name.length),
-        topicNamed: (id) => topics.get(id),
+        noteTopic: (id, name) => topicIds.note(id, name),
       },
       onUnreachable: () => {
         this.context.readers.noteOutage();
@@ -118,7 +115,8 @@ export class KafkaListener {
 
   /** The memory of large messages in flight. */
   get heldBytes(): number {
-    return this.context.requests.heldBytes + this.context.replies.heldBytes;
+    const { requests, replies, filtered } = this.context;
+    return requests.heldBytes + replies.heldBytes + filtered.heldBytes;
   }
 
   /** Closes the ports, lets requests in flight finish within `graceMs`, and ends all connections. */

@@ -30,12 +30,28 @@ export const BROKER_PORTS_MAX = 1_024;
 /** The pause between two tries to learn the brokers' addresses doubles up to this, in ms. */
 export const DISCOVERY_PAUSE_MS_MAX = 5_000;
 
-/** Topic names kept by id, and their total length. A forgotten name costs the client one more Metadata request. */
+/** Topic names kept by id, and their total length. A forgotten name costs one more Metadata request. */
 export const TOPIC_NAMES_MAX = 200_000;
 export const TOPIC_NAME_CHARACTERS_MAX = 16 * KIB * KIB;
 
+/**
+ * How long a broker's word that a topic has an id holds, in ms. Deleting a topic, creating it again and filling it up to
+ * a consumer's offset takes longer. So a busy reader by name costs ten Metadata requests a second, not one per fetch.
+ */
+export const BASE_TRUSTED_MS = 100;
+
+/**
+ * The room for one fetch's filtered batches is at most this share of `kafka.buffer_max`, so that all workers have a fetch
+ * to filter. It is at least Kafka's default for the largest record, so that only unusual records exceed it.
+ */
+export const ROOM_SHARE_MAX = 1 / 16;
+export const ROOM_BYTES_MIN = KIB * KIB;
+
 /** Groups kept for a connection, and for the closed connections of a client. Two already make it unclear. */
 export const GROUPS_KEPT_MAX = 2;
+
+/** How much is kept of a client's user and library. They only tell programs apart, and real ones are under 100. */
+export const SHOWN_BYTES_MAX = KIB;
 
 /** Tagged fields in a request's header. Kafka defines none. */
 export const HEADER_TAGS_MAX = 64;

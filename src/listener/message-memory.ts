@@ -6,7 +6,8 @@
  *
  * Invariants:
  * - Large messages get memory in the order in which they asked. One that exceeds the bound gets it when it is alone.
- * - Small messages never wait and aren't counted. A connection has at most one of them here.
+ * - Whoever holds memory here never waits for more here, so no two wait for each other.
+ * - Small messages never wait and aren't counted. A connection has at most two of them here.
  */
 import { SMALL_MESSAGE_BYTES } from './limits.js';
 
@@ -17,10 +18,8 @@ export interface PooledBuffer {
   release(): void;
 }
 
-interface Waiter {
-  readonly length: number;
-  grant(pooled: PooledBuffer): void;
-}
+/** Takes its memory and returns true, if there is room. */
+type Waiter = () => boolean;
 
 export class MessageMemory {
   /** The largest message that may be borrowed for. */
@@ -49,36 +48,62 @@ export class MessageMemory {
 
   /** Calls `grant` at once if there is room, or else later. Returns a function that gives up waiting. */
   borrow(length: number, grant: (pooled: PooledBuffer) => void): () => void {
-    const waiter = { length, grant };
-    if (length <= SMALL_MESSAGE_BYTES) grant(this.lendSmall(length));
-    else {
-      this.waiters.add(waiter);
+    if (length > SMALL_MESSAGE_BYTES) return this.wait(() => this.lendLarge(length), grant);
+    grant(this.lendSmall(length));
+    return () => {};
+  }
+
+  /** Never waits, and so may exceed the bound. It is for a connection that holds memory already. */
+  borrowNow(length: number): PooledBuffer {
+    if (length <= SMALL_MESSAGE_BYTES) return this.lendSmall(length);
+    return this.lendLarge(length) ?? pooledBufferOf(Buffer.allocUnsafe(length), this.count(length));
+  }
+
+  /** Waits for room for bytes that are about to be made. Returns the function that gives it back. */
+  reserve(bytes: number, gone: AbortSignal): Promise<() => void> {
+    return new Promise((resolve, reject) => {
+      gone.throwIfAborted();
+      const giveUp = (): void => {
+        stopWaiting();
+        reject(gone.reason);
+      };
+      gone.addEventListener('abort', giveUp);
+      const stopWaiting = this.wait(
+        () => (this.counted === 0 || this.counted + bytes <= this.bytesMax ? this.count(bytes) : undefined),
+        (giveBack) => {
+          gone.removeEventListener('abort', giveUp);
+          resolve(giveBack);
+        },
+      );
+    });
+  }
+
+  /** Counts bytes that exist already. Call the result once, when they are gone. */
+  count(bytes: number): () => void {
+    this.counted += bytes;
+    return () => {
+      this.counted -= bytes;
       this.serve();
-    }
+    };
+  }
+
+  private wait<Held>(take: () => Held | undefined, grant: (held: Held) => void): () => void {
+    const waiter: Waiter = () => {
+      const held = take();
+      if (held === undefined) return false;
+      this.waiters.delete(waiter);
+      grant(held);
+      return true;
+    };
+    this.waiters.add(waiter);
+    this.serve();
     return () => {
       if (this.waiters.delete(waiter)) this.serve();
     };
   }
 
-  /** Counts bytes that exist already, such as filtered batches, until `work` has settled. */
-  async counting(bytes: number, work: Promise<void>): Promise<void> {
-    const counted = bytes > SMALL_MESSAGE_BYTES ? bytes : 0;
-    this.counted += counted;
-    try {
-      await work;
-    } finally {
-      this.counted -= counted;
-      this.serve();
-    }
-  }
-
   private serve(): void {
-    for (const waiter of this.waiters) {
-      const pooled = this.lendLarge(waiter.length);
-      if (pooled === undefined) return;
-      this.waiters.delete(waiter);
-      waiter.grant(pooled);
-    }
+    for (const waiter of this.waiters) if (!waiter()) return;
   }
 
   private lendSmall(length: number): PooledBuffer {
@@ -93,11 +118,10 @@ export class MessageMemory {
     if (this.counted > 0 && Math.max(from, this.counted) + length > this.bytesMax) return undefined;
     const span = { from, to: from + length };
     spans.splice(index, 0, span);
-    this.counted += length;
+    const giveBack = this.count(length);
     return pooledBufferOf(Buffer.from(this.arena, from, length), () => {
       spans.splice(spans.indexOf(span), 1);
-      this.counted -= length;
-      this.serve();
+      giveBack();
     });
   }
 }

@@ -39,6 +39,7 @@ interface Reading {
   /** What is being filled. Undefined while the message waits for memory. */
   target: Buffer | undefined;
   transfer: Transfer;
+  readonly mayWait: boolean;
   pooled?: PooledBuffer;
   stopWaiting?: () => void;
 }
@@ -81,9 +82,10 @@ export class MessageSocket {
   }
 
   /** The next message, or undefined if the socket closes first. Call it once at a time. */
-  read(): Promise<PooledBuffer | undefined> {
+  read(mayWait = true): Promise<PooledBuffer | undefined> {
     return new Promise((resolve, reject) => {
-      this.reading = { resolve, reject, target: this.lengthField, transfer: { length: LENGTH_BYTES, moved: 0 } };
+      const transfer = { length: LENGTH_BYTES, moved: 0 };
+      this.reading = { resolve, reject, target: this.lengthField, transfer, mayWait };
       this.consume();
     });
   }
@@ -167,12 +169,14 @@ export class MessageSocket {
       return reading.reject(new ConnectionFault(`the ${peer} ${fault}`));
     }
     reading.target = undefined;
-    reading.stopWaiting = memory.borrow(length, (pooled) => {
+    const grant = (pooled: PooledBuffer): void => {
       reading.pooled = pooled;
       reading.target = pooled.bytes;
       reading.transfer = { length, moved: 0 };
       this.consume();
-    });
+    };
+    if (reading.mayWait) reading.stopWaiting = memory.borrow(length, grant);
+    else grant(memory.borrowNow(length));
   }
 
   private stopReading(): void {

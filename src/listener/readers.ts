@@ -1,33 +1,49 @@
 /**
- * Knows which group each client reads for (docs/contract/kafka-listener.md, "Which filter"). A client is an address and
- * a client id. It names its group on one connection and fetches on others, and it may really be two programs.
+ * Knows which group each client reads for (docs/contract/kafka-listener.md, "Which filter"). A client is an address,
+ * a client id and a user. It names its group on one connection and fetches on others, and it may really be two programs.
  *
  * Invariants:
  * - Only connections that a broker has accepted change what is known.
  * - A connection that has read for one group never reads for another.
+ * - A pattern in `kafka.clients` replaces no group's filter, so it waits as long as a group would take to show itself.
  * - A client is forgotten with its last connection, so the bound on connections bounds this table.
  */
+import { clientEntry, isPattern } from '../config/client-patterns.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Clock } from '../core/clock.js';
 import { GROUPS_KEPT_MAX } from './limits.js';
 import type { Reader } from './exchange.js';
 
+/** What a connection has shown of its program by the end of its login. */
+export interface Program {
+  user?: string | undefined;
+  software?: { readonly name: string; readonly version: string } | undefined;
+}
+
 /** One connection of a client. */
 export class Link {
   readonly clientId: string;
   readonly key: string;
+  /** Some libraries name themselves only on their first connection, so only two different names prove anything. */
+  readonly software: string | undefined;
   readonly groups = new Set<string>();
   isAccepted = false;
   readFor: string | undefined;
 
-  constructor(address: string, clientId: string) {
+  constructor(address: string, clientId: string, { user, software }: Program = {}) {
     this.clientId = clientId;
-    this.key = `${address} ${clientId}`;
+    this.key = JSON.stringify([address, clientId, user]);
+    this.software = software && `${software.name} ${software.version}`;
   }
 }
 
 interface Client {
   links: number;
+  readonly sinceMs: number;
+  /** Its entry in `kafka.clients`. */
+  readonly entry: readonly [string, string | null] | undefined;
+  /** What all connections that named a group have in common, if anything. */
+  software?: string | undefined;
   /** How many open connections have named each group. */
   readonly groups: Map<string, number>;
   /** Groups whose last connection has closed, and when. Their program may be about to connect again. */
@@ -59,12 +75,15 @@ export class Readers {
   note(link: Link, groups: readonly string[], isStart: boolean): void {
     let client = this.clients.get(link.key);
     if (client === undefined) {
-      client = { links: 0, groups: new Map(), former: new Map(), settledAtMs: Infinity };
+      const [sinceMs, entry] = [this.clock.nowMs(), clientEntry(this.settings.clients, link.clientId)];
+      client = { links: 0, sinceMs, entry, groups: new Map(), former: new Map(), settledAtMs: Infinity };
       this.clients.set(link.key, client);
     }
     if (!link.isAccepted) client.links += 1;
     link.isAccepted = true;
     for (const group of groups) {
+      const isFirst = client.settledAtMs === Infinity;
+      client.software = isFirst || client.software === link.software ? link.software : undefined;
       const sinceMs = isStart ? this.outageAtMs : this.clock.nowMs();
       client.settledAtMs = Math.min(client.settledAtMs, sinceMs + this.settings.settle_time);
       if (link.groups.has(group) || link.groups.size === GROUPS_KEPT_MAX) continue;
@@ -92,9 +111,21 @@ export class Readers {
 
   readerOf(link: Link): Reader {
     const filter = this.settings.clients.get(link.clientId);
-    if (filter !== undefined) return { is: 'named', filter };
+    if (filter !== undefined && !isPattern(link.clientId)) return { is: 'named', filter };
     const client = this.clients.get(link.key);
-    if (client === undefined) return UNKNOWN;
+    const entry = client === undefined ? clientEntry(this.settings.clients, link.clientId) : client.entry;
+    const reader = client === undefined ? UNKNOWN : this.groupOf(link, client);
+    if (entry === undefined || reader.is === 'named' || reader.is === 'unclear') return reader;
+    const isWithoutGroup =
+      reader.is === 'unknown' &&
+      client !== undefined &&
+      (client.settledAtMs === Infinity || isStranger(link, client)) &&
+      this.clock.nowMs() >= Math.max(client.sinceMs, this.outageAtMs) + this.settings.settle_time;
+    return isWithoutGroup ? { is: 'named', filter: entry[1] } : { ...reader, otherwise: entry[1] };
+  }
+
+  private groupOf(link: Link, client: Client): Reader {
+    if (isStranger(link, client)) return UNKNOWN;
     const named = new Set(client.groups.keys());
     if (link.readFor !== undefined) named.add(link.readFor);
     if (named.size > 1) return { is: 'unclear', groups: [...named].toSorted() };
@@ -110,6 +141,11 @@ export class Readers {
     const mayReturn = [...former].some(([other, atMs]) => other !== group && nowMs < atMs + this.settings.settle_time);
     return nowMs >= settledAtMs && !mayReturn;
   }
+}
+
+/** True if the connection belongs to another program than the one that has named the client's groups. */
+function isStranger({ software, readFor }: Link, client: Client): boolean {
+  return readFor === undefined && software !== undefined && (client.software ?? software) !== software;
 }
 
 /** True if the connection itself shows the group, as Java's default client id `consumer-GROUP-1` does. */

@@ -11,25 +11,36 @@ import type { Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { BROKER_CONNECT_MS_MAX } from '../core/limits/broker-limits.js';
 import { LOGIN_APIS } from '../kafka/protocol/apis.js';
-import { SMALL_MESSAGE_BYTES, TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from './limits.js';
+import { METADATA } from '../kafka/protocol/messages.js';
+import {
+  ROOM_BYTES_MIN,
+  ROOM_SHARE_MAX,
+  SMALL_MESSAGE_BYTES,
+  TRANSFER_STEP_BYTES,
+  TRANSFER_STEP_MS_MAX,
+} from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
-import type { FetchCall, FetchHandler } from './exchange.js';
+import type { FetchHandler } from './exchange.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 import { MessageSocket, type Transfer } from './message-socket.js';
 import type { Route } from './ports.js';
-import { Link, type Readers } from './readers.js';
-import { askOlderVersion, type ClusterView, rewriteReply } from './replies.js';
-import { emptyQuestion, groupsNamed, hasReply, readRequest, replyBody, replyHeader, type Request } from './request.js';
+import { Link, type Program, type Readers } from './readers.js';
+import { askOlderVersion, type ClusterView, readTopics, rewriteReply } from './replies.js';
+import { groupsNamed, hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
+import { type Request, softwareNamed, userNamed } from './request.js';
+import type { AskTopics, TopicIds } from './topic-ids.js';
 import type { Dial } from './transport.js';
 
 /** What all connections share. */
 export interface RelayContext {
   readonly settings: ListenerSettings;
-  /** Two bounds, because a request holds its memory while its reply waits for some. */
+  /** Three bounds, because each is held while the next is waited for. */
   readonly requests: MessageMemory;
   readonly replies: MessageMemory;
+  readonly filtered: MessageMemory;
   readonly readers: Readers;
-  readonly cluster: ClusterView & Pick<FetchCall, 'topicNamed'>;
+  readonly cluster: ClusterView;
+  readonly topicIds: TopicIds;
   readonly dial: Dial;
   readonly handleFetch: FetchHandler;
   onUnreachable(): void;
@@ -54,10 +65,15 @@ export class Relay {
   private readonly client: MessageSocket;
   private readonly gone = new AbortController();
   private broker: MessageSocket | undefined;
+  private readonly program: Program = {};
+  /** That of the last request. Java's admin client logs in under another id than it then uses. */
+  private clientId: string | undefined;
+  /** Made at the first request after the login. */
   private link: Link | undefined;
   /** The request in flight, and the memory of the broker's reply to it. */
   private request: Request | undefined;
   private reply: PooledBuffer | undefined;
+  private room: { readonly bytes: number; giveBack(): void } | undefined;
   private progress: Progress | undefined;
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
@@ -96,7 +112,7 @@ export class Relay {
   /** Only the first call counts: what fails later is its consequence. */
   end(fault?: unknown): void {
     if (this.gone.signal.aborted) return;
-    if (fault !== undefined) this.context.onFault(fault, this.address, this.link?.clientId);
+    if (fault !== undefined) this.context.onFault(fault, this.address, this.clientId);
     this.gone.abort();
     // The broker's last reply may say why it has closed, such as a wrong password.
     if (fault === undefined && this.request === undefined && this.broker?.socket.destroyed)
@@ -108,15 +124,17 @@ export class Relay {
 
   /** Ends the connection if a message moves too slowly. Call it regularly. */
   checkProgress(nowMs: number): void {
-    const { settings, requests, replies } = this.context;
+    const { settings, requests, replies, filtered } = this.context;
     const wait = this.client.socket.destroyed ? LAST_REPLIES : undefined;
-    const transfer = this.broker?.transfer ?? this.client.transfer ?? (this.link ? wait : FIRST_REQUEST);
+    const transfer =
+      this.broker?.transfer ?? this.client.transfer ?? (this.clientId === undefined ? FIRST_REQUEST : wait);
     if (transfer === undefined) return;
     const step = { atMs: nowMs, moved: transfer.moved };
     if (this.progress?.transfer !== transfer) this.progress = { transfer, sinceMs: nowMs, step };
     if (step.moved - this.progress.step.moved >= TRANSFER_STEP_BYTES) this.progress.step = step;
     const peer = transfer === this.broker?.transfer || transfer === LAST_REPLIES ? 'broker' : 'client';
-    const isInTheWay = transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce);
+    const isInTheWay =
+      transfer.length > SMALL_MESSAGE_BYTES && (requests.isScarce || replies.isScarce || filtered.isScarce);
     if (nowMs - this.progress.sinceMs >= settings.transfer_timeout) {
       this.end(new ConnectionFault(`the ${peer} took longer than kafka.transfer_timeout for one message`));
     } else if (isInTheWay && nowMs - this.progress.step.atMs >= TRANSFER_STEP_MS_MAX) {
@@ -127,107 +145,146 @@ export class Relay {
   private async serve(message: PooledBuffer): Promise<void> {
     try {
       const request = (this.request = readRequest(message.bytes));
-      const link = (this.link ??= new Link(this.address, request.clientId));
-      if (request.clientId !== link.clientId) throw new ConnectionFault('the client changed its client id');
-      const parts = await this.answer(request, link, message);
+      this.identify(request);
+      const parts = await this.answer(request, message);
       if (parts !== undefined) await this.send([replyHeader(request), ...parts]);
     } finally {
       message.release();
       this.reply?.release();
-      this.request = this.reply = undefined;
+      this.room?.giveBack();
+      this.request = this.reply = this.room = undefined;
       this.isOnlyReplyLeft = false;
     }
   }
 
+  private identify(request: Request): void {
+    this.clientId = request.clientId;
+    if (!LOGIN_APIS.has(request.name)) {
+      this.link ??= new Link(this.address, request.clientId, this.program);
+      if (request.clientId !== this.link.clientId) throw new ConnectionFault('the client changed its client id');
+    } else if (this.link === undefined && !request.isTooNew) {
+      this.program.software ??= softwareNamed(request);
+      this.program.user ??= userNamed(request);
+    }
+  }
+
   /** Returns the reply's body, or undefined if the request has no reply. */
-  private async answer(
-    request: Request,
-    link: Link,
-    message: PooledBuffer,
-  ): Promise<readonly Uint8Array[] | undefined> {
-    const { name, version, clientId, body } = request;
-    const { cluster, readers, handleFetch } = this.context;
+  private async answer(request: Request, message: PooledBuffer): Promise<readonly Uint8Array[] | undefined> {
+    const { name, body } = request;
     if (request.isTooNew) return askOlderVersion();
     if (this.route.isStandIn && !LOGIN_APIS.has(name)) {
       if (name !== 'Metadata' && name !== 'FindCoordinator')
         throw new ConnectionFault("this port's broker isn't known yet");
       this.isDraining = true;
     }
-    if (name === 'SaslHandshake') this.isLoggingIn = !link.isAccepted;
+    if (name === 'SaslHandshake') this.isLoggingIn = this.link?.isAccepted !== true;
     else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.endLogin(request);
-    if (name === 'Fetch' || name === 'ShareFetch') {
-      this.isOnlyReplyLeft = name === 'Fetch';
-      return handleFetch({
-        kind: name,
-        version,
-        clientId,
-        body,
-        gone: this.gone.signal,
-        reader: () => readers.readerOf(link),
-        topicNamed: cluster.topicNamed,
-        advertised: cluster.advertised,
-        forward: async (changed) => this.receive(await this.pass(request, changed), request, link, []),
-      });
-    }
+    if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
-    if (link.isAccepted) this.learn(request, link, groups);
+    if (this.link?.isAccepted) this.learn(request, groups);
     const broker = await this.pass(request, body);
     message.release();
     if (!isAnswered) return undefined;
-    return rewriteReply(request, await this.receive(broker, request, link, groups), cluster);
+    return rewriteReply(request, await this.receive(broker, request, groups), this.context.cluster);
+  }
+
+  private fetch(kind: 'Fetch' | 'ShareFetch', request: Request): Promise<readonly Uint8Array[]> {
+    const { cluster, readers, topicIds, handleFetch } = this.context;
+    const { version, clientId, body } = request;
+    const ask: AskTopics = (...question) => this.askTopics(request, ...question);
+    this.isOnlyReplyLeft = kind === 'Fetch';
+    return handleFetch({
+      kind,
+      version,
+      clientId,
+      software: this.program.software?.name,
+      body,
+      gone: this.gone.signal,
+      reader: () => readers.readerOf(this.link!),
+      topicNamed: (id) => topicIds.nameOf(id),
+      learnTopics: (ids) => topicIds.learn(ids, ask),
+      isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
+      room: (bytes) => this.reserve(bytes),
+      advertised: cluster.advertised,
+      forward: async (changed) => this.receive(await this.pass(request, changed), request, []),
+    });
   }
 
   /**
    * In the middle of a login, a broker answers one other request with an error, and then closes. So a question of ours
-   * goes first. If the client's request is answered too, the login was complete.
+   * goes first, which needs no rights. If the client's request is answered too, the login was complete.
    */
   private async endLogin(next: Request): Promise<void> {
     this.isLoggingIn = false;
-    const question = emptyQuestion(next);
+    const question = topicsQuestion(next, [], 4);
     const broker = await this.pass(question, question.body);
     (await broker.read())?.release();
   }
 
-  private async pass({ header }: { header: Uint8Array }, body: Uint8Array): Promise<MessageSocket> {
-    // Waiting for memory while holding some could block all connections for good.
+  /** The reply to the client's request stays where it is. */
+  private async askTopics(request: Request, ...[topics, version]: Parameters<AskTopics>): ReturnType<AskTopics> {
+    const question = topicsQuestion(request, topics, version);
+    const broker = this.broker ?? (await this.connect());
+    await broker.write([question.header, question.body]);
+    const reply = await this.readReply(broker, question);
+    try {
+      return readTopics(Buffer.from(replyBody(question, reply.bytes)), version, this.context.cluster);
+    } finally {
+      reply.release();
+    }
+  }
+
+  private async pass({ header }: Request, body: Uint8Array): Promise<MessageSocket> {
     this.reply?.release();
+    this.reply = undefined;
     const broker = this.broker ?? (await this.connect());
     await broker.write([header, body]);
     return broker;
   }
 
-  private async receive(
-    broker: MessageSocket,
-    request: Request,
-    link: Link,
-    groups: readonly string[],
-  ): Promise<Buffer> {
+  private async receive(broker: MessageSocket, request: Request, groups: readonly string[]): Promise<Buffer> {
     this.isOnlyReplyLeft = true;
     this.endIfAbandoned();
-    this.reply = await broker.read();
-    if (this.reply === undefined) {
-      const code = broker.errorCode === undefined ? '' : ` (${broker.errorCode})`;
-      throw new ConnectionFault(`the broker closed the connection instead of answering ${request.name}${code}`);
-    }
+    this.reply = await this.readReply(broker, request);
     const body = replyBody(request, this.reply.bytes);
-    if (!LOGIN_APIS.has(request.name)) this.learn(request, link, groups);
+    this.learn(request, groups);
     return body;
   }
 
-  private learn({ name }: Request, link: Link, groups: readonly string[]): void {
+  private async readReply(broker: MessageSocket, { name }: Request): Promise<PooledBuffer> {
+    // Waiting for memory while holding some could block all connections for good.
+    const reply = await broker.read(this.reply === undefined && this.room === undefined);
+    if (reply !== undefined) return reply;
+    const code = broker.errorCode === undefined ? '' : ` (${broker.errorCode})`;
+    throw new ConnectionFault(`the broker closed the connection instead of answering ${name}${code}`);
+  }
+
+  private learn({ name }: Request, groups: readonly string[]): void {
+    if (LOGIN_APIS.has(name)) return;
     this.gone.signal.throwIfAborted();
-    this.context.readers.note(link, groups, name === 'JoinGroup' || name === 'OffsetFetch');
+    this.context.readers.note(this.link!, groups, name === 'JoinGroup' || name === 'OffsetFetch');
+  }
+
+  private async reserve(wanted: number): Promise<number> {
+    const { settings, filtered } = this.context;
+    const bytes = Math.max(Math.min(wanted, Math.floor(settings.buffer_max * ROOM_SHARE_MAX)), ROOM_BYTES_MIN);
+    this.room ??= { bytes, giveBack: await filtered.reserve(bytes, this.gone.signal) };
+    return this.room.bytes;
   }
 
   private send(parts: readonly Uint8Array[]): Promise<void> {
-    const pooled = this.reply?.bytes.buffer;
+    const { reply, room } = this;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
-    const newBytes = parts.reduce((sum, part) => sum + (part.buffer === pooled ? 0 : part.length), 0);
+    const newBytes = parts.reduce((sum, part) => sum + (part.buffer === reply?.bytes.buffer ? 0 : part.length), 0);
     // A few bytes that wait for the client mustn't keep a large buffer.
     const isCopied = length <= SMALL_MESSAGE_BYTES;
-    const sent = this.context.replies.counting(newBytes, this.client.write(isCopied ? [Buffer.concat(parts)] : parts));
-    if (isCopied || newBytes === length) this.reply?.release();
+    const sent = this.client.write(isCopied ? [Buffer.concat(parts)] : parts);
+    // From here on the reply counts with its true size.
+    const bytes = newBytes > SMALL_MESSAGE_BYTES ? newBytes : 0;
+    this.room = { bytes, giveBack: (room === undefined ? this.context.replies : this.context.filtered).count(bytes) };
+    room?.giveBack();
+    if (isCopied || newBytes === length) reply?.release();
     return sent;
   }
 
@@ -262,4 +319,9 @@ export class Relay {
     onUnreachable();
     throw new ConnectionFault(fault);
   }
+}
+
+function topicsQuestion(request: Request, ...[topics, version]: Parameters<AskTopics>): Request {
+  const body = METADATA.request.write({ topics, createsTopics: false }, version);
+  return questionAfter(request, 'Metadata', version, Buffer.from(body));
 }

@@ -12,6 +12,7 @@ import {
   API_VERSIONS,
   DESCRIBE_CLUSTER,
   METADATA,
+  METADATA_IDS_FROM,
   METADATA_START,
   PRODUCE,
   SHARE_ACKNOWLEDGE,
@@ -20,12 +21,20 @@ import { ConnectionFault } from './connection-fault.js';
 import type { BrokerAddress, FetchCall } from './exchange.js';
 import { BROKER_PORTS_MAX } from './limits.js';
 import type { Request } from './request.js';
+import type { Topic } from './topic-ids.js';
 
 type Advertiser = Pick<FetchCall, 'advertised'>;
 
 export interface ClusterView extends Advertiser {
   /** `id` is 32 hex digits. */
   noteTopic(id: string, name: string): void;
+}
+
+/** Reads the topics of a reply to Metadata, and learns their ids. */
+export function readTopics(body: Buffer, version: number, cluster: ClusterView): readonly Topic[] {
+  const { topics } = METADATA.reply.read(body, version);
+  for (const { id, name } of topics) if (name !== null && name !== '' && id !== NO_UUID) cluster.noteTopic(id, name);
+  return topics;
 }
 
 interface Broker extends BrokerAddress {
@@ -39,11 +48,7 @@ export async function rewriteReply(
   cluster: ClusterView,
 ): Promise<readonly Uint8Array[]> {
   if (name === 'ApiVersions') return capVersions(body, version);
-  if (name === 'Metadata' && version >= 10) {
-    for (const { id, name: topic } of METADATA.reply.read(body, version).topics) {
-      if (topic !== null && topic !== '' && id !== NO_UUID) cluster.noteTopic(id, topic);
-    }
-  }
+  if (name === 'Metadata' && version >= METADATA_IDS_FROM) readTopics(body, version, cluster);
   if (name === 'Metadata') {
     const reply = METADATA_START.reply.read(body, version);
     return METADATA_START.reply.parts({ ...reply, brokers: await advertise(reply.brokers, cluster) }, version);

@@ -1,9 +1,16 @@
 /** Reads what the listener must know of a request: its header, the groups that it names, and whether it has a reply. */
 import { type ApiName, APIS, APIS_BY_KEY, headerVersions } from '../kafka/protocol/apis.js';
 import { FIND_COORDINATOR, MEMBER_APIS, OFFSET_FETCH } from '../kafka/protocol/group-messages.js';
-import { METADATA, PRODUCE, REPLY_HEADER, REQUEST_HEADER, REQUEST_START } from '../kafka/protocol/messages.js';
+import {
+  API_VERSIONS,
+  PRODUCE,
+  SASL_AUTHENTICATE,
+  REPLY_HEADER,
+  REQUEST_HEADER,
+  REQUEST_START,
+} from '../kafka/protocol/messages.js';
 import { ConnectionFault } from './connection-fault.js';
-import { HEADER_TAGS_MAX } from './limits.js';
+import { HEADER_TAGS_MAX, SHOWN_BYTES_MAX } from './limits.js';
 
 export interface Request {
   readonly name: ApiName;
@@ -21,6 +28,10 @@ const GROUP_KEY = 0;
 
 /** Kafka's limit on any string. */
 const STRING_LENGTH_MAX = 0x7fff;
+
+/** `n,as,n=user,r=nonce` and `as NUL user NUL password`, where `as` is mostly empty. */
+const SCRAM_START = /^[ny],[^,]*,n=([^,]+),r=/;
+const PLAIN_START = /^[^\p{Cc}\ufffd]*\p{Cc}(\P{Cc}+)\p{Cc}[^\p{Cc}\ufffd]/u;
 
 /** Throws if the request is broken, or isn't in the table of APIs. */
 export function readRequest(message: Buffer): Request {
@@ -41,16 +52,12 @@ export function readRequest(message: Buffer): Request {
   return { name, version, isTooNew, correlationId, clientId, header, body };
 }
 
-/** A request in the same client's name that needs no rights and changes nothing: Metadata 4 for no topics. */
-export function emptyQuestion({ correlationId, clientId }: Request): { header: Uint8Array; body: Uint8Array } {
-  const [api, version] = [METADATA.api, 4];
-  return {
-    header: REQUEST_HEADER.write(
-      { key: api.key, version, correlationId, clientId },
-      headerVersions(api, version).request,
-    ),
-    body: METADATA.request.write({ topics: [], createsTopics: false }, version),
-  };
+/** A request of the listener's own in the same client's name. */
+export function questionAfter(request: Request, name: ApiName, version: number, body: Buffer): Request {
+  const { correlationId, clientId } = request;
+  const start = { key: APIS[name].key, version, correlationId, clientId };
+  const header = Buffer.from(REQUEST_HEADER.write(start, headerVersions(APIS[name], version).request));
+  return { ...request, name, version, header, body };
 }
 
 /** Checks that a reply belongs to the request, and returns its body. */
@@ -67,6 +74,26 @@ export function replyHeader({ name, version, correlationId }: Request): Uint8Arr
 /** False for a Produce with acks=0. */
 export function hasReply({ name, version, body }: Request): boolean {
   return name !== 'Produce' || PRODUCE.request.read(body, version).acks !== 0;
+}
+
+/** The client's library, if the request is an ApiVersions that names it. */
+export function softwareNamed({ name, version, body }: Request): { name: string; version: string } | undefined {
+  if (name !== 'ApiVersions') return undefined;
+  const { software, softwareVersion } = API_VERSIONS.request.read(body, version);
+  return software === '' ? undefined : { name: shortened(software), version: shortened(softwareVersion) };
+}
+
+/** The user in the first message of a login with PLAIN or SCRAM. Kerberos and OAuth send tokens, which name nobody. */
+export function userNamed({ name, version, body }: Request): string | undefined {
+  if (name !== 'SaslAuthenticate') return undefined;
+  const start = Buffer.from(SASL_AUTHENTICATE.request.read(body, version).bytes.subarray(0, SHOWN_BYTES_MAX));
+  const [, user] = SCRAM_START.exec(start.toString()) ?? PLAIN_START.exec(start.toString()) ?? [];
+  return user && shortened(user);
+}
+
+/** Makes a copy, because a piece of a string keeps the whole alive, with any password in it. */
+function shortened(text: string): string {
+  return Buffer.from(text.slice(0, SHOWN_BYTES_MAX)).toString();
 }
 
 /** The groups for which the sender of this request may be reading. */

@@ -23,7 +23,7 @@ export const REPLY_HEADER = new Message(struct({ correlationId: int32() }), 1, R
 // Connecting
 
 export const API_VERSIONS = api('ApiVersions', {
-  request: UNREAD,
+  request: { software: string('3+'), softwareVersion: string('3+'), rest: rest() },
   reply: {
     error: int16(),
     apis: list(struct({ key: int16(), oldest: int16(), newest: int16(), tags: DROPPED })),
@@ -61,6 +61,9 @@ const METADATA_TOPIC = struct({
   partitions: lazy(list(METADATA_PARTITION)),
   operations: int32('8+', -(2 ** 31)),
 });
+/** Replies have topics' ids from the first version on, and brokers answer a request by id from the second. */
+export const METADATA_IDS_FROM = 10;
+export const METADATA_BY_ID_FROM = 12;
 /** The topics can have many MB, and stay bytes here. */
 export const METADATA_START = api('Metadata', { request: UNREAD, reply: { ...METADATA_BROKERS, rest: rest() } });
 export const METADATA = api('Metadata', {

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
 import { freePorts } from '../../support/kafka/kafka-broker.js';
-import { HOST, listenTo, MockBroker, portOf, RawClient, text, until } from './stage.js';
+import { HOST, listenTo, loginOf, MockBroker, portOf, RawClient, text, until } from './stage.js';
 
-const PASSWORD = Buffer.from('secret');
+const [PASSWORD, WRONG] = [loginOf('secret'), loginOf('wrong')];
 
 describe('the settings', () => {
   const base = '[brokers]\nmain = "kafka://one:1"\n[kafka]\nlisten = "127.0.0.1:9192"\nbroker = "main"';
@@ -143,7 +143,7 @@ describe('SASL', () => {
     await member.ask('SaslHandshake', 1);
     for (const client of [fetcher, member]) expect(await client.ask('SaslAuthenticate', 1, PASSWORD)).toEqual(PASSWORD);
     await fetcher.brokers();
-    expect(String(await mistaken.ask('SaslAuthenticate', 1, Buffer.from('wrong')))).toBe('wrong');
+    expect(await mistaken.ask('SaslAuthenticate', 1, WRONG)).toEqual(WRONG);
     await mistaken.closed;
     const stranger = new RawClient(port);
     await stranger.ask('SaslHandshake', 1);
@@ -161,7 +161,7 @@ describe('SASL', () => {
     const client = new RawClient(port);
     client.socket.allowHalfOpen = true;
     const ended = once(client.socket, 'end');
-    await client.ask('SaslAuthenticate', 1, Buffer.from('wrong'));
+    await client.ask('SaslAuthenticate', 1, WRONG);
     await ended;
     // A reset would answer the first write, and fail the second.
     for (const word of ['good', 'bye'])

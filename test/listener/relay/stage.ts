@@ -27,6 +27,11 @@ export function text(value: string): Uint8Array {
   return new RawWriter().text(value).finish();
 }
 
+/** The body of SaslAuthenticate 1 for PLAIN. */
+export function loginOf(password: string, user = 'ann'): Buffer {
+  return framed(Buffer.from(`\0${user}\0${password}`));
+}
+
 export function framed(message: Uint8Array): Buffer {
   return Buffer.concat([int32(message.length), message]);
 }
@@ -102,7 +107,7 @@ export class MockBroker {
     onMessages(socket, (message) => {
       const request = readRequest(message);
       if (request.clientId !== 'winnow') this.requests.push(request);
-      if (request.name === 'SaslAuthenticate') given = request.body.toString();
+      if (request.name === 'SaslAuthenticate') given = request.body.toString('utf8', 4).split('\0').at(-1);
       const isRefused = this.password !== undefined && given !== this.password;
       const isEarly = isRefused && !/^Sasl|^ApiVersions/.test(request.name);
       hasShakenHands ||= request.name === 'SaslHandshake';
