@@ -13,6 +13,7 @@ import type { SqlValue } from '../../src/catalog/db/database.js';
 import { migrate, MIGRATIONS } from '../../src/catalog/db/migrations.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { CatalogScene, PAID } from '../support/catalog/catalog-scene.js';
 import { sqliteDatabases, testDatabases } from '../support/catalog/databases.js';
 
 const RELEASE = resolve(import.meta.dirname, '../fixtures/release-0.1.0');
@@ -113,6 +114,23 @@ it(`a backup of ${kind} before its tables change is what the release itself woul
   const file = newFile();
   await backupCatalog(await asReleased(), file);
   expect(readFileSync(file, 'utf8')).toBe(readFileSync(BACKUP, 'utf8'));
+});
+
+it('a catalog of release 0.2.0 is backed up as it is, and then takes a view', async () => {
+  const place = inFile();
+  copyFileSync(resolve(RELEASE, '../release-0.2.0/catalog.db'), place.file);
+  expect(await checkCatalog(place)).toEqual([]);
+  const backup = newFile();
+  await backupCatalog(place, backup);
+  expect(readFileSync(backup, 'utf8')).toBe(
+    readFileSync(resolve(RELEASE, '../release-0.2.0/catalog-backup.jsonl'), 'utf8'),
+  );
+  const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);
+  const topics = { topic: 'orders', base_id: 'a'.repeat(32), topic_id: 'b'.repeat(32) };
+  await scene.done({ kind: 'put_view', stream: 'shop', name: 'paid', ...topics, use: { definition: PAID } });
+  expect(await scene.catalog.offset(BILLING, 0)).toMatchObject({ offset: 7 });
+  await scene.catalog.close();
+  expect(await checkCatalog(place)).toEqual([]);
 });
 
 it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {

@@ -73,8 +73,57 @@ describe('a group', () => {
     await expect(group.reset(0, new Date(NaN))).rejects.toThrow(RangeError);
   });
 
+  it('is not created if its filter is refused', async () => {
+    const group = groupOf(client(), 'none');
+    const refused = { name: 'ServiceError', code: 'invalid_request' };
+    await expect(group.create({ filter: { filter: { v: 1 } } })).rejects.toMatchObject(refused);
+    await expect(group.filter().configureWith(999, 1, { create: true })).rejects.toMatchObject({ code: 'not_found' });
+    await expect(group.info()).rejects.toMatchObject({ code: 'not_found' });
+  });
+
+  it('is created with its filter in one change, for its generation', async () => {
+    const created = await groupOf(client(), 'whole', 'g7').create({ filter: on('mode'), operationId: '801' });
+    expect(created).toMatchObject({ identity: { source_generation: 'g7' }, binding: { revision: 1 } });
+    expect(await groupOf(client(), 'whole', 'g7').create({ filter: on('mode'), operationId: '801' })).toEqual(created);
+  });
+
+  it.each([
+    ['both', '802'],
+    ['the first', '803'],
+  ])('finishes a create of which release 0.2.0 has made %s of its two changes', async (made, operationId) => {
+    const group = groupOf(client(), `upgraded ${operationId}`);
+    const { identity } = await group.create({ operationId });
+    const second = { operationId: String(BigInt(operationId) + 2n ** 127n), expectedIdentity: identity };
+    if (made === 'both') await group.filter().configure(on('mode'), second);
+    const retried = await group.create({ filter: on('mode'), operationId });
+    expect(retried).toMatchObject({ identity, policy_generation: 2, binding: { revision: 1 } });
+  });
+
+  it('has its filter replaced under a consumer, which goes on from the stored offset after rejoin()', async () => {
+    const group = groupOf(client(), 'swapped');
+    const where = (filter: string) => ({ dialect: 'cel', filter, fault_policy: 'drop' }) as const;
+    const { changed_at } = await group.create({ filter: where('record.offset < 4') });
+    await using consumer = group.consumer({ partitions: [0], batchLength: 2, commit: 'each' });
+    const seen: number[] = [];
+    const stopped = consumer.run(async ({ offset }) => {
+      seen.push(offset);
+      if (offset === 2)
+        await group.filter().configure(where('record.offset != 3'), { replace: true, ifChangedAt: changed_at });
+    });
+    await expect(stopped).rejects.toMatchObject({
+      name: 'PolicyChangedError',
+      message: expect.stringContaining('rejoin()'),
+    });
+    consumer.rejoin();
+    for await (const { offset } of consumer) if (seen.push(offset) === 5) break;
+    expect(seen).toEqual([0, 1, 2, 2, 4]);
+    const late = group.filter().configure(where('true'), { replace: true, ifChangedAt: changed_at });
+    await expect(late).rejects.toThrow('If-Match');
+  });
+
   it('says that it is there where only its filter is refused', async () => {
     const group = groupOf(client(), 'half');
+    await group.create();
     const failed = await group.create({ filter: { filter: { v: 1 } } }).catch((error: unknown) => error);
     const { identity } = await group.info();
     expect(failed).toMatchObject({ name: 'ConsumerGroupSetupError', code: 'invalid_request', identity });
@@ -83,6 +132,7 @@ describe('a group', () => {
 
   it('is called unfiltered after a refused filter only if it had none', async () => {
     const group = groupOf(client(), 'twice');
+    await group.create();
     await expect(group.create({ filter: { filter: { v: 1 } } })).rejects.toThrow('but reads unfiltered');
     await group.create({ filter: on('mode') });
     await expect(group.create({ filter: on('battery') })).rejects.toThrow('but already has a filter');

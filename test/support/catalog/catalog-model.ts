@@ -1,10 +1,12 @@
 /**
- * The catalog again, as plain maps and loops, written from the contract (docs/contract/catalog.md §1, §2, §4, docs/contract/logs.md §3) and not from `src/catalog`:
+ * The catalog again, as plain maps and loops, written from the contract (docs/contract/catalog.md §1, §2, §4, §9, docs/contract/logs.md §3) and not from `src/catalog`:
  * what random mutations are compared with. It knows no callers, no retries and no time.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type {
   Acknowledgment,
   Definition,
+  FilterUse,
   GroupIdentity,
   GroupKey,
   LogFinding,
@@ -13,6 +15,7 @@ import type {
   StoredOffset,
 } from '../../../src/catalog/catalog.js';
 import type { CatalogLimits } from '../../../src/catalog/settings.js';
+import type { ViewMutation, ViewObject } from '../../../src/catalog/views/view.js';
 import type { ErrorCode } from '../../../src/core/error-codes.js';
 
 export interface ModelFilter {
@@ -32,11 +35,14 @@ export interface ModelGroup {
   identity: GroupIdentity;
   policy_generation: number;
   binding?: { filter_id: number; revision: number; digest: string };
-  /** What it ran first, and may run for ever. */
+  /** What it ran last. Only `replace` gives it another. */
   ran?: Definition;
   offsets: Map<number, StoredOffset>;
   changed_at: number;
 }
+
+/** The rest of a view is the group without a name on the view's topic. */
+export type ModelView = Omit<ViewObject, 'binding' | 'policy_generation' | 'changed_at'>;
 
 /** What a mutation comes to, without operation and times. */
 export type ModelOutcome =
@@ -74,6 +80,8 @@ export class CatalogModel {
   position = 0;
   filters = new Map<number, ModelFilter>();
   groups = new Map<string, ModelGroup>();
+  /** By name. All are of one stream. */
+  views = new Map<string, ModelView>();
   /** Every identity that any group had, by group. */
   identities: { readonly name: string; readonly identity: GroupIdentity }[] = [];
   lastFilterId = 0;
@@ -92,12 +100,15 @@ export class CatalogModel {
   }
 
   apply({ mutation, located }: Pick<Operation, 'mutation' | 'located'>): ModelOutcome {
-    // Every mutation rejects before it changes anything.
+    const { limits: _limits, ...state } = this;
+    const before = structuredClone(state);
     try {
       const result = mutation.kind === 'reset_offset' ? this.#reset(mutation, located!) : this.#apply(mutation);
       return { status: 'applied', result: result as unknown as Record<string, unknown> };
     } catch (thrown) {
       if (!(thrown instanceof Rejected)) throw thrown;
+      // A rejected mutation changes nothing, however far it got.
+      Object.assign(this, before);
       return { status: 'rejected', code: thrown.code, ...thrown.limit };
     }
   }
@@ -185,6 +196,7 @@ export class CatalogModel {
         const groups = [...this.groups.values()]
           .filter(({ binding }) => binding?.filter_id === filter.id)
           .map(({ key }) => key);
+        if (groups.some(({ group }) => group === '')) reject('conflict');
         if (mutation.unused && groups.length > 0) reject('conflict');
         this.position++;
         this.#drop(filter);
@@ -200,8 +212,42 @@ export class CatalogModel {
         return groupObject(group);
       }
       case 'bind':
-      case 'configure_group':
-        return this.#configure(mutation);
+        return this.#configure(this.#group(mutation.group), { use: mutation }, true);
+      case 'configure_group': {
+        const { group, create, expected_identity } = mutation;
+        if (expected_identity) this.#group(group, expected_identity);
+        return this.#asOneChange(
+          () => {
+            if (create) this.#createGroup({ kind: 'create_group', group, ...create });
+            this.#configure(this.#group(group), mutation);
+          },
+          () => groupObject(this.#group(group)),
+        );
+      }
+      case 'put_view':
+        return this.#asOneChange(
+          () => this.#putView(mutation),
+          () => this.viewObject(mutation.name),
+        );
+      case 'set_view_paused': {
+        const view = this.views.get(mutation.name);
+        if (view === undefined || view.state === 'deleted') reject('not_found');
+        this.#setView({ ...view, state: mutation.paused ? 'paused' : 'active' });
+        return this.viewObject(view.name);
+      }
+      case 'delete_view': {
+        const view = this.views.get(mutation.name) ?? reject('not_found');
+        if (view.state !== 'deleted') {
+          this.#setView({ ...view, state: 'deleted' });
+          this.#dropOwn(this.#group(keyOf(view)));
+        } else if (mutation.forget) this.position++;
+        const last = this.viewObject(view.name);
+        if (mutation.forget) {
+          this.views.delete(view.name);
+          this.groups.delete(nameOf(keyOf(view)));
+        }
+        return last;
+      }
       case 'unbind':
       case 'release': {
         const group = this.#group(
@@ -222,6 +268,47 @@ export class CatalogModel {
         return groupObject(group);
       }
     }
+  }
+
+  viewObject(name: string): object {
+    const view = this.views.get(name)!;
+    const { binding, policy_generation, changed_at } = this.#group(keyOf(view));
+    return { ...view, ...(binding && { binding: { ...binding } }), policy_generation, changed_at };
+  }
+
+  /** Runs steps that each count as a change, and gives all that they changed one position. */
+  #asOneChange(steps: () => void, result: () => object): object {
+    const next = this.position + 1;
+    steps();
+    for (const changed of [...this.groups.values(), ...this.filters.values()])
+      changed.changed_at = Math.min(changed.changed_at, next);
+    this.position = Math.min(this.position, next);
+    return result();
+  }
+
+  #putView(mutation: Extract<ViewMutation, { kind: 'put_view' }>): void {
+    const { stream, name, topic, base_id, topic_id, replace } = mutation;
+    if (name === topic) reject('invalid_request');
+    const before = this.views.get(name);
+    const isLiving = before !== undefined && before.state !== 'deleted';
+    if (replace && !isLiving) reject('not_found');
+    const hasOffsets = isLiving || before?.topic_id === topic_id;
+    if (hasOffsets && before!.topic !== topic) reject('conflict');
+    if (isLiving && !replace && (before.base_id !== base_id || before.topic_id !== topic_id)) reject('conflict');
+    if (this.views.has(topic) || [...this.views.values()].some((view) => view.topic === name)) reject('conflict');
+    const group = keyOf(mutation);
+    if (!isLiving || before.base_id !== base_id) {
+      this.groups.delete(nameOf(group));
+      this.#createGroup({ kind: 'create_group', group, source_generation: '' });
+    }
+    this.#configure(this.#group(group), mutation);
+    this.#setView({ stream, name, topic, base_id, topic_id, state: isLiving ? before.state : 'active' });
+  }
+
+  #setView(view: ModelView): void {
+    if (isDeepStrictEqual(this.views.get(view.name), view)) return;
+    this.views.set(view.name, view);
+    this.#group(keyOf(view)).changed_at = ++this.position;
   }
 
   #createGroup(mutation: Extract<Mutation, { kind: 'create_group' }>): object {
@@ -251,29 +338,32 @@ export class CatalogModel {
     return groupObject(group);
   }
 
-  #configure(mutation: Extract<Mutation, { kind: 'bind' | 'configure_group' }>): object {
-    const group = this.#group(mutation.group, 'expected_identity' in mutation ? mutation.expected_identity : undefined);
-    const use = mutation.kind === 'bind' ? mutation : mutation.use;
+  #configure(group: ModelGroup, { use, replace }: FilterUse, isBind = false): object {
     const saved = 'definition' in use ? undefined : this.filters.get(use.filter_id)?.revisions[use.revision - 1];
     const definition = 'definition' in use ? use.definition : (saved?.definition ?? reject('not_found'));
     const { binding } = group;
-    if (
-      mutation.kind === 'bind' &&
-      binding?.filter_id === mutation.filter_id &&
-      binding.revision === mutation.revision
-    ) {
-      return groupObject(group);
-    }
-    if (group.ran !== undefined && !selectAlike(group.ran, definition)) reject('conflict');
-    if (mutation.kind === 'configure_group' && binding !== undefined) return groupObject(group);
+    const isBound = !('definition' in use) && binding?.filter_id === use.filter_id && binding.revision === use.revision;
+    const isAlike = group.ran === undefined || selectAlike(group.ran, definition);
+    if (!isAlike && !replace) reject('conflict');
+    const isOwn = 'definition' in use && binding?.filter_id === this.#own(group)?.id;
+    if (binding !== undefined && isAlike && (isBound || isOwn || !(isBind || replace))) return groupObject(group);
 
     let filter: ModelFilter;
     let revision: number;
     if ('definition' in use) {
       const own = this.#own(group);
       if (own?.state === 'archived') reject('conflict');
-      const known = own?.revisions.findLastIndex((one) => selectAlike(one.definition, definition)) ?? -1;
-      filter = own ?? this.#newFilter(`group-filter-${this.lastFilterId + 1}`, '', definition, group.key);
+      const known =
+        own?.revisions.findLastIndex((one) => selectAlike(one.definition, definition) && (one.enabled || !replace)) ??
+        -1;
+      filter =
+        own ??
+        this.#newFilter(
+          `${group.key.group === '' ? 'view' : 'group'}-filter-${this.lastFilterId + 1}`,
+          '',
+          definition,
+          group.key,
+        );
       if (own === undefined) revision = 1;
       else if (known >= 0) revision = known + 1;
       else revision = this.#newRevision(own, definition);
@@ -375,6 +465,10 @@ export function nameOf({ stream, topic, group }: GroupKey): string {
   return JSON.stringify([stream, topic, group]);
 }
 
+export function keyOf({ stream, name }: Pick<ModelView, 'stream' | 'name'>): GroupKey {
+  return { stream, topic: name, group: '' };
+}
+
 function selectAlike(a: Definition, b: Definition): boolean {
   return a.dialect === b.dialect && a.digest === b.digest && a.options === b.options;
 }
@@ -385,8 +479,9 @@ export function bytesOf({ dialect, filter_text, digest, options, beside }: Defin
 }
 
 export function filterObject(filter: ModelFilter): object {
-  const { revisions: _revisions, ...object } = filter;
-  return object;
+  const { revisions: _revisions, owner, ...object } = filter;
+  if (owner?.group === '') return { ...object, owner_view: { stream: owner.stream, name: owner.topic } };
+  return { ...object, ...(owner && { owner }) };
 }
 
 export function revisionObject(filter: ModelFilter, revision: number): object {

@@ -48,6 +48,7 @@ const METHODS = [
   'listRevisions',
   'revision',
   'group',
+  'views',
   'policy',
   'acknowledge',
   'offsets',

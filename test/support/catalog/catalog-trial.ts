@@ -17,7 +17,7 @@ export const TIGHT_LIMITS: CatalogLimits = {
   definitions: 7,
   tombstones: 3,
   revisions_per_filter: 4,
-  group_identities: 3,
+  group_identities: 4,
   revision_bytes: 2200,
 };
 
@@ -39,7 +39,7 @@ export class CatalogTrial {
     this.#model = new CatalogModel(limits);
   }
 
-  /** Several mutations at once, among them a retry of an old one, then acknowledgments and a look at all groups. */
+  /** Several mutations at once, among them a retry of an old one, then acknowledgments and a look at all groups and views. */
   async batch(size: number): Promise<void> {
     const operations = Array.from({ length: size }, () => this.#operation());
     // A client that retries too early: the same operation twice at once.
@@ -52,6 +52,8 @@ export class CatalogTrial {
     await this.#acknowledge();
     await this.#adopt();
     await this.#lookAtGroups();
+    const views = [...this.#model.views.keys()].toSorted().map((name) => this.#model.viewObject(name));
+    expect(timeless(await this.#catalog.views('s'))).toEqual(views);
   }
 
   /** Compares everything that can be read. */
@@ -160,7 +162,8 @@ export class CatalogTrial {
       const policy = await codeOr(() => this.#catalog.policy(key, identity.source_generation));
       const filter = binding && this.#model.filters.get(binding.filter_id)!;
       const about = { identity, policy_generation, catalog_position: this.#model.position };
-      if (binding === undefined) expect(policy).toEqual({ ...about, mode: 'unfiltered' });
+      if (binding === undefined)
+        expect(policy).toEqual(key.group === '' ? 'not_found' : { ...about, mode: 'unfiltered' });
       else if (!filter!.revisions[binding.revision - 1]!.enabled) expect(policy).toBe('revision_disabled');
       else {
         const revision = revisionObject(filter!, binding.revision);

@@ -143,6 +143,15 @@ export class FakeCatalog implements Catalog {
   groupWithId(): Promise<GroupObject> {
     return unasked();
   }
+  view(): Promise<never> {
+    return unasked();
+  }
+  views(): Promise<never> {
+    return unasked();
+  }
+  kafkaTopics(): Promise<never> {
+    return unasked();
+  }
   acknowledge(): Promise<{ readonly offset: number }> {
     return unasked();
   }

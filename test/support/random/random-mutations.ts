@@ -54,7 +54,17 @@ const KINDS: readonly Mutation['kind'][] = [
   'delete_group_filter',
   'reset_offset',
   'reset_offset',
+  'put_view',
+  'put_view',
+  'put_view',
+  'set_view_paused',
+  'delete_view',
 ];
+
+/** `v` is now a view's name, now a base. */
+const VIEW_NAMES = ['v', 'w'];
+const BASES = ['t', 't', 't', 'u', 'v'];
+const TOPIC_IDS = ['a', 'a', 'a', 'b'].map((digit) => digit.repeat(32));
 
 const PARTITIONS = 3;
 const OFFSETS = 1000;
@@ -76,6 +86,9 @@ export function randomMutation(random: Seeded, model: CatalogModel): Mutation {
   const expected = random.chance(0.5)
     ? {}
     : { expected_identity: random.chance(0.8) && known ? known.identity : stale };
+  const use = random.chance(0.7) ? { definition } : { filter_id, revision };
+  const replace = random.chance(0.4) && ({ replace: true } as const);
+  const view = { stream: 's', name: random.pick(VIEW_NAMES) };
   switch (kind) {
     case 'register':
       return { kind, name: `n${random.below(12)}`, description: '', definition };
@@ -108,9 +121,17 @@ export function randomMutation(random: Seeded, model: CatalogModel): Mutation {
     case 'unbind':
       return { kind, group, expected_digest: known?.binding?.digest ?? definition.digest, ...expected };
     case 'configure_group': {
-      const use = random.chance(0.7) ? { definition } : { filter_id, revision };
-      return { kind, group, use, ...expected };
+      const create = random.chance(0.3) && { create: { source_generation: random.pick(GENERATIONS) } };
+      return { kind, group, use, ...expected, ...replace, ...create };
     }
+    case 'put_view': {
+      const topics = { topic: random.pick(BASES), base_id: random.pick(TOPIC_IDS), topic_id: random.pick(TOPIC_IDS) };
+      return { kind, ...view, ...topics, use, ...replace };
+    }
+    case 'set_view_paused':
+      return { kind, ...view, paused: random.chance(0.5) };
+    case 'delete_view':
+      return { kind, ...view, ...(random.chance(0.5) && { forget: true }) };
     case 'release':
     case 'delete_group_filter':
       return { kind, group };
@@ -159,6 +180,6 @@ export function randomAcknowledgment(random: Seeded, model: CatalogModel): Ackno
 
 /** A group that is there, if any is. */
 function somewhere(random: Seeded, model: CatalogModel): GroupKey {
-  const known = [...model.groups.values()];
+  const known = [...model.groups.values()].filter(({ key }) => key.group !== '');
   return known.length > 0 && random.chance(0.95) ? random.pick(known).key : random.pick(GROUPS);
 }
