@@ -8,6 +8,7 @@ import { findDamage } from '../../src/catalog/check.js';
 import type { Database } from '../../src/catalog/db/database.js';
 import { type CatalogPlace, openCatalog, openDatabase } from '../../src/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/catalog/settings.js';
+import { CatalogScene, GROUP, PAID } from '../support/catalog/catalog-scene.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../support/catalog/catalog-trial.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -25,6 +26,16 @@ async function worked(place: CatalogPlace): Promise<string> {
   const trial = new CatalogTrial(new Seeded(3), catalog);
   for (let batch = 0; batch < 60; batch++) await trial.batch(4);
   await catalog.close();
+  // Each kind of damage below needs a row, whatever the random work has left.
+  const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);
+  await scene.done({
+    kind: 'configure_group',
+    group: GROUP,
+    use: { definition: PAID },
+    create: { source_generation: '' },
+  });
+  await scene.catalog.acknowledge(await scene.page(), () => undefined);
+  await scene.catalog.close();
   const file = newFile();
   expect(await backupCatalog(place, file)).toBeGreaterThan(200);
   return file;

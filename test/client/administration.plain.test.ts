@@ -103,7 +103,7 @@ describe('a group', () => {
     const group = groupOf(client(), 'swapped');
     const where = (filter: string) => ({ dialect: 'cel', filter, fault_policy: 'drop' }) as const;
     const { changed_at } = await group.create({ filter: where('record.offset < 4') });
-    await using consumer = group.consumer({ partitions: [0], batchLength: 2, commit: 'each' });
+    const consumer = group.consumer({ partitions: [0], batchLength: 2, commit: 'each' });
     const seen: number[] = [];
     const stopped = consumer.run(async ({ offset }) => {
       seen.push(offset);
@@ -116,6 +116,7 @@ describe('a group', () => {
     });
     consumer.rejoin();
     for await (const { offset } of consumer) if (seen.push(offset) === 5) break;
+    await consumer.close();
     expect(seen).toEqual([0, 1, 2, 2, 4]);
     const late = group.filter().configure(where('true'), { replace: true, ifChangedAt: changed_at });
     await expect(late).rejects.toThrow('If-Match');

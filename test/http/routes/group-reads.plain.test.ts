@@ -101,6 +101,20 @@ describe('a consumer group', () => {
     expect(second.json).toMatchObject({ offsets: [2], examined: 3, stop: 'end_of_visible' });
   });
 
+  it('goes on with a replaced filter, and never from a page of the old one', async () => {
+    const put = (query: string, field: string) =>
+      call('PUT', `/v1/groups/s/t/swapped/filter?${query}`, { filter: filterOn(field) });
+    const from = async (start: unknown, more = {}) => (await read({ group: 'swapped', start }, more)).json;
+    await put('create=true', 'a');
+    const { continuation } = await from('next', { count: 1 });
+    expect(await from({ continue: continuation })).toMatchObject({ offsets: [2] });
+    await put('replace=true', 'b');
+    expect(await from('next')).toMatchObject({ offsets: [1, 3] });
+    expect(await from({ continue: continuation })).toMatchObject({ code: 'conflict' });
+    await put('replace=true', 'a');
+    expect(await from({ continue: continuation })).toMatchObject({ code: 'conflict' });
+  });
+
   it('without a filter is read whole', async () => {
     await group('whole');
     const page = await read({ group: 'whole' });

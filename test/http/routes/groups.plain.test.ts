@@ -1,9 +1,16 @@
 /** Consumer groups over HTTP: their filter, its test and preview, stored offsets, and the fences of acknowledgments. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { restoreCatalog } from '../../../src/catalog/backup.js';
+import { openCatalog } from '../../../src/catalog/open-catalog.js';
+import { DEFAULT_SETTINGS } from '../../../src/catalog/settings.js';
+import { sqliteDatabases } from '../../support/catalog/databases.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type Reply, type TestService } from '../../support/http-service.js';
 
 const filterOn = (field: string): object => ({ v: 1, evaluator_version: 1, expr: { present: field }, codec: 'json' });
+
+const { create: newFile } = sqliteDatabases();
 
 let service: TestService;
 let remove: () => Promise<void>;
@@ -155,13 +162,40 @@ describe('the filter of a group', () => {
     expect([refused.status, refused.json.code]).toEqual([409, 'conflict']);
   });
 
-  it('is another one only in another group', async () => {
+  it.each([
+    ['', { filter: filterOn('a'), source_generation: 'g' }, '/source_generation'],
+    ['?create=true', { filter_id: 1, revision: 1, rebind: true }, '/rebind'],
+    ['?create=true', { filter_text: 'mode ==', dialect: 'cel' }, undefined],
+    ['?create=true&replace=yes', { filter: filterOn('a') }, undefined],
+  ])('is refused at %j with %j, and no group is left', async (query, body, field) => {
+    const path = '/v1/groups/orbit/changes/never';
+    expect((await call('PUT', `${path}/filter${query}`, body)).json).toMatchObject({
+      code: 'invalid_request',
+      ...(field && { field }),
+    });
+    expect((await call('GET', path)).status).toBe(404);
+  });
+
+  it('has the outcome that release 0.2.0 stored, on a retry with the flags off', async () => {
+    const place = { file: newFile(), url: '' };
+    await restoreCatalog(place, resolve(import.meta.dirname, '../../fixtures/release-0.2.0/catalog-backup.jsonl'));
+    const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+    onTestFinished(() => catalog.close());
+    const body = { dialect: 'cel', filter_text: 'kind == 7', operation_id: '197678619788575532312033378126581362931' };
+    const path = '/v1/groups/shop/orders/billing/filter?replace=false&create=false';
+    const { text } = await ask(await serviceWith({}, { catalog }), { method: 'PUT', path, body: JSON.stringify(body) });
+    expect(JSON.parse(text)).toMatchObject({ status: 'applied', catalog_position: 2 });
+  });
+
+  it('is another one only with replace', async () => {
     const path = await group('settled');
     const first = await call('PUT', `${path}/filter`, { filter: filterOn('a') });
     const same = await call('PUT', `${path}/filter`, { filter: filterOn('a') });
     expect(same.json.result).toEqual(first.json.result);
     const other = await call('PUT', `${path}/filter`, { filter: filterOn('b') });
     expect([other.status, other.json.code]).toEqual([409, 'conflict']);
+    const replaced = await call('PUT', `${path}/filter?replace=true`, { filter: filterOn('b') });
+    expect(replaced.json.result).toMatchObject({ policy_generation: 3, binding: { revision: 2 } });
   });
 
   it('is released only where it is the expected one, if one is', async () => {
