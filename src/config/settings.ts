@@ -214,7 +214,9 @@ export const SETTINGS = {
         'its node id.',
     }),
     clients: list((items) => items, {
-      doc: 'Clients without a group, each written as `CLIENT_ID=SAVED_FILTER`, or `CLIENT_ID=*` for all records.',
+      doc:
+        'Clients without a group, each written as `CLIENT_ID=SAVED_FILTER`, or `CLIENT_ID=*` for all records. ' +
+        'In a client id, `*` stands for any text, as in `flink-*`.',
     }),
     settle_time: duration('6s', {
       min: 0,
@@ -251,7 +253,7 @@ export const SETTINGS = {
     buffer_max: size('128 MiB', {
       min: '1 MiB',
       max: '2 GiB',
-      doc: 'Most bytes of large replies in memory, and the same for large requests. Further ones wait.',
+      doc: 'Most bytes in memory for each of large requests, large replies and filtered batches. Further ones wait.',
     }),
     transfer_timeout: duration('30s', {
       min: '10ms',
@@ -324,7 +326,7 @@ export const SETTINGS = {
     group_identities: integer(CATALOG_LIMITS.group_identities, {
       min: 0,
       max: CATALOG_LIMIT_MAX,
-      doc: 'Most groups, not counting deleted ones. 0 means no limit.',
+      doc: 'Most groups and views. Deleted groups do not count; a deleted view counts while its topic exists. 0 means no limit.',
     }),
     revision_bytes: size('64 MiB', {
       min: 0,

@@ -18,7 +18,7 @@ export type Reader =
   /** The configuration names the client id, with a saved filter or with none. */
   | { readonly is: 'named'; readonly filter: string | null }
   | { readonly is: 'unknown'; readonly otherwise?: string | null }
-  | { readonly is: 'unclear'; readonly groups: readonly string[] };
+  | { readonly is: 'unclear'; readonly groups: readonly string[]; readonly otherwise?: string | null };
 
 /**
  * One Fetch or ShareFetch request. Bodies have neither the length prefix nor the header. `learnTopics`, `isBaseReplaced`

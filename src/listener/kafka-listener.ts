@@ -6,7 +6,6 @@ import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
-import type { Policies } from '../run/groups/policies.js';
 import { RELAY_DRAIN_MS_MAX, TRANSFER_STEP_MS_MAX, WARNING_PAUSE_MS, WARNINGS_KEPT_MAX } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
 import { Discovery } from './discovery.js';
@@ -17,12 +16,14 @@ import { Readers } from './readers.js';
 import { Relay, type RelayContext } from './relay.js';
 import { TopicIds } from './topic-ids.js';
 import { dialerOf, type Greet, greeterOf } from './transport.js';
+import { type TopicSource, ViewRequests } from './views/view-requests.js';
 
 export interface ListenerOptions {
   readonly settings: ListenerSettings;
   readonly clock: Clock;
   readonly handleFetch: FetchHandler;
-  readonly topics?: Pick<Policies, 'kafkaTopics' | 'lastKafkaTopics'>;
+  /** Without it, no topic is a view. */
+  readonly topics?: TopicSource;
   warn(fields: object, message: string): void;
   /** Gets what only a mistake in Winnow can throw. */
   onFault(fault: unknown): void;
@@ -59,6 +60,8 @@ export class KafkaListener {
       replies: new MessageMemory(settings.buffer_max, BROKER_REPLY_BYTES_MAX),
       filtered: new MessageMemory(settings.buffer_max, 0),
       topicIds,
+      views: options.topics && new ViewRequests(options.topics, settings.stream),
+      onViewTrouble: (reason, fields) => this.warn('a request for a view was refused', reason, fields),
       readers: new Readers(settings, clock),
       dial: dialerOf(settings),
       cluster: {
@@ -100,6 +103,8 @@ export class KafkaListener {
       for (const relay of listener.relays.keys()) relay.checkProgress(options.clock.nowMs());
     }, periodMs);
     void listener.discovery.run();
+    // Producers that outlive our restart come back without asking for Metadata.
+    listener.context.views?.confirmed().catch(options.onFault);
     return listener;
   }
 

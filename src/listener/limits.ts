@@ -47,6 +47,9 @@ export const BASE_TRUSTED_MS = 100;
 export const ROOM_SHARE_MAX = 1 / 16;
 export const ROOM_BYTES_MIN = KIB * KIB;
 
+/** How long Metadata waits for the catalog before it uses the last known views, in ms. A sound catalog takes about 1. */
+export const VIEWS_CONFIRM_MS_MAX = 500;
+
 /** Groups kept for a connection, and for the closed connections of a client. Two already make it unclear. */
 export const GROUPS_KEPT_MAX = 2;
 

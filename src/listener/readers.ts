@@ -52,7 +52,9 @@ interface Client {
   settledAtMs: number;
 }
 
-const UNKNOWN: Reader = { is: 'unknown' };
+type ByGroup = Exclude<Reader, { is: 'named' }>;
+
+const UNKNOWN: ByGroup = { is: 'unknown' };
 
 export class Readers {
   private readonly settings: Pick<ListenerSettings, 'clients' | 'settle_time'>;
@@ -115,7 +117,7 @@ export class Readers {
     const client = this.clients.get(link.key);
     const entry = client === undefined ? clientEntry(this.settings.clients, link.clientId) : client.entry;
     const reader = client === undefined ? UNKNOWN : this.groupOf(link, client);
-    if (entry === undefined || reader.is === 'named' || reader.is === 'unclear') return reader;
+    if (entry === undefined) return reader;
     const isWithoutGroup =
       reader.is === 'unknown' &&
       client !== undefined &&
@@ -124,7 +126,7 @@ export class Readers {
     return isWithoutGroup ? { is: 'named', filter: entry[1] } : { ...reader, otherwise: entry[1] };
   }
 
-  private groupOf(link: Link, client: Client): Reader {
+  private groupOf(link: Link, client: Client): ByGroup {
     if (isStranger(link, client)) return UNKNOWN;
     const named = new Set(client.groups.keys());
     if (link.readFor !== undefined) named.add(link.readFor);

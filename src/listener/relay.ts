@@ -5,7 +5,8 @@
  * - As in a broker, a request is taken up only when the reply before it is written. So replies keep their order, and a
  *   client that doesn't read holds one reply.
  * - Any failure closes both connections. Clients then retry, as they do when a broker goes away.
- * - Requests that a client sent before it closed still reach the broker: with acks=0 it won't send them again.
+ * - Once a reply finds the client gone, its further requests are dropped, as by a broker. It repeats them on a new
+ *   connection, where an old commit could overwrite a newer one. Those with acks=0 aren't repeated, and still pass.
  */
 import type { Socket } from 'node:net';
 import type { ListenerSettings } from '../config/listener-settings.js';
@@ -30,6 +31,8 @@ import { groupsNamed, hasReply, questionAfter, readRequest, replyBody, replyHead
 import { type Request, softwareNamed, userNamed } from './request.js';
 import type { AskTopics, TopicIds } from './topic-ids.js';
 import type { Dial } from './transport.js';
+import type { ViewCall } from './views/bases.js';
+import { CORRECTIONS, type ViewRequests } from './views/view-requests.js';
 
 /** What all connections share. */
 export interface RelayContext {
@@ -41,9 +44,11 @@ export interface RelayContext {
   readonly readers: Readers;
   readonly cluster: ClusterView;
   readonly topicIds: TopicIds;
+  readonly views: ViewRequests | undefined;
   readonly dial: Dial;
   readonly handleFetch: FetchHandler;
   onUnreachable(): void;
+  onViewTrouble(reason: string, fields: object): void;
   onFault(fault: unknown, address: string, clientId: string | undefined): void;
 }
 
@@ -79,6 +84,7 @@ export class Relay {
   private isOnlyReplyLeft = false;
   private isLoggingIn = false;
   private isDraining = false;
+  private isReplyLost = false;
 
   constructor(socket: Socket, route: Route, context: RelayContext) {
     this.context = context;
@@ -146,8 +152,11 @@ export class Relay {
     try {
       const request = (this.request = readRequest(message.bytes));
       this.identify(request);
+      if (this.isReplyLost && hasReply(request)) return;
       const parts = await this.answer(request, message);
-      if (parts !== undefined) await this.send([replyHeader(request), ...parts]);
+      if (parts === undefined) return;
+      await this.send([replyHeader(request), ...parts]);
+      this.isReplyLost = !this.client.socket.writable;
     } finally {
       message.release();
       this.reply?.release();
@@ -183,10 +192,21 @@ export class Relay {
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.learn(request, groups);
-    const broker = await this.pass(request, body);
-    message.release();
+    const { views, cluster, onViewTrouble } = this.context;
+    const call: ViewCall = {
+      request,
+      ask: (...question) => this.askTopics(request, ...question),
+      forward: (changed) => this.forward(request, changed),
+      warn: (view, reason) => onViewTrouble(reason, { view: view.name, topic: view.topic, address: this.address }),
+    };
+    const refused = await views?.refusalOf(call);
+    if (refused !== undefined && refused.rest === undefined) return isAnswered ? [refused.complete()] : undefined;
+    const broker = await this.pass(request, refused?.rest ?? body);
+    if (!CORRECTIONS.has(name)) message.release();
     if (!isAnswered) return undefined;
-    return rewriteReply(request, await this.receive(broker, request, groups), this.context.cluster);
+    const reply = await this.receive(broker, request, groups);
+    const changed = refused?.complete(reply) ?? (await views?.corrected(call, reply));
+    return rewriteReply(request, changed === undefined ? reply : Buffer.from(changed), cluster);
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', request: Request): Promise<readonly Uint8Array[]> {
@@ -207,7 +227,7 @@ export class Relay {
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
       room: (bytes) => this.reserve(bytes),
       advertised: cluster.advertised,
-      forward: async (changed) => this.receive(await this.pass(request, changed), request, []),
+      forward: (changed) => this.forward(request, changed),
     });
   }
 
@@ -233,6 +253,10 @@ export class Relay {
     } finally {
       reply.release();
     }
+  }
+
+  private async forward(request: Request, body: Uint8Array): Promise<Buffer> {
+    return this.receive(await this.pass(request, body), request, []);
   }
 
   private async pass({ header }: Request, body: Uint8Array): Promise<MessageSocket> {

@@ -4,6 +4,7 @@ export const KAFKA_ERRORS = {
   none: 0,
   offsetOutOfRange: 1,
   unknownTopic: 3,
+  leaderNotAvailable: 5,
   timedOut: 7,
   invalidTopic: 17,
   /** No client expects this from a fetch, so each hands it to the application. */
@@ -15,6 +16,7 @@ export const KAFKA_ERRORS = {
   /** For a topic that is to grow: it has as many already. */
   invalidPartitions: 37,
   notController: 41,
+  notAttempted: 55,
   wrongPassword: 58,
   groupNotFound: 69,
   /** The client then sends a full request. */

@@ -44,13 +44,16 @@ export const SASL_AUTHENTICATE = api('SaslAuthenticate', {
 // The cluster
 
 const METADATA_BROKERS = { throttleMs: int32('3+'), brokers: list(struct({ ...ADDRESS, rack: string('1+', null) })) };
-const METADATA_PARTITION = struct({
+const LED_PARTITION = {
   error: int16(),
   index: int32(),
   leaderId: int32(),
+};
+const REPLICAS = { replicas: list(int32()), inSyncReplicas: list(int32()) };
+const METADATA_PARTITION = struct({
+  ...LED_PARTITION,
   leaderEpoch: int32('7+', -1),
-  replicas: list(int32()),
-  inSyncReplicas: list(int32()),
+  ...REPLICAS,
   offlineReplicas: list(int32(), '5+'),
 });
 const METADATA_TOPIC = struct({
@@ -83,6 +86,24 @@ export const METADATA = api('Metadata', {
   },
 });
 
+const DESCRIBED_PARTITION = struct({
+  ...LED_PARTITION,
+  leaderEpoch: int32(),
+  ...REPLICAS,
+  eligible: list(int32(), '0+', null),
+  lastEligible: list(int32(), '0+', null),
+  offlineReplicas: list(int32()),
+});
+const DESCRIBED_TOPIC = { error: int16(), name: string('0+', null), id: uuid(), isInternal: boolean() };
+export const DESCRIBE_TOPIC_PARTITIONS = api('DescribeTopicPartitions', {
+  request: { topics: list(struct({ name: string() })), rest: rest() },
+  reply: {
+    throttleMs: int32(),
+    topics: list(struct({ ...DESCRIBED_TOPIC, partitions: lazy(list(DESCRIBED_PARTITION)), operations: int32() })),
+    rest: rest(),
+  },
+});
+
 export const DESCRIBE_CLUSTER = api('DescribeCluster', {
   request: UNREAD,
   reply: {
@@ -107,27 +128,84 @@ const PRODUCED_PARTITION = struct({
   recordErrors: list(struct({ batchIndex: int32(), errorMessage: string('0+', null) }), '8+'),
   errorMessage: string('8+', null),
 });
+const PRODUCE_START = { transactionalId: string('3+', null), acks: int16() };
 export const PRODUCE = api('Produce', {
-  request: { transactionalId: string('3+', null), acks: int16(), rest: rest() },
+  request: { ...PRODUCE_START, rest: rest() },
   reply: { topics: lazy(topics(PRODUCED_PARTITION, 13)), throttleMs: int32('1+'), endpoints: tagged(0, ENDPOINTS) },
+});
+
+const WRITTEN_PARTITIONS = lazy(list(struct({ index: int32(), records: bytes() })));
+export const PRODUCE_TOPICS = api('Produce', {
+  request: {
+    ...PRODUCE_START,
+    timeoutMs: int32(),
+    topics: list(struct({ name: string('0-12'), id: uuid('13+'), partitions: WRITTEN_PARTITIONS })),
+  },
+  reply: UNREAD,
+});
+
+/** Only brokers send version 4 and later, whose fields stay in `rest`. */
+export const ADD_PARTITIONS_TO_TXN = api('AddPartitionsToTxn', {
+  request: {
+    transactionalId: string('0-3'),
+    producerId: int64('0-3'),
+    epoch: int16('0-3'),
+    topics: topics(int32(), Infinity, '0-3'),
+    rest: rest(),
+  },
+  reply: {
+    throttleMs: int32(),
+    topics: topics(struct({ index: int32(), error: int16() }), Infinity, '0-3'),
+    rest: rest(),
+  },
+});
+
+export const DELETE_RECORDS = api('DeleteRecords', {
+  request: UNREAD,
+  reply: {
+    throttleMs: int32(),
+    topics: topics(struct({ index: int32(), logStart: int64('0+', -1n), error: int16() })),
+  },
+});
+
+const PRODUCER = struct({
+  id: int64(),
+  epoch: int32(),
+  sequence: int32(),
+  timeMs: int64(),
+  coordinatorEpoch: int32(),
+  openFrom: int64(),
+});
+export const DESCRIBE_PRODUCERS = api('DescribeProducers', {
+  request: UNREAD,
+  reply: { throttleMs: int32(), topics: topics(struct({ index: int32(), ...OUTCOME, producers: list(PRODUCER) })) },
 });
 
 const LISTED_PARTITION = struct({
   index: int32(),
   error: int16(),
+  offsets: list(int64(), '0'),
   timeMs: int64('1+', -1n),
   offset: offset('1+', -1),
   leaderEpoch: int32('4+', -1),
 });
-/** Version 0, which brokers dropped with Kafka 4.0, has other fields and isn't declared. */
 export const LIST_OFFSETS = api('ListOffsets', {
   request: {
     replicaId: int32('0+', -1),
     isCommitted: boolean('2+'),
-    topics: topics(struct({ index: int32(), leaderEpoch: int32('4+', -1), timeMs: int64() })),
+    topics: topics(struct({ index: int32(), leaderEpoch: int32('4+', -1), timeMs: int64(), offsetsMax: int32('0') })),
     timeoutMs: int32('10+'),
   },
   reply: { throttleMs: int32('2+'), topics: topics(LISTED_PARTITION) },
+});
+
+const EPOCH_END = struct({ error: int16(), index: int32(), epoch: int32('1+', -1), endOffset: int64('0+', -1n) });
+export const OFFSET_FOR_LEADER_EPOCH = api('OffsetForLeaderEpoch', {
+  request: {
+    replicaId: int32('3+', -1),
+    topics: topics(struct({ index: int32(), leaderEpoch: int32('2+', -1), epoch: int32() })),
+  },
+  reply: { throttleMs: int32('2+'), topics: topics(EPOCH_END) },
 });
 
 export const FETCH_TOPIC_IDS_FROM = 13;

@@ -76,6 +76,20 @@ describe('a connection', () => {
     expect(broker.requests.map(({ body }) => digest(body))).toEqual(bodies.map(digest));
   });
 
+  it('drops the requests behind a reply that found the client gone, unless they need no reply', async () => {
+    const { socket } = new RawClient((await listenTo(broker)).port);
+    broker.answers.OffsetCommit = (request, own) => {
+      if (socket.destroyed) return HELLO;
+      socket.resetAndDestroy().once('close', () => reply(own, request, HELLO));
+      return undefined;
+    };
+    broker.answers.Produce = () => undefined;
+    const commits = Array.from({ length: 50 }, () => requestOf('OffsetCommit', 7, HELLO));
+    socket.write(Buffer.concat([...commits, requestOf('Produce', 7, int32(0))].map(framed)));
+    await until(() => expect(broker.requests.at(-1)?.name).toBe('Produce'));
+    expect(broker.requests.map(({ name }) => name)).toEqual(['OffsetCommit', 'Produce']);
+  });
+
   it('tells a newer client which ApiVersions to use', async () => {
     const client = new RawClient((await listenTo(broker)).port);
     expect((await client.ask('ApiVersions', 99))?.toString('hex')).toBe('002300000001001200000005');

@@ -1,0 +1,36 @@
+/** Gives views their bases' partitions, leaders and epochs, in replies to Metadata and DescribeTopicPartitions. */
+import type { KafkaTopics } from '../../catalog/views/views.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { DESCRIBE_TOPIC_PARTITIONS, METADATA, METADATA_IDS_FROM } from '../../kafka/protocol/messages.js';
+import { findBases, type ViewCall } from './bases.js';
+
+/** Metadata doesn't tell which replicas could lead next, and Java can't read a null here. */
+const NONE_ELIGIBLE = { eligible: [], lastEligible: [] };
+
+/** Returns undefined if the reply names no view. */
+export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopics): Promise<Uint8Array | undefined> {
+  const { name, version } = call.request;
+  // SAFETY: the two messages have the same names for all that is read here, and the rest is written as it was read.
+  const messages = (name === 'Metadata' ? METADATA : DESCRIBE_TOPIC_PARTITIONS) as typeof METADATA;
+  const reply = messages.reply.read(body, version);
+  const views = reply.topics.flatMap((one) => (one.error === KAFKA_ERRORS.none && catalog.viewNamed(one.name!)) || []);
+  if (views.length === 0) return undefined;
+  // The client's own request can't name the base: it may create topics, and only later versions show ids.
+  const bases = await findBases(call, views, version >= METADATA_IDS_FROM ? reply.topics : []);
+  const isListing = !messages.request.read(call.request.body, version).topics?.length;
+  const topics = reply.topics.flatMap((topic) => {
+    const base = bases.get(topic.name!);
+    if (base === undefined) return topic;
+    // Some clients fail a whole listing for one error, so a broker lists only topics that the client can use.
+    if (base.error !== KAFKA_ERRORS.none) return isListing ? [] : { ...topic, ...withPartitions([], base.error) };
+    // A group could read a partition that only the base has, but not commit there.
+    const own = new Set(topic.partitions.decode().map(({ index }) => index));
+    const shared = base.partitions!.decode().filter(({ index }) => own.has(index));
+    return { ...topic, ...withPartitions(shared, KAFKA_ERRORS.none) };
+  });
+  return messages.reply.write({ ...reply, topics }, version);
+}
+
+function withPartitions<One>(partitions: readonly One[], error: number) {
+  return { error, partitions: { decode: () => partitions.map((one) => ({ ...one, ...NONE_ELIGIBLE })) } };
+}

@@ -1,0 +1,83 @@
+/**
+ * Makes a view look like its base in all requests but fetches (docs/contract/kafka-listener.md, "Views"). Most go to the
+ * broker as they are, and the views in its reply are then corrected.
+ *
+ * Invariants:
+ * - The catalog is asked only after a broker has answered on the connection, so never before a login.
+ * - Offsets are given only once the catalog has confirmed which topics are views. All else goes on with the last known.
+ */
+import type { KafkaTopics } from '../../catalog/views/views.js';
+import { Refusal } from '../../core/error-codes.js';
+import type { ApiName } from '../../kafka/protocol/apis.js';
+import type { Policies } from '../../run/groups/policies.js';
+import { VIEWS_CONFIRM_MS_MAX } from '../limits.js';
+import { findBases, type ViewCall } from './bases.js';
+import { askBases } from './offsets.js';
+import { showBases } from './partitions.js';
+import { type Refused, refuseAfter, refuseProduce, refuseTransaction, viewsWritten } from './refusals.js';
+
+export type TopicSource = Pick<Policies, 'kafkaTopics' | 'lastKafkaTopics'>;
+
+const REFUSALS = new Map<ApiName, typeof refuseProduce>([
+  ['Produce', refuseProduce],
+  ['AddPartitionsToTxn', refuseTransaction],
+]);
+
+/** These read the request again after the broker's reply. */
+export const CORRECTIONS = new Map<ApiName, typeof showBases>([
+  ['Metadata', showBases],
+  ['DescribeTopicPartitions', showBases],
+  ['ListOffsets', askBases],
+  ['OffsetForLeaderEpoch', askBases],
+  ['DeleteRecords', refuseAfter],
+  ['DescribeProducers', refuseAfter],
+]);
+
+export class ViewRequests {
+  private readonly source: TopicSource;
+  private readonly stream: string;
+
+  constructor(source: TopicSource, stream: string) {
+    this.source = source;
+    this.stream = stream;
+  }
+
+  /** Returns undefined unless the request writes to a view. Other writes never wait for the catalog. */
+  async refusalOf(call: ViewCall): Promise<Refused | undefined> {
+    const { request } = call;
+    const [refuse, last] = [REFUSALS.get(request.name), this.source.lastKafkaTopics(this.stream)];
+    if (refuse === undefined || !last?.views.length) return undefined;
+    const named = viewsWritten(request, last);
+    if (named.length === 0) return undefined;
+    const bases = await findBases(call, named);
+    const views = viewsWritten(request, (await this.recent()) ?? last).filter(({ name }) => bases.has(name));
+    for (const view of views) call.warn(view, `a producer was refused, because ${view.name} is a view`);
+    return views.length === 0 ? undefined : refuse(request, views);
+  }
+
+  /** Returns the reply for the client, or undefined if the broker's is right. */
+  async corrected(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
+    const correct = CORRECTIONS.get(call.request.name);
+    if (correct === undefined) return undefined;
+    const catalog = await (correct === askBases ? this.confirmed() : this.recent());
+    if (catalog === undefined) return correct === askBases ? askBases(call, reply) : undefined;
+    return catalog.views.length === 0 ? undefined : correct(call, reply, catalog);
+  }
+
+  /** Undefined if the catalog can't answer. It reports that itself. */
+  async confirmed(): Promise<KafkaTopics | undefined> {
+    try {
+      return await this.source.kafkaTopics(this.stream);
+    } catch (thrown) {
+      if (thrown instanceof Refusal) return undefined;
+      throw thrown;
+    }
+  }
+
+  private async recent(): Promise<KafkaTopics | undefined> {
+    let timer: NodeJS.Timeout | undefined;
+    const isLate = new Promise<undefined>((resolve) => (timer = setTimeout(resolve, VIEWS_CONFIRM_MS_MAX, undefined)));
+    const confirmed = await Promise.race([this.confirmed(), isLate]).finally(() => clearTimeout(timer));
+    return confirmed ?? this.source.lastKafkaTopics(this.stream);
+  }
+}
