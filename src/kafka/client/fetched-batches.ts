@@ -16,7 +16,7 @@ import {
   TRANSACTIONAL_BIT,
 } from '../../segment/kafka/layout.js';
 import { AbortedBatches } from '../../segment/kafka/transactions.js';
-import { progressBatch } from '../../segment/kafka/filtered-batches.js';
+import { leaderEpochOf, progressBatch } from '../../segment/kafka/filtered-batches.js';
 
 export { PROGRESS_BATCH_BYTES } from '../../segment/kafka/filtered-batches.js';
 
@@ -62,6 +62,10 @@ export class FetchedBatches {
 
   lastOffsetOf(at: number): number {
     return this.firstOffsetOf(at) + (this.isMessage(at) ? 0 : this.view.getInt32(at + LAST_OFFSET_DELTA_AT));
+  }
+
+  leaderEpochOf(at: number): number {
+    return leaderEpochOf(this.view, at);
   }
 
   /** False for a control batch, an empty one and an aborted one. */

@@ -1,63 +1,50 @@
 /**
- * Answers Fetch requests (docs/contract/kafka-listener.md).
+ * Answers Fetch requests: decides what to ask the broker for, and which of its answers count (docs/contract/kafka-fetches.md).
  *
  * Invariants:
- * - The group and its filter are looked up after the broker has answered. So a record that was written after a change
- *   of the filter is never judged by the old one, however long the broker waited for it.
- * - Every partition of a reply starts out empty, and gets records only from a selection.
- * - A partition that can't be served is paused: it is left out of requests for a while. Otherwise the broker would
- *   answer at once with the same records, and the client would spin.
- * - A paused partition gets no error, because clients have no common code for "try again later". kafkajs discards a whole
- *   reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few retries.
+ * - A request is routed by what the catalog said last, and the routes are confirmed after the broker has answered. So an
+ *   answer of a view's empty topic reaches no client: its offsets and errors would make a consumer reset its position.
+ * - Every partition of a reply starts out without records and offsets, and gets them only from `FetchServing`.
+ * - A partition that waits gets no error, because clients have no common code for "try again later". kafkajs discards a
+ *   whole reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few retries.
  */
-import { isDeepStrictEqual } from 'node:util';
+import type { KafkaTopics } from '../../catalog/views/views.js';
+import { Refusal } from '../../core/error-codes.js';
+import { PAUSE_MS } from '../../core/limits/fetch-limits.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
-import { NO_BYTES } from '../../kafka/protocol/fields.js';
-import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
-import type { Problem } from '../../core/error-codes.js';
-import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
-import { RecentlyUsed } from '../../core/recently-used.js';
-import type { FilteredRecords, FetchFilterRequest } from '../filtering/filter-request.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { FetchCall } from '../exchange.js';
-import { problemWait, schemaWait, stopOf } from '../filtering/group-stops.js';
-import type { Warnings } from '../filtering/warnings.js';
 import type { FilteringOptions } from '../filtering/options.js';
-import type { Filtered, KnownReader, Selections } from '../filtering/selections.js';
+import type { Selections } from '../filtering/selections.js';
+import type { Closed, Warnings } from '../filtering/warnings.js';
 import { advertise } from '../replies.js';
 import { keyOf, readFetchReply, readFetchRequest, writeFetchReply, writeFetchRequest } from './messages.js';
-import type { Answered, AskedPartition, FetchedPartition, FetchRequest, PartitionName } from './messages.js';
+import type { Answered, FetchedPartition } from './messages.js';
+import { PartitionTurns } from './partition-turns.js';
+import { needsOwnWatermark, RejectedStretches } from './progress.js';
+import { type Route, routeOf } from './routes.js';
+import { type Chunk, type Connection, type Fetching, FetchServing, type Wanted } from './serving.js';
 import type { TimedCall } from './timed-call.js';
 
-interface Wanted extends AskedPartition {
-  readonly topicName: string;
-}
+/** By the client's name or id of the topic. */
+type Routes = ReadonlyMap<string, Route>;
 
-/** A partition for which the broker sent records. */
-interface Chunk {
-  readonly wanted: Wanted;
-  readonly fetched: FetchedPartition;
-}
-
-interface Reading {
-  readonly call: FetchCall;
-  readonly reader: KnownReader;
-  readonly request: FetchRequest;
-}
+const ERRORS: Partial<Record<Closed['reason'], number>> = {
+  group_unclear: KAFKA_ERRORS.invalidGroupId,
+  topic_unknown: KAFKA_ERRORS.unknownTopicId,
+};
 
 export class Fetches {
   readonly #options: FilteringOptions;
-  readonly #selections: Selections;
   readonly #warnings: Warnings;
-  /** By reader, then by partition and offset: when the pause ends. A client that seeks elsewhere is served at once. */
-  readonly #pauses = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
-  /** By connection. */
-  readonly #turns = new WeakMap<FetchCall['gone'], PartitionTurns>();
+  readonly #serving: FetchServing;
+  readonly #connections = new WeakMap<FetchCall['gone'], Connection>();
 
   constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
     this.#options = options;
-    this.#selections = selections;
     this.#warnings = warnings;
+    this.#serving = new FetchServing(options, selections, warnings);
   }
 
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
@@ -65,221 +52,114 @@ export class Fetches {
     const request = readFetchRequest(call.body, version);
     // Such a request lists only what changed in a session.
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
-    const reader = call.reader();
-    const isKnown = reader.is === 'group' || reader.is === 'named';
-    const { wanted, left } = isKnown ? this.#sort({ call, reader, request }) : leaveAll(request, reader.is);
-    const waitMs = left.length > 0 ? Math.min(request.waitMs, PAUSE_MS) : request.waitMs;
+    const fetching = { call, request, ...this.#connectionOf(call) };
+    const names = request.partitions.map(({ topic }) => topic);
+    const guessed = await this.#guess(call, names);
+    const isPaused = this.#serving.pausesOf(call);
+    const awake = request.partitions
+      .map((asked) => ({ key: keyOf(asked), asked, sent: fetching.stretches.ahead(asked, request) }))
+      .filter((one) => !isPaused(one));
+    const { taken, mayWait } = fetching.turns.toAsk(awake.flatMap((one) => routed(one, guessed)));
+    const waitMs = taken.length < request.partitions.length ? Math.min(request.waitMs, PAUSE_MS) : request.waitMs;
+    const sent = new Map(taken.map((one) => [keyOf(one.sent), one.sent]));
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
-    const body = writeFetchRequest({ ...request, waitMs, partitions: this.#turnsOf(call).toAsk(wanted) }, version);
-    const reply = readFetchReply(await timed.forward(body), version);
-    const chunks = chunksOf(reply.partitions, wanted);
-    if (!isKnown) this.#warnings.noGroup(call, reader);
-    if (wanted.size === 0 && left.length > 0) await timed.idle(waitMs);
-    const isSame = isKnown && isDeepStrictEqual(reader, call.reader());
-    const served = isSame ? await this.#serve({ call, reader, request }, chunks) : undefined;
-    const partitions = reply.partitions.map((one) => served?.get(one) ?? withRecords(one, NO_BYTES));
-    const endpoints = reply.endpoints && (await advertise(reply.endpoints, call));
-    // Java discards a reply that lacks one of the partitions that it asked for.
-    return writeFetchReply({ ...reply, endpoints }, [...partitions, ...left], version);
-  }
-
-  /** Separates the partitions to ask the broker for from those that are answered here. */
-  #sort({ call, reader, request }: Reading): Sorted {
-    const { wanted, left }: Sorted = { wanted: new Map(), left: [] };
-    const hasTopicIds = call.version >= FETCH_TOPIC_IDS_FROM;
-    const pauses = this.#pausesOf(reader);
-    for (const asked of request.partitions) {
-      const topicName = hasTopicIds ? call.topicNamed(asked.topic) : asked.topic;
-      if (topicName === undefined) left.push(unfetched(asked, KAFKA_ERRORS.unknownTopicId));
-      else if (pauses?.has(pauseKey(asked, Number(asked.offset)))) left.push(unfetched(asked, KAFKA_ERRORS.none));
-      else wanted.set(keyOf(asked), { ...asked, topicName });
-    }
-    if (left.some(({ error }) => error === KAFKA_ERRORS.unknownTopicId)) this.#warnings.noTopic(call);
-    return { wanted, left };
-  }
-
-  /** Returns what the client gets in place of each fetched partition. */
-  async #serve(reading: Reading, sent: readonly Chunk[]): Promise<Map<FetchedPartition, FetchedPartition>> {
-    const { call, reader, request } = reading;
-    const { fetchFilter, metrics } = this.#options;
-    const turns = this.#turnsOf(call);
-    const chunks = turns.toServe(new Map(sent.map((chunk) => [keyOf(chunk.wanted), chunk])));
-    const selections = await this.#selections.ofFetched(
-      reader,
-      chunks.map(({ wanted }) => wanted.topicName),
+    const body = writeFetchRequest(
+      { ...request, waitMs: mayWait ? waitMs : 0, partitions: [...sent.values()] },
+      version,
     );
-    const bytesFetched = chunks.reduce((sum, { fetched }) => sum + fetched.records.length, 0);
-    const filterRequests = chunks.flatMap((chunk) => {
-      const selection = selections.get(chunk.wanted.topicName)!;
-      return selection.is === 'filtered' ? [filterRequestOf(chunk, selection, request, bytesFetched)] : [];
+    const reply = readFetchReply(await timed.forward(body), version);
+    const answers = new Map(reply.partitions.map((one) => [keyOf(one), one]));
+    for (const key of answers.keys()) if (!sent.has(key)) throw new BrokenMessage('a partition that was not asked for');
+    const routes = await this.#confirm(fetching, awake, reply.partitions);
+    const chunks = taken.flatMap((wanted): Chunk[] => {
+      const [route, fetched] = [routes.get(wanted.asked.topic), answers.get(keyOf(wanted.sent))];
+      const isRight = route !== undefined && 'source' in route && route.source === wanted.sent.topic;
+      return isRight && fetched !== undefined ? [{ ...wanted, route, fetched }] : [];
     });
-    const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
-    const served = new Map<FetchedPartition, FetchedPartition>();
-    let bytesServed = 0;
-    const add = ({ wanted, fetched }: Chunk, partition: FetchedPartition): boolean => {
-      const { length } = partition.records;
-      // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
-      if (bytesServed > 0 && length > Math.max(Math.min(wanted.bytesMax, request.bytesMax - bytesServed), 0)) {
-        turns.notePassedOver(wanted);
-        return false;
-      }
-      bytesServed += length;
-      served.set(fetched, partition);
-      return true;
+    const served = await this.#serving.serve(fetching, chunks);
+    const errors = this.#reportClosed(call, guessed, routes);
+    const hasOpened = [...routes.values()].some((route) => 'source' in route);
+    if (taken.length === 0 && names.length > 0 && !hasOpened) await timed.idle(waitMs);
+    const isOwn = needsOwnWatermark(call, request);
+    // Java discards a reply that lacks one of the partitions that it asked for.
+    const partitions = request.partitions.map((asked): Answered<FetchedPartition> => {
+      const { topic, index, offset } = asked;
+      const one = { error: errors.get(topic), ...served.get(asked), topic, index };
+      return isOwn && !one.records?.length ? { ...one, highWatermark: offset } : one;
+    });
+    const endpoints = reply.endpoints && (await advertise(reply.endpoints, call));
+    return writeFetchReply({ ...reply, endpoints }, partitions, version);
+  }
+
+  /** Routes without the catalog, because the client may not even have logged in. */
+  async #guess(call: FetchCall, names: readonly string[]): Promise<Routes> {
+    const { policies, settings } = this.#options;
+    if (call.version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics([...new Set(names)]);
+    return this.#route(call, names, policies.lastKafkaTopics(settings.stream));
+  }
+
+  /**
+   * Returns the routes as they are now. If the catalog is down, those that need it are left out, and their partitions
+   * are paused. A topic that has ever held a record is no view, so a known reader needs no catalog for its route.
+   */
+  async #confirm(fetching: Fetching, awake: readonly Wanted[], answers: readonly FetchedPartition[]): Promise<Routes> {
+    const { call, filled } = fetching;
+    const { policies, settings } = this.#options;
+    const names = awake.map(({ asked }) => asked.topic);
+    const routes = this.#route(call, names, policies.lastKafkaTopics(settings.stream));
+    const { is } = call.reader();
+    const isSure = (name: string, proofs: ReadonlySet<string>): boolean => {
+      const route = routes.get(name)!;
+      return (is === 'group' || is === 'named') && 'source' in route && route.source === name && proofs.has(name);
     };
-    for (const chunk of chunks) {
-      const { wanted, fetched } = chunk;
-      const selection = selections.get(wanted.topicName)!;
-      if (selection.is === 'problem') this.#withhold(reading, wanted, selection.problem);
-      else if (selection.is === 'everything') {
-        if (add(chunk, fetched)) metrics.fetches.recordUnfiltered(fetched.records.length);
-      } else {
-        const filtered = results.next().value!;
-        if ('problem' in filtered) this.#withhold(reading, wanted, filtered.problem, selection);
-        else if (add(chunk, withRecords(fetched, filtered.records))) this.#note(reading, wanted, selection, filtered);
+    const proofs = new Set<string>();
+    for (const { topic, records, highWatermark } of answers)
+      if (records.length > 0 || highWatermark > 0n) proofs.add(topic);
+    for (const topic of proofs) filled.add(topic);
+    if (names.every((name) => isSure(name, proofs))) return routes;
+    try {
+      return this.#route(call, names, await policies.kafkaTopics(settings.stream));
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) throw thrown;
+      // An error such as a change of leader proves nothing, so earlier replies count too.
+      for (const one of awake) if (!isSure(one.asked.topic, filled)) this.#serving.pause(fetching, one);
+      for (const [name, route] of routes) {
+        if (isSure(name, filled)) continue;
+        routes.delete(name);
+        this.#warnings.problem(call, 'reader' in route ? route.reader : undefined, route.topic, thrown.problem);
       }
+      return routes;
     }
-    return served;
   }
 
-  #note({ call, reader }: Reading, wanted: Wanted, { stops }: Filtered, filtered: FilteredRecords): void {
-    this.#options.metrics.fetches.recordFiltered(stops?.reader.group, wanted.index, filtered);
-    stops?.noteServed(wanted.index, filtered);
-    stops?.noteProgress(wanted.index, filtered.lastOffset);
-    if (stops === undefined) this.#warnings.leftOut(call, reader, wanted.topicName, filtered.counts.leftOut);
-    const stop = stopOf(filtered);
-    if (stop !== undefined) {
-      stops?.noteStop(wanted.index, stop);
-      this.#warnings.stuck(call, reader, wanted.topicName, wanted.index, stop);
-    } else if (filtered.unanswered !== undefined) {
-      const wait = schemaWait(wanted.index, filtered.question!, filtered.unanswered);
-      stops?.noteWait(wanted.index, wait);
-      this.#warnings.schemaPending(call, reader, wanted.topicName, wait);
-    } else {
-      return;
+  #route(call: FetchCall, names: readonly string[], topics: KafkaTopics | undefined): Map<string, Route> {
+    const { require_filter } = this.#options.settings;
+    return new Map([...new Set(names)].map((name) => [name, routeOf(name, call, topics, require_filter)]));
+  }
+
+  /** Returns the errors of the topics that weren't asked for, and still can't be. Most get none. */
+  #reportClosed(call: FetchCall, guessed: Routes, routes: Routes): Map<string, number | undefined> {
+    const errors = new Map<string, number | undefined>();
+    for (const [name, route] of routes) {
+      if ('source' in route || 'source' in guessed.get(name)!) continue;
+      this.#warnings.closed(call, route);
+      errors.set(name, ERRORS[route.reason]);
     }
-    this.#pause(call, reader, wanted, filtered.lastOffset + 1);
+    return errors;
   }
 
-  #withhold({ call, reader }: Reading, wanted: Wanted, problem: Problem, selection?: Filtered): void {
-    if (call.gone.aborted) return;
-    selection?.stops?.noteWait(wanted.index, problemWait(wanted.index, Number(wanted.offset), problem));
-    this.#warnings.problem(call, reader, wanted.topicName, problem);
-    this.#pause(call, reader, wanted, Number(wanted.offset));
-  }
-
-  #turnsOf({ gone }: FetchCall): PartitionTurns {
-    if (!this.#turns.has(gone)) this.#turns.set(gone, new PartitionTurns());
-    return this.#turns.get(gone)!;
-  }
-
-  #pause(call: FetchCall, reader: KnownReader, wanted: Wanted, offset: number): void {
-    this.#turnsOf(call).notePaused(wanted);
-    const name = JSON.stringify(reader);
-    const key = pauseKey(wanted, offset);
-    const pauses = this.#pauses.get(name) ?? new Map<string, number>();
-    pauses.set(key, this.#options.clock.nowMs() + PAUSE_MS);
-    this.#pauses.set(name, pauses, name.length + pauses.size * key.length);
-  }
-
-  #pausesOf(reader: KnownReader): ReadonlyMap<string, number> | undefined {
-    const pauses = this.#pauses.get(JSON.stringify(reader));
-    const nowMs = this.#options.clock.nowMs();
-    for (const [key, endsAtMs] of pauses ?? []) if (endsAtMs <= nowMs) pauses!.delete(key);
-    return pauses;
+  #connectionOf({ gone }: FetchCall): Connection {
+    if (!this.#connections.has(gone))
+      this.#connections.set(gone, {
+        turns: new PartitionTurns(),
+        stretches: new RejectedStretches(),
+        filled: new Set(),
+      });
+    return this.#connections.get(gone)!;
   }
 }
 
-interface Sorted {
-  readonly wanted: Map<string, Wanted>;
-  readonly left: Answered<FetchedPartition>[];
-}
-
-function leaveAll({ partitions }: FetchRequest, group: 'unknown' | 'unclear'): Sorted {
-  const error = group === 'unclear' ? KAFKA_ERRORS.invalidGroupId : KAFKA_ERRORS.none;
-  return { wanted: new Map(), left: partitions.map((asked) => unfetched(asked, error)) };
-}
-
-function unfetched({ topic, index }: PartitionName, error: number): Answered<FetchedPartition> {
-  return { topic, index, error };
-}
-
-function chunksOf(partitions: readonly FetchedPartition[], asked: ReadonlyMap<string, Wanted>): Chunk[] {
-  return partitions.flatMap((fetched) => {
-    const wanted = asked.get(keyOf(fetched));
-    if (wanted === undefined) throw new BrokenMessage('a partition that was not asked for');
-    return fetched.error === KAFKA_ERRORS.none && fetched.records.length > 0 ? [{ wanted, fetched }] : [];
-  });
-}
-
-function filterRequestOf(
-  { wanted, fetched }: Chunk,
-  { common, stops }: Filtered,
-  request: FetchRequest,
-  bytesFetched: number,
-): FetchFilterRequest {
-  // Records can grow when they lose their compression. Each partition gets the share that it had in the broker's reply.
-  const share = Math.floor(Math.min(request.bytesMax, FILTERED_BYTES_MAX) * (fetched.records.length / bytesFetched));
-  return {
-    ...common,
-    partition: wanted.index,
-    records: fetched.records,
-    // An offset beyond 2^53 is rounded here. The broker gets it unchanged, and answers that it is out of range.
-    from: Number(wanted.offset),
-    aborted: request.isCommitted ? fetched.aborted : undefined,
-    skips: stops?.skipsIn(wanted.index),
-    bytesMax: Math.max(Math.min(wanted.bytesMax, share), 0),
-  };
-}
-
-function withRecords(fetched: FetchedPartition, records: Uint8Array): FetchedPartition {
-  return { ...fetched, records, aborted: [] };
-}
-
-function pauseKey(asked: AskedPartition, offset: number): string {
-  return `${offset} ${keyOf(asked)}`;
-}
-
-/**
- * Keeps the partitions of one connection from starving each other. A broker fills a reply in the order of the request,
- * and a client has no reason to change the place of a partition from which it got nothing.
- */
-class PartitionTurns {
-  /** Since the last reply in which none was paused, the latest last. */
-  readonly #paused = new Set<string>();
-  #wasAnyPaused = false;
-  /** In the last reply, the longest wait first. */
-  readonly #passedOver = new Set<string>();
-
-  notePaused(partition: PartitionName): void {
-    this.#paused.delete(keyOf(partition));
-    this.#paused.add(keyOf(partition));
-    this.#wasAnyPaused = true;
-  }
-
-  notePassedOver(partition: PartitionName): void {
-    this.#passedOver.add(keyOf(partition));
-  }
-
-  /** Call it once for each request. Partitions that were paused go last, or their records could fill every reply. */
-  toAsk<One>(byKey: ReadonlyMap<string, One>): One[] {
-    if (!this.#wasAnyPaused) this.#paused.clear();
-    this.#wasAnyPaused = false;
-    const { listed, others } = split(byKey, this.#paused);
-    return [...others, ...listed];
-  }
-
-  /** Call it once for each reply. Partitions that didn't fit go first, because only the first may exceed the limits. */
-  toServe<One>(byKey: ReadonlyMap<string, One>): One[] {
-    const { listed, others } = split(byKey, this.#passedOver);
-    this.#passedOver.clear();
-    return [...listed, ...others];
-  }
-}
-
-function split<One>(byKey: ReadonlyMap<string, One>, keys: ReadonlySet<string>): { listed: One[]; others: One[] } {
-  return {
-    listed: [...keys].flatMap((key) => byKey.get(key) ?? []),
-    others: [...byKey].flatMap(([key, one]) => (keys.has(key) ? [] : [one])),
-  };
+function routed(wanted: Wanted, routes: Routes): Wanted[] {
+  const route = routes.get(wanted.asked.topic)!;
+  return 'source' in route ? [{ ...wanted, sent: { ...wanted.sent, topic: route.source } }] : [];
 }

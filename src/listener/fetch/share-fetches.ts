@@ -1,5 +1,5 @@
 /**
- * Answers ShareFetch requests (docs/contract/kafka-listener.md).
+ * Answers ShareFetch requests (docs/contract/kafka-fetches.md).
  *
  * Invariants:
  * - An offset stays in the acquired ranges only if it was judged. The client acknowledges an acquired offset without a
@@ -11,7 +11,7 @@
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import { BrokenMessage } from '../../kafka/protocol/message-reader.js';
-import type { Problem } from '../../core/error-codes.js';
+import { type Problem, Refusal } from '../../core/error-codes.js';
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import {
   FILTERED_BYTES_MAX,
@@ -32,6 +32,7 @@ import type { Filtered, KnownReader, Selection, Selections } from '../filtering/
 import { advertise } from '../replies.js';
 import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from './messages.js';
 import type { AcquiredPartition, AcquiredRange, Answered, PartitionName, ShareRequest } from './messages.js';
+import { viewWithId } from './routes.js';
 import type { TimedCall } from './timed-call.js';
 
 /** The session as the client believes it to be. The broker's lacks the partitions that are paused. */
@@ -77,7 +78,9 @@ export class ShareFetches {
     const asked = this.#partitionsAfter(request, call);
     if (asked === undefined) return writeShareReply({ error: KAFKA_ERRORS.shareSessionNotFound }, [], version);
     const reading: Reading = { call, reader: { is: 'group', group: request.group ?? '' } };
-    const before = await this.#select(reading, 'ofAsked', asked);
+    await call.learnTopics([...new Set(asked.map(({ topic }) => topic))]);
+    const [before, views] = await Promise.all([this.#select(reading, 'ofAsked', asked), this.#viewsIn(call, asked)]);
+    for (const id of views) before.delete(id);
     const wanted: PartitionName[] = [];
     const paused: PartitionName[] = [];
     for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : paused).push(one);
@@ -86,12 +89,18 @@ export class ShareFetches {
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
     const after = await this.#select(reading, 'ofFetched', filled);
+    // It waits for room like a Fetch, but isn't cut to fit: acquired records that are cut off lose a delivery.
+    if ([...after.values()].some(({ selection }) => selection.is === 'filtered')) await call.room(FILTERED_BYTES_MAX);
     const bytesMax = Math.floor(FILTERED_BYTES_MAX / filled.length);
     const partitions = new Map<string, Answered<AcquiredPartition>>();
     for (const one of paused) {
-      if (!before.has(one.topic)) partitions.set(keyOf(one), { ...one, error: KAFKA_ERRORS.unknownTopicId });
+      if (before.has(one.topic)) continue;
+      if (!views.has(one.topic)) this.#warnings.closed(call, { reason: 'topic_unknown', topic: one.topic });
+      partitions.set(keyOf(one), {
+        ...one,
+        error: KAFKA_ERRORS[views.has(one.topic) ? 'invalidTopic' : 'unknownTopicId'],
+      });
     }
-    if (partitions.size > 0) this.#warnings.noTopic(call);
     for (const one of reply.partitions) {
       partitions.set(keyOf(one), await this.#serve(reading, one, after.get(one.topic), bytesMax));
     }
@@ -114,19 +123,36 @@ export class ShareFetches {
     return [...partitions.values()];
   }
 
+  /** Returns the ids of views. The broker keeps a share group's state by the topic that it reads, so none can be served. */
+  async #viewsIn(call: FetchCall, partitions: readonly PartitionName[]): Promise<Set<string>> {
+    const { policies, settings } = this.#options;
+    const topics = await policies.kafkaTopics(settings.stream).catch((thrown: unknown) => {
+      // The group's filter can't be looked up either, so its partitions wait.
+      if (thrown instanceof Refusal) return undefined;
+      throw thrown;
+    });
+    const ids = new Set(partitions.map(({ topic }) => topic));
+    for (const id of ids) {
+      const view = viewWithId(id, call, topics);
+      if (view === undefined) ids.delete(id);
+      else this.#warnings.closed(call, { reason: 'view_in_share_group', topic: view.name });
+    }
+    return ids;
+  }
+
   /** Returns the selections by topic id. An unknown id is left out. */
   async #select(
     { call, reader }: Reading,
     lookup: keyof Selections,
     partitions: readonly PartitionName[],
   ): Promise<Map<string, Selected>> {
-    const names = new Map<string, string>();
+    const readings = new Map<string, { reader: KnownReader; topic: string }>();
     for (const { topic: id } of partitions) {
-      const name = call.topicNamed(id);
-      if (name !== undefined) names.set(id, name);
+      const topic = call.topicNamed(id);
+      if (topic !== undefined) readings.set(id, { reader, topic });
     }
-    const selections = await this.#selections[lookup](reader, [...names.values()]);
-    return new Map([...names].map(([id, topic]) => [id, { topic, selection: selections.get(topic)! }]));
+    const selections = await this.#selections[lookup]([...readings.values()]);
+    return new Map([...readings].map(([id, one]) => [id, { topic: one.topic, selection: selections.get(one)! }]));
   }
 
   async #canServe(

@@ -1,5 +1,5 @@
 /**
- * Filters fetches for the Kafka listener (docs/contract/kafka-listener.md).
+ * Filters fetches for the Kafka listener (docs/contract/kafka-fetches.md).
  *
  * Invariants:
  * - A fetch uses one worker at a time, and waits for a turn like a slice. All fetches are one shard, so scans keep

@@ -1,4 +1,4 @@
-/** What the Kafka listener asks of the fetch filter, and what it gets back (docs/contract/kafka-listener.md). */
+/** What the Kafka listener asks of the fetch filter, and what it gets back (docs/contract/kafka-fetches.md). */
 import type { AbortedFrom } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
@@ -26,6 +26,8 @@ export interface FetchFilterRequest {
   readonly bytesMax: number;
   /** If false, the batches of the result aren't compressed. */
   readonly keepsCodec: boolean;
+  /** If true, no control batch follows rejected records. */
+  readonly omitsMarker?: boolean;
 }
 
 export interface FilterCounts {
@@ -47,6 +49,9 @@ export interface FilteredRecords extends Omit<FetchPassEnd, 'wanted'> {
   readonly records: Uint8Array;
   /** Every wanted offset up to this one was judged or has no record. It is `from − 1` if there was no progress. */
   readonly lastOffset: number;
+  /** The offset of the last record in `records`, and the leader epoch of the last batch that was read. Either can be −1. */
+  readonly lastKept: number;
+  readonly leaderEpoch: number;
   readonly counts: FilterCounts;
   /** Why the schema registry hasn't said what the next record's schema is. */
   readonly unanswered?: Problem;

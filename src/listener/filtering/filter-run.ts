@@ -64,7 +64,7 @@ export class FilterRun {
     this.filter = filter;
     this.batches = new FetchedBatches(shared, aborted);
     this.next = request.from;
-    this.room = request.bytesMax - (request.acquired === undefined ? PROGRESS_BATCH_BYTES : 0);
+    this.room = request.bytesMax - (this.isMarked ? PROGRESS_BATCH_BYTES : 0);
     this.findBatch();
   }
 
@@ -170,18 +170,24 @@ export class FilterRun {
   }
 
   result(): Filtered {
-    const { problem, parts, counts, unanswered } = this;
+    const { problem, parts, counts, unanswered, lastKept } = this;
     if (problem !== undefined) return { problem };
     const lastOffset = this.next - 1;
-    const endsRejected = this.hasMoved && this.lastKept < lastOffset && this.request.acquired === undefined;
+    const endsRejected = this.hasMoved && lastKept < lastOffset && this.isMarked;
     const closing = endsRejected ? [this.batches.progressBatch(lastOffset, this.lastAt)] : [];
     return {
       records: Buffer.concat([...parts, ...closing]),
       lastOffset,
+      lastKept,
+      leaderEpoch: this.hasMoved ? this.batches.leaderEpochOf(this.lastAt) : -1,
       counts,
       ...this.end,
       ...(unanswered && { unanswered }),
     };
+  }
+
+  private get isMarked(): boolean {
+    return this.request.acquired === undefined && this.request.omitsMarker !== true;
   }
 
   private count({ steps, leftOut }: FetchJobResult, step: number, batchAt: number): void {

@@ -1,18 +1,28 @@
 /**
- * Finds out which records of a topic a reader gets (docs/contract/kafka-listener.md).
+ * Finds out which records of a topic a reader gets (docs/contract/kafka-fetches.md).
  *
- * Invariant: a reader gets everything only if the configuration says so, or the catalog has just answered that its
- * group has no filter for the topic. Any failure is a problem.
+ * Invariant: a reader gets everything only if it is named without a filter, or the catalog has just answered that its
+ * group has none for the topic. A view never does. Any failure is a problem.
  */
+import type { ViewObject } from '../../catalog/views/view.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { isViewKey, viewKey } from '../../core/view-key.js';
 import type { FetchFilterRequest } from './filter-request.js';
 import type { Reader } from '../exchange.js';
 import { GroupStops } from './group-stops.js';
 import type { FilteringOptions } from './options.js';
 
-export type KnownReader = Extract<Reader, { is: 'group' | 'named' }>;
+/** Whose filter applies. Every reader of a view counts as the view. */
+export type KnownReader =
+  Extract<Reader, { is: 'group' | 'named' }> | { readonly is: 'view'; readonly view: ViewObject };
+
+export interface Reading {
+  readonly reader: KnownReader;
+  /** The topic that has the records. For a view it is the base, so the base's readers share passes and schemas. */
+  readonly topic: string;
+}
 
 export interface Filtered {
   readonly is: 'filtered';
@@ -39,50 +49,51 @@ export class Selections {
   }
 
   /** For topics that the broker hasn't been asked for yet. The client may not even have logged in. */
-  ofAsked(reader: KnownReader, topics: readonly string[]): Promise<ReadonlyMap<string, Selection>> {
-    return this.#byTopic(reader, topics, false);
+  ofAsked(readings: readonly Reading[]): Promise<ReadonlyMap<Reading, Selection>> {
+    return this.#ofEach(readings, false);
   }
 
   /** For topics of which the broker has sent records. The catalog learns that the group reads through the listener. */
-  ofFetched(reader: KnownReader, topics: readonly string[]): Promise<ReadonlyMap<string, Selection>> {
-    return this.#byTopic(reader, topics, true);
+  ofFetched(readings: readonly Reading[]): Promise<ReadonlyMap<Reading, Selection>> {
+    return this.#ofEach(readings, true);
   }
 
-  async #byTopic(
-    reader: KnownReader,
-    topics: readonly string[],
-    isFetched: boolean,
-  ): Promise<ReadonlyMap<string, Selection>> {
-    const selections = new Map<string, Selection>();
+  async #ofEach(readings: readonly Reading[], isFetched: boolean): Promise<ReadonlyMap<Reading, Selection>> {
+    const selections = new Map<Reading, Selection>();
     let outage: Selection | undefined;
-    for (const topic of new Set(topics)) {
-      const selection = outage ?? (await this.#lookUp(reader, topic, isFetched).catch(asProblem));
+    for (const reading of new Set(readings)) {
+      const selection = outage ?? (await this.#lookUp(reading, isFetched).catch(asProblem));
       // Each further topic would wait for the catalog's timeout again.
       if (selection.is === 'problem' && selection.problem.code === 'catalog_unavailable') outage = selection;
-      selections.set(topic, selection);
+      selections.set(reading, selection);
     }
     return selections;
   }
 
-  async #lookUp(reader: KnownReader, topic: string, isFetched: boolean): Promise<Selection> {
+  async #lookUp({ reader, topic }: Reading, isFetched: boolean): Promise<Selection> {
     const {
       settings: { stream, compression, require_filter },
       policies,
       groupMonitor,
     } = this.#options;
     const shared = { stream, topic, keepsCodec: compression === 'keep' };
-    if (reader.is === 'named') {
-      if (reader.filter === null) return { is: 'everything' };
-      return { is: 'filtered', common: { ...shared, entry: await policies.ofFilterNamed(reader.filter) } };
-    }
-    const group = { stream, topic, group: reader.group };
-    const found = await policies.ofKafkaGroup(group);
-    const unfiltered: Selection = require_filter ? { is: 'problem', problem: NO_FILTER } : { is: 'everything' };
-    if (found === undefined) return unfiltered;
+    const named = async (filter: string | null): Promise<Selection> =>
+      filter === null
+        ? { is: 'everything' }
+        : { is: 'filtered', common: { ...shared, entry: await policies.ofFilterNamed(filter) } };
+    if (reader.is === 'named') return named(reader.filter);
+    const group = reader.is === 'view' ? viewKey(stream, reader.view.name) : { stream, topic, group: reader.group };
+    const unfiltered = async (): Promise<Selection> => {
+      if (reader.is === 'group' && reader.otherwise !== undefined) return named(reader.otherwise);
+      return require_filter || reader.is === 'view' ? { is: 'problem', problem: NO_FILTER } : { is: 'everything' };
+    };
+    // A client can name the group '', which must not reach the filter of a view.
+    const found = reader.is === 'group' && isViewKey(group) ? undefined : await policies.ofKafkaGroup(group);
+    if (found === undefined) return unfiltered();
     const { entry, generation } = found;
     const noted = { group, generation, policy: entry.policy.group };
     if (isFetched) groupMonitor.takeListenerRead(noted);
-    if (entry.definition === null) return unfiltered;
+    if (entry.definition === null) return unfiltered();
     const key = JSON.stringify([group, generation, entry.policy]);
     const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);
     this.#stops.set(key, stops, 0);

@@ -1,5 +1,5 @@
 /**
- * Lets groups that read the same batches share one pass (docs/contract/kafka-listener.md).
+ * Lets groups that read the same batches share one pass (docs/contract/kafka-fetches.md).
  *
  * No fetch waits for others to arrive. The first one leads a pass, and the filters of the readers just behind it
  * run in it too, as followers. Their results wait here with a copy of the fetched batches.

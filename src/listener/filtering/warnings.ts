@@ -6,10 +6,29 @@ import type { WithheldReason } from '../../metrics/table.js';
 import { faultAdvice, leftOutText } from '../../core/record/fault-advice.js';
 import type { PartitionWait } from '../../wire/group-status.js';
 import type { LeftOut } from '../../wire/page.js';
-import type { FetchCall, Reader } from '../exchange.js';
+import type { FetchCall } from '../exchange.js';
 import type { Stop } from './group-stops.js';
 import type { FilteringOptions } from './options.js';
 import type { KnownReader } from './selections.js';
+
+const NOT_SERVED = {
+  group_unknown:
+    'a Kafka client waits until its group is known: if it has none, let it read a view (winnow view create), or add ' +
+    'its client id or a pattern to kafka.clients',
+  group_unclear:
+    'one Kafka client id is in several groups: give each program its own client.id, or let them read views',
+  topic_unknown: 'a Kafka client fetches a topic whose id is not known yet',
+  view_paused: 'a Kafka client waits for a paused view: winnow view resume lets it go on',
+  view_deleted: 'a Kafka client waits for a deleted view: create the view again, or give the client another topic',
+  base_replaced: 'a Kafka client waits for a view whose base was deleted: winnow view show says how to go on',
+  view_in_share_group: "a share group can't read a view: let it read the base, and give the group a filter",
+} as const;
+
+/** Why a topic isn't read at all. `topic` is the name that the client uses, or an id that has none. */
+export interface Closed {
+  readonly reason: keyof typeof NOT_SERVED;
+  readonly topic: string;
+}
 
 export class Warnings {
   readonly #options: FilteringOptions;
@@ -19,22 +38,24 @@ export class Warnings {
     this.#options = options;
   }
 
-  noGroup(call: FetchCall, reader: Exclude<Reader, KnownReader>): void {
-    if (reader.is === 'unclear') {
-      const message = 'one Kafka client id is in several groups: give each program its own client.id';
-      this.#report(call, 'group_unclear', { groups: reader.groups }, message);
-    } else {
-      const message = 'a Kafka client waits until its group is known: if it has none, add it to kafka.clients';
-      this.#report(call, 'group_unknown', {}, message);
-    }
+  closed(call: FetchCall, { reason, topic }: Closed): void {
+    if (reason === 'group_unknown') this.#options.groupMonitor.unknownReaders.note(call.clientId, topic);
+    const reader = reason === 'group_unclear' ? call.reader() : undefined;
+    const about = reason.includes('view') || reason === 'base_replaced' ? { view: topic } : { topic };
+    // A client can make up any number of ids, so they share one line.
+    const [fields, more] = reason === 'topic_unknown' ? [{}, { topic_id: topic }] : [about, {}];
+    this.#report(
+      call,
+      reason,
+      { ...(reader?.is === 'unclear' && { groups: reader.groups }), ...fields },
+      NOT_SERVED[reason],
+      more,
+    );
   }
 
-  noTopic(call: FetchCall): void {
-    this.#report(call, 'topic_unknown', {}, 'a Kafka client fetches a topic whose id is not known yet');
-  }
-
-  problem(call: FetchCall, reader: KnownReader, topic: string, { code, detail }: Problem): void {
-    const reason = code === 'revision_disabled' || code === 'catalog_unavailable' ? code : 'filter_failed';
+  problem(call: FetchCall, reader: KnownReader | undefined, topic: string, { code, detail }: Problem): void {
+    const other = code === 'capacity_exhausted' ? 'overloaded' : 'filter_failed';
+    const reason = code === 'revision_disabled' || code === 'catalog_unavailable' ? code : other;
     this.#report(call, reason, { ...nameOf(reader), topic, code }, 'a Kafka client waits for its filter', { detail });
   }
 
@@ -60,9 +81,9 @@ export class Warnings {
 
   stuck(call: FetchCall, reader: KnownReader, topic: string, partition_id: number, stop: Stop): void {
     // A group's fault is logged once for all replicas, when the catalog takes note of it. That line lacks the damage.
-    if (reader.is === 'group' && stop.damage === undefined) this.#options.metrics.fetches.recordWithheld('stuck');
+    if (reader.is !== 'named' && stop.damage === undefined) this.#options.metrics.fetches.recordWithheld('stuck');
     else
-      this.#report(call, 'stuck', { topic, partition_id, ...stop }, 'a Kafka client is stuck', {
+      this.#report(call, 'stuck', { ...nameOf(reader), topic, partition_id, ...stop }, 'a Kafka client is stuck', {
         advice: faultAdvice(stop) || undefined,
       });
   }
@@ -83,6 +104,8 @@ export class Warnings {
   }
 }
 
-function nameOf(reader: KnownReader): object {
+function nameOf(reader: KnownReader | undefined): object {
+  if (reader === undefined) return {};
+  if (reader.is === 'view') return { view: reader.view.name };
   return reader.is === 'group' ? { group: reader.group } : { filter: reader.filter };
 }

@@ -1,5 +1,5 @@
 /**
- * Writes the batches that a consumer gets in place of the fetched ones (docs/contract/kafka-listener.md).
+ * Writes the batches that a consumer gets in place of the fetched ones (docs/contract/kafka-fetches.md).
  *
  * A batch runs from its first kept record to its last, and has the leader epoch and timestamp type of the fetched one.
  * It has no producer and belongs to no transaction, because the markers that end transactions are left out. Messages of
@@ -148,6 +148,7 @@ function attributesOf(fetched: DataView, at: number): number {
     : fetched.getUint8(at + MESSAGE_ATTRIBUTES_AT);
 }
 
-function leaderEpochOf(fetched: DataView, at: number): number {
+/** A message of magic 0 or 1 has none, which is −1. */
+export function leaderEpochOf(fetched: DataView, at: number): number {
   return isBatch(fetched, at) ? fetched.getInt32(at + LEADER_EPOCH_AT) : -1;
 }

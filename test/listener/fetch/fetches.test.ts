@@ -10,13 +10,6 @@ import { batchOf, FetchStage, partitionsOf, savedOf, seenIn, TOPIC } from './sta
 const ALL = [[0, 1, 2, 3, 4]];
 const UNCLEAR = { is: 'unclear', groups: ['a', 'b'] } as const;
 
-function breakCatalog(
-  { scene }: FetchStage,
-  answer: () => Promise<never> = () => Promise.reject(new Error('down')),
-): void {
-  for (const question of ['position', 'policy'] as const) vi.spyOn(scene.catalog, question).mockImplementation(answer);
-}
-
 async function endNamedFilter(stage: FetchStage, kind: 'archive' | 'drop'): Promise<void> {
   stage.reader = { is: 'named', filter: 'ones' };
   expect(await stage.read(0)).toEqual([[1, 3]]);
@@ -32,15 +25,15 @@ describe('the table "Never widened"', () => {
       expect(await stage.read(0)).toEqual([[]]);
     },
     "The topic's id isn't known yet": (stage) => (stage.topicName = undefined),
-    'The catalog fails': (stage) => breakCatalog(stage),
+    'The catalog fails': (stage) => stage.breakCatalog(),
     "The catalog doesn't answer in time": (stage) => {
       stage.restart({ confirmMsMax: 1, answerMsMax: 1 });
-      breakCatalog(stage, () => new Promise(() => undefined));
+      stage.breakCatalog(() => new Promise(() => undefined));
     },
     'The catalog fails, and the group had no filter': async (stage) => {
       await stage.scene.done({ kind: 'release', group: GROUP });
       expect(await stage.read(0)).toEqual(ALL);
-      breakCatalog(stage);
+      stage.breakCatalog();
     },
     'With `kafka.require_filter`, the group is not in the catalog': (stage) => {
       stage.require_filter = true;

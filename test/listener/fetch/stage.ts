@@ -1,5 +1,5 @@
 /** The handler of fetches with a real catalog and fetch filter, a clock that tests set, and a broker that is a function. */
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import type { Definition as Saved, FaultEvent } from '../../../src/catalog/catalog.js';
 import { PAUSE_MS } from '../../../src/core/limits/fetch-limits.js';
 import type { FaultPolicy } from '../../../src/filter/ir.js';
@@ -61,6 +61,7 @@ export class FetchStage {
   readonly scene: CatalogScene;
   readonly filtering: FilterStage;
   readonly metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
+  readonly monitor: GroupMonitor;
   readonly warnings: object[] = [];
   readonly events: FaultEvent[] = [];
   readonly forwarded: Message[] = [];
@@ -68,14 +69,17 @@ export class FetchStage {
   logs = [batchOf('.x.x.')];
   reader: Reader = { is: 'group', group: GROUP.group };
   topicName: string | undefined = GROUP.topic;
+  software: string | undefined = 'apache-kafka-java';
+  /** What `kafka.buffer_max` leaves for one reply. */
+  roomBytes = Infinity;
   whileBrokerWaits: () => unknown = () => undefined;
   /** Added to each partition of the broker's reply. */
   more: Message = {};
   /** Applies from the next `restart` on. */
   require_filter = false;
+  policies!: Policies;
   readonly #gone = new AbortController().signal;
   readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
-  readonly #monitor: GroupMonitor;
   #handle!: FetchHandler;
 
   private constructor(scene: CatalogScene, filtering: FilterStage) {
@@ -83,17 +87,17 @@ export class FetchStage {
     this.filtering = filtering;
     const warn = (fields: object) => this.warnings.push(fields);
     const onEvent = (event: FaultEvent) => this.events.push(event);
-    this.#monitor = new GroupMonitor({
+    this.monitor = new GroupMonitor({
       progress: scene.catalog.progress,
       clock: this.#clock,
       onEvent,
       warn,
       onFault() {},
     });
-    this.#monitor.start();
+    this.monitor.start();
     filtering.onTask = () => false;
     this.restart();
-    onTestFinished(() => this.#monitor.stop());
+    onTestFinished(() => this.monitor.stop());
   }
 
   /** The group is bound to filter 1, which is called `ones`. */
@@ -108,20 +112,22 @@ export class FetchStage {
   restart(timeouts: { confirmMsMax?: number; answerMsMax?: number } = {}): void {
     const shared = { metrics: this.metrics, clock: this.#clock };
     const cache = { cached: 8, age_max: 60_000, unbound_age_max: 60_000 };
+    this.policies = new Policies({ ...shared, catalog: this.scene.catalog, cache, onFault() {}, ...timeouts });
     this.#handle = createFetchHandler({
       ...shared,
       settings: { stream: GROUP.stream, compression: 'none', require_filter: this.require_filter },
-      policies: new Policies({
-        ...shared,
-        catalog: this.scene.catalog,
-        cache,
-        onFault() {},
-        ...timeouts,
-      }),
-      groupMonitor: this.#monitor,
+      policies: this.policies,
+      groupMonitor: this.monitor,
       fetchFilter: this.filtering.fetchFilter,
       log: { warn: (fields) => this.warnings.push(fields) },
     });
+  }
+
+  /** Makes the catalog fail, until the returned function is called. */
+  breakCatalog(answer: () => Promise<never> = () => Promise.reject(new Error('down'))): () => void {
+    const { catalog } = this.scene;
+    const spies = (['position', 'policy'] as const).map((name) => vi.spyOn(catalog, name).mockImplementation(answer));
+    return () => spies.forEach((spy) => spy.mockRestore());
   }
 
   endPauses(): void {
@@ -136,7 +142,7 @@ export class FetchStage {
       stuck: isStuck,
       last_fault: fault,
     }));
-    return this.#monitor.tallies.completed({ ...group, stuck: partitions.some(({ stuck }) => stuck), partitions });
+    return this.monitor.tallies.completed({ ...group, stuck: partitions.some(({ stuck }) => stuck), partitions });
   }
 
   /** Returns the series of a counter that are above 0, by reason. */
@@ -168,31 +174,45 @@ export class FetchStage {
     );
   }
 
-  async exchange(
+  exchange(
     kind: FetchCall['kind'],
     version: number,
     request: Message,
     broker: (asked: Message) => Message[],
   ): Promise<Message> {
+    return this.send({ kind, version }, request, (asked) => [
+      { ...TOPIC, partitions: broker(asked).map((one) => ({ ...one, ...this.more })) },
+    ]);
+  }
+
+  /** `broker` returns the topics of its reply. */
+  async send(
+    call: Pick<FetchCall, 'kind' | 'version'> & Partial<FetchCall>,
+    request: Message,
+    broker: (asked: Message) => Message[],
+  ): Promise<Message> {
+    const { kind, version } = call;
     const [requests, replies] = MESSAGES[kind];
     const parts = await this.#handle({
-      kind,
-      version,
       clientId: 'till',
+      software: this.software,
       body: Buffer.from(requests.write(request, version)),
       gone: this.#gone,
       reader: () => this.reader,
       topicNamed: () => this.topicName,
+      learnTopics: async () => undefined,
+      isBaseReplaced: async () => false,
+      room: async (bytes) => Math.min(bytes, this.roomBytes),
       advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),
       forward: async (body) => {
         this.forwarded.push(requests.read(Buffer.from(body), version));
         await this.whileBrokerWaits();
-        const partitions = broker(this.forwarded.at(-1)!).map((one) => ({ ...one, ...this.more }));
         const endpoints = [{ nodeId: 2, host: 'broker', port: 9092, rack: 'r' }];
-        return Buffer.from(replies.write({ topics: [{ ...TOPIC, partitions }], endpoints }, version));
+        return Buffer.from(replies.write({ topics: broker(this.forwarded.at(-1)!), endpoints }, version));
       },
+      ...call,
     });
-    await this.#monitor.saved();
+    await this.monitor.saved();
     return replies.read(Buffer.concat(parts), version);
   }
 }

@@ -1,0 +1,99 @@
+/**
+ * Moves a client past rejected records (docs/contract/kafka-fetches.md). One that hides control batches gets a marker.
+ * For any other, its connection remembers how far nothing matched, and asks the broker from there.
+ *
+ * Invariant: a remembered stretch saves work, but the client gets what it would get from its own position. So the stretch
+ * is forgotten when the position, the filter or the log may have changed.
+ */
+import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import type { FetchCall } from '../exchange.js';
+import type { FilteredRecords } from '../filtering/filter-request.js';
+import type { Filtered, Selection } from '../filtering/selections.js';
+import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from './messages.js';
+
+/** Java, librdkafka and its bindings, franz-go, sarama, kafka-python (2.0 gives no name) and `@platformatic/kafka`. */
+const HIDES_MARKERS =
+  /^(?:apache-kafka-java|.*rdkafka.*|confluent-kafka-.*|kgo|sarama|kafka-python|platformatic-kafka)$/;
+/** kafkajs, aiokafka and `@platformatic/kafka` fetch without a name. kafka-go's Reader stays below this version. */
+const NAMELESS_HIDES_FROM = 11;
+
+/** kafka-go's Client shows the session id −1. It hides a marker's offset too, so its program couldn't move on. */
+export function hidesMarkers({ software, version }: FetchCall, { sessionId }: FetchRequest): boolean {
+  return software === undefined ? version >= NAMELESS_HIDES_FROM && sessionId >= 0 : HIDES_MARKERS.test(software);
+}
+
+/**
+ * True for kafka-go's Reader, which takes a partition without batches for a broken reply unless the high watermark is
+ * its own offset. librdkafka takes exactly that for the end of the partition, so nobody else may be told so.
+ */
+export function needsOwnWatermark({ software, version }: FetchCall, { partitions, bytesMax }: FetchRequest): boolean {
+  const hasOneLimit = partitions.length === 1 && partitions[0]!.bytesMax === bytesMax;
+  return software === undefined && (version === 5 || version === 10) && hasOneLimit;
+}
+
+/** Nothing matched from `position` up to `next`. */
+interface Stretch {
+  readonly position: bigint;
+  readonly next: bigint;
+  /** The filter that said so, and the terms of the request. */
+  readonly judge: string;
+  readonly terms: string;
+  /** The highest leader epoch that the partition's batches have shown. */
+  readonly leaderEpoch: number;
+}
+
+/** Those of one connection. */
+export class RejectedStretches {
+  /** Every partition of a request must fit, or none would get on. */
+  readonly #stretches = new RecentlyUsed<Stretch>(REQUEST_ITEMS_MAX, Infinity);
+
+  /** Returns what to ask the broker for. */
+  ahead(asked: AskedPartition, request: FetchRequest): AskedPartition {
+    const stretch = this.#stretches.get(keyOf(asked));
+    if (stretch?.position !== asked.offset || stretch.terms !== termsOf(asked, request)) {
+      this.forget(asked);
+      return asked;
+    }
+    // The client's last epoch belongs to its own offset, and the broker would take the pair for a diverged log.
+    return stretch.next === asked.offset ? asked : { ...asked, offset: stretch.next, lastFetchedEpoch: -1 };
+  }
+
+  /** Call it if the broker was asked ahead. Returns false if the client's next fetch must start at its position. */
+  confirm(asked: AskedPartition, selection: Selection, { records }: FetchedPartition): boolean {
+    const stretch = this.#stretches.get(keyOf(asked))!;
+    const batches = new FetchedBatches(records, []);
+    // A new leader may have cut the log, and written other records at those offsets.
+    const leaderEpoch = Math.max(stretch.leaderEpoch, batches.bytes.length > 0 ? batches.leaderEpochOf(0) : -1);
+    const holds = selection.is === 'filtered' && judgeOf(selection) === stretch.judge;
+    if (holds && leaderEpoch === stretch.leaderEpoch) return true;
+    // The epoch is kept, or the client would be sent back each time that it gets here.
+    this.#stretches.set(keyOf(asked), { ...stretch, next: stretch.position, leaderEpoch }, 0);
+    return false;
+  }
+
+  note(asked: AskedPartition, request: FetchRequest, selection: Filtered, filtered: FilteredRecords): void {
+    const stretch = {
+      position: filtered.lastKept < 0 ? asked.offset : BigInt(filtered.lastKept + 1),
+      next: BigInt(filtered.lastOffset + 1),
+      judge: judgeOf(selection),
+      terms: termsOf(asked, request),
+      leaderEpoch: Math.max(filtered.leaderEpoch, this.#stretches.get(keyOf(asked))?.leaderEpoch ?? -1),
+    };
+    this.#stretches.set(keyOf(asked), stretch, 0);
+  }
+
+  forget(asked: AskedPartition): void {
+    this.#stretches.delete(keyOf(asked));
+  }
+}
+
+/** A restored catalog can give the same ids to another filter. Skips don't count: a stretch ends before any stop. */
+function judgeOf({ common: { entry } }: Filtered): string {
+  return JSON.stringify([entry.policy, entry.definition?.digest]);
+}
+
+function termsOf({ leaderEpoch }: AskedPartition, { isCommitted }: FetchRequest): string {
+  return `${leaderEpoch} ${isCommitted}`;
+}

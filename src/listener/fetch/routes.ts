@@ -1,0 +1,42 @@
+/**
+ * Decides what a topic in a Fetch stands for, and whether this reader may read it (docs/contract/kafka-fetches.md).
+ *
+ * Invariants:
+ * - A view is read from its base and under its own filter, whoever the reader is.
+ * - A reader whose group isn't known reads a topic only if no group has a filter there, so its group can't matter.
+ */
+import type { KafkaTopics } from '../../catalog/views/views.js';
+import type { ViewObject } from '../../catalog/views/view.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
+import type { FetchCall } from '../exchange.js';
+import type { Reading } from '../filtering/selections.js';
+import type { Closed } from '../filtering/warnings.js';
+
+export interface OpenRoute extends Reading {
+  /** The name or id that the broker is asked for. */
+  readonly source: string;
+}
+
+export type Route = OpenRoute | Closed;
+
+/** `topic` is a name or an id, as the client sent it. `topics` is undefined until the catalog has answered once. */
+export function routeOf(topic: string, call: FetchCall, topics: KafkaTopics | undefined, needsFilter: boolean): Route {
+  const hasIds = call.version >= FETCH_TOPIC_IDS_FROM;
+  const view = hasIds ? viewWithId(topic, call, topics) : topics?.viewNamed(topic);
+  if (view?.state === 'active')
+    return { reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
+  if (view !== undefined) return { reason: `view_${view.state}`, topic: view.name };
+  const name = hasIds ? call.topicNamed(topic) : topic;
+  if (name === undefined) return { reason: 'topic_unknown', topic };
+  const reader = call.reader();
+  if (reader.is === 'group' || reader.is === 'named') return { reader, topic: name, source: topic };
+  const { otherwise } = reader;
+  if (topics?.hasGroupFilter(name) === false && (otherwise !== undefined || !needsFilter))
+    return { reader: { is: 'named', filter: otherwise ?? null }, topic: name, source: topic };
+  return { reason: `group_${reader.is}`, topic: name };
+}
+
+/** A broker may create a view's empty topic anew after someone has deleted it. It is still the view, under a new id. */
+export function viewWithId(id: string, call: FetchCall, topics: KafkaTopics | undefined): ViewObject | undefined {
+  return topics?.viewWithId(id) ?? topics?.viewNamed(call.topicNamed(id) ?? '');
+}

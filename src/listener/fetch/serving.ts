@@ -1,0 +1,240 @@
+/**
+ * Turns the partitions that a broker has sent into those that a client gets (docs/contract/kafka-fetches.md).
+ *
+ * Invariants:
+ * - The filter is looked up after the broker has answered. So a record that was written after a change of the filter is
+ *   never judged by the old one, however long the broker waited for it.
+ * - Records come only from a selection.
+ * - A partition that can't be served is paused: it is left out of requests for a while. Otherwise the broker would
+ *   answer at once with the same records, and the client would spin.
+ */
+import type { Problem } from '../../core/error-codes.js';
+import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import { NO_BYTES } from '../../kafka/protocol/fields.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
+import type { FetchCall } from '../exchange.js';
+import type { FetchFilterRequest, FilteredRecords } from '../filtering/filter-request.js';
+import { problemWait, schemaWait, stopOf } from '../filtering/group-stops.js';
+import type { FilteringOptions } from '../filtering/options.js';
+import type { Filtered, Selection, Selections } from '../filtering/selections.js';
+import type { Warnings } from '../filtering/warnings.js';
+import type { AskedPartition, FetchedPartition, FetchRequest } from './messages.js';
+import type { PartitionTurns } from './partition-turns.js';
+import { hidesMarkers, type RejectedStretches } from './progress.js';
+import type { OpenRoute } from './routes.js';
+
+/** What a connection keeps from one Fetch to the next. */
+export interface Connection {
+  readonly turns: PartitionTurns;
+  readonly stretches: RejectedStretches;
+  /** The topics that have been seen to hold records. */
+  readonly filled: Set<string>;
+}
+
+export interface Fetching extends Connection {
+  readonly call: FetchCall;
+  readonly request: FetchRequest;
+}
+
+/** A partition as the client asks for it, with its key, and as the broker is asked. */
+export interface Wanted {
+  readonly key: string;
+  readonly asked: AskedPartition;
+  readonly sent: AskedPartition;
+}
+
+/** A partition that the broker has answered. */
+export interface Chunk extends Wanted {
+  readonly route: OpenRoute;
+  readonly fetched: FetchedPartition;
+}
+
+type Served = Map<AskedPartition, FetchedPartition>;
+type Selected = readonly [Chunk, Selection];
+
+export class FetchServing {
+  readonly #options: FilteringOptions;
+  readonly #selections: Selections;
+  readonly #warnings: Warnings;
+  /** By reader, then by partition and offset: when the pause ends. A client that seeks elsewhere is served at once. */
+  readonly #pauses = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
+
+  constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
+    this.#options = options;
+    this.#selections = selections;
+    this.#warnings = warnings;
+  }
+
+  /** Returns what the client gets for each partition. One that is missing gets neither records nor offsets. */
+  async serve(fetching: Fetching, answered: readonly Chunk[]): Promise<Served> {
+    const { request, turns, stretches } = fetching;
+    const hasRecords = answered.some(({ fetched }) => fetched.records.length > 0);
+    const served: Served = new Map();
+    const chunks: Chunk[] = [];
+    for (const chunk of turns.toServe(await this.#withoutReplaced(fetching, answered), hasRecords)) {
+      const { asked, fetched } = chunk;
+      const hasFailed = fetched.error !== KAFKA_ERRORS.none;
+      if (hasFailed) stretches.forget(asked);
+      // The client's own offset may well be in range.
+      if (isAhead(chunk) && fetched.error === KAFKA_ERRORS.offsetOutOfRange) continue;
+      served.set(asked, withRecords(fetched, NO_BYTES));
+      if (!hasFailed && (fetched.records.length > 0 || isAhead(chunk))) chunks.push(chunk);
+    }
+    const selections = await this.#selections.ofFetched(chunks.map(({ route }) => route));
+    const selected: Selected[] = [];
+    for (const chunk of chunks) {
+      const { asked, sent, route, fetched } = chunk;
+      const selection = selections.get(route)!;
+      if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
+      else if (isAhead(chunk) && !stretches.confirm(asked, selection, fetched)) continue;
+      else if (fetched.records.length > 0) selected.push([chunk, selection]);
+      else if (sent.offset >= (request.isCommitted ? fetched.lastStableOffset : fetched.highWatermark)) {
+        // Nothing more matches, so the partition ends at the client's position.
+        served.set(asked, { ...served.get(asked)!, highWatermark: asked.offset, lastStableOffset: asked.offset });
+      }
+    }
+    await this.#fill(fetching, selected, served);
+    return served;
+  }
+
+  /** Leaves a partition out of its reader's requests for a while, as long as those ask for `offset`. */
+  pause({ call, turns }: Fetching, { key, sent }: Wanted, offset: number | bigint = sent.offset): void {
+    turns.notePaused(key);
+    const name = JSON.stringify(call.reader());
+    const pauses = this.#pauses.get(name) ?? new Map<string, number>();
+    pauses.set(`${offset} ${key}`, this.#options.clock.nowMs() + PAUSE_MS);
+    this.#pauses.set(name, pauses, name.length + pauses.size * key.length);
+  }
+
+  /** Returns a test of whether a partition is paused now. */
+  pausesOf(call: FetchCall): (wanted: Wanted) => boolean {
+    const pauses = this.#pauses.get(JSON.stringify(call.reader()));
+    const nowMs = this.#options.clock.nowMs();
+    for (const [key, endsAtMs] of pauses ?? []) if (endsAtMs <= nowMs) pauses!.delete(key);
+    return ({ key, sent }) => pauses?.has(`${sent.offset} ${key}`) === true;
+  }
+
+  /** Withholds the views whose base is gone. An answer to the base's id is the base's own, unless it is an error. */
+  async #withoutReplaced(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {
+    const { call } = fetching;
+    const replaced = new Map<string, boolean>();
+    const kept: Chunk[] = [];
+    for (const chunk of chunks) {
+      const { reader } = chunk.route;
+      if (reader.is === 'view' && (call.version < FETCH_TOPIC_IDS_FROM || chunk.fetched.error !== KAFKA_ERRORS.none)) {
+        const { view } = reader;
+        if (!replaced.has(view.base_id)) replaced.set(view.base_id, await call.isBaseReplaced(view));
+        if (replaced.get(view.base_id)) {
+          this.#warnings.closed(call, { reason: 'base_replaced', topic: view.name });
+          this.pause(fetching, chunk);
+          continue;
+        }
+      }
+      kept.push(chunk);
+    }
+    return kept;
+  }
+
+  async #fill(fetching: Fetching, selected: readonly Selected[], served: Served): Promise<void> {
+    const { call, turns } = fetching;
+    const { fetchFilter, metrics } = this.#options;
+    const bytesFetched = selected.reduce((sum, [{ fetched }]) => sum + fetched.records.length, 0);
+    const room = await roomFor(fetching, selected);
+    // Records can grow when they lose their compression. Each partition gets the share that it had in the broker's reply.
+    const filterRequests = selected.flatMap(([chunk, selection]) => {
+      const share = Math.floor(room * (chunk.fetched.records.length / bytesFetched));
+      return selection.is === 'filtered' ? [filterRequestOf(fetching, chunk, selection, share)] : [];
+    });
+    const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
+    let bytesServed = 0;
+    const add = ({ key, asked }: Chunk, partition: FetchedPartition): boolean => {
+      const { length } = partition.records;
+      // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
+      if (bytesServed > 0 && length > Math.max(Math.min(asked.bytesMax, room - bytesServed), 0)) {
+        turns.notePassedOver(key);
+        return false;
+      }
+      bytesServed += length;
+      served.set(asked, partition);
+      return true;
+    };
+    for (const [chunk, selection] of selected) {
+      const { fetched } = chunk;
+      if (selection.is === 'filtered') {
+        const filtered = results.next().value!;
+        if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem, selection);
+        else if (add(chunk, withRecords(fetched, filtered.records))) this.#note(fetching, chunk, selection, filtered);
+      } else if (add(chunk, fetched)) metrics.fetches.recordUnfiltered(fetched.records.length);
+    }
+  }
+
+  #note(fetching: Fetching, chunk: Chunk, selection: Filtered, filtered: FilteredRecords): void {
+    const { call, request, stretches } = fetching;
+    const { reader, topic } = chunk.route;
+    const { index } = chunk.asked;
+    const { stops } = selection;
+    if (!hidesMarkers(call, request)) stretches.note(chunk.asked, request, selection, filtered);
+    this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
+    stops?.noteServed(index, filtered);
+    stops?.noteProgress(index, filtered.lastOffset);
+    if (stops === undefined) this.#warnings.leftOut(call, reader, topic, filtered.counts.leftOut);
+    const stop = stopOf(filtered);
+    if (stop !== undefined) {
+      stops?.noteStop(index, stop);
+      this.#warnings.stuck(call, reader, topic, index, stop);
+    } else if (filtered.unanswered !== undefined) {
+      const wait = schemaWait(index, filtered.question!, filtered.unanswered);
+      stops?.noteWait(index, wait);
+      this.#warnings.schemaPending(call, reader, topic, wait);
+    } else {
+      return;
+    }
+    this.pause(fetching, chunk, filtered.lastOffset + 1);
+  }
+
+  #withhold(fetching: Fetching, chunk: Chunk, problem: Problem, selection?: Filtered): void {
+    const { route, sent } = chunk;
+    if (fetching.call.gone.aborted) return;
+    selection?.stops?.noteWait(sent.index, problemWait(sent.index, Number(sent.offset), problem));
+    this.#warnings.problem(fetching.call, route.reader, route.topic, problem);
+    this.pause(fetching, chunk);
+  }
+}
+
+/** Returns how many bytes of records the reply may have. Filtered ones need memory of their own, and wait for it. */
+async function roomFor({ call, request }: Fetching, selected: readonly Selected[]): Promise<number> {
+  if (selected.every(([, selection]) => selection.is === 'everything')) return request.bytesMax;
+  const bytesAsked = selected.reduce((sum, [{ asked }]) => sum + Math.max(asked.bytesMax, 0), 0);
+  const bytes = Math.min(request.bytesMax, bytesAsked, FILTERED_BYTES_MAX);
+  return Math.min(await call.room(bytes), bytes);
+}
+
+function filterRequestOf(
+  { call, request }: Fetching,
+  { asked, sent, fetched }: Chunk,
+  { common, stops }: Filtered,
+  share: number,
+): FetchFilterRequest {
+  return {
+    ...common,
+    partition: asked.index,
+    records: fetched.records,
+    // An offset beyond 2^53 is rounded here. The broker gets it unchanged, and answers that it is out of range.
+    from: Number(sent.offset),
+    aborted: request.isCommitted ? fetched.aborted : undefined,
+    skips: stops?.skipsIn(asked.index),
+    bytesMax: Math.max(Math.min(asked.bytesMax, share), 0),
+    omitsMarker: !hidesMarkers(call, request),
+  };
+}
+
+/** True if the broker was asked behind a stretch of rejected records. */
+function isAhead({ asked, sent }: Wanted): boolean {
+  return sent.offset !== asked.offset;
+}
+
+function withRecords(fetched: FetchedPartition, records: Uint8Array): FetchedPartition {
+  return { ...fetched, records, aborted: [] };
+}
