@@ -32,7 +32,7 @@ it.each([
 });
 
 it('winnow serve answers other commands, and leaves a sound catalog when it is stopped', async () => {
-  const child = spawn(process.execPath, [MAIN, 'serve', '--config', 'winnow.toml'], {
+  const child = spawn(process.execPath, [MAIN, 'serve', '--config', 'winnow.toml', '--catalog', 'other.db'], {
     cwd: folder,
     env: TEST_SETTINGS,
   });
@@ -51,5 +51,8 @@ it('winnow serve answers other commands, and leaves a sound catalog when it is s
   });
   child.kill('SIGTERM');
   expect(await closed).toEqual([0, null]);
-  expect(await run('catalog check --config winnow.toml')).toMatchObject({ code: 0, out: 'the catalog is sound\n' });
+  expect(await run('catalog check --config winnow.toml --catalog other.db')).toMatchObject({
+    code: 0,
+    out: 'the catalog is sound\n',
+  });
 });

@@ -6,13 +6,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
-import { register as registerFilter } from '../../src/cli/admin/filter.js';
-import { register as registerGroup } from '../../src/cli/admin/group.js';
+import { GroupFilter, Winnow } from '../../src/client/client.js';
 import { type Ended, winnow } from '../support/command.js';
 import { type FleetService, fleetService } from '../support/client/fleet-service.js';
+import { runHere } from './run-here.js';
 
 let fleet: FleetService;
 let folder: string;
@@ -30,28 +28,10 @@ afterAll(async () => {
 });
 
 /** Runs a command to its end; `-` among its words stands for a file with `input`. */
-async function run(parts: readonly string[], input = ''): Promise<Ended> {
+function run(parts: readonly string[], input = ''): Promise<Ended> {
   const file = join(folder, 'input');
   writeFileSync(file, input);
-  const written = { out: '', error: '' };
-  const spies = (['out', 'error'] as const).map((name) =>
-    vi.spyOn(STANDARD_OUTPUT, name).mockImplementation((line) => {
-      written[name] += `${line}\n`;
-    }),
-  );
-  const program = new Command('winnow').exitOverride();
-  registerFilter(program);
-  registerGroup(program);
-  try {
-    await program.parseAsync(
-      parts.map((part) => (part === '-' ? file : part)),
-      { from: 'user' },
-    );
-    return { code: Number(process.exitCode), ...written };
-  } finally {
-    process.exitCode = undefined;
-    for (const spy of spies) spy.mockRestore();
-  }
+  return runHere(parts.map((part) => (part === '-' ? file : part)));
 }
 
 /** A filter document. */
@@ -176,6 +156,71 @@ describe('winnow group', () => {
     expect(await refused(['group', 'configure', ...names('older'), ...saved, '--codec', 'cbor'])).toContain(
       'need a filter',
     );
+  });
+
+  it('leaves no group if its filter is refused', async () => {
+    await refused(['group', 'create', ...names('refused'), '--where', 'a > 1', '--codec', 'avro', '--schema-ref', '9']);
+    expect(await refused(['group', 'show', ...names('refused')])).toMatch(/^winnow group show: /);
+  });
+
+  describe('configure --replace', () => {
+    const replace = (group: string, ...more: string[]): string[] => [
+      'group',
+      'configure',
+      ...names(group),
+      '--replace',
+      ...more,
+    ];
+    const groupOf = (group: string) =>
+      new Winnow({ address: fleet.service.address }).stream('fleet').topic('telemetry').consumerGroup(group);
+    const filterOf = async (group: string) => (await groupOf(group).filter().get()).revision;
+
+    it('swaps the filter, keeps the offsets, and says from where it applies', async () => {
+      await done(['group', 'create', ...names('swap'), '--where', 'a == 1']);
+      await done(['group', 'ack', ...names('swap'), '--partition', '0', '--offset', '4']);
+      expect(await refused(['group', 'configure', ...names('swap'), '--where', 'a == 2'])).toContain('--replace');
+      expect(await done(replace('swap', '--where', 'a == 2'))).toMatch(/applies from each consumer's position on.*\n$/);
+      expect((await filterOf('swap')).filter_text).toBe('a == 2');
+      expect(await objects(['group', 'offsets', ...names('swap')])).toEqual([{ partition_id: 0, offset: 4 }]);
+    });
+
+    it('keeps the text and the options that are not repeated, until --reset-options', async () => {
+      await done(['group', 'create', ...names('keep'), '--where', 'a == 1', '--codec', 'cbor']);
+      await done(replace('keep', '--fault-policy', 'drop'));
+      expect(await filterOf('keep')).toMatchObject({
+        filter_text: 'a == 1',
+        beside: { codec: 'cbor', fault_policy: 'drop' },
+      });
+      await done(replace('keep', '--where', 'a == 2'));
+      expect(await filterOf('keep')).toMatchObject({
+        filter_text: 'a == 2',
+        beside: { codec: 'cbor', fault_policy: 'drop' },
+      });
+      await done(replace('keep', '--reset-options'));
+      expect(await filterOf('keep')).toMatchObject({
+        filter_text: 'a == 2',
+        beside: { codec: 'auto', fault_policy: 'stop' },
+      });
+      await refused(replace('keep'));
+    });
+
+    it("doesn't lose the options of another language unasked", async () => {
+      await done(['group', 'create', ...names('laser'), '-'], on('mode'));
+      expect(await refused(replace('laser', '--where', 'a == 1'))).toContain('Add --reset-options');
+      await done(replace('laser', '--where', 'a == 1', '--reset-options'));
+      expect((await filterOf('laser')).dialect).toBe('cel');
+    });
+
+    it("doesn't bring back a filter that someone else has replaced meanwhile", async () => {
+      await done(['group', 'create', ...names('race'), '--where', 'a > 1']);
+      const read = await groupOf('race').filter().get();
+      vi.spyOn(GroupFilter.prototype, 'get').mockImplementationOnce(async () => {
+        await groupOf('race').filter().configure({ dialect: 'cel', filter: 'a > 9' }, { replace: true });
+        return read;
+      });
+      await refused(replace('race', '--fault-policy', 'drop'));
+      expect((await filterOf('race')).filter_text).toBe('a > 9');
+    });
   });
 
   it('tries its filter on a record and on a range, with the exit codes of the local commands', async () => {

@@ -1,7 +1,12 @@
-/** What `winnow kafka check` says about a group's status, and what it advises. */
-import { expect, it } from 'vitest';
+/** What `winnow kafka check` says about groups, views and clients, and what it advises. */
+import { describe, expect, it } from 'vitest';
 import { groupSubject, readerProblems } from '../../src/cli/admin/group-status.js';
+import { checkReaders } from '../../src/cli/admin/kafka-readers.js';
+import type { Findings } from '../../src/cli/admin/kafka-report.js';
+import type { ServiceAccess } from '../../src/cli/admin/service-command.js';
+import type { Revision } from '../../src/client/change.js';
 import type { GroupStatus } from '../../src/wire/group-status.js';
+import type { ViewStatus } from '../../src/wire/views.js';
 
 function problemsOf(status: Partial<GroupStatus>): string[] {
   const whole = { stream: 's', topic: 't', group: 'g', partitions: [], ...status } as GroupStatus;
@@ -17,6 +22,15 @@ it('gives the command that skips a broken record', () => {
   expect(stuckAt('malformed')).toMatch(/winnow group skip s t g --partition 2 --offset 9$/);
 });
 
+it.each([
+  ["it's; rm", `s t 'it'\\''s; rm' --partition 2 --offset 9`],
+  ['-g', '--partition 2 --offset 9 -- s t -g'],
+])('keeps the group %j one argument of that command', (group, words) => {
+  const last_fault = { partition_id: 2, offset: 9, at_micros: 0, reason: 'malformed' };
+  const [problem] = problemsOf({ group, partitions: [{ partition_id: 2, stuck: true, last_fault }] });
+  expect(problem!.split('winnow group skip ')[1]).toBe(words);
+});
+
 it.each(['unknown_schema', 'missing_schema'])('names the schema of %s, and advises no skip', (reason) => {
   expect(stuckAt(reason)).toContain(`(${reason}, schema 7: why) in t, partition 2, offset 9`);
   expect(stuckAt(reason)).not.toMatch(/skip/i);
@@ -28,4 +42,111 @@ it('finds a problem only if nearly all records are left out', () => {
   expect(problemsOf({ ...counts, mostly_left_out: true })).toEqual([
     expect.stringMatching(/100 examined: 98 foreign_codec, 1 malformed.*agdx\.ct/),
   ]);
+});
+
+interface Scene {
+  readonly views?: readonly Partial<ViewStatus>[];
+  /** The groups that have a filter on the topic `t`. */
+  readonly filtered?: readonly string[];
+  /** The client id of each group's member. */
+  readonly members?: Readonly<Record<string, string>>;
+  readonly clients?: readonly string[];
+  readonly waiting?: readonly string[];
+}
+
+async function check({ views = [], filtered = [], members = {}, clients = [], waiting = [] }: Scene) {
+  const view = {
+    name: 'v',
+    topic: 't',
+    state: 'active',
+    revision: { filter_text: 'a' },
+    problems: [],
+    partitions: [],
+    groups: [],
+  };
+  const access = {
+    winnow: {
+      views: () => views.map((more) => ({ ...view, ...more })),
+      groups: () => filtered.map((group) => ({ stream: 's', topic: 't', group, binding: {}, partitions: [] })),
+      filters: { revisions: async () => [{ enabled: true, filter_text: 'b' }] },
+    },
+    connection: {
+      askAgain: async () => ({ unknown_readers: waiting.map((client_id) => ({ client_id, topic: 't' })) }),
+    },
+  } as unknown as ServiceAccess;
+  const settings = { stream: 's', require_filter: false, clients: new Map(clients.map((key) => [key, null])) };
+  const inKafka = Object.entries(members).map(([group, clientId]) => ({
+    group,
+    members: [{ clientId, clientHost: 'h' }],
+  }));
+  const findings: Findings = { problems: [], warnings: [] };
+  return { readers: await checkReaders(settings, inKafka, access, findings), ...findings };
+}
+
+describe('views', () => {
+  it('are listed with their groups, whose client ids then do not matter', async () => {
+    const groups = ['one', 'two'].map((group) => ({ group, partitions: [] }));
+    const read = { topic: 't', view: 'v', receives: 'matches', filter_text: 'a' };
+    expect(await check({ views: [{ groups }], members: { one: 'rdkafka', two: 'rdkafka' } })).toEqual({
+      readers: [
+        { kind: 'view', name: 'v', ...read },
+        { kind: 'group', name: 'one', ...read },
+        { kind: 'group', name: 'two', ...read },
+      ],
+      problems: [],
+      warnings: [],
+    });
+  });
+
+  it('are advised if nothing is filtered, and a deleted one does not count', async () => {
+    expect(await check({ views: [{ state: 'deleted' }] })).toEqual({
+      readers: [],
+      problems: [],
+      warnings: [expect.stringContaining('winnow view create')],
+    });
+  });
+
+  const last_fault = { partition_id: 1, offset: 5, at_micros: 0, reason: 'malformed' };
+  it.each<[Partial<ViewStatus>, RegExp]>([
+    [{ revision: { enabled: false, filter_id: 3, revision: 2 } as Revision }, /: winnow filter enable 3 2$/],
+    [{ state: 'paused' }, /^View v is paused.*: winnow view resume v$/],
+    [
+      { partitions: [{ partition_id: 1, stuck: true, last_fault }] },
+      /^View v is stuck.*winnow view change.*: winnow view skip v --partition 1 --offset 5$/,
+    ],
+    [{ problems: [{ code: 'topic_too_small', detail: 'Grow it.' }] }, /^View v: Grow it\.$/],
+    [{ mostly_left_out: true, examined: 9, left_out: { malformed: 9 } }, /^View v misses nearly all .* 9 malformed/],
+  ])('have a problem with %j', async (view, problem) => {
+    expect((await check({ views: [view] })).problems).toEqual([expect.stringMatching(problem)]);
+  });
+});
+
+describe('client ids', () => {
+  it.each([
+    'rdkafka',
+    'kgo',
+    'sarama',
+    'kafkajs',
+    'kafka-python-3.0.13',
+    'aiokafka-0.15.0',
+    'app@host (github.com/segmentio/kafka-go)',
+  ])('the default %s is a warning only for a group with a filter', async (id) => {
+    expect((await check({ filtered: ['g'], members: { g: id } })).warnings).toEqual([
+      expect.stringContaining(`Group g is recognised only by its library's default client id, "${id}"`),
+    ]);
+    expect((await check({ filtered: ['other'], members: { g: id } })).warnings).toEqual([]);
+  });
+
+  it('a pattern decides only for a group without a filter', async () => {
+    const { warnings } = await check({ filtered: ['a'], members: { a: 'app-1', b: 'app-2' }, clients: ['app-*'] });
+    expect(warnings).toEqual([
+      expect.stringMatching(/^Client app-2 is in the group b, which has no filter, so app-\* /),
+    ]);
+  });
+
+  it('one that waits for its group is named, with the ways out', async () => {
+    expect((await check({ filtered: ['g'], waiting: ['flink-0'] })).problems).toEqual([
+      expect.stringMatching(/^Client "flink-0" waits for t.*view.*kafka\.clients.*client\.id/),
+    ]);
+  });
 });

@@ -1,5 +1,6 @@
 /** Formats the status of a group, and what that of a view has in common with it (docs/contract/catalog.md §8). */
 import type { GroupObject } from '../../client/change.js';
+import { refuse } from '../../core/error-codes.js';
 import { faultAdvice, faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
 import type { GroupFault, GroupStatus, PartitionStatus, ViewFigures } from '../../wire/group-status.js';
 import { schemaText } from '../faults.js';
@@ -53,9 +54,21 @@ function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): stri
 /** Returns undefined if the status isn't available. For example, an administrator may see a group but not its status. */
 export async function statusOf(
   { winnow }: ServiceAccess,
-  { stream, topic, group }: GroupObject,
+  [stream, topic, group]: readonly string[],
 ): Promise<GroupStatus | undefined> {
   return (await unless(winnow.groups({ stream, topic, group }).next()))?.value;
+}
+
+/** Returns what a group of the Kafka listener has committed, as partitions and their last offsets that are done. */
+export function commitsOf(status: GroupStatus | undefined): [number, number][] {
+  if (status?.offsets_in_kafka !== true) return [];
+  const problem = [status, ...status.partitions].find(
+    (one) => one.problem && one.problem.code !== 'no_commit',
+  )?.problem;
+  if (problem !== undefined) refuse('unavailable', `The group's offsets are in Kafka. ${shown(problem.detail)}`);
+  return status.partitions.flatMap(({ partition_id, stored_offset }) =>
+    stored_offset === undefined ? [] : [[partition_id, stored_offset]],
+  );
 }
 
 /** The lines that a status adds to `winnow group show` and `winnow view show`. */

@@ -37,7 +37,7 @@ import {
 import { aligned, shown } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
 import { printWarnings } from '../warnings.js';
-import { groupSubject, LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
+import { commitsOf, groupSubject, LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
 
 /** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
 const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
@@ -72,6 +72,8 @@ const TIME_PATTERN = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,3})?)?(Z|[+-]
 
 const OFFSETS_HELP =
   '\nA group that reads through the Kafka listener has its offsets in Kafka.\nWinnow shows those, and kafka-consumer-groups moves them.';
+
+const KAFKA_UNMOVED = 'Consumers that read through the Kafka listener have not moved, because Kafka has their offsets.';
 
 /** The first three arguments of every group command. */
 type Names = readonly [stream: string, topic: string, group: string];
@@ -188,10 +190,17 @@ function groupOf(winnow: ServiceAccess['winnow'], [stream, topic, group]: Names,
 
 async function show(access: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {
   const group = await groupOf(access.winnow, names).info();
-  const status = await statusOf(access, group);
+  const status = await statusOf(access, names);
   const lines =
     json === true
-      ? [JSON.stringify({ ...group, examined: status?.examined, left_out: status?.left_out })]
+      ? [
+          JSON.stringify({
+            ...group,
+            examined: status?.examined,
+            left_out: status?.left_out,
+            lag: status?.offsets_in_kafka && status.lag,
+          }),
+        ]
       : groupLines(
           group,
           status && [
@@ -293,8 +302,10 @@ function rethrowWithFormatHint(thrown: unknown, { store, format }: PreviewArgume
   );
 }
 
-async function offsets({ winnow, output }: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {
-  const stored = [...(await groupOf(winnow, names).offsets())];
+async function offsets(access: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {
+  const { winnow, output } = access;
+  const own = [...(await groupOf(winnow, names).offsets())];
+  const stored = own.length > 0 ? own : commitsOf(await statusOf(access, names));
   if (json === true) {
     for (const [partition_id, offset] of stored) output.out(JSON.stringify({ partition_id, offset }));
     return EXIT_DONE;
@@ -312,10 +323,15 @@ async function reset({ winnow, output }: ServiceAccess, [s, t, g]: Names, option
     output.out(JSON.stringify(done));
     return EXIT_DONE;
   }
-  const { stored_before: before, stored_offset: now } = done.reset;
+  const { stored_before: before, stored_offset: now, stuck_cleared, kafka_unmoved } = done.reset;
+  if (stuck_cleared === true) {
+    output.out(`partition ${partition} is no longer marked as stuck; its offset in Kafka has not moved`);
+    return EXIT_DONE;
+  }
   const nextRecord = now === undefined ? 'the first record that is retained' : `offset ${now + 1}`;
   const earlier = before === undefined ? 'nothing was stored' : `it was done up to ${before}`;
   output.out(`partition ${partition} goes on at ${nextRecord}; ${earlier}`);
+  if (kafka_unmoved === true) output.error(KAFKA_UNMOVED);
   return EXIT_DONE;
 }
 
@@ -355,13 +371,18 @@ async function acknowledge(
     ...numbers,
   };
   const path = `${pathNamed({ stream, topic }, group)}/acks`;
-  const { offset } = await connection.askAgain<{ readonly offset: number }>({ method: 'POST', path, body });
+  const { offset, kafka_unmoved } = await connection.askAgain<{ offset: number; kafka_unmoved?: true }>({
+    method: 'POST',
+    path,
+    body,
+  });
   const { partition_id } = numbers;
   output.out(
     options.json === true
-      ? JSON.stringify({ partition_id, offset })
+      ? JSON.stringify({ partition_id, offset, kafka_unmoved })
       : `partition ${partition_id} is done up to ${offset}`,
   );
+  if (kafka_unmoved === true) output.error(KAFKA_UNMOVED);
   return EXIT_DONE;
 }
 

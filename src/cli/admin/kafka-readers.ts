@@ -7,6 +7,7 @@ import type { KafkaGroup } from '../../kafka/client/questions.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { Winnow } from '../../client/winnow.js';
+import { clientEntry } from '../../config/client-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
@@ -14,7 +15,7 @@ import { groupSubject, readerProblems } from './group-status.js';
 import type { Delivery, Findings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
-import { viewProblems } from './view-status.js';
+import { resumeHint, viewProblems } from './view-status.js';
 
 /** The client ids that libraries give every program. Java's holds the group's name, so it tells groups apart. */
 const DEFAULT_CLIENT_ID =
@@ -34,12 +35,15 @@ export async function checkReaders(
   findings: Findings,
 ): Promise<ReaderDelivery[]> {
   const { winnow } = access;
-  findings.warnings.push(...sharedClientIds(inKafka, clients), ...overriddenGroups(inKafka, clients));
   try {
     // A service from before views, or without a listener, has none.
     const readers = (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? [];
-    readers.push(...(await groupReaders(stream, inKafka, readers, winnow, findings)));
-    findings.warnings.push(...defaultClientIds(inKafka, readers, clients));
+    const ofGroups = await groupReaders(stream, inKafka, readers, winnow, findings);
+    readers.push(...ofGroups);
+    // A view is the same for every client, so the client ids of a group that reads only views don't matter.
+    const names = new Set(ofGroups.map(({ name }) => name));
+    const guessed = inKafka.filter(({ group }) => names.has(group));
+    findings.warnings.push(...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients));
     for (const { client_id, topic } of (await summaryOf(access))?.unknown_readers ?? []) {
       findings.problems.push(
         `Client "${client_id}" waits for ${topic}, because its group is unknown. Let it read a view. Or list it in kafka.clients, which takes patterns such as "flink-*=SAVED_FILTER". If it has a group, give it a client.id of its own.`,
@@ -71,7 +75,7 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Pr
     else if (groups.length === 0) continue;
     else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
     const delivery: Delivery =
-      state === 'active'
+      state === 'active' && resumeHint(status) === undefined
         ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
         : { receives: 'nothing' };
     readers.push({ kind: 'view', name: view, topic, view, ...delivery });
@@ -164,29 +168,24 @@ function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSetting
     );
 }
 
-/** A reader without a group that has the same address and client id is taken for a member of the group. */
-function defaultClientIds(
+/** Warns of each member whose client id changes, or may change, what someone receives. */
+function memberWarnings(
   groups: readonly KafkaGroup[],
   readers: readonly ReaderDelivery[],
   clients: ListenerSettings['clients'],
 ): string[] {
-  const filtered = new Set(
-    readers.flatMap(({ name, view, receives }) => (view === undefined && receives !== 'everything' ? name : [])),
-  );
-  return groups.flatMap(({ group, members }) =>
-    [...new Set(members.map(({ clientId }) => clientId))]
-      .filter((clientId) => filtered.has(group) && DEFAULT_CLIENT_ID.test(clientId) && !clients.has(clientId))
-      .map(
-        (clientId) =>
-          `Group ${group} is recognised only by its library's default client id, "${clientId}". Another program with that id and address may get its filter. Give it a client.id of its own, or let it read a view.`,
-      ),
-  );
-}
-
-function overriddenGroups(groups: readonly KafkaGroup[], clients: ListenerSettings['clients']): string[] {
-  return groups.flatMap(({ group: name, members }) =>
-    [...new Set(members.map(({ clientId }) => clientId))]
-      .filter((clientId) => clients.has(clientId))
-      .map((clientId) => `Client ${clientId} is in the group ${name}, but kafka.clients decides what it receives.`),
-  );
+  const filtered = new Set(readers.filter(({ receives }) => receives !== 'everything').map(({ name }) => name));
+  return groups.flatMap(({ group, members }) => {
+    const hasFilter = filtered.has(group);
+    return [...new Set(members.map(({ clientId }) => clientId))].flatMap((clientId) => {
+      const [entry] = clientEntry(clients, clientId) ?? [];
+      const member = `Client ${clientId} is in the group ${group}`;
+      if (entry === clientId) return `${member}, but kafka.clients decides what it receives.`;
+      if (hasFilter && DEFAULT_CLIENT_ID.test(clientId))
+        return `Group ${group} is recognised only by its library's default client id, "${clientId}". Another program with that id and address may get its filter. Give it a client.id of its own, or let it read a view.`;
+      return entry === undefined || hasFilter
+        ? []
+        : `${member}, which has no filter, so ${entry} in kafka.clients decides what it receives.`;
+    });
+  });
 }

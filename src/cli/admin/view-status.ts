@@ -10,7 +10,8 @@ export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state',
 const FILTER_CHARACTERS_SHOWN = 60;
 
 export function viewRow(status: ViewStatus): string[] {
-  const { name, topic, groups, groups_problem, state, revision } = status;
+  const { name, topic, groups, groups_problem, revision } = status;
+  const state = resumeHint(status) === undefined ? status.state : 'paused';
   const lags = groups.flatMap(({ lag }) => lag ?? []);
   const notes = [
     ...(state === 'active' ? [] : [state]),
@@ -32,6 +33,7 @@ export function viewRow(status: ViewStatus): string[] {
 /** What a view is and what is wrong with it, then `more`. */
 export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: readonly Member[] = []): string[] {
   const { name, topic, revision, saved_filter, problems = [] } = view;
+  const resume = resumeHint(view);
   const options = Object.entries(revision?.beside ?? {}).map(([option, value]) => `${option}=${String(value)}`);
   return memberLines([
     ['view', name],
@@ -39,7 +41,7 @@ export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: re
     ['filter', revision?.filter_text],
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
-    ['state', view.state === 'paused' ? `paused. ${resumeHint(name)}` : view.state],
+    ['state', resume === undefined ? view.state : `paused. ${resume}`],
     ...problems.map(({ detail }): Member => ['problem', detail]),
     ...more,
   ]);
@@ -54,22 +56,33 @@ export function viewLines(status: ViewStatus): string[] {
     ['address', status.address],
     ...statusMembers(status, subjectOf(status)),
     ...groups,
-    ['groups', status.groups_problem && `some may be missing: ${status.groups_problem.detail}`],
+    [
+      'groups',
+      status.groups_problem
+        ? `some may be missing: ${status.groups_problem.detail}`
+        : groups.length === 0
+          ? 'none has committed an offset'
+          : undefined,
+    ],
   ]);
 }
 
 /** Whole sentences, each with its advice. */
 export function viewProblems(status: ViewStatus): string[] {
-  const { name, state, problems } = status;
+  const { name, problems } = status;
+  const resume = resumeHint(status);
   return [
-    ...(state === 'paused' ? [`View ${name} is paused. ${resumeHint(name)}`] : []),
+    ...(resume === undefined ? [] : [`View ${name} is paused. ${resume}`]),
     ...problems.map(({ detail }) => `View ${name}: ${detail}`),
     ...readerProblems(status, subjectOf(status)),
   ];
 }
 
-function resumeHint(name: string): string {
-  return `To resume it: ${commandText('winnow view resume', [name])}`;
+/** Returns undefined unless the view is paused, or the revision that it runs. */
+export function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>): string | undefined {
+  if (state === 'paused') return `To resume it: ${commandText('winnow view resume', [name])}`;
+  if (revision?.enabled !== false) return undefined;
+  return `To resume its filter: winnow filter enable ${revision.filter_id} ${revision.revision}`;
 }
 
 function subjectOf({ name, topic }: ViewStatus): Subject {

@@ -91,7 +91,7 @@ export function register(program: Command): void {
   ]);
   command('resume', 'let a paused view deliver again', async ({ view, name }) => [
     await view.resume(),
-    [`View ${name} is active. Its consumers go on from their positions.`],
+    [`View ${name} is no longer paused. Its consumers go on from their positions.`],
   ]);
   command('skip', 'drop the one record at which a view is stuck, for all its consumers', skip)
     .requiredOption('--partition <id>', 'the partition')
@@ -127,7 +127,9 @@ async function create(call: ViewCall): Promise<Result> {
 async function change(call: ViewCall): Promise<Result> {
   const { winnow, view, file, options } = call;
   const status = options.saved === undefined ? await view.status() : undefined;
-  if (status?.binding !== undefined && status.revision === undefined && options.resetOptions !== true)
+  if (status?.state === 'deleted')
+    refuse('not_found', `View ${call.name} is deleted. Run "winnow view create" instead.`);
+  if (status !== undefined && status.revision === undefined && options.resetOptions !== true)
     refuse('forbidden', "Keeping the filter's options requires filter:read. Give them all, with --reset-options.");
   const filter = await chosenFilter(winnow.filters, file, options, status?.revision);
   const changed = await view.change(filter, status && { ifChangedAt: status.changed_at });

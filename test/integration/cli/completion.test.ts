@@ -17,6 +17,7 @@ function offered(...words: string[]): string[] {
 
 it('completes commands, and those below them', () => {
   expect(offered('pre')).toEqual(['preview']);
+  expect(offered('view', '')).toEqual(expect.arrayContaining(['create', 'change', 'show', 'delete']));
   expect(offered('group', '')).toEqual(expect.arrayContaining(['create', 'configure', 'offsets', 'ack']));
   expect(offered('catalog', 're')).toEqual(['restore']);
   expect(offered('completion', '')).toEqual(['bash', 'zsh']);

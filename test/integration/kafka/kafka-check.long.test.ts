@@ -72,14 +72,14 @@ async function createGroup(stream: string, topic: string, name: string): Promise
 }
 
 /** Returns the offsets that arrive. */
-async function consume(address: string, groupId: string): Promise<string[]> {
+async function consume(address: string, groupId: string, topic = 'changes'): Promise<string[]> {
   const consumer = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING }).consumer({
     groupId,
     maxWaitTimeInMs: 200,
   });
   onTestFinished(() => consumer.disconnect());
   const offsets: string[] = [];
-  await consumer.subscribe({ topic: 'changes', fromBeginning: true });
+  await consumer.subscribe({ topic, fromBeginning: true });
   // `run` also returns if the first try to join has failed, as it can on a new broker.
   const joined = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve));
   await consumer.run({ eachMessage: async ({ message }) => void offsets.push(message.offset) });
@@ -134,8 +134,9 @@ it('warns of a misspelt topic, a filter in another stream and a shared client id
   expect(code).toBe(0);
   expect(readers).toContainEqual({ kind: 'group', name: 'two', receives: 'everything' });
   expect(warnings).toEqual([
-    expect.stringContaining('The groups one, two share the client id "kafkajs"'),
     expect.stringContaining('Group two has a filter in the stream main'),
+    expect.stringContaining('The groups one, two share the client id "kafkajs"'),
+    expect.stringContaining(`Group one is recognised only by its library's default client id, "kafkajs"`),
     expect.stringContaining('Kafka has no topic chnages'),
   ]);
   expect((await check({ clients: ['kafkajs=*'] })).warnings).toContain(
@@ -178,6 +179,26 @@ it('gives the command that moves a stuck group on', async () => {
   expect((await check()).problems).toEqual([]);
 });
 
-it('asks for the configuration if it has none', async () => {
-  expect(await winnow(['kafka', 'check'])).toMatchObject({ code: 2, error: expect.stringContaining('--config FILE') });
+it('needs no configuration, because the service tells its listener', async () => {
+  const { code, out } = await winnow(['kafka', 'check', '--address', service.address]);
+  expect([code, out]).toEqual([
+    0,
+    expect.stringContaining(`bootstrap.servers=${listen}\n\nBroker 1 is advertised as ${advertised}.`),
+  ]);
+});
+
+it('lists a view, and gives the commands that get it going', async () => {
+  const view = (...words: string[]) => winnow(['view', ...words, '--address', service.address]);
+  const created = await view('create', 'safe', '--topic', 'changes', '--where', SAFE.filter);
+  expect(created).toMatchObject({ code: 0, out: expect.stringContaining(`kcat -C -b ${listen} -t safe\n`) });
+  onTestFinished(async () => void (await client.view('safe').delete({ deleteTopic: true })));
+  const offsets = await consume(listen, 'viewer', 'safe');
+  await follow(await vi.waitUntil(async () => (await check()).problems[0], 30_000));
+  await vi.waitFor(() => expect(offsets).toEqual(['1']), 30_000);
+  await vi.waitFor(async () => expect((await view('show', 'safe')).out).toMatch(/^group +viewer, lag 0$/m), 30_000);
+  await client.view('safe').pause();
+  await follow((await check()).problems[0]!);
+  const { problems, readers } = await check();
+  expect(problems).toEqual([]);
+  expect(readers.filter(({ view: name }) => name === 'safe').map(({ name }) => name)).toEqual(['safe', 'viewer']);
 });

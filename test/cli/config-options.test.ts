@@ -1,0 +1,40 @@
+/** `--kafka` and `--catalog`, against variables and the file. */
+import { join } from 'node:path';
+import { afterEach, expect, it, vi } from 'vitest';
+import { configOf } from '../../src/cli/admin/config-options.js';
+import { winnow } from '../support/command.js';
+
+afterEach(() => vi.unstubAllEnvs());
+
+it.each([
+  ['', 9192],
+  ['[kafka]\nlisten = ""', 9192],
+  ['[kafka]\nlisten = "127.0.0.1:7000"\nbroker = "other:1"', 7000],
+])('--kafka with the file %j sets the broker, and listens on %i', async (text, port) => {
+  vi.stubEnv('WINNOW_KAFKA_BROKER', 'another:2');
+  expect((await configOf(text, { kafka: 'localhost:9092' })).kafka).toMatchObject({
+    listen: { host: '127.0.0.1', port },
+    broker: { addresses: [{ host: 'localhost', port: 9092 }] },
+  });
+});
+
+it('--catalog replaces a configured catalog of either kind', async () => {
+  const url = 'postgres://db/winnow';
+  expect((await configOf('[catalog]\nfile = "/a.db"', { catalog: url })).catalog).toMatchObject({ file: '', url });
+  vi.stubEnv('WINNOW_CATALOG_URL', url);
+  expect((await configOf('', { catalog: 'a.db' })).catalog).toMatchObject({
+    file: join(process.cwd(), 'a.db'),
+    url: '',
+  });
+});
+
+it("doesn't take the URL of another database for a file", async () => {
+  await expect(configOf('', { catalog: 'mysql://db/winnow' })).rejects.toThrow('expected postgres://');
+});
+
+it('winnow serve --kafka says that it needs --catalog', async () => {
+  expect(await winnow(['serve', '--kafka', 'broker.invalid:9092'])).toMatchObject({
+    code: 2,
+    error: expect.stringContaining('Add --catalog catalog.db'),
+  });
+});

@@ -1,0 +1,27 @@
+/** Runs a command that calls a service in this process, because starting a process takes longer than all the rest. */
+import { Command } from 'commander';
+import { vi } from 'vitest';
+import { register as registerFilter } from '../../src/cli/admin/filter.js';
+import { register as registerGroup } from '../../src/cli/admin/group.js';
+import { register as registerKafka } from '../../src/cli/admin/kafka.js';
+import { register as registerView } from '../../src/cli/admin/view.js';
+import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
+import type { Ended } from '../support/command.js';
+
+export async function runHere(parts: readonly string[]): Promise<Ended> {
+  const written = { out: '', error: '' };
+  const spies = (['out', 'error'] as const).map((name) =>
+    vi.spyOn(STANDARD_OUTPUT, name).mockImplementation((line) => {
+      written[name] += `${line}\n`;
+    }),
+  );
+  const program = new Command('winnow').exitOverride();
+  for (const register of [registerFilter, registerGroup, registerKafka, registerView]) register(program);
+  try {
+    await program.parseAsync(parts, { from: 'user' });
+    return { code: Number(process.exitCode), ...written };
+  } finally {
+    process.exitCode = undefined;
+    for (const spy of spies) spy.mockRestore();
+  }
+}
