@@ -49,8 +49,6 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
 
   async function expectCaughtUp(topic: Topic, members: readonly Member[]): Promise<void> {
     await expectDelivered(topic, members);
-    // A commit that is retried after an outage can overwrite a newer one, and librdkafka commits again only if it moves.
-    await scene.write(topic, '.');
     const { ends } = await scene.log(topic);
     for (const { group, isSharing } of members) {
       await (isSharing ? scene.expectAcknowledged(group, topic) : scene.expectCommitted(group, ends));
@@ -135,21 +133,15 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', { timeout: 240_000 }, (version) => {
 
   it('keeps filtering when a second broker joins and partitions move between the two', async () => {
     const { topic, members } = await startReading();
-    // A running consumer of `@platformatic/kafka` keeps asking the old leader, so it is started anew after each move.
-    const at = members.findIndex(({ group }) => group.startsWith('platformatic'));
     await scene.addBrokers(1);
     for (const leaders of [
       [1, 2],
       [2, 1],
     ]) {
-      const { group, consumer: former } = members[at]!;
-      await former.close();
       for (const [partition, node] of leaders.entries())
         await scene.official.move({ topic: topic.name, partition, nodes: [node] });
       await eventually(async () => expect(await scene.official.leaders(topic.name)).toEqual(leaders));
       await scene.log(topic);
-      members[at] = { group, consumer: scene.open('platformatic', topic, { group }) };
-      members[at].consumer.records.push(...former.records);
       await scene.write(topic, '..x..x..');
       await expectCaughtUp(topic, members);
     }

@@ -176,12 +176,7 @@ export class Scene {
   /** Creates a view of a topic. Consumers open the result as they would a topic. */
   async view(base: Topic, filter: FilterDefinition = FILTER): Promise<Topic> {
     const name = `view-${++this.#names}`;
-    const reply = await fetch(`${this.httpAddress}/v1/views/${name}`, {
-      method: 'PUT',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ topic: base.name, ...filter }),
-    });
-    expect(reply.ok, await reply.text()).toBe(true);
+    await this.winnow.view(name).create(base.name, filter);
     return { name, partitions: base.partitions };
   }
 

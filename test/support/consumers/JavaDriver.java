@@ -104,6 +104,7 @@ public final class JavaDriver extends Thread {
     settings.put("value.deserializer", StringDeserializer.class);
     settings.put("fetch.max.wait.ms", option("waitMs"));
     settings.put("max.partition.fetch.bytes", option("partitionBytesMax"));
+    settings.put("metadata.max.age.ms", option("metadataMs"));
     JsonNode login = options.get("login");
     if (login != null) {
       String mechanism = login.get("mechanism").asText();

@@ -25,6 +25,7 @@ const DEFAULTS = {
   isolation: 'read_uncommitted',
   partitionBytesMax: 1024 * 1024,
   retries: 200,
+  metadataMs: 300_000,
   waitMs: 300,
   commitMs: 300,
   heartbeatMs: 500,

@@ -26,6 +26,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
     groupId: options.group!,
     readUncommitted: options.isolation === 'read_uncommitted',
     maxBytesPerPartition: options.partitionBytesMax,
+    metadataMaxAge: options.metadataMs,
     maxWaitTimeInMs: options.waitMs,
     heartbeatInterval: options.heartbeatMs,
     sessionTimeout: options.sessionMs,

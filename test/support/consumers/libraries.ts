@@ -1,10 +1,17 @@
 /** Where `npm run test:setup` puts the Kafka clients that `npm ci` doesn't bring. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { cacheFolder, outputOf } from '../installed.js';
 
 export const CONFLUENT_VERSION = '2.16.2';
 
 /** The version is the one in `platformatic/package.json`. */
 export const PLATFORMATIC_FOLDER = cacheFolder('platformatic-kafka-1.35.0');
+
+/** The library is outside the checkout, so untyped. */
+export function loadPlatformatic() {
+  return import(createRequire(join(PLATFORMATIC_FOLDER, 'package.json')).resolve('@platformatic/kafka'));
+}
 
 /** The library is compiled for one version of Python, so each version has its own folder. */
 export function confluentFolder(): string {

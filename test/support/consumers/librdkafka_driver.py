@@ -25,6 +25,7 @@ def settings_of(options):
         "isolation.level": options["isolation"],
         "max.partition.fetch.bytes": options["partitionBytesMax"],
         "fetch.wait.max.ms": options["waitMs"],
+        "topic.metadata.refresh.interval.ms": options["metadataMs"],
         "reconnect.backoff.max.ms": 1000,
         "check.crcs": True,
         "log_level": 0,
@@ -32,6 +33,8 @@ def settings_of(options):
     if options["protocol"] == "classic":
         settings["heartbeat.interval.ms"] = options["heartbeatMs"]
         settings["session.timeout.ms"] = options["sessionMs"]
+    if "software" in options:
+        settings["client.software.name"] = options["software"]
     if login := options.get("login"):
         settings["security.protocol"] = "SASL_SSL"
         settings["ssl.ca.location"] = login["ca"]

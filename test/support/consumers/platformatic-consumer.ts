@@ -1,8 +1,9 @@
-/** An ordinary `@platformatic/kafka` consumer, for `node-driver.ts`. The library is outside the checkout, so untyped. */
+/**
+ * A `@platformatic/kafka` consumer, for `node-driver.ts`. It works around three faults of the library, which
+ * `test/integration/listener/platformatic.long.test.ts` shows without Winnow.
+ */
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { join } from 'node:path';
-import { PLATFORMATIC_FOLDER } from './libraries.js';
+import { loadPlatformatic } from './libraries.js';
 import { fromZstd } from './missing-codecs.js';
 import type { NodeConsumer, Opening, Report } from './protocol.js';
 
@@ -22,8 +23,7 @@ interface LibraryError extends Error {
 
 const RETRY_MS = 500;
 
-const entry = createRequire(join(PLATFORMATIC_FOLDER, 'package.json')).resolve('@platformatic/kafka');
-const { Consumer, compressionsAlgorithms, stringDeserializers } = await import(entry);
+const { Consumer, compressionsAlgorithms, stringDeserializers } = await loadPlatformatic();
 if (!compressionsAlgorithms.zstd.available) {
   compressionsAlgorithms.zstd.decompressSync = (data: Buffer | { buffer: Buffer }) =>
     fromZstd(Buffer.isBuffer(data) ? data : data.buffer);
@@ -42,9 +42,8 @@ export async function open(options: Opening, report: (report: Report) => void): 
     heartbeatInterval: options.heartbeatMs,
     sessionTimeout: options.sessionMs,
     retries: options.retries,
-    // The library retries a fetch at the same broker even if the partition has moved, so those tries needn't wait.
     retryDelay: (_client: unknown, operation: string, _attempt: number, _retries: number, error: LibraryError) =>
-      operation === 'fetch' && error.findBy?.('apiId', 'NOT_LEADER_OR_FOLLOWER') ? 0 : RETRY_MS,
+      isHopeless(operation, error) ? 0 : RETRY_MS,
     ...(login && {
       tls: { ca: readFileSync(login.ca) },
       sasl: { mechanism: login.mechanism, username: login.username, password: login.password },
@@ -52,7 +51,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
   });
   const fail = (error: Error): void => report({ error: reasonsOf(error) });
   consumer.on('error', fail);
-  // After this error the library sends no more heartbeats, so the listener couldn't learn the group again.
+  // After this error the library clears its heartbeat timer for good, so the listener couldn't learn the group again.
   consumer.on('consumer:heartbeat:error', ({ error }: { error: Error }) => {
     fail(error);
     consumer.joinGroup({}).catch(fail);
@@ -78,6 +77,7 @@ export async function open(options: Opening, report: (report: Report) => void): 
   function reopen(error: Error): void {
     fail(error);
     setTimeout(() => {
+      consumer.clearMetadata();
       if (!isClosing) consume({ mode: 'committed' }).then((next) => (stream = next), reopen);
     }, RETRY_MS);
   }
@@ -97,6 +97,14 @@ export async function open(options: Opening, report: (report: Report) => void): 
       return consumer.close(true);
     },
   };
+}
+
+/**
+ * The library retries the same request at the same broker, so only a new stream gets past a changed leader. It also
+ * misreads the tagged field that comes with such an error, and may then report anything, mostly "Out of bounds".
+ */
+function isHopeless(operation: string, error: LibraryError): boolean {
+  return (operation === 'fetch' || operation === 'listOffsets') && !error.findBy?.('code', 'PLT_KFK_NETWORK');
 }
 
 function reasonsOf(error: LibraryError): string {

@@ -17,6 +17,10 @@ export interface ConsumerOptions {
   readonly partitionBytesMax?: number;
   /** How often Node's libraries retry a request. The default outlasts a broker's restart. */
   readonly retries?: number;
+  /** How often a consumer looks for new partitions. Five minutes by default, and fixed for `@platformatic/kafka`. */
+  readonly metadataMs?: number;
+  /** The library's name in ApiVersions. Only librdkafka lets a program choose it. */
+  readonly software?: string;
   /** SASL over TLS. `ca` is the path of a PEM file. */
   readonly login?: {
     readonly mechanism: 'PLAIN' | 'SCRAM-SHA-512';
@@ -28,7 +32,7 @@ export interface ConsumerOptions {
 
 /** The options with their defaults, and the times that all drivers share. */
 export type Opening = ConsumerOptions &
-  Required<Pick<ConsumerOptions, 'protocol' | 'isolation' | 'partitionBytesMax' | 'retries'>> &
+  Required<Pick<ConsumerOptions, 'protocol' | 'isolation' | 'partitionBytesMax' | 'retries' | 'metadataMs'>> &
   Readonly<Record<'waitMs' | 'commitMs' | 'heartbeatMs' | 'sessionMs', number>>;
 
 export type Command =
