@@ -42,8 +42,8 @@ export interface FetchCall {
   /** True if the base is gone, or its name is now another topic's. Ask after a fetch by name, whose reply stays valid. */
   isBaseReplaced(view: Base): Promise<boolean>;
   /**
-   * Waits until `kafka.buffer_max` has room for filtered batches, and returns how many bytes they may have, which can be
-   * less than was asked for. The room is held until the reply is sent, and a second call returns the same room. The
+   * Waits until `kafka.buffer_max` has room for filtered batches, and returns how many bytes they may have, which for a
+   * Fetch can be less than was asked for. The room is held until the reply is sent, and a second call returns the same room. The
    * reply to a later `forward` can't wait for memory, so ask for no more than the room there.
    */
   room(bytes: number): Promise<number>;

@@ -210,7 +210,7 @@ export class Relay {
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', request: Request): Promise<readonly Uint8Array[]> {
-    const { cluster, readers, topicIds, handleFetch } = this.context;
+    const { settings, cluster, readers, topicIds, handleFetch } = this.context;
     const { version, clientId, body } = request;
     const ask: AskTopics = (...question) => this.askTopics(request, ...question);
     this.isOnlyReplyLeft = kind === 'Fetch';
@@ -225,7 +225,8 @@ export class Relay {
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
-      room: (bytes) => this.reserve(bytes),
+      // A share group loses a delivery of each acquired record that doesn't fit.
+      room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
       advertised: cluster.advertised,
       forward: (changed) => this.forward(request, changed),
     });
@@ -291,9 +292,8 @@ export class Relay {
   }
 
   private async reserve(wanted: number): Promise<number> {
-    const { settings, filtered } = this.context;
-    const bytes = Math.max(Math.min(wanted, Math.floor(settings.buffer_max * ROOM_SHARE_MAX)), ROOM_BYTES_MIN);
-    this.room ??= { bytes, giveBack: await filtered.reserve(bytes, this.gone.signal) };
+    const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
+    this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.gone.signal) };
     return this.room.bytes;
   }
 

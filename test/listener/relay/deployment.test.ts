@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
 import { freePorts } from '../../support/kafka/kafka-broker.js';
-import { HOST, listenTo, loginOf, MockBroker, portOf, RawClient, text, until } from './stage.js';
+import { HOST, framed, listenTo, loginOf, MockBroker, portOf, RawClient, text, until } from './stage.js';
 
 const [PASSWORD, WRONG] = [loginOf('secret'), loginOf('wrong')];
 
@@ -152,6 +152,38 @@ describe('SASL', () => {
     await member.ask('Heartbeat', 0, text('alerts'));
     await fetcher.ask('Fetch', 4);
     expect(readers).toEqual([{ is: 'unknown' }, { is: 'group', group: 'alerts' }]);
+  });
+
+  it('lets a client log in under another id, also a second time, and holds it to the id that it then uses', async () => {
+    const broker = await MockBroker.start();
+    broker.password = 'secret';
+    const { port, warnings } = await listenTo(broker);
+    const admin = new RawClient(port);
+    for (let round = 0; round < 2; round += 1) {
+      admin.clientId = '';
+      await admin.ask('SaslHandshake', 1);
+      await admin.ask('SaslAuthenticate', 1, PASSWORD);
+      admin.clientId = 'adminclient-1';
+      expect(await admin.ask('ListGroups', 0)).toBeDefined();
+    }
+    admin.clientId = 'other';
+    expect(await admin.ask('ListGroups', 0)).toBeUndefined();
+    expect(warnings).toContain('the client changed its client id');
+  });
+
+  it.each([
+    ['PLAIN', (user: string, salt: string) => loginOf(salt, user), 'unknown'],
+    ['SCRAM', (user: string, salt: string) => framed(Buffer.from(`n,,n=${user},r=${salt}`)), 'unknown'],
+    ['OAuth', (_: string, salt: string) => framed(Buffer.from(`n,,\x01auth=Bearer ${salt}\x01\x01`)), 'group'],
+    ['Kerberos', (_: string, salt: string) => framed(Buffer.from(`\x60\x82\0${salt}\0b`, 'latin1')), 'group'],
+  ])("with %s, a member's own user gets its group, and another user is taken for: $2", async (_, login, other) => {
+    const { port, readers } = await listenTo(await MockBroker.start());
+    for (const [index, user] of ['ann', 'ann', 'bob'].entries()) {
+      const client = new RawClient(port);
+      await client.ask('SaslAuthenticate', 1, login(user, `salt${index}`));
+      await (index === 0 ? client.ask('Heartbeat', 0, text('alerts')) : client.ask('Fetch', 4));
+    }
+    expect(readers.map(({ is }) => is)).toEqual(['group', other]);
   });
 
   it("doesn't reset a refused client that still sends, and waits only briefly for it to close", async () => {

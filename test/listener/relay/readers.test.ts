@@ -1,6 +1,7 @@
 /** Which group a connection reads for, while programs come and go. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Link, Readers } from '../../../src/listener/readers.js';
+import { clientEntry } from '../../../src/config/client-patterns.js';
+import { Link, type Program, Readers } from '../../../src/listener/readers.js';
 
 const SETTLE_MS = 6_000;
 const UNKNOWN = { is: 'unknown' };
@@ -9,8 +10,11 @@ const BOTH = { is: 'unclear', groups: ['a', 'b'] };
 let nowMs: number;
 let readers: Readers;
 
-function connect(groups: string[] = [], { isStart = true, clientId = 'app', address = 'here' } = {}): Link {
-  const link = new Link(address, clientId);
+function connect(
+  groups: string[] = [],
+  { isStart = true, clientId = 'app', address = 'here', program = {} as Program } = {},
+): Link {
+  const link = new Link(address, clientId, program);
   readers.note(link, groups, isStart);
   return link;
 }
@@ -23,6 +27,7 @@ beforeEach(() => {
       clients: new Map([
         ['audit', 'cards'],
         ['backup', null],
+        ['flink-*', 'cards'],
       ]),
     },
     { nowMs: () => nowMs },
@@ -95,5 +100,80 @@ describe('later', () => {
     expect(readers.readerOf(connect())).toEqual(UNKNOWN);
     connect(['a']);
     expect(readers.readerOf(connect())).toEqual(A);
+  });
+});
+
+describe('programs that share a client id', () => {
+  const [OLD, NEW] = ['1.9', '2.16'].map((version) => ({ program: { software: { name: 'librdkafka', version } } }));
+  beforeEach(() => void (nowMs = 60_000));
+
+  it("a reader with another library version doesn't get its neighbour's group", () => {
+    connect(['a'], NEW);
+    expect([OLD, NEW].map((one) => readers.readerOf(connect([], one)))).toEqual([UNKNOWN, A]);
+  });
+
+  it('a connection that names no library may belong to any program', () => {
+    connect(['a'], NEW);
+    expect(readers.readerOf(connect())).toEqual(A);
+    connect(['a']);
+    expect(readers.readerOf(connect([], OLD))).toEqual(A);
+  });
+
+  it('each user has a group of its own, or none', () => {
+    connect(['a'], { program: { user: 'ann' } });
+    connect(['b'], { program: { user: 'bob' } });
+    const seen = ['ann', 'bob', 'cy'].map((user) => readers.readerOf(connect([], { program: { user } })));
+    expect(seen).toEqual([A, { is: 'group', group: 'b' }, UNKNOWN]);
+  });
+});
+
+describe('a pattern in kafka.clients', () => {
+  const FLINK = { clientId: 'flink-0' };
+  const [WAITING, NAMED] = [
+    { is: 'unknown', otherwise: 'cards' },
+    { is: 'named', filter: 'cards' },
+  ];
+  beforeEach(() => void (nowMs = 60_000));
+
+  it.each([
+    ['flink-eu-1', 'flink-eu-1'],
+    ['flink-eu-2', 'flink-eu-*'],
+    ['flink-us-restore', '*-restore'],
+    ['flink-', 'flink-*'],
+    ['flink-x-spare', 'flink-*'],
+    ['a.b.a', 'a.*.a'],
+    ['a.a', undefined],
+    ['axb.a', undefined],
+    ['my-flink-1', undefined],
+    ['x1y2y', 'x*y*y'],
+    ['xy', undefined],
+  ])('%s gets the entry %s', (id, key) => {
+    const keys = ['flink-*', '*-spare', 'flink-eu-1*', 'flink-eu-*', 'flink-eu-1', '*-restore', 'a.*.a', 'x*y*y'];
+    expect(clientEntry(new Map(keys.map((one) => [one, null])), id)?.[0]).toBe(key);
+  });
+
+  it('applies to every topic only once a group would have shown itself, also after an outage', () => {
+    const link = connect([], FLINK);
+    nowMs += SETTLE_MS - 1;
+    expect(readers.readerOf(link)).toEqual(WAITING);
+    nowMs += 1;
+    expect(readers.readerOf(link)).toEqual(NAMED);
+    readers.noteOutage();
+    expect(readers.readerOf(link)).toEqual(WAITING);
+  });
+
+  it('gives way to a group as soon as it is named, and stays for the topics without its filter', () => {
+    const link = connect([], FLINK);
+    nowMs += SETTLE_MS;
+    connect(['a'], { ...FLINK, isStart: false });
+    expect(readers.readerOf(link)).toEqual(WAITING);
+    nowMs += SETTLE_MS;
+    expect(readers.readerOf(link)).toEqual({ ...A, otherwise: 'cards' });
+    connect(['b'], FLINK);
+    expect(readers.readerOf(link)).toEqual({ ...BOTH, otherwise: 'cards' });
+  });
+
+  it('is no exact id for a client that has the pattern as its id', () => {
+    expect(readers.readerOf(connect(['a'], { clientId: 'flink-*' }))).toEqual({ ...A, otherwise: 'cards' });
   });
 });

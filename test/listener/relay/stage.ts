@@ -11,6 +11,7 @@ import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { KafkaListener } from '../../../src/listener/kafka-listener.js';
 import { readRequest, replyBody, replyHeader, type Request } from '../../../src/listener/request.js';
+import type { TopicSource } from '../../../src/listener/views/view-requests.js';
 
 export const HOST = '127.0.0.1';
 export const MIB = 1024 * 1024;
@@ -175,6 +176,7 @@ export async function listenTo(
   broker: MockBroker,
   settings: Record<string, string> = {},
   handler?: FetchHandler,
+  topics?: TopicSource,
 ): Promise<Stage> {
   const all = Object.entries({
     listen: `${HOST}:0`,
@@ -192,6 +194,7 @@ export async function listenTo(
       readers.push(call.reader());
       return handler?.(call) ?? [await call.forward(call.body)];
     },
+    ...(topics && { topics }),
     warn: (fields) => warnings.push((fields as { reason: string }).reason),
     onFault: (fault) => faults.push(fault),
   });
