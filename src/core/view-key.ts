@@ -17,3 +17,7 @@ export function isViewKey({ group }: { readonly group: string }): boolean {
 export function namesOf({ stream, topic, group }: ReturnType<typeof viewKey>): Readonly<Record<string, string>> {
   return isViewKey({ group }) ? { stream, view: topic } : { stream, topic, group };
 }
+
+export function kindOf(key: { readonly group: string }): 'view' | 'group' {
+  return isViewKey(key) ? 'view' : 'group';
+}

@@ -1,11 +1,12 @@
 /**
- * Measures all groups when the metrics are scraped (docs/contract/catalog.md §8).
+ * Measures all groups and views when the metrics are scraped (docs/contract/catalog.md §8).
  *
  * Invariant: a slow or failed catalog or log never fails a scrape. It then gets the last figures, with their age.
  */
 import type { Catalog } from '../catalog/catalog.js';
 import { Refusal } from '../core/error-codes.js';
 import { SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/limits/status-limits.js';
+import { viewKey } from '../core/view-key.js';
 import { GroupFigures } from '../metrics/group-figures.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
@@ -42,8 +43,9 @@ export class GroupGauges {
     });
   }
 
-  async #round({ progress }: Catalog): Promise<void> {
-    const { clock, metrics, runner, groupMonitor, log } = this.#options;
+  async #round(catalog: Catalog): Promise<void> {
+    const { progress } = catalog;
+    const { clock, metrics, runner, groupMonitor, kafka, log } = this.#options;
     const { stopped } = runner();
     const startedAtMs = clock.nowMs();
     this.#dueAtMs = Infinity;
@@ -53,8 +55,12 @@ export class GroupGauges {
       const figures = new GroupFigures();
       for await (const { group } of progress.groups()) {
         const one = await progress.of(group);
-        const status = one && (await lags.measure(one));
-        if (status !== undefined) figures.add(groupMonitor?.tallies.completed(status) ?? status);
+        if (one !== undefined) figures.add(await lags.measure(one));
+        if (stopped.aborted) return;
+      }
+      for (const view of kafka === undefined ? [] : await catalog.views(kafka.settings.stream)) {
+        if (view.state === 'deleted') continue;
+        figures.addView(view, await lags.ofView(await progress.of(viewKey(view.stream, view.name)), view));
         if (stopped.aborted) return;
       }
       metrics.replaceGauges(figures.series());

@@ -1,9 +1,10 @@
 /**
- * Counts the fetches through the Kafka listener, in all and by group (docs/contract/kafka-listener.md). The groups that
- * examined the most bytes get series.
+ * Counts the fetches through the Kafka listener, in all and by group or view (docs/contract/kafka-listener.md). Those
+ * that examined the most bytes get series.
  */
 import { LISTENER_GROUP_LABELS_MAX, LISTENER_GROUPS_KEPT } from '../core/limits/fetch-limits.js';
 import { PARTITION_LABELS_MAX } from '../core/limits/status-limits.js';
+import { namesOf } from '../core/view-key.js';
 import type { GaugeSeries } from './group-figures.js';
 import { FETCH_COUNTS, type MetricName, type WithheldReason } from './table.js';
 
@@ -21,7 +22,7 @@ interface FetchFilterFigures {
 }
 
 interface Tally {
-  readonly name: GroupName;
+  readonly name: Readonly<Record<string, string>>;
   readonly counts: Counts;
   readonly lastOffsets: Map<number, number>;
 }
@@ -76,7 +77,7 @@ export class FetchMetrics {
     const lastOffsets = before?.lastOffsets ?? new Map<number, number>();
     if (lastOffset >= 0) lastOffsets.set(partition, lastOffset);
     this.#groups.delete(key);
-    this.#groups.set(key, { name: group, counts: added, lastOffsets });
+    this.#groups.set(key, { name: before?.name ?? namesOf(group), counts: added, lastOffsets });
     if (this.#groups.size > LISTENER_GROUPS_KEPT) this.#groups.delete(this.#groups.keys().next().value!);
   }
 

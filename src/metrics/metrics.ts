@@ -11,7 +11,7 @@ import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom
 import type { EngineName } from '../core/engine.js';
 import { FetchMetrics } from './fetch-metrics.js';
 import type { GaugeSeries } from './group-figures.js';
-import { metricRows, METRICS, SHARD_LABELS_MAX } from './table.js';
+import { metricRows, METRICS, SHARD_LABELS_MAX, viewMetric } from './table.js';
 import type { BlockMaker, BlockRemoval, MetricName, MetricRow } from './table.js';
 
 /** Prefix of every metric of the table. */
@@ -208,12 +208,18 @@ export class Metrics {
     return () => this.moveScans(label, -1);
   }
 
-  /** Replaces all series of these gauges, or of counters that are summed elsewhere. The caller bounds the labels. */
+  /**
+   * Replaces all series of these gauges, or of counters that are summed elsewhere. A series with the label `view` goes to
+   * the metric of that kind for views. The caller bounds the labels.
+   */
   replaceGauges(gauges: GaugeSeries): void {
+    const metricOf = (name: MetricName): Gauge | Counter => this.gauges.get(name) ?? this.counters.get(name)!;
     for (const [name, series] of Object.entries(gauges)) {
-      const metric = this.gauges.get(name as MetricName) ?? this.counters.get(name as MetricName)!;
-      metric.reset();
-      for (const [labels, value] of series) if (value !== undefined) metric.inc(labels, value);
+      const [own, ofViews] = [metricOf(name as MetricName), metricOf(viewMetric(name) ?? (name as MetricName))];
+      own.reset();
+      ofViews.reset();
+      for (const [labels, value] of series)
+        if (value !== undefined) ('view' in labels ? ofViews : own).inc(labels, value);
     }
   }
 

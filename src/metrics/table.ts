@@ -72,6 +72,29 @@ export interface MetricRow {
   readonly buckets?: readonly number[];
 }
 
+/** The metrics of groups that views have too. */
+const READER_METRICS = {
+  group_stored_offset: gauge('The last offset that a group has acknowledged', PARTITION_LABELS),
+  group_end_offset: gauge('The offset after the last visible record', PARTITION_LABELS),
+  group_lag: gauge('Retained offsets that a group has not acknowledged', PARTITION_LABELS),
+  group_stuck_offset: gauge('The offset at which reading is stuck', { ...PARTITION_LABELS, reason: [] }),
+  group_waiting_offset: gauge('The offset at which reading waits in the Kafka listener', {
+    ...PARTITION_LABELS,
+    reason: [],
+  }),
+  group_records_left_out_total: counter('Records that were left out although the filter did not say no', {
+    ...GROUP_LABELS,
+    reason: [],
+  }),
+  kafka_group_reads_total: counter('Partitions of fetches that were filtered', GROUP_LABELS),
+  kafka_group_records_examined_total: counter('Fetched records that were judged', GROUP_LABELS),
+  kafka_group_records_matched_total: counter('Fetched records that a filter delivered', GROUP_LABELS),
+  kafka_group_bytes_examined_total: counter('Bytes of the fetched batches that were judged', GROUP_LABELS),
+  kafka_group_bytes_returned_total: counter('Bytes of filtered batches', GROUP_LABELS),
+  kafka_group_bytes_avoided_total: counter('Bytes that filtering saved Kafka clients', GROUP_LABELS),
+  kafka_group_last_offset: gauge('The last offset that the Kafka listener judged', PARTITION_LABELS),
+};
+
 /** All metrics except `build_info`, `engine_info` and the process defaults, which the registry adds. */
 export const METRICS = {
   requests_total: counter('Requests by route and how they ended', { route: [], outcome: OUTCOME_LABELS }),
@@ -121,20 +144,11 @@ export const METRICS = {
     from: ['catalog', 'cache'],
   }),
   groups: gauge('Consumer groups', { state: ['ok', 'stuck', 'unmeasured'] }),
-  group_stored_offset: gauge('The last offset that a group has acknowledged', PARTITION_LABELS),
-  group_end_offset: gauge('The offset after the last visible record', PARTITION_LABELS),
-  group_lag: gauge('Retained offsets that a group has not acknowledged', PARTITION_LABELS),
+  views: gauge('Views that are not deleted', { state: ['ok', 'stuck', 'paused', 'unmeasured'] }),
+  ...READER_METRICS,
+  ...forViews(READER_METRICS),
   group_estimated_matches_left: gauge('Records that a group has yet to handle, from a sample', PARTITION_LABELS),
-  group_stuck_offset: gauge('The offset at which a group is stuck', { ...PARTITION_LABELS, reason: [] }),
-  group_waiting_offset: gauge('The offset at which a group waits in the Kafka listener', {
-    ...PARTITION_LABELS,
-    reason: [],
-  }),
-  group_records_left_out_total: counter('Records that were left out although the filter did not say no', {
-    ...GROUP_LABELS,
-    reason: [],
-  }),
-  group_partitions_omitted: gauge('Partitions of groups that have no series, because there are too many'),
+  group_partitions_omitted: gauge('Partitions of groups and views that have no series, because there are too many'),
   group_status_age_seconds: gauge('Time since the groups were measured'),
   kafka_fetches_total: counter('Fetches that the Kafka listener answered', { kind: ['Fetch', 'ShareFetch'] }),
   kafka_fetch_added_seconds: histogram('Time of a fetch, without the wait for records', SLICE_BUCKETS),
@@ -149,13 +163,6 @@ export const METRICS = {
   kafka_bytes_examined_total: counter('Bytes of the fetched batches that were judged'),
   kafka_bytes_returned_total: counter('Bytes of filtered batches'),
   kafka_bytes_avoided_total: counter('Bytes that filtering saved Kafka clients'),
-  kafka_group_reads_total: counter('Partitions of fetches that were filtered', GROUP_LABELS),
-  kafka_group_records_examined_total: counter('Fetched records that were judged', GROUP_LABELS),
-  kafka_group_records_matched_total: counter('Fetched records that a filter delivered', GROUP_LABELS),
-  kafka_group_bytes_examined_total: counter('Bytes of the fetched batches that were judged', GROUP_LABELS),
-  kafka_group_bytes_returned_total: counter('Bytes of filtered batches', GROUP_LABELS),
-  kafka_group_bytes_avoided_total: counter('Bytes that filtering saved Kafka clients', GROUP_LABELS),
-  kafka_group_last_offset: gauge('The last offset that the Kafka listener judged for a group', PARTITION_LABELS),
   workers: gauge('Worker threads', { state: ['busy', 'idle'] }),
   worker_restarts_total: counter('Workers replaced', { reason: ['crashed', 'out_of_memory', 'killed'] }),
 } as const satisfies Record<string, MetricRow>;
@@ -175,6 +182,22 @@ export function metricRows(
     requests_total: { ...requests_total, labels: { ...requests_total.labels, route } },
     request_seconds: { ...request_seconds, labels: { route } },
   };
+}
+
+/** Returns the name of a group's metric for views: `view_lag` for `group_lag`. Undefined if they have none. */
+export function viewMetric(name: string): MetricName | undefined {
+  return Object.hasOwn(READER_METRICS, name) ? (name.replace('group', 'view') as MetricName) : undefined;
+}
+
+type ViewMetric<Name> = Name extends `${infer Before}group${infer After}` ? `${Before}view${After}` : never;
+
+/** A view's series has `view` in place of `topic`. Only those about a Kafka group's commits have `group`. */
+function forViews<Name extends string>(rows: Record<Name, MetricRow>): Record<ViewMetric<Name>, MetricRow> {
+  const entries = Object.entries<MetricRow>(rows).map(([name, { kind, help, labels }]) => {
+    const { topic: _, ...others } = labels;
+    return [viewMetric(name), { kind, help: `${help}, by view`, labels: { ...others, view: [] } }];
+  });
+  return Object.fromEntries(entries);
 }
 
 function counter<const L extends MetricRow['labels'] = Record<never, never>>(help: string, labels?: L) {

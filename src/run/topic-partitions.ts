@@ -57,6 +57,12 @@ export class TopicPartitions {
     return this.#listing(wanted, shard).known;
   }
 
+  /** Throws unless that broker is configured, and may be read under the stream's name. */
+  clusterOf(broker: string, stream: string): Cluster {
+    checkBrokerStream(broker, stream);
+    return clusterNamed(this.#deps.brokers, broker);
+  }
+
   #listing(wanted: WantedTopic, shard: string): Listing {
     const { clock } = this.#deps;
     const key = JSON.stringify([wanted.stream, wanted.topic, wanted.log]);
@@ -78,9 +84,7 @@ export class TopicPartitions {
 
   async #find({ log, ...source }: WantedTopic, shard: string): Promise<number[]> {
     if ('store' in log) return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source) }, shard);
-    checkBrokerStream(log.broker, source.stream);
-    const cluster = clusterNamed(this.#deps.brokers, log.broker);
-    const length = await partitionCount(cluster, source.topic, this.#stopped);
+    const length = await partitionCount(this.clusterOf(log.broker, source.stream), source.topic, this.#stopped);
     return Array.from({ length }, (_, id) => id);
   }
 }

@@ -91,6 +91,7 @@ const { lag, problem, stuck, last_fault } = SHARED_MEMBERS;
 
 const ViewReaderSchema = Type.Object({
   group: Type.String(),
+  reads_base: Type.Optional(Type.Literal(true, { description: 'The group has commits on the base too.' })),
   lag,
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),

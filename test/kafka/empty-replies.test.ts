@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { Cluster } from '../../src/kafka/client/cluster.js';
 import { LogReading } from '../../src/kafka/client/log-reading.js';
 import { PartitionLog } from '../../src/kafka/client/partition-log.js';
+import { NO_UUID } from '../../src/kafka/protocol/fields.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 
@@ -22,15 +23,14 @@ const FROM_3 = { ...EMPTY, records: Buffer.from(kafkaBatch({ baseOffset: 3, reco
 function logWith(...replies: readonly object[]): Promise<PartitionLog> {
   const cluster = new Cluster('main', readBrokerUrl('kafka://broker.invalid:9092') as BrokerSettings);
   const ask = vi.spyOn(cluster, 'ask').mockRejectedValue(new Error('no reply is left'));
-  for (const reply of [{ error: 0, topicId: '', partitions: 1, leader: {} }, ...replies])
-    ask.mockResolvedValueOnce(reply);
+  for (const reply of [[{ error: 0, id: NO_UUID, leaders: [{}] }], ...replies]) ask.mockResolvedValueOnce(reply);
   vi.spyOn(cluster, 'settled').mockImplementation((_, attempt) => attempt());
   return PartitionLog.open(cluster, { topic: 'orders', partition: 0, isCommitted: true }, signal);
 }
 
 describe('a reader', () => {
   it('never takes an empty reply below the end for the end, and may try again', async () => {
-    const log = await logWith(EMPTY, { error: 0, offset: 0 });
+    const log = await logWith(EMPTY, () => ({ error: 0, offset: 0 }));
     await expect(log.read(3, 1000, signal)).rejects.toMatchObject({
       message: expect.stringMatching(/offset 3 .* 8/),
       isFinal: false,

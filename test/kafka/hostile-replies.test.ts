@@ -7,7 +7,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
 import { chunkOf } from '../../src/kafka/client/log-chunk.js';
-import { batchesFrom, OUTLINE, placeOfPartition } from '../../src/kafka/client/questions.js';
+import { batchesFrom, OUTLINE, topicsNamed } from '../../src/kafka/client/questions.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { RawWriter } from '../support/kafka/raw-writer.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -75,7 +75,7 @@ describe('a connection', () => {
       await serverOf(versions(), framed(2, new RawWriter().varint(200))),
       NO_LOGIN,
     );
-    const ask = () => connection.ask(placeOfPartition('orders', 0));
+    const ask = () => connection.ask(topicsNamed(['orders']));
     const answers = await Promise.allSettled([ask(), ask(), ask()]);
     expect(answers.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
     expect(connection.isUsable).toBe(false);
@@ -93,7 +93,7 @@ describe('a reply', () => {
         Array.from({ length: 40 + random.below(80) }, () => random.below(random.below(256) + 1)),
       );
       for (const read of [
-        () => placeOfPartition('orders', 0).read(bytes, 12),
+        () => topicsNamed(['orders']).read(bytes, 12),
         () => {
           const fetched = fetch.read(bytes, 13);
           if ('records' in fetched) chunkOf(fetched, 0, true);

@@ -53,6 +53,16 @@ export const BROKER_RETRY_MS_MAX = 5_000;
 export const BROKER_PAUSE_MS_MIN = 50;
 export const BROKER_PAUSE_MS_MAX = 1_000;
 
+/**
+ * Metadata lists all partitions of a topic, with about 40 bytes for each. Up to this many that is 2.5 KB, and every scan
+ * asks. The scans of a wider topic share one answer for a moment, or reading all its partitions would cost their square.
+ */
+export const NARROW_TOPIC_PARTITIONS_MAX = 64;
+export const WIDE_TOPIC_AGE_MS_MAX = 1_000;
+
+/** The wide topics that a cluster remembers. A dropped one is asked for again. */
+export const WIDE_TOPICS_KEPT = 256;
+
 /** Kafka accepts 4,096 to 16,384 iterations. Fewer would make the password easy to crack; 100,000 take 50 ms. */
 export const SCRAM_ITERATIONS_MIN = 4_096;
 export const SCRAM_ITERATIONS_MAX = 100_000;

@@ -1,4 +1,5 @@
 /** Finds the log that a group reads, for the routes and gauges that need more than its stored offsets. */
+import type { Progress } from '../../catalog/catalog.js';
 import type { Config } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { LagMeasurement, type LagOptions } from '../../run/groups/group-lag.js';
@@ -36,8 +37,28 @@ function onlyStore(stores: Config['stores']): string {
   );
 }
 
+/**
+ * True if the group last read through the Kafka listener. So does a new group under the listener's stream, unless a broker
+ * or store has that name too.
+ */
+export function isInKafka(
+  { group: { stream }, place, offsets }: Progress,
+  { config }: Pick<AppOptions, 'config'>,
+): boolean {
+  if (place !== undefined) return place === 'listener';
+  const isNamed = Object.hasOwn(config.brokers, stream) || Object.hasOwn(config.stores, stream);
+  return config.kafka?.stream === stream && offsets.size === 0 && !isNamed;
+}
+
 export function lagMeasurementOf(
-  { runner, clock, config }: Pick<AppOptions, 'runner' | 'clock' | 'config'>,
+  {
+    runner,
+    clock,
+    config,
+    kafka,
+    groupMonitor,
+    metrics,
+  }: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'>,
   more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'checkAccess'>,
 ): LagMeasurement {
   const defaultPlace: LagOptions['defaultPlace'] = (stream) => {
@@ -48,5 +69,14 @@ export function lagMeasurementOf(
       return refuse('not_found', "The group's log is not known until it reads from a store or a broker.");
     }
   };
-  return new LagMeasurement({ runner: runner(), clock, defaultPlace, ...more });
+  return new LagMeasurement({
+    runner: runner(),
+    clock,
+    kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream },
+    tallies: groupMonitor?.tallies,
+    fetches: metrics.fetches,
+    isInKafka: (progress) => isInKafka(progress, { config }),
+    defaultPlace,
+    ...more,
+  });
 }

@@ -17,6 +17,7 @@ import { applyChange, change } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
 import { logOf } from './group-log.js';
+import { onlyInKafka, refuseMove, unmovedMembers } from './kafka-offsets.js';
 
 const STORED_REPLY = {
   description: 'The offset that is stored now.',
@@ -73,10 +74,15 @@ export const OFFSETS: Resource = {
         { partition_id: 0, offset: 1, group_id: 1, policy_generation: 2, mode: 'filtered', digest: BINDING.digest },
       ],
       reply: STORED_REPLY,
-      handle: (call) => {
+      handle: async (call) => {
+        const { group, catalog } = call;
         const { generation = '', ...page } = call.body;
-        const completed = call.runner().sent.completed({ group: call.group, generation, ...page });
-        return call.catalog().acknowledge(completed, permitOf(call));
+        const completed = call.runner().sent.completed({ group, generation, ...page });
+        // A log's identity shows that a consumer has read this page over HTTP.
+        if (completed.log_identity !== undefined) return catalog().acknowledge(completed, permitOf(call));
+        const isFirst = (await catalog().offset(group, page.partition_id)) === null;
+        if (isFirst && (await onlyInKafka(call))) refuseMove(call, page.partition_id, { offset: page.offset + 1 });
+        return { ...(await catalog().acknowledge(completed, permitOf(call))), ...unmovedMembers(call) };
       },
     }),
     route({
@@ -166,13 +172,17 @@ function permitOf({ trace, group }: GroupCall): () => void {
  * Resets the offset in one partition, and logs the old and the new one (docs/contract/logs.md §3). The targets
  * "latest" and a timestamp are found by reading the log.
  */
-function resetOffset(
+async function resetOffset(
   call: GroupCall,
   { partition_id, to: wanted, operation_id, ...named }: wire.ResetOffsetRequest,
 ): Promise<Outcome> {
   const { group, trace, config, runner, log } = call;
   const to = targetOf(wanted);
   const locate = async (): Promise<StoredOffset | null> => {
+    // A caller who names a log means the consumers that read it over HTTP.
+    const kafkas = (named.store ?? named.broker) === undefined ? await onlyInKafka(call) : undefined;
+    const isUnsticking = to === 'earliest' && kafkas?.faults.get(partition_id)?.isStuck === true;
+    if (kafkas !== undefined && !isUnsticking) refuseMove(call, partition_id, to);
     if (to === 'earliest') return null;
     try {
       const place = { group, partitionId: partition_id, log: logOf(named, group.stream, config), to };
@@ -184,14 +194,16 @@ function resetOffset(
       throw thrown;
     }
   };
-  return applyChange(call, {
+  const outcome = await applyChange(call, {
     operationId: operation_id,
     actions: ['offset:store'],
     resource: group,
     mutation: { kind: 'reset_offset', group, partition_id, to },
     locate,
-    onApplied: (outcome) => log.info({ request_id: trace.requestId, ...changeOf(outcome) }, 'offset reset'),
+    onApplied: (applied) => log.info({ request_id: trace.requestId, ...changeOf(applied) }, 'offset reset'),
   });
+  if (outcome.status !== 'applied' || !('reset' in outcome.result)) return outcome;
+  return { ...outcome, result: { ...outcome.result, reset: { ...outcome.result.reset, ...unmovedMembers(call) } } };
 }
 
 function targetOf(to: wire.ResetOffsetRequest['to']): ResetTarget {
@@ -203,6 +215,6 @@ function targetOf(to: wire.ResetOffsetRequest['to']): ResetTarget {
 function changeOf({ operation_id, result }: Extract<Outcome, { status: 'applied' }>): object {
   if (!('reset' in result)) return { operation_id };
   const { stream, topic, group, reset } = result;
-  const { partition_id, stored_before = null, stored_offset = null } = reset;
-  return { operation_id, stream, topic, group, partition_id, stored_before, stored_offset };
+  const { partition_id, stored_before = null, stored_offset = null, stuck_cleared } = reset;
+  return { operation_id, stream, topic, group, partition_id, stored_before, stored_offset, stuck_cleared };
 }

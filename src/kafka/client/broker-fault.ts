@@ -1,3 +1,6 @@
+/** What can go wrong with a broker, in words for the user. */
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+
 /**
  * A failed exchange with a broker. The message completes a sentence that starts with the broker's name and address:
  * "Broker main (localhost:9092) doesn't answer within 5000 ms."
@@ -11,4 +14,16 @@ export class BrokerFault extends Error {
     super(message);
     this.isFinal = isFinal;
   }
+}
+
+/** Only a missing right is final. Other errors go away once a leader is elected or a broker has caught up. */
+export function faultOf(error: number): BrokerFault {
+  if (error === KAFKA_ERRORS.topicForbidden)
+    return new BrokerFault("doesn't let Winnow read this topic. Grant its Kafka user Read access", true);
+  if (error === KAFKA_ERRORS.groupForbidden)
+    return new BrokerFault(
+      "doesn't let Winnow see a group's offsets. Grant its Kafka user Describe on the group",
+      true,
+    );
+  return new BrokerFault(`answers with Kafka's error ${error}`);
 }

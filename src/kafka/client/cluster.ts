@@ -10,10 +10,16 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN, BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
-import { refuse } from '../../core/error-codes.js';
+import {
+  NARROW_TOPIC_PARTITIONS_MAX,
+  WIDE_TOPIC_AGE_MS_MAX,
+  WIDE_TOPICS_KEPT,
+} from '../../core/limits/broker-limits.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
 import { BrokerFault } from './broker-fault.js';
 import { BrokerConnection, type ConnectionOptions } from './connection.js';
-import type { Question } from './questions.js';
+import { type Question, type TopicOutline, topicsNamed } from './questions.js';
 
 export class Cluster {
   readonly name: string;
@@ -23,6 +29,7 @@ export class Cluster {
   private readonly connections = new Map<string, Promise<BrokerConnection>>();
   /** The address for requests that any broker can answer. It moves to the next one after each failure. */
   private preferred = 0;
+  private readonly wideTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(WIDE_TOPICS_KEPT, Infinity);
 
   /** Doesn't connect yet. Refuses if a TLS file can't be read. */
   constructor(name: string, { addresses, tls, login }: BrokerSettings) {
@@ -45,11 +52,30 @@ export class Cluster {
     }
   }
 
+  /** Asks for a topic's id and leaders. Throws a {@link BrokerFault}. */
+  async topic(name: string): Promise<TopicOutline> {
+    const untilMs = PROCESS_CLOCK.nowMs() + WIDE_TOPIC_AGE_MS_MAX;
+    const topic = (await this.ask(undefined, topicsNamed([name])))[0]!;
+    if (topic.leaders.length > NARROW_TOPIC_PARTITIONS_MAX) this.wideTopics.set(name, { topic, untilMs }, 0);
+    else this.wideTopics.delete(name);
+    return topic;
+  }
+
+  /** Returns what {@link topic} found a moment ago, but only for a wide topic. Ask again if it turns out to be wrong. */
+  recentTopic(name: string): TopicOutline | undefined {
+    const known = this.wideTopics.get(name);
+    return known !== undefined && PROCESS_CLOCK.nowMs() < known.untilMs ? known.topic : undefined;
+  }
+
   /**
    * Runs `attempt` and retries temporary failures. Refuses with `unavailable` if they persist. Throws the signal's
    * reason as soon as it aborts.
    */
-  async settled<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
+  async settled<Result>(
+    signal: AbortSignal,
+    attempt: () => Promise<Result>,
+    retryMsMax = BROKER_RETRY_MS_MAX,
+  ): Promise<Result> {
     const startedAtMs = PROCESS_CLOCK.nowMs();
     for (let pauseMs = BROKER_PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 2, BROKER_PAUSE_MS_MAX)) {
       signal.throwIfAborted();
@@ -57,12 +83,16 @@ export class Cluster {
         return await unlessAborted(signal, attempt());
       } catch (thrown) {
         if (!(thrown instanceof BrokerFault)) throw thrown;
-        const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > BROKER_RETRY_MS_MAX;
-        if (thrown.isFinal) refuse('unavailable', `Broker ${this.name} ${thrown.message}.`, { retryable: false });
-        if (isOver) refuse('unavailable', `Broker ${this.name} ${thrown.message}.`, { retry_after_s: 1 });
+        const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > retryMsMax;
+        if (thrown.isFinal || isOver) throw this.refusalOf(thrown);
       }
       await pause(pauseMs, undefined, { signal });
     }
+  }
+
+  refusalOf({ message, isFinal }: BrokerFault): Refusal {
+    const more = isFinal ? { retryable: false } : { retry_after_s: 1 };
+    return new Refusal({ code: 'unavailable', detail: `Broker ${this.name} ${message}.`, ...more });
   }
 
   /** Ends all connections. */
@@ -110,7 +140,7 @@ export function clustersOf(brokers: Readonly<Record<string, BrokerSettings>>): R
 }
 
 /** The result of `work`, or the signal's reason if that comes first; then nobody waits for `work` any more. */
-function unlessAborted<Result>(signal: AbortSignal, work: Promise<Result>): Promise<Result> {
+export function unlessAborted<Result>(signal: AbortSignal, work: Promise<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal.reason as Error);
     signal.addEventListener('abort', onAbort, { once: true });

@@ -8,17 +8,18 @@ import type { BrokerAddress } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { LogChunk } from '../../source/log-chunk.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { BrokerFault } from './broker-fault.js';
+import { BrokerFault, faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { chunkOf } from './log-chunk.js';
 import {
   batchesFrom,
+  isNoTopic,
   LOCAL_START,
   LOG_END,
   LOG_START,
-  offsetAtTime,
+  offsetsAt,
   type PartitionName,
-  placeOfPartition,
+  printedId,
 } from './questions.js';
 
 export class PartitionLog {
@@ -38,6 +39,9 @@ export class PartitionLog {
 
   /** Looks a partition up. Refuses `not_found` where there is none. */
   static async open(cluster: Cluster, name: PartitionName, signal: AbortSignal): Promise<PartitionLog> {
+    const recent = cluster.recentTopic(name.topic);
+    const known = recent?.leaders[name.partition];
+    if (known !== undefined) return new PartitionLog(cluster, name, printedId(recent!.id), known);
     const { topicId, leader } = await cluster.settled(signal, () => placeOf(cluster, name));
     return new PartitionLog(cluster, name, topicId, leader);
   }
@@ -96,7 +100,8 @@ export class PartitionLog {
   }
 
   private async listOffsets(leader: BrokerAddress, time: number, name: PartitionName = this.name): Promise<number> {
-    const { error, offset } = await this.cluster.ask(leader, offsetAtTime(name, time));
+    const offsetOf = await this.cluster.ask(leader, offsetsAt(name, [name.partition], time));
+    const { error, offset } = offsetOf(name.partition);
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return offset;
   }
@@ -126,10 +131,10 @@ export class PartitionLog {
 /** Returns how many partitions a topic has. They are numbered from 0. A topic that isn't there yet has none. */
 export function partitionCount(cluster: Cluster, topic: string, signal: AbortSignal): Promise<number> {
   return cluster.settled(signal, async () => {
-    const { error, partitions } = await cluster.ask(undefined, placeOfPartition(topic, 0));
-    if (error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic) return 0;
+    const { error, leaders } = await cluster.topic(topic);
+    if (isNoTopic(error)) return 0;
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
-    return partitions;
+    return leaders.length;
   });
 }
 
@@ -137,8 +142,9 @@ async function placeOf(
   cluster: Cluster,
   { topic, partition }: PartitionName,
 ): Promise<{ readonly topicId: string; readonly leader: BrokerAddress }> {
-  const { error, topicId, partitions, leader } = await cluster.ask(undefined, placeOfPartition(topic, partition));
-  if (error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic) {
+  const { error, id, leaders } = await cluster.topic(topic);
+  const [partitions, leader] = [leaders.length, leaders[partition]];
+  if (isNoTopic(error)) {
     refuse('not_found', `Broker ${cluster.name} has no topic ${topic}.`, { field: '/source/topic' });
   }
   if (error !== KAFKA_ERRORS.none) throw faultOf(error);
@@ -151,12 +157,5 @@ async function placeOf(
     });
   }
   if (leader === undefined) throw new BrokerFault(`has no leader for partition ${partition} of topic ${topic}`);
-  return { topicId, leader };
-}
-
-/** Other error codes are retried. They go away once a leader is elected or a broker has caught up. */
-function faultOf(error: number): BrokerFault {
-  if (error === KAFKA_ERRORS.topicForbidden)
-    return new BrokerFault("doesn't let Winnow read this topic. Grant its Kafka user Read access", true);
-  return new BrokerFault(`answers with Kafka's error ${error}`);
+  return { topicId: printedId(id), leader };
 }

@@ -40,8 +40,11 @@ const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
 const FETCH_BY_NAME = speak(messages.FETCH, 12, 12);
 /** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
 const FETCH = speak(messages.FETCH, 12, 13);
+const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 2, 2);
+const COMMITS = speak(groupMessages.COMMITS, 8, 8);
 const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 2, 2);
 const DESCRIBE_GROUPS = speak(groupMessages.DESCRIBE_GROUPS, 2, 2);
+const CONSUMER_GROUP_DESCRIBE = speak(groupMessages.CONSUMER_GROUP_DESCRIBE, 0, 0);
 export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
 export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 1, 1);
 
@@ -104,27 +107,19 @@ export function topicsNamed(names: readonly string[]): Question<readonly TopicOu
   });
 }
 
-export interface TopicPlace {
-  readonly error: number;
-  /** Undefined while the partition has none. */
-  readonly leader: BrokerAddress | undefined;
-  /** As Kafka prints it: base64 for URLs. Empty if the cluster has none. */
-  readonly topicId: string;
-  readonly partitions: number;
+/** A name that Kafka doesn't allow counts as missing. */
+export function isNoTopic(error: number): boolean {
+  return error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic;
 }
 
-export function placeOfPartition(name: string, partition: number): Question<TopicPlace> {
-  return METADATA.question({ topics: [{ name }], createsTopics: false }, ({ brokers, topics: [topic] }) => {
-    if (topic === undefined) return { error: KAFKA_ERRORS.unknownTopic, topicId: '', partitions: 0, leader: undefined };
-    const leaders = new Map(topic.partitions.decode().map(({ index, leaderId }) => [index, leaderId]));
-    const leader = brokers.findLast(({ nodeId }) => nodeId === (leaders.get(partition) ?? -1));
-    return {
-      error: topic.error,
-      topicId: topic.id === NO_UUID ? '' : Buffer.from(topic.id, 'hex').toString('base64url'),
-      partitions: leaders.size,
-      leader: leader && { host: leader.host, port: leader.port },
-    };
-  });
+/** Returns a topic's id as Kafka prints it: base64 for URLs. Empty if the cluster gives topics none. */
+export function printedId(id: string): string {
+  return id === NO_UUID ? '' : Buffer.from(id, 'hex').toString('base64url');
+}
+
+export function placeOfPartition(name: string, _partition: number): Question<TopicOutline> {
+  const all = topicsNamed([name]);
+  return { ...all, read: (body, version) => all.read(body, version)[0]! };
 }
 
 /** A partition, and whether only its committed records are visible. */
@@ -143,14 +138,19 @@ export const LOG_END = -1;
  */
 export const LOCAL_START = -4;
 
-export function offsetAtTime(
-  { topic, partition, isCommitted }: PartitionName,
+export type ListedOffset = { readonly error: number; readonly offset: number };
+
+/** Asks a leader for the same time in several partitions. The answer gives the offset of each. */
+export function offsetsAt(
+  { topic, isCommitted }: Omit<PartitionName, 'partition'>,
+  indexes: readonly number[],
   timeMs: number,
-): Question<{ readonly error: number; readonly offset: number }> {
-  return LIST_OFFSETS.question(
-    { isCommitted, topics: [{ name: topic, partitions: [{ index: partition, timeMs: BigInt(timeMs) }] }] },
-    ({ topics }) => topics[0]?.partitions[0] ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 },
-  );
+): Question<(index: number) => ListedOffset> {
+  const partitions = indexes.map((index) => ({ index, timeMs: BigInt(timeMs) }));
+  return LIST_OFFSETS.question({ isCommitted, topics: [{ name: topic, partitions }] }, ({ topics }) => {
+    const found = new Map(topics[0]?.partitions.map((one) => [one.index, one]));
+    return (index) => found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
+  });
 }
 
 export interface Fetched {
@@ -169,7 +169,7 @@ export interface Fetched {
  * reply is then usually empty, even if the log has records.
  */
 export function batchesFrom(
-  { topic, topicId, partition, isCommitted }: PartitionName & Pick<TopicPlace, 'topicId'>,
+  { topic, topicId, partition, isCommitted }: PartitionName & { readonly topicId: string },
   fromOffset: number,
   bytesMax: number,
 ): Question<(Fetched | { readonly error: number }) & { readonly throttleMs: number }> {
@@ -191,20 +191,59 @@ export function batchesFrom(
 
 export interface KafkaGroup {
   readonly group: string;
-  /** Only the classic protocol lists its members here. `clientHost` is the address that the broker sees. */
+  /** Share groups and streams groups list none. `clientHost` is the address that the broker sees. */
   readonly members: readonly { readonly clientId: string; readonly clientHost: string }[];
 }
 
 /** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */
-const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', ''];
+const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', 'streams', ''];
 
-/** Returns the groups that this broker coordinates, as far as the user may see them. */
+/** The groups that a broker coordinates, as far as the user may see them. */
+export const GROUP_NAMES: Question<readonly string[]> = LIST_GROUPS.question({}, ({ error, groups }) => {
+  if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
+  return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType)).map(({ group }) => group);
+});
+
+/** Returns those groups with their members. */
 export async function askGroups(ask: Ask): Promise<readonly KafkaGroup[]> {
-  const groups = await ask(
-    LIST_GROUPS.question({}, ({ error, groups: listed }) => {
-      if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
-      return listed.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType)).map(({ group }) => group);
-    }),
+  const groups = await ask(GROUP_NAMES);
+  if (groups.length === 0) return [];
+  const classic = await ask(DESCRIBE_GROUPS.question({ groups }, (reply) => reply.groups));
+  if (!(await ask(VERSIONS)).has(CONSUMER_GROUP_DESCRIBE.api.key)) return classic;
+  const newer = await ask(CONSUMER_GROUP_DESCRIBE.question({ groups }, (reply) => reply.groups));
+  const members = new Map(
+    newer.filter(({ error }) => error === KAFKA_ERRORS.none).map((one) => [one.group, one.members]),
   );
-  return groups.length === 0 ? [] : ask(DESCRIBE_GROUPS.question({ groups }, (reply) => reply.groups));
+  return classic.map((one) => ({ group: one.group, members: members.get(one.group) ?? one.members }));
+}
+
+export function coordinatorOf(group: string): Question<{ readonly error: number } & BrokerAddress> {
+  return FIND_COORDINATOR.question({ key: group }, (reply) => reply);
+}
+
+/** By partition: the offset at which a group goes on. */
+export type Commits = ReadonlyMap<number, number>;
+
+export interface GroupCommits {
+  readonly group: string;
+  readonly error: number;
+  /** By name. Most topics are of no interest, so each is decoded only on demand. */
+  readonly topics: ReadonlyMap<string, () => Commits>;
+}
+
+/** Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits. */
+export function commitsOf(groups: readonly string[]): Question<readonly GroupCommits[]> {
+  return COMMITS.question({ groups: groups.map((group) => ({ group })) }, (reply) =>
+    reply.groups.map(({ group, error, topics }) => ({
+      group,
+      error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
+      topics: new Map(topics.map(({ name, partitions }) => [name, () => commitsIn(partitions.decode())])),
+    })),
+  );
+}
+
+/** Kafka stores whatever number a client commits, so a huge one must not make the reply unreadable. */
+function commitsIn(partitions: readonly { index: number; offset: bigint }[]): Commits {
+  const valid = partitions.filter(({ offset }) => offset >= 0n);
+  return new Map(valid.map(({ index, offset }) => [index, Math.min(Number(offset), Number.MAX_SAFE_INTEGER)]));
 }

@@ -1,20 +1,28 @@
 /**
- * Measures how far groups are behind (docs/contract/catalog.md §8). It reads the log itself, so the figures don't
- * depend on a consumer being alive or on what this replica has served.
+ * Measures how far groups and the readers of views are behind (docs/contract/catalog.md §8). It asks the log itself, so
+ * the figures don't depend on a consumer being alive or on what this replica has served.
  *
  * One measurement serves one list or scrape. It runs one small scan at a time, and finds each partition's range only once.
  */
-import type { LogPlace, Progress, StoredOffset } from '../../catalog/catalog.js';
+import type { FaultState, LogPlace, Progress, StoredOffset } from '../../catalog/catalog.js';
+import type { ViewObject } from '../../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
+import { checkStoredOffset } from '../../core/same-log.js';
+import type { Cluster } from '../../kafka/client/cluster.js';
+import { type Commits, printedId } from '../../kafka/client/questions.js';
+import { type Range, Survey } from '../../kafka/client/survey.js';
+import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { GroupStatus, LagProblem, PartitionStatus, ViewFigures } from '../../wire/group-status.js';
+import type { GroupStatus, ViewFigures, ViewReader } from '../../wire/group-status.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Runner } from '../runner.js';
 import { scanPage } from '../scan-page.js';
+import type { GroupTallies } from './group-tallies.js';
+import { committedFigures, type Figures, problemFor, totalsOf } from './kafka-lag.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
@@ -29,23 +37,33 @@ export interface LagOptions {
   readonly gone: AbortSignal;
   /** The time for one group. Partitions that aren't reached by then get a problem. */
   readonly groupMsMax: number;
+  /** The cluster behind this replica's Kafka listener, and the stream of its groups. */
+  readonly kafka: { readonly cluster: Cluster; readonly stream: string } | undefined;
+  readonly tallies: GroupTallies | undefined;
+  readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
+  isInKafka(progress: Progress): boolean;
   /** Chooses the log of a group that has not read yet. Throws if there is no obvious one. */
   defaultPlace(stream: string): LogPlace;
   /** Throws unless the caller could run this scan itself. */
   checkAccess?(request: ScanRequest): void;
 }
 
-interface Range {
-  readonly start: number;
-  readonly end: number;
+/** The partitions of a group's topic, and how to measure one. */
+interface Measurable {
+  readonly ids: Iterable<number>;
+  figuresOf(id: number): Figures | Promise<Figures>;
 }
 
-type Figures = Pick<PartitionStatus, 'end_offset' | 'lag' | 'estimated_matches_left' | 'problem'>;
+interface Ranged extends Pick<Measurable, 'ids'> {
+  /** `done` is the offset at which the group goes on. */
+  rangeOf(this: void, request: ScanRequest, done: number): Range | Promise<Range>;
+}
 
 export class LagMeasurement {
   readonly #options: LagOptions;
   readonly #topics = new Map<string, Promise<readonly number[]>>();
   readonly #ranges = new Map<string, Promise<Range>>();
+  readonly #surveys = new Map<Cluster, Survey>();
 
   constructor(options: LagOptions) {
     this.#options = options;
@@ -53,85 +71,154 @@ export class LagMeasurement {
 
   /** A log that can't be read becomes a `problem` in the result. */
   async measure(progress: Progress): Promise<GroupStatus> {
-    const { clock, groupMsMax } = this.#options;
-    const { group, offsets, faults } = progress;
-    // An embedded catalog answers on this thread, and thousands of groups may need no scan.
-    await new Promise((resolve) => setImmediate(resolve));
-    const endsAtMs = clock.nowMs() + groupMsMax;
-    const topic = await this.#topic(progress).catch(problemFor);
-    const ids = new Set([...('ids' in topic ? topic.ids : []), ...offsets.keys(), ...faults.keys()]);
-    const partitions: PartitionStatus[] = [];
+    const isInKafka = this.#options.isInKafka(progress);
+    // The catalog's offsets are those of consumers that read over HTTP.
+    const offsets = isInKafka ? new Map<number, StoredOffset>() : progress.offsets;
+    await nextTurn();
+    const topic = await (isInKafka ? this.#inKafka(progress) : this.#inLog(progress)).catch(problemFor);
+    const ids = new Set([...('ids' in topic ? topic.ids : []), ...offsets.keys(), ...progress.faults.keys()]);
+    const partitions: GroupStatus['partitions'] = [];
     for (const id of [...ids].toSorted((a, b) => a - b)) {
       const stored = offsets.get(id);
-      const met = faults.get(id);
       partitions.push({
         partition_id: id,
         ...(stored === undefined ? {} : { stored_offset: stored.offset }),
-        ...('ids' in topic ? await this.#figures(progress, topic.place, id, endsAtMs) : {}),
-        stuck: met?.isStuck ?? false,
-        ...(met === undefined ? {} : { last_fault: met.fault }),
+        ...('ids' in topic ? await topic.figuresOf(id) : {}),
+        ...faultMembers(progress.faults.get(id)),
       });
     }
-    const [last] = [...faults.values()].toSorted(
-      (a, b) => Number(b.isStuck) - Number(a.isStuck) || b.fault.at_micros - a.fault.at_micros,
-    );
-    return {
-      ...group,
+    return this.#completed(progress, {
+      ...progress.group,
       ...('ids' in topic ? totalsOf(partitions) : topic),
-      stuck: last?.isStuck ?? false,
-      ...(last === undefined ? {} : { last_fault: last.fault }),
+      ...(isInKafka ? { offsets_in_kafka: true as const } : {}),
+      ...faultMembers(worstFault(progress)),
       partitions,
-    };
+    });
   }
 
   /** `progress` is that of the view's key, if the catalog has one. */
-  async ofView(progress: Progress | undefined, _view: { name: string; topic: string }): Promise<ViewFigures> {
-    const partitions = [...(progress?.faults ?? [])].map(([partition_id, { isStuck, fault }]) => ({
-      partition_id,
-      stuck: isStuck,
-      last_fault: fault,
+  async ofView(progress: Progress | undefined, view: ViewObject): Promise<ViewFigures> {
+    await nextTurn();
+    const readers = await this.#readersOf(view).catch((thrown: unknown) => ({
+      groups: [],
+      groups_problem: problemFor(thrown).problem,
     }));
-    return { stuck: partitions.some(({ stuck }) => stuck), partitions, groups: [] };
+    if (progress === undefined) return { stuck: false, partitions: [], ...readers };
+    const faults = [...progress.faults].toSorted(([a], [b]) => a - b);
+    const partitions = faults.map(([partition_id, met]) => ({ partition_id, ...faultMembers(met) }));
+    return this.#completed(progress, { ...faultMembers(worstFault(progress)), partitions, ...readers });
   }
 
-  async #topic({
-    group: { stream, topic },
-    place: known,
-  }: Progress): Promise<{ place: LogPlace; ids: readonly number[] } | { offsets_in_kafka: true }> {
-    const { runner, defaultPlace } = this.#options;
-    if (known === 'listener') return { offsets_in_kafka: true };
-    const place = known ?? defaultPlace(stream);
-    const wanted = { stream, topic, log: place };
+  /** Adds what only this replica knows. */
+  #completed<Status extends GroupStatus | ViewFigures>({ group }: Progress, status: Status): Status {
+    const { tallies, fetches } = this.#options;
+    const listener = fetches.ofGroup(group);
+    return { ...(tallies?.completed(status, group) ?? status), ...(listener && { listener }) };
+  }
+
+  async #readersOf(view: ViewObject): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
+    const survey = this.#listenerSurvey(view.stream);
+    const { commits, refusal } = await survey.readers();
+    const groups: ViewReader[] = [];
+    for (const [group, read] of [...(commits.get(view.name) ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+      const committed = read();
+      if (committed.size === 0) continue;
+      const partitions = await baseFigures(survey, view, committed).catch(problemFor);
+      const figures = Array.isArray(partitions)
+        ? { ...totalsOf(partitions), partitions }
+        : { ...partitions, partitions: [] };
+      groups.push({ group, ...(commits.get(view.topic)?.has(group) === true ? { reads_base: true } : {}), ...figures });
+    }
+    return { groups, ...(refusal && { groups_problem: problemFor(refusal).problem }) };
+  }
+
+  /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
+  async #inKafka({ group: { stream, topic, group } }: Progress): Promise<Measurable> {
+    const survey = this.#listenerSurvey(stream);
+    const commits = await survey.commits(group, topic);
+    const { partitions } = await survey.ranges(topic, false, commits);
+    return { ids: partitions.keys(), figuresOf: (id) => committedFigures(partitions[id], commits, id) };
+  }
+
+  async #inLog(progress: Progress): Promise<Measurable> {
+    const { clock, groupMsMax, defaultPlace, checkAccess } = this.#options;
+    const endsAtMs = clock.nowMs() + groupMsMax;
+    const { stream, topic, group } = progress.group;
+    const place = typeof progress.place === 'object' ? progress.place : defaultPlace(stream);
+    const { ids, rangeOf } = await ('broker' in place
+      ? this.#onBroker(progress, place)
+      : this.#inStore(progress, place, endsAtMs));
+    const figuresOf = async (partition_id: number): Promise<Figures> => {
+      const partition = { source: { stream, topic }, partition_id, ...place };
+      const request: ScanRequest = { v: 1, ...partition, filters: [{ id: 'status', group }], reply: 'count' };
+      const stored = progress.offsets.get(partition_id) ?? null;
+      const done = (stored?.offset ?? -1) + 1;
+      const figures: Figures = {};
+      try {
+        checkAccess?.(request);
+        const { start, end } = await rangeOf(request, done);
+        const left = { start: Math.max(start, done), end };
+        figures.end_offset = end;
+        figures.lag = Math.max(end - left.start, 0);
+        if ('broker' in place && left.start === end) return { ...figures, estimated_matches_left: 0 };
+        if (clock.nowMs() > endsAtMs) refuse('unavailable', 'The matches that are left were not estimated in time.');
+        return { ...figures, ...(await this.#sample(request, entryOf(progress, stored), left)) };
+      } catch (thrown) {
+        const { problem } = problemFor(thrown);
+        // An offset of another log says nothing about this one, and only the sample can vouch for one beyond the end.
+        if (problem.code === 'source_changed' || done > (figures.end_offset ?? done)) delete figures.lag;
+        return { ...figures, problem };
+      }
+    };
+    return { ids, figuresOf };
+  }
+
+  /** A broker tells the ranges of all partitions at once. */
+  async #onBroker(
+    { group: { stream, topic, group }, offsets }: Progress,
+    place: LogPlace & { broker: string },
+  ): Promise<Ranged> {
+    const survey = this.#survey(this.#options.runner.topics.clusterOf(place.broker, stream));
+    const reached = new Map([...offsets].map(([id, { offset }]) => [id, offset + 1]));
+    const { id, partitions } = await survey.ranges(topic, place.isolation !== 'uncommitted', reached);
+    const log = { topicId: printedId(id) || undefined };
+    const rangeOf: Ranged['rangeOf'] = ({ partition_id }) => {
+      const range = partitions[partition_id] ?? refuse('not_found', 'The topic has no such partition.');
+      if (range instanceof Refusal) throw range;
+      const stored = offsets.get(partition_id);
+      if (stored !== undefined) checkStoredOffset(log, stored, group, '');
+      return range;
+    };
+    return { ids: partitions.keys(), rangeOf };
+  }
+
+  async #inStore({ group: { stream, topic } }: Progress, log: LogPlace, endsAtMs: number): Promise<Ranged> {
+    const { runner, clock } = this.#options;
+    const wanted = { stream, topic, log };
     const ids = await kept(this.#topics, JSON.stringify(wanted), () => runner.topics.list(wanted, SHARD));
     if (ids.length === 0) refuse('not_found', 'No partition of this topic was found.');
-    return { place, ids };
-  }
-
-  async #figures(progress: Progress, place: LogPlace, partition_id: number, endsAtMs: number): Promise<Figures> {
-    const { clock, checkAccess } = this.#options;
-    const { stream, topic, group } = progress.group;
-    const partition = { source: { stream, topic }, partition_id, ...place };
-    const request: ScanRequest = { v: 1, ...partition, filters: [{ id: 'status', group }], reply: 'count' };
-    const stored = progress.offsets.get(partition_id) ?? null;
-    const done = (stored?.offset ?? -1) + 1;
-    const figures: Figures = {};
-    try {
-      checkAccess?.(request);
+    const rangeOf: Ranged['rangeOf'] = async (request, done) => {
       if (clock.nowMs() > endsAtMs) refuseLate();
-      const key = JSON.stringify(partition);
+      const key = JSON.stringify([wanted, request.partition_id]);
       // The group may have read records that arrived after the range was found for another group.
       if (done > ((await this.#ranges.get(key))?.end ?? Infinity)) this.#ranges.delete(key);
-      const { start, end } = await kept(this.#ranges, key, () => this.#range(request));
-      const left = { start: Math.max(start, done), end };
-      figures.end_offset = end;
-      figures.lag = Math.max(end - left.start, 0);
-      return { ...figures, ...(await this.#sample(request, entryOf(progress, stored), left)) };
-    } catch (thrown) {
-      const { problem } = problemFor(thrown);
-      // An offset of another log says nothing about this one.
-      if (problem.code === 'source_changed') delete figures.lag;
-      return { ...figures, problem };
-    }
+      return kept(this.#ranges, key, () => this.#range(request));
+    };
+    return { ids, rangeOf };
+  }
+
+  /** Replicas that share a catalog may listen for different clusters, or for none. */
+  #listenerSurvey(stream: string): Survey {
+    const { kafka } = this.#options;
+    if (kafka?.stream === stream) return this.#survey(kafka.cluster);
+    return refuse(
+      'unsupported',
+      'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.',
+    );
+  }
+
+  #survey(cluster: Cluster): Survey {
+    return kept(this.#surveys, cluster, () => new Survey(cluster, this.#options.gone));
   }
 
   async #range(request: ScanRequest): Promise<Range> {
@@ -142,11 +229,9 @@ export class LagMeasurement {
   }
 
   async #end(request: ScanRequest): Promise<number> {
-    if (request.store !== undefined) {
-      // A start beyond all records opens only the newest file, while `last` also walks through the one before it.
-      const { stop, frontier } = await this.#scan({ ...request, start: { offset: OFFSET_MAX } }, UNFILTERED);
-      if (stop === 'end_of_visible' && frontier !== undefined) return frontier + 1;
-    }
+    // A start beyond all records opens only the newest file, while `last` also walks through the one before it.
+    const { stop, frontier } = await this.#scan({ ...request, start: { offset: OFFSET_MAX } }, UNFILTERED);
+    if (stop === 'end_of_visible' && frontier !== undefined) return frontier + 1;
     const last = await this.#scan({ ...request, start: 'last', max_examined: 1 }, UNFILTERED);
     if (last.stop === 'corrupt') {
       refuse('source_corrupt', 'Damage hides the end of the log. Check it with winnow inspect --verify.');
@@ -189,27 +274,34 @@ function entryOf({ revision: definition }: Progress, stored: StoredOffset | null
   return { policy: { group: NO_GROUP, revision: { filter_id, revision } }, definition, stored };
 }
 
-/** A sum is left out unless every partition has its figure. */
-function totalsOf(partitions: readonly PartitionStatus[]): Figures {
-  const problem = partitions.find((one) => one.problem !== undefined)?.problem;
-  const totals: Figures = problem === undefined ? {} : { problem };
-  for (const name of ['lag', 'estimated_matches_left'] as const) {
-    const total = partitions.reduce((sum, one) => sum + (one[name] ?? NaN), 0);
-    if (!Number.isNaN(total)) totals[name] = total;
-  }
-  return totals;
+/** A group commits on the view, at the offsets of the base. */
+async function baseFigures(survey: Survey, view: ViewObject, commits: Commits): Promise<ViewReader['partitions']> {
+  const { id, partitions } = await survey.ranges(view.topic, false, commits);
+  if (id !== view.base_id) refuse('source_changed', `The topic ${view.topic} was deleted and created again.`);
+  return partitions.map((range, partition_id) => ({ partition_id, ...committedFigures(range, commits, partition_id) }));
 }
 
-function problemFor(thrown: unknown): { readonly problem: LagProblem } {
-  if (!(thrown instanceof Refusal)) throw thrown;
-  return { problem: { code: thrown.code, detail: thrown.problem.detail } };
+/** Returns the latest fault. One that still stops the reader comes first. */
+function worstFault({ faults }: Progress): FaultState | undefined {
+  return [...faults.values()].toSorted(
+    (a, b) => Number(b.isStuck) - Number(a.isStuck) || b.fault.at_micros - a.fault.at_micros,
+  )[0];
+}
+
+function faultMembers(met: FaultState | undefined): Pick<GroupStatus, 'stuck' | 'last_fault'> {
+  return met === undefined ? { stuck: false } : { stuck: met.isStuck, last_fault: met.fault };
+}
+
+/** An embedded catalog answers on this thread, and thousands of groups may need no scan. */
+function nextTurn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
 }
 
 function refuseLate(): never {
   refuse('unavailable', 'This partition was not measured in time.');
 }
 
-function kept<T>(known: Map<string, T>, key: string, find: () => T): T {
+function kept<Key, T>(known: Map<Key, T>, key: Key, find: () => T): T {
   if (!known.has(key)) known.set(key, find());
   return known.get(key)!;
 }

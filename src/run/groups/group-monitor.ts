@@ -4,12 +4,13 @@
  *
  * Invariant: no scan waits for this or fails by it. A page without news costs one lookup in a map.
  */
-import type { FaultEvent, GroupProgress, LogPlace, NotedReader, ReadNote } from '../../catalog/catalog.js';
+import type { FaultEvent, GroupKey, GroupProgress, LogPlace, NotedReader, ReadNote } from '../../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
 import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { groupAdvice } from '../../core/record/fault-advice.js';
 import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
+import { kindOf, namesOf } from '../../core/view-key.js';
 import type { PageOut } from '../../scan/task.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { PreparedScan } from '../run-request.js';
@@ -26,13 +27,14 @@ export interface GroupMonitorOptions {
   onFault(fault: unknown): void;
 }
 
-/** Writes the line of a group that gets stuck or goes on. */
+/** Writes the line of a group or view that gets stuck or goes on. */
 export function logFaultEvent(log: Record<'info' | 'warn', Warn>, { group, fault, isStuck }: FaultEvent): void {
   const { partition_id, offset, reason, schema_id, schema_guid, detail } = fault;
-  const fields = { stream: group.stream, topic: group.topic, group: group.group, partition_id, offset, reason };
-  if (!isStuck) return log.info(fields, 'group goes on');
-  const advice = groupAdvice([fault], 'To go past the record, run "winnow group skip".').join(' ') || undefined;
-  log.warn({ ...fields, schema_id, schema_guid, detail, advice }, 'group is stuck');
+  const fields = { ...namesOf(group), partition_id, offset, reason };
+  const kind = kindOf(group);
+  if (!isStuck) return log.info(fields, `${kind} goes on`);
+  const advice = groupAdvice([fault], `To go past the record, run "winnow ${kind} skip".`, kind).join(' ') || undefined;
+  log.warn({ ...fields, schema_id, schema_guid, detail, advice }, `${kind} is stuck`);
 }
 
 export class GroupMonitor {
@@ -41,6 +43,7 @@ export class GroupMonitor {
   readonly #options: GroupMonitorOptions;
   /** When each note is news again. */
   readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
+  readonly #scanners = new RecentlyUsed<true>(NOTES_KEPT, Infinity);
   readonly #queue: ReadNote[] = [];
   #timer: NodeJS.Timeout | undefined;
   #saving: Promise<void> | undefined;
@@ -71,6 +74,8 @@ export class GroupMonitor {
     if (diagnostic || request.filters.every(({ group }) => group === undefined)) return prepared;
     const names = request.filters.map(({ group }) => group);
     const place = placeOf(request);
+    if (place === undefined)
+      for (const group of names) this.#scanners.set(JSON.stringify([stream, topic, group]), true, 0);
     const source = JSON.stringify([stream, topic, generation, place]);
     const onPage = ({ filter, fault, counts }: Pick<PageOut, 'filter' | 'fault' | 'counts'>): void => {
       const policy = filters[filter]!.resolved?.group;
@@ -91,6 +96,11 @@ export class GroupMonitor {
       for (const filter of names.keys()) onPage({ filter, fault, counts: { examined: 0 } });
     };
     return { ...prepared, onRefusal, planned: { ...prepared.planned, onPage } };
+  }
+
+  /** True if this replica has scanned segments that a request named for the group. That leaves no place in the catalog. */
+  hasScanned({ stream, topic, group }: GroupKey): boolean {
+    return this.#scanners.get(JSON.stringify([stream, topic, group])) ?? false;
   }
 
   /** Takes note if a scan was refused because a group's offset doesn't fit its log. */

@@ -4,7 +4,7 @@
  *
  * Invariant: a tally belongs to one policy of a group, so a filter that was mended starts without the old one's counts.
  */
-import type { GroupKey, MetFault, NotedReader } from '../../catalog/catalog.js';
+import type { GroupKey, GroupObject, MetFault, NotedReader } from '../../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import {
@@ -17,7 +17,8 @@ import {
 } from '../../core/limits/status-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { groupAdvice, leftOutText, type NamedFault } from '../../core/record/fault-advice.js';
-import type { GroupFault, GroupStatus, PartitionWait } from '../../wire/group-status.js';
+import { kindOf, namesOf } from '../../core/view-key.js';
+import type { GroupFault, GroupStatus, PartitionWait, ViewFigures } from '../../wire/group-status.js';
 import type { LeftOut } from '../../wire/page.js';
 
 export type Warn = (fields: object, message: string) => void;
@@ -78,14 +79,15 @@ export class GroupTallies {
     tally.isAlarmed = isAlarming;
     tally.logDueAtMs = nowMs + LEFT_OUT_REPEAT_MS;
     const { examined, leftOut } = tally;
+    const kind = kindOf(reader.group);
     this.#warn(
       {
-        ...reader.group,
+        ...namesOf(reader.group),
         examined,
         left_out: { ...leftOut },
-        advice: groupAdvice(leftOutText(leftOut).faults).join(' '),
+        advice: groupAdvice(leftOutText(leftOut).faults, undefined, kind).join(' '),
       },
-      isAlarming ? 'nearly all records of a group are left out' : 'records of a group are left out',
+      `${isAlarming ? 'nearly all ' : ''}records of a ${kind} are left out`,
     );
   }
 
@@ -114,10 +116,10 @@ export class GroupTallies {
   }
 
   /** Adds all this to the status that the catalog and the log gave. */
-  completed(status: GroupStatus): GroupStatus {
+  completed<Status extends GroupStatus | ViewFigures>(status: Status, group = status as GroupObject): Status {
     const explained = <One extends { last_fault?: GroupFault }>(one: One): One =>
-      one.last_fault === undefined ? one : { ...one, last_fault: this.withFacts(status, one.last_fault) };
-    const tally = this.#tallies.get(keyOf(status, status.identity.group_id, status.policy_generation)) ?? new Tally();
+      one.last_fault === undefined ? one : { ...one, last_fault: this.withFacts(group, one.last_fault) };
+    const tally = this.#tallies.get(keyOf(group, group.identity.group_id, group.policy_generation)) ?? new Tally();
     const { examined, leftOut, share, waits } = tally;
     const sinceMs = this.#clock.nowMs() - WAIT_AGE_MS_MAX;
     const waiting = [...waits.values()].flatMap(({ wait, seenAtMs }) => (seenAtMs > sinceMs ? [wait] : []));

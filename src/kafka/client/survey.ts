@@ -1,0 +1,146 @@
+/**
+ * Asks a cluster where its logs begin and end, and what its groups have committed. One survey serves one list or scrape,
+ * and remembers its answers, so the cost is one request for each topic or broker, not one for each partition.
+ *
+ * Invariant: a broker that is down delays a survey once. After that its part of each answer is missing at once, and the
+ * other brokers' parts are still there.
+ */
+import type { BrokerAddress } from '../../config/broker-url.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { GROUPS_PER_QUESTION, SURVEY_ANSWER_MS_MAX, SURVEY_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { BrokerFault, faultOf } from './broker-fault.js';
+import { type Cluster, unlessAborted } from './cluster.js';
+import { type Commits, commitsOf, coordinatorOf, GROUP_NAMES, LOG_END, LOG_START, offsetsAt } from './questions.js';
+import { isNoTopic, type ListedOffset, OUTLINE, type Question } from './questions.js';
+
+/** The first offset that exists, and the one after the last that may be seen. */
+export interface Range {
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface TopicRanges {
+  /** As 32 hex digits. */
+  readonly id: string;
+  /** One for each partition: its range, or why that is unknown. */
+  readonly partitions: readonly (Range | Refusal)[];
+}
+
+export interface TopicReaders {
+  /** By topic, then by group. */
+  readonly commits: Map<string, Map<string, () => Commits>>;
+  /** Why some groups may be missing. */
+  refusal?: Refusal;
+}
+
+export class Survey {
+  readonly #cluster: Cluster;
+  readonly #gone: AbortSignal;
+  readonly #ranges = new Map<string, Promise<TopicRanges>>();
+  #readers: Promise<TopicReaders> | undefined;
+  /** The brokers that didn't answer, by address. */
+  readonly #down = new Map<string, Refusal>();
+
+  constructor(cluster: Cluster, gone: AbortSignal) {
+    this.#cluster = cluster;
+    this.#gone = gone;
+  }
+
+  /** `reached` has the offsets at which a reader goes on. If one is beyond a remembered end, the log is measured again. */
+  async ranges(topic: string, isCommitted: boolean, reached: Commits): Promise<TopicRanges> {
+    const key = `${isCommitted} ${topic}`;
+    const known = await this.#ranges.get(key);
+    const isOld = (range: Range | Refusal, id: number): boolean => 'end' in range && (reached.get(id) ?? 0) > range.end;
+    if (known?.partitions.some(isOld) ?? true) this.#ranges.set(key, this.#findRanges(topic, isCommitted));
+    return this.#ranges.get(key)!;
+  }
+
+  /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
+  async commits(group: string, topic: string): Promise<Commits> {
+    const coordinator = await this.#ask(undefined, coordinatorOf(group));
+    if (coordinator.error !== KAFKA_ERRORS.none) throw this.#refusal(coordinator.error);
+    const [answer] = await this.#ask(coordinator, commitsOf([group]));
+    if (answer?.error !== KAFKA_ERRORS.none) throw this.#refusal(answer?.error ?? KAFKA_ERRORS.unknownServerError);
+    return answer.topics.get(topic)?.() ?? new Map();
+  }
+
+  /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */
+  readers(): Promise<TopicReaders> {
+    return (this.#readers ??= this.#findReaders());
+  }
+
+  async #findRanges(topic: string, isCommitted: boolean): Promise<TopicRanges> {
+    const { error, id, leaders } = await this.#reach('', () => this.#cluster.topic(topic));
+    if (isNoTopic(error)) refuse('not_found', 'No partition of this topic was found.');
+    if (error !== KAFKA_ERRORS.none) throw this.#refusal(error);
+    const noLeader = this.#cluster.refusalOf(new BrokerFault('has no leader for this partition'));
+    const partitions = leaders.map((): Range | Refusal => noLeader);
+    const askLeader = async (leader: BrokerAddress): Promise<void> => {
+      const indexes = [...leaders.keys()].filter((index) => leaders[index] === leader);
+      const ask = (time: number) => this.#ask(leader, offsetsAt({ topic, isCommitted }, indexes, time));
+      // Kafka refuses a request that names a partition twice.
+      const answers = await Promise.all([ask(LOG_START), ask(LOG_END)]).catch(asRefusal);
+      for (const index of indexes)
+        partitions[index] = answers instanceof Refusal ? answers : this.#rangeOf(answers[0](index), answers[1](index));
+    };
+    await Promise.all([...new Set(leaders)].flatMap((leader) => (leader === undefined ? [] : [askLeader(leader)])));
+    return { id, partitions };
+  }
+
+  #rangeOf(start: ListedOffset, end: ListedOffset): Range | Refusal {
+    const error = start.error || end.error;
+    return error === KAFKA_ERRORS.none ? { start: start.offset, end: end.offset } : this.#refusal(error);
+  }
+
+  /** Each broker lists the groups that it coordinates. */
+  async #findReaders(): Promise<TopicReaders> {
+    const readers: TopicReaders = { commits: new Map() };
+    const { commits } = readers;
+    const askNode = async (node: BrokerAddress): Promise<void> => {
+      const names = await this.#ask(node, GROUP_NAMES);
+      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
+        const answers = await this.#ask(node, commitsOf(names.slice(at, at + GROUPS_PER_QUESTION)));
+        for (const { group, error, topics } of answers) {
+          if (error !== KAFKA_ERRORS.none) readers.refusal ??= this.#refusal(error);
+          for (const [topic, read] of topics) commits.set(topic, (commits.get(topic) ?? new Map()).set(group, read));
+        }
+      }
+    };
+    const { nodes } = await this.#ask(undefined, OUTLINE);
+    await Promise.all(
+      [...nodes.values()].map((node) => askNode(node).catch((thrown) => (readers.refusal = asRefusal(thrown)))),
+    );
+    return readers;
+  }
+
+  #ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>): Promise<Answer> {
+    const key = address === undefined ? '' : `(${address.host}:${address.port}) `;
+    return this.#reach(key, () => this.#cluster.ask(address, question));
+  }
+
+  /** Retries only a broker that doesn't answer. An error in an answer is reported, and the next survey tries again. */
+  async #reach<Answer>(key: string, ask: () => Promise<Answer>): Promise<Answer> {
+    if (this.#down.has(key)) throw this.#down.get(key)!;
+    const late = AbortSignal.timeout(SURVEY_ANSWER_MS_MAX);
+    try {
+      return await unlessAborted(late, this.#cluster.settled(this.#gone, ask, SURVEY_RETRY_MS_MAX));
+    } catch (thrown) {
+      const isLate = late.aborted || this.#gone.aborted;
+      this.#down.set(
+        key,
+        isLate ? this.#cluster.refusalOf(new BrokerFault(`${key}didn't answer in time`)) : asRefusal(thrown),
+      );
+      throw this.#down.get(key)!;
+    }
+  }
+
+  #refusal(error: number): Refusal {
+    return this.#cluster.refusalOf(faultOf(error));
+  }
+}
+
+function asRefusal(thrown: unknown): Refusal {
+  if (thrown instanceof Refusal) return thrown;
+  throw thrown;
+}

@@ -1,0 +1,47 @@
+/** Turns a Kafka group's commits and the ranges of its topic into figures (docs/contract/catalog.md §8). */
+import { Refusal } from '../../core/error-codes.js';
+import type { Commits } from '../../kafka/client/questions.js';
+import type { Range } from '../../kafka/client/survey.js';
+import type { LagProblem, PartitionStatus } from '../../wire/group-status.js';
+
+export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;
+
+const NO_COMMIT: LagProblem = {
+  code: 'no_commit',
+  detail: 'The group has not committed an offset for this partition yet. A share group never does.',
+};
+
+/** `range` is undefined if the topic lacks the partition. */
+export function committedFigures(range: Range | Refusal | undefined, commits: Commits, partition: number): Figures {
+  const next = commits.get(partition);
+  const stored = next === undefined || next === 0 ? {} : { stored_offset: next - 1 };
+  if (range === undefined)
+    return { ...stored, problem: { code: 'not_found', detail: 'The topic has no such partition.' } };
+  if (range instanceof Refusal) return { ...stored, ...problemFor(range) };
+  const { start, end } = range;
+  const known = { ...stored, end_offset: end };
+  // Most clients commit nothing for an empty partition, which must not hide the sum of the others.
+  if (next === undefined)
+    return commits.size > 0 && start === end ? { ...known, lag: 0 } : { ...known, problem: NO_COMMIT };
+  if (next <= end) return { ...known, lag: end - Math.max(start, next) };
+  const detail = `The group has committed offset ${next}, which is beyond the end of the log.`;
+  return { ...known, problem: { code: 'source_changed', detail } };
+}
+
+/** A sum is left out unless every partition has its figure. */
+export function totalsOf(partitions: readonly Figures[]): Figures {
+  const problems = partitions.flatMap(({ problem }) => problem ?? []);
+  // A missing commit is no failure, so it must not hide one.
+  const problem = problems.find((one) => one !== NO_COMMIT) ?? problems[0];
+  const totals: Figures = problem === undefined ? {} : { problem };
+  for (const name of ['lag', 'estimated_matches_left'] as const) {
+    const total = partitions.reduce((sum, one) => sum + (one[name] ?? NaN), 0);
+    if (!Number.isNaN(total)) totals[name] = total;
+  }
+  return totals;
+}
+
+export function problemFor(thrown: unknown): { readonly problem: LagProblem } {
+  if (!(thrown instanceof Refusal)) throw thrown;
+  return { problem: { code: thrown.code, detail: thrown.problem.detail } };
+}
