@@ -89,7 +89,7 @@ export class ShareFetches {
     // The filter may have changed while the broker waited.
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
     const after = await this.#select(reading, 'ofFetched', filled);
-    // It waits for room like a Fetch, but isn't cut to fit: acquired records that are cut off lose a delivery.
+    // A ShareFetch gets all the room that it asks for, because acquired records that are cut off lose a delivery.
     if ([...after.values()].some(({ selection }) => selection.is === 'filtered')) await call.room(FILTERED_BYTES_MAX);
     const bytesMax = Math.floor(FILTERED_BYTES_MAX / filled.length);
     const partitions = new Map<string, Answered<AcquiredPartition>>();

@@ -1,14 +1,22 @@
-/** What a client sees in replies to Fetch (docs/contract/kafka-listener.md). */
+/** What a client sees in replies to Fetch (docs/contract/kafka-fetches.md). */
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { GROUP, refusalOf } from '../../support/catalog/catalog-scene.js';
 import { FakeRegistry, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { batchOf, FetchStage, partitionsOf, savedOf, seenIn, TOPIC } from './stage.js';
 
 const ALL = [[0, 1, 2, 3, 4]];
 const UNCLEAR = { is: 'unclear', groups: ['a', 'b'] } as const;
+
+const VIEW = { stream: GROUP.stream, name: 'ones' };
+
+/** The topic that the stage fetches becomes the view's. */
+async function makeView(stage: FetchStage): Promise<void> {
+  const topics = { topic: 'base', base_id: 'cd'.repeat(16), topic_id: TOPIC.id };
+  await stage.scene.done({ kind: 'put_view', ...VIEW, ...topics, use: { definition: savedOf('n == 1') } });
+}
 
 async function endNamedFilter(stage: FetchStage, kind: 'archive' | 'drop'): Promise<void> {
   stage.reader = { is: 'named', filter: 'ones' };
@@ -25,6 +33,22 @@ describe('the table "Never widened"', () => {
       expect(await stage.read(0)).toEqual([[]]);
     },
     "The topic's id isn't known yet": (stage) => (stage.topicName = undefined),
+    'The view is paused': async (stage) => {
+      await makeView(stage);
+      await stage.scene.done({ kind: 'set_view_paused', ...VIEW, paused: true });
+      await stage.policies.kafkaTopics(VIEW.stream);
+    },
+    'The view is deleted': async (stage) => {
+      await makeView(stage);
+      await stage.scene.done({ kind: 'delete_view', ...VIEW });
+      await stage.policies.kafkaTopics(VIEW.stream);
+    },
+    "The view's base was deleted, or created again": async (stage) => {
+      await makeView(stage);
+      await stage.policies.kafkaTopics(VIEW.stream);
+      stage.isBaseReplaced = true;
+      stage.more = { error: 100 };
+    },
     'The catalog fails': (stage) => stage.breakCatalog(),
     "The catalog doesn't answer in time": (stage) => {
       stage.restart({ confirmMsMax: 1, answerMsMax: 1 });
@@ -57,6 +81,12 @@ describe('the table "Never widened"', () => {
       stage.logs = [batchOf('x..x')];
       stage.filtering.onTask = () => true;
     },
+    "The workers' queue is full, or gives no turn in time": (stage) => {
+      stage.logs = [batchOf('x..x')];
+      const refusal = { reason: 'queue_full', retryAfterS: 1 } as const;
+      const take = vi.spyOn(stage.filtering.admission.turns, 'take').mockReturnValue({ state: 'refused', refusal });
+      onTestFinished(() => take.mockRestore());
+    },
     "A filter in `kafka.clients` doesn't exist": (stage) => (stage.reader = { is: 'named', filter: 'one' }),
     'A filter in `kafka.clients` is archived': (stage) => endNamedFilter(stage, 'archive'),
     'A filter in `kafka.clients` is dropped': (stage) => endNamedFilter(stage, 'drop'),
@@ -65,7 +95,7 @@ describe('the table "Never widened"', () => {
     'The next batch is damaged': (stage) => (stage.logs = [batchOf('xx').fill(7, 70)]),
   };
   const codes: Record<string, number> = { waits: 0, 'gets `INVALID_GROUP_ID`': 24, 'gets `UNKNOWN_TOPIC_ID`': 100 };
-  const table = readFileSync('docs/contract/kafka-listener.md', 'utf8')
+  const table = readFileSync('docs/contract/kafka-fetches.md', 'utf8')
     .split('\n\n')
     .find((one) => one.startsWith('| Case | The client |'))!;
   const rows = table
@@ -186,6 +216,16 @@ describe('a reply', () => {
     await stage.fetch([], { topics, bytesMax: 2 ** 31 - 1 });
     expect(filter.mock.lastCall![0][0]!.bytesMax).toBe(64 * 2 ** 20);
     filter.mockRestore();
+  });
+
+  it('has no more filtered batches than `kafka.buffer_max` has room for, but for one record', async () => {
+    const stage = await FetchStage.open();
+    stage.logs = [0, 1].map(() => batchOf('x'.repeat(200), { codec: [1, gzipSync] }));
+    stage.roomBytes = 2000;
+    const sizes = partitionsOf(await stage.fetch([0, 0])).map(({ records }) => records.length);
+    expect(sizes.map((size) => size > 800 && size <= 1000)).toEqual([true, true]);
+    stage.roomBytes = 10;
+    expect(await stage.read(0, 0)).toEqual([[0], []]);
   });
 
   it('is not sent at once if all partitions wait', async () => {

@@ -72,6 +72,7 @@ export class FetchStage {
   software: string | undefined = 'apache-kafka-java';
   /** What `kafka.buffer_max` leaves for one reply. */
   roomBytes = Infinity;
+  isBaseReplaced = false;
   whileBrokerWaits: () => unknown = () => undefined;
   /** Added to each partition of the broker's reply. */
   more: Message = {};
@@ -181,7 +182,11 @@ export class FetchStage {
     broker: (asked: Message) => Message[],
   ): Promise<Message> {
     return this.send({ kind, version }, request, (asked) => [
-      { ...TOPIC, partitions: broker(asked).map((one) => ({ ...one, ...this.more })) },
+      {
+        ...TOPIC,
+        id: asked['topics'][0]?.id ?? TOPIC.id,
+        partitions: broker(asked).map((one) => ({ ...one, ...this.more })),
+      },
     ]);
   }
 
@@ -201,7 +206,7 @@ export class FetchStage {
       reader: () => this.reader,
       topicNamed: () => this.topicName,
       learnTopics: async () => undefined,
-      isBaseReplaced: async () => false,
+      isBaseReplaced: async () => this.isBaseReplaced,
       room: async (bytes) => Math.min(bytes, this.roomBytes),
       advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),
       forward: async (body) => {
