@@ -276,6 +276,7 @@ async function openKafka(
   return KafkaListener.open({
     settings,
     clock: PROCESS_CLOCK,
+    topics: filtering.policies,
     handleFetch: createFetchHandler({ ...filtering, settings, clock: PROCESS_CLOCK, log }),
     warn: (fields, message) => log.warn(fields, message),
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),

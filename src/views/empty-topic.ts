@@ -7,13 +7,14 @@
  */
 import type { ViewObject, ViewTopics } from '../catalog/views/view.js';
 import { refuse } from '../core/error-codes.js';
-import { type TopicOutline, topicsNamed } from '../kafka/client/questions.js';
+import type { TopicOutline } from '../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { NO_UUID } from '../kafka/protocol/fields.js';
 import { type TopicAdmin, type TopicSize, type Verdict, WRITE_LIMIT } from './topic-admin.js';
 
 export interface Saving<Saved> {
-  save(topics: ViewTopics): Promise<Saved>;
+  /** `isClosed` is true if the topic existed, and accepted writes until now. */
+  save(topics: ViewTopics, isClosed: boolean): Promise<Saved>;
   /** Gets the way back if the view isn't saved. Only the caller knows if another request has saved it meanwhile. */
   abandon(topicId: string, undo: () => Promise<Verdict>): Promise<void>;
 }
@@ -45,14 +46,14 @@ export async function provideTopic<Saved>(
   try {
     // A producer may have been faster than the limit.
     if (made === undefined) await checkEmpty(admin, name, OTHER_NAME);
-    saved = await saving.save({ topic, base_id: base.id, topic_id: id });
+    saved = await saving.save({ topic, base_id: base.id, topic_id: id }, made === undefined && undo !== undefined);
   } catch (thrown) {
     if (undo !== undefined) await saving.abandon(id, undo);
     throw thrown;
   }
   // Growing can't be undone, so it comes last. If it fails, the keeper tries again and reports it.
   if (made === undefined) await Promise.allSettled([admin.grow([size])]);
-  await admin.spread(topicsNamed([name]), ([one]) => one!.id === id && one!.leaders.length >= size.partitions);
+  await admin.spread(name, (one) => one.id === id && one.leaders.length >= size.partitions);
   return saved;
 }
 
@@ -60,13 +61,12 @@ export async function provideTopic<Saved>(
 async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Promise<Provided | undefined> {
   const { name, partitions } = size;
   const { id, ...verdict } = await admin.create(size, replicas);
-  const isKnown = () => admin.spread(topicsNamed([name]), ([one]) => one!.leaders.length > 0);
-  if (verdict.error === KAFKA_ERRORS.topicExists && (await isKnown())) return undefined;
+  if (verdict.error === KAFKA_ERRORS.topicExists && (await admin.spread(name, ({ error }) => !error))) return undefined;
   // Kafka takes `orders_eu` and `orders.eu` for one name.
   if (verdict.error === KAFKA_ERRORS.invalidTopic)
     refuse('conflict', `${declined('create', name, verdict)} ${OTHER_NAME}`);
   const options = `--create --partitions ${partitions} --replication-factor ${replicas} --config ${WRITE_LIMIT}=0`;
-  check(verdict, 'create', name, admin.advice('topics', name, options));
+  check(verdict, 'create', name, `Create it yourself, and then try again. ${admin.advice('topics', name, options)}`);
   return { id, undo: () => admin.delete(name, id) };
 }
 
@@ -99,7 +99,8 @@ export async function checkDeletable(admin: TopicAdmin, { name, topic_id }: View
   if (!exists(name, found) || found.id !== topic_id) return;
   await checkEmpty(admin, name, 'Delete the view without its topic.');
   if (await admin.mayDelete(name)) return;
-  check(FORBIDDEN, 'delete', name, `Delete the view without it. ${admin.advice('topics', name, '--delete')}`);
+  const advice = `Delete the view without its topic first. ${admin.advice('topics', name, '--delete')}`;
+  check({ error: KAFKA_ERRORS.topicForbidden }, 'delete', name, advice);
 }
 
 export async function deleteTopic(admin: TopicAdmin, { name, topic_id }: ViewObject): Promise<void> {
@@ -118,15 +119,13 @@ export function declined(verb: string, name: string, { error, errorMessage }: Ve
   return `The broker won't ${verb} the topic ${name}: Kafka error ${error}${errorMessage ? `, ${JSON.stringify(errorMessage)}` : ''}.`;
 }
 
-const FORBIDDEN: Verdict = { error: KAFKA_ERRORS.topicForbidden, errorMessage: null };
-
 function check(verdict: Verdict | undefined, verb: string, name: string, advice: string): void {
   if (verdict?.error) refuse('conflict', `${declined(verb, name, verdict)} ${advice}`);
 }
 
 function exists(name: string, topic: TopicOutline | undefined): topic is TopicOutline {
   if (topic!.error === KAFKA_ERRORS.unknownTopic) return false;
-  check({ ...topic!, errorMessage: null }, 'describe', name, 'Winnow needs the operation Describe on it.');
+  check(topic, 'describe', name, 'Allow it the operation Describe on that topic.');
   return true;
 }
 

@@ -4,6 +4,7 @@
  */
 import type { BrokerAddress, BrokerSettings } from '../config/broker-url.js';
 import { Refusal } from '../core/error-codes.js';
+import { shellWord } from '../core/shell-word.js';
 import { BrokerFault } from '../kafka/client/broker-fault.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { LOG_END, OUTLINE, type Question, speak, type TopicOutline, topicsNamed } from '../kafka/client/questions.js';
@@ -32,7 +33,7 @@ const [TOPIC, SET_ON_TOPIC, SET, UNSET, MAY_DELETE] = [2, 1, 0, 1, 1 << 6];
 /** How the broker answered for one topic. */
 export interface Verdict {
   readonly error: number;
-  readonly errorMessage: string | null;
+  readonly errorMessage?: string | null;
 }
 
 export interface TopicSize {
@@ -55,8 +56,7 @@ export class TopicAdmin {
   advice(tool: 'topics' | 'configs', name: string, options: string): string {
     const { addresses, login, tls } = this.#broker;
     const { host, port } = addresses[0]!;
-    const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-    const word = /^[\w.:-]+$/.test(address) ? address : `'${address.replaceAll("'", `'\\''`)}'`;
+    const word = shellWord(`${host.includes(':') ? `[${host}]` : host}:${port}`);
     const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
     return `Run this${who}: kafka-${tool} --bootstrap-server ${word} --topic ${name} ${options}`;
   }
@@ -72,6 +72,7 @@ export class TopicAdmin {
 
   /** Returns the failures by name. A topic that another replica has just grown is none. */
   async grow(topics: readonly TopicSize[], isTrial = false): Promise<ReadonlyMap<string, Verdict>> {
+    if (topics.length === 0) return new Map();
     const verdicts = await this.#change(GROW.question({ topics, timeoutMs, isTrial }, ({ results }) => results));
     const failed = verdicts.filter(({ error }) => error && error !== KAFKA_ERRORS.invalidPartitions);
     return new Map(failed.map((verdict) => [verdict.name, verdict]));
@@ -85,7 +86,7 @@ export class TopicAdmin {
   /** By id, so that it never hits a later topic of the same name. */
   async delete(name: string, id: string): Promise<Verdict> {
     const [verdict] = await this.#change(DELETE.question({ topics: [{ id }], timeoutMs }, ({ results }) => results));
-    if (!verdict!.error) await this.spread(topicsNamed([name]), ([one]) => one!.id !== id);
+    if (!verdict!.error) await this.spread(name, (topic) => topic.id !== id);
     return verdict!;
   }
 
@@ -99,13 +100,14 @@ export class TopicAdmin {
       { type: TOPIC, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
     ];
     const [verdict] = await this.#change(ALTER.question({ resources }, ({ results }) => results));
-    if (!verdict!.error) await this.spread(writeLimitOf(name), ({ limit }) => limit === value);
+    if (!verdict!.error) await this.#spread(writeLimitOf(name), ({ limit }) => limit === value);
     return verdict!;
   }
 
   /** Says for each topic whether it has ever held a record. A topic is missing if one of its leaders doesn't answer. */
   async written(names: readonly string[]): Promise<ReadonlyMap<string, boolean>> {
     const written = new Map<string, boolean>();
+    if (names.length === 0) return written;
     await this.#until(async () => {
       const open = names.filter((name) => !written.has(name));
       const topics = await this.#cluster.ask(undefined, topicsNamed(open));
@@ -126,10 +128,14 @@ export class TopicAdmin {
   }
 
   /**
-   * Brokers learn of a change one by one. Waits until all that answer give the expected answer, and returns false if
+   * Brokers learn of a change one by one. Waits until all that answer show the topic as expected, and returns false if
    * that takes too long.
    */
-  spread<Answer>(question: Question<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
+  spread(name: string, isExpected: (topic: TopicOutline) => boolean): Promise<boolean> {
+    return this.#spread(topicsNamed([name]), ([topic]) => isExpected(topic!));
+  }
+
+  #spread<Answer>(question: Question<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
     return this.#until(async () => {
       const { nodes } = await this.#cluster.ask(undefined, OUTLINE);
       const answers = await answersOf([...nodes.values()].map((node) => this.#cluster.ask(node, question)));

@@ -10,14 +10,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../catalog/catalog.js';
 import type { ViewObject } from '../catalog/views/view.js';
 import { Refusal } from '../core/error-codes.js';
-import { type TopicOutline, topicsNamed } from '../kafka/client/questions.js';
-import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ViewProblem } from '../wire/views.js';
-import { declined, growAdvice } from './empty-topic.js';
-import type { TopicAdmin } from './topic-admin.js';
+import type { TopicAdmin, TopicSize } from './topic-admin.js';
+import { isGone, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
 
-/** Records in a new partition wait this long at most. Clients take up to 5 minutes to notice the partition anyway. */
+/** Small beside the 5 minutes that Java's client takes to notice a new partition. */
 const ROUND_MS = 3000;
+
+/** Half of the time after which our client gives a request up. */
+const STATUS_MS_MAX = 15_000;
 
 export interface KeeperOptions {
   readonly admin: TopicAdmin;
@@ -49,115 +50,62 @@ export class ViewKeeper {
 
   /** Costs one question to the broker while all is well, and none if there are no views. */
   async round(): Promise<void> {
-    const views = await this.#options.views();
-    const problems = await this.#tend(views).catch((thrown: unknown) => [[unknown(thrown)]]);
-    const logged = new Set<string>();
-    for (const { code, detail } of problems.flat()) {
-      if (!this.#logged.has(detail) && !logged.has(detail))
-        this.#options.warn({ code, detail }, 'a view has a problem');
-      logged.add(detail);
-    }
-    this.#logged = logged;
+    const problems = (await this.#problemsOf(await this.#options.views(), false)).flat();
+    const codes = new Map(problems.map(({ code, detail }) => [detail, code]));
+    for (const [detail, code] of codes)
+      if (!this.#logged.has(detail)) this.#options.warn({ code, detail }, 'a view has a problem');
+    this.#logged = new Set(codes.keys());
   }
 
   /** Returns the problems of each view as they are now. Unlike a round, it also looks for records. */
-  async problemsOf(views: readonly ViewObject[]): Promise<ViewProblem[][]> {
-    return this.#tend(views, true).catch((thrown: unknown) => views.map(() => [unknown(thrown)]));
+  problemsOf(views: readonly ViewObject[]): Promise<ViewProblem[][]> {
+    const late = views.map(() => [unknown("The broker doesn't answer in time.")]);
+    return Promise.race([this.#problemsOf(views, true), pause(STATUS_MS_MAX, late, { ref: false })]);
   }
 
   /** Forgets a deleted view, unless it has changed since it was read. */
   async forget({ stream, name, changed_at }: ViewObject): Promise<void> {
-    const operation_id = String(BigInt(`0x${randomUUID().replaceAll('-', '')}`));
     const mutation = { kind: 'delete_view', stream, name, forget: true } as const;
-    await this.#options.catalog.apply(
-      { operation_id, caller: 'winnow', mutation, if_changed_at: [changed_at] },
-      () => {},
-    );
+    const operation = { operation_id: String(BigInt(`0x${randomUUID().replaceAll('-', '')}`)), caller: 'winnow' };
+    await this.#options.catalog.apply({ ...operation, mutation, if_changed_at: [changed_at] }, () => {});
   }
 
-  async #tend(views: readonly ViewObject[], seeksRecords = false): Promise<ViewProblem[][]> {
+  async #problemsOf(views: readonly ViewObject[], seeksRecords: boolean): Promise<ViewProblem[][]> {
     const { admin } = this.#options;
     if (views.length === 0) return [];
-    const topics = await admin.topics(views.flatMap(({ name, topic }) => [name, topic]));
-    const found = views.map((view, at) => ({ view, own: topics[2 * at]!, base: topics[2 * at + 1]! }));
-    const intact = found.filter(({ view, own }) => own.id === view.topic_id);
-    const small = intact
-      .filter(
-        ({ view, own, base }) =>
-          view.state !== 'deleted' && base.id === view.base_id && own.leaders.length < base.leaders.length,
-      )
-      .map(({ view, base }) => ({ name: view.name, partitions: base.leaders.length }));
-    const failures = small.length > 0 ? await admin.grow(small) : undefined;
-    const written =
-      seeksRecords && intact.length > 0 ? await admin.written(intact.map(({ view }) => view.name)) : undefined;
-    for (const { view, own } of found) {
-      const isGone = (one: TopicOutline): boolean =>
-        one.error === KAFKA_ERRORS.unknownTopic || (!one.error && one.id !== view.topic_id);
-      // One broker may be behind, so all must agree.
-      if (
-        view.state === 'deleted' &&
-        isGone(own) &&
-        (await admin.spread(topicsNamed([view.name]), ([one]) => isGone(one!)))
-      )
-        await this.forget(view);
+    try {
+      const topics = await admin.topics(views.flatMap(({ name, topic }) => [name, topic]));
+      const all = views.map((view, at) => ({ view, own: topics[2 * at]!, base: topics[2 * at + 1]! }));
+      const refusals = await admin.grow(all.flatMap(growthOf));
+      for (const one of all) await this.#forgetIfGone(one);
+      const sought = all.flatMap(({ view, own }) => (seeksRecords && own.id === view.topic_id ? [view.name] : []));
+      const written = await admin.written(sought);
+      return all.map((one) => {
+        const { name, state } = one.view;
+        const problems = state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name))];
+        const isDoubtful = sought.includes(name) && written.get(name) !== false;
+        return isDoubtful ? [...problems, recordsProblem(admin, name, written.get(name))] : problems;
+      });
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal)) throw thrown;
+      return views.map(() => [unknown(thrown.problem.detail)]);
     }
-    return found.map(({ view, own, base }) => {
-      const { name, topic } = view;
-      const problems = view.state === 'deleted' ? [] : mismatchesOf(view, own, base);
-      const failure = failures?.get(name);
-      if (failure !== undefined) {
-        const lost = `The view ${name} delivers only ${own.leaders.length} of the ${base.leaders.length} partitions of ${topic}.`;
-        const advice = growAdvice(admin, { name, partitions: base.leaders.length });
-        problems.push({ code: 'topic_too_small', detail: `${lost} ${declined('grow', name, failure)} ${advice}` });
-      }
-      if (written === undefined || own.id !== view.topic_id || written.get(name) === false) return problems;
-      if (!written.has(name))
-        return [
-          ...problems,
-          { code: 'unknown', detail: `A leader of the topic ${name} doesn't answer. Check the brokers.` },
-        ];
-      const what = `Someone has written to the topic ${name}, and no consumer of the view gets those records. Copy them from the broker if you need them. Then delete the topic, which deletes the groups' offsets, and create the view again.`;
-      return [
-        ...problems,
-        { code: 'topic_has_records', detail: `${what} ${admin.advice('topics', name, '--delete')}` },
-      ];
-    });
+  }
+
+  async #forgetIfGone({ view, own }: Sighting): Promise<void> {
+    if (view.state !== 'deleted' || !isGone(own, view.topic_id)) return;
+    // One broker may be behind, so all must agree.
+    if (await this.#options.admin.spread(view.name, (topic) => isGone(topic, view.topic_id))) await this.forget(view);
   }
 }
 
-function mismatchesOf(
-  { name, topic, base_id, topic_id }: ViewObject,
-  own: TopicOutline,
-  base: TopicOutline,
-): ViewProblem[] {
-  const anew = (flag = ''): string => `Run \`winnow view delete ${name}${flag}\`, and create the view again.`;
-  const problems: ViewProblem[] = [];
-  const add = (code: ViewProblem['code'], detail: string): void => void problems.push({ code, detail });
-  const oldOffsets = `The groups' offsets belong to the old topic, so they must go too. ${anew(' --delete-topic')}`;
-  if (base.error === KAFKA_ERRORS.unknownTopic)
-    add('base_missing', `The base ${topic} of the view ${name} is gone. Create it again. ${oldOffsets}`);
-  else if (base.error) add('unknown', `${declined('describe', topic, { ...base, errorMessage: null })}`);
-  else if (base.id !== base_id)
-    add(
-      'base_replaced',
-      `The base ${topic} was deleted and created again, so the view ${name} delivers nothing. ${oldOffsets}`,
-    );
-  else if (own.id === topic_id && own.leaders.length > base.leaders.length)
-    add(
-      'topic_too_large',
-      `The topic ${name} has more partitions than its base. Give ${topic} ${own.leaders.length} too.`,
-    );
-  const lostOffsets = `Its groups' offsets went with it. ${anew()}`;
-  if (own.error === KAFKA_ERRORS.unknownTopic)
-    add('topic_missing', `The empty topic of the view ${name} is gone. ${lostOffsets}`);
-  else if (own.error) add('unknown', declined('describe', name, { ...own, errorMessage: null }));
-  else if (own.id !== topic_id)
-    add('topic_replaced', `The empty topic of the view ${name} was deleted and created again. ${lostOffsets}`);
-  return problems;
+function growthOf({ view, own, base }: Sighting): TopicSize[] {
+  const isServed = view.state !== 'deleted' && own.id === view.topic_id && base.id === view.base_id;
+  return isServed && own.leaders.length < base.leaders.length
+    ? [{ name: view.name, partitions: base.leaders.length }]
+    : [];
 }
 
-/** Throws what is no refusal. */
-function unknown(thrown: unknown): ViewProblem {
-  if (!(thrown instanceof Refusal)) throw thrown;
-  return { code: 'unknown', detail: `The topics of views can't be checked. ${thrown.problem.detail}` };
+function unknown(reason: string): ViewProblem {
+  return { code: 'unknown', detail: `The topics of views can't be checked. ${reason}` };
 }

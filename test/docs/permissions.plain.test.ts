@@ -35,8 +35,8 @@ it('accepts a token with the claims that docs/access.md shows', async () => {
   expect(reply.status).toBe(200);
 });
 
-it('asks for the permissions that docs/groups.md lists for each route', async () => {
-  const section = sectionOf('docs/groups.md', 'Routes');
+it('asks for the permissions that the docs list for each route', async () => {
+  const section = ['docs/groups.md', 'docs/contract/views.md'].map((page) => sectionOf(page, 'Routes')).join('\n');
   expect(section).toContain(`\`page_size\` (${LIST_PAGE_DEFAULT}, at most ${LIST_PAGE_MAX})`);
   const told = new Map<string, readonly string[]>();
   for (const [, routes, actions] of section.matchAll(/^\| (`[A-Z].*?) \| .* \| (.*?) \|$/gm)) {

@@ -1,7 +1,7 @@
 /**
  * The catalog objects that the examples in `/openapi.json` share.
  *
- * The examples run unchanged on a service that has the filters 1 and 2 and the three groups below. Each change has an
+ * The examples run unchanged on a service that has the filters 1 and 2 and the groups and views below. Each change has an
  * operation id, so it is safe to send repeatedly.
  */
 import { DELETIONS, DELETIONS_POLICY, SATELLITES, SATELLITES_POLICY, SOURCE } from './openapi-examples.js';
@@ -52,22 +52,12 @@ export function groupExample(key: object, group_id: number, policy_generation: n
   return { ...key, identity: { source_generation: '', group_id }, policy_generation, changed_at };
 }
 
-export const VIEW = {
-  stream: 'kafka',
-  name: 'satellites',
-  topic: SOURCE.topic,
-  base_id: '5b0e7c1a'.repeat(4),
-  topic_id: 'c93d02f6'.repeat(4),
-  state: 'active',
-  binding: BINDING,
-  policy_generation: 2,
-  changed_at: 14,
-};
-export const VIEW_STATUS = {
-  ...VIEW,
-  address: '127.0.0.1:9192',
-  problems: [],
-  stuck: false,
-  partitions: [],
-  groups: [],
-};
+const VIEW_TOPICS = { topic: SOURCE.topic, base_id: '5b0e7c1a'.repeat(4), topic_id: 'c93d02f6'.repeat(4) };
+const ACTIVE = { state: 'active', binding: { ...BINDING, filter_id: 4 }, policy_generation: 2, changed_at: 14 };
+const DELETED = { state: 'deleted', policy_generation: 3, changed_at: 17 };
+const IN_ORDER = { address: '127.0.0.1:9192', problems: [], stuck: false, partitions: [], groups: [] };
+
+export const VIEW = { stream: 'kafka', name: 'satellites', ...VIEW_TOPICS, ...ACTIVE };
+export const VIEW_STATUS = { ...VIEW, ...IN_ORDER, revision: { ...REVISION, filter_id: 4 } };
+/** The view that the examples delete. */
+export const PAST_VIEW = { stream: 'kafka', name: 'old', ...VIEW_TOPICS, topic_id: '7e41a8d0'.repeat(4), ...DELETED };

@@ -4,9 +4,9 @@
  * A permission on a view is one on all groups of the topic with its name. Winnow acts on the broker with its own login,
  * so whoever chooses a view's filter needs the same permission on the base.
  */
-import type { Outcome } from '../../catalog/catalog.js';
+import type { FilterUse, Mutation, Outcome } from '../../catalog/catalog.js';
 import { checkTopicName, checkView } from '../../catalog/naming.js';
-import type { ViewMutation, ViewName, ViewObject, ViewTopics } from '../../catalog/views/view.js';
+import type { ViewName, ViewObject, ViewTopics } from '../../catalog/views/view.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import type { Action } from '../../config/permission.js';
 import { refuse } from '../../core/error-codes.js';
@@ -18,11 +18,10 @@ import { AcknowledgeReplySchema } from '../../wire/groups.js';
 import * as wire from '../../wire/views.js';
 import type { KafkaSide } from '../app-options.js';
 import { mayDo } from '../auth/permissions.js';
-import { type Call, type Query, type Resource, route } from '../route.js';
+import { type Call, type Resource, route } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere } from './catalog-change.js';
-import { VIEW, VIEW_STATUS } from './catalog-examples.js';
+import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
-import { wantedPositions } from './etag.js';
 import { lagMeasurementOf } from './group-log.js';
 import { filterUseOf, visibleEntry } from './groups.js';
 import { KAFKA_ROUTE } from './kafka.js';
@@ -33,6 +32,8 @@ const SEE: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
 const ADMIN: readonly Action[] = ['filter:admin'];
 const DELETE: readonly Action[] = ['filter:delete'];
 const SKIP: readonly Action[] = ['offset:store'];
+
+type Save = (topics: ViewTopics) => Promise<Outcome>;
 
 /** What the routes of one view share. They check the permission on it before they read the body. */
 function ofView(access: readonly Action[]) {
@@ -86,7 +87,7 @@ export const VIEWS: Resource = {
       body: wire.PutViewRequestSchema,
       examples: [{ topic: VIEW.topic, ...SATELLITES, operation_id: '1015' }],
       ...change('1015', 14, VIEW),
-      handle: (call) => putView(call, call.body, call.query),
+      handle: (call) => putView(call, call.body, flagOf('replace', call.query.replace)),
     }),
     route({
       ...ofView(ADMIN),
@@ -111,9 +112,8 @@ export const VIEWS: Resource = {
       handle: async ({ body, ...call }) => {
         const { stream, name } = await livingView(call);
         await call.groupMonitor?.saved();
-        const isNew = await call
-          .catalog()
-          .progress.skipInListener(viewKey(stream, name), body, () => permit(call, SKIP, name));
+        const { progress } = call.catalog();
+        const isNew = await progress.skipInListener(viewKey(stream, name), body, () => permit(call, SKIP, name));
         if (isNew) call.log.info({ request_id: call.trace.requestId, stream, view: name, ...body }, 'record skipped');
         return { offset: body.offset };
       },
@@ -123,16 +123,14 @@ export const VIEWS: Resource = {
       id: 'deleteView',
       method: 'DELETE',
       summary: 'Delete a view',
+      params: { name: PAST_VIEW.name },
       query: {
-        delete_topic: {
-          type: 'boolean',
-          description: "If true, also deletes the empty topic, and so the groups' offsets.",
-        },
+        delete_topic: { type: 'boolean', description: "If true, also deletes its topic and the groups' offsets." },
       },
       body: wire.DeleteViewRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1017' }],
-      ...change('1017', 16, { ...VIEW, binding: undefined, state: 'deleted', policy_generation: 3, changed_at: 16 }),
+      ...change('1017', 17, PAST_VIEW),
       handle: async ({ body, query, ...call }) => {
         const { admin, keeper } = kafkaOf(call);
         const doomed = flagOf('delete_topic', query.delete_topic) ? await storedView(call) : undefined;
@@ -150,67 +148,55 @@ export const VIEWS: Resource = {
   ],
 };
 
-async function putView(
-  call: Call,
-  { operation_id, topic: named, ...wanted }: wire.PutViewRequest,
-  query: Query<'replace'>,
-): Promise<Outcome> {
+async function putView(call: Call, body: wire.PutViewRequest, isReplacing: boolean): Promise<Outcome> {
+  const { operation_id, topic: named, ...wanted } = body;
   const view = viewOf(call);
   const operationId = operationIdOf(call.request, operation_id);
-  const isReplacing = flagOf('replace', query.replace);
-  // A retry must repeat the first mutation, whatever has happened to the view since.
   const first = await firstOutcome(call, operationId);
   if (first?.status === 'rejected') return appliedOutcome(call, first);
+  // A retry must repeat the first mutation, whatever has happened to the view since.
   const stored =
-    first && 'base_id' in first.result ? first.result : await (isReplacing ? livingView(call) : storedView(call));
-  const topic =
-    named ??
-    (isReplacing
-      ? stored!.topic
-      : refuse('invalid_request', 'Name the base of the view in "topic".', { field: '/topic' }));
+    first && 'base_id' in first.result ? first.result : await (isReplacing ? livingView : storedView)(call);
+  const topic = named ?? (isReplacing ? stored?.topic : undefined);
+  if (topic === undefined) refuse('invalid_request', 'Name the base of the view in "topic".', { field: '/topic' });
   checkView({ ...view, topic });
   permit(call, ADMIN, topic);
   const use = { ...(await filterUseOf(call, wanted)), ...(isReplacing && { replace: true as const }) };
-  const save = ({ base_id, topic_id }: ViewTopics): Promise<Outcome> =>
+  const save: Save = ({ base_id, topic_id }) =>
     changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use });
   // A living view keeps its topics: its groups' offsets would mean other records in a base that was created again.
-  const outcome = await (stored && stored.state !== 'deleted' ? save(stored) : createView(call, topic, wanted, save));
+  const outcome = await (stored && stored.state !== 'deleted' ? save(stored) : createView(call, topic, use, save));
   const entry = await ifThere(() => visibleEntry(call, wanted));
   return entry === undefined ? outcome : withWarnings(call, outcome, entry, viewKey(view.stream, topic));
 }
 
 /** Refuses what it can before it touches the broker. */
-async function createView(
-  call: Call,
-  topic: string,
-  { filter_id, revision }: wire.PutViewRequest,
-  save: (topics: ViewTopics) => Promise<Outcome>,
-): Promise<Outcome> {
+async function createView(call: Call, topic: string, { use }: FilterUse, save: Save): Promise<Outcome> {
   const { stream, name } = viewOf(call);
   if (name.startsWith('__') || topic.startsWith('__'))
     refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");
-  wantedPositions(call.request, false);
-  if (filter_id !== undefined) await call.catalog().revision(filter_id, revision!);
+  if ('filter_id' in use) await call.catalog().revision(use.filter_id, use.revision);
   const views = await call.catalog().views(stream);
   const other = views.find((view) => view.name === topic || view.topic === name);
-  if (other !== undefined)
-    refuse(
-      'conflict',
-      `${other.name} is a view of ${other.topic}, and a view can't be a base. Choose another ${other.name === topic ? 'topic' : 'name'}.`,
-    );
+  if (other)
+    refuse('conflict', `${other.name} is a view of ${other.topic}, and no topic can be both a view and a base.`);
   return provideTopic(kafkaOf(call).admin, name, topic, {
-    save: (topics) => {
-      const isStale = views.some((past) => past.topic_id === topics.topic_id && past.base_id !== topics.base_id);
-      const advice = `Choose another name, or first run \`winnow view delete ${name} --delete-topic\`.`;
-      return isStale
-        ? refuse('conflict', `The topic ${name} still holds its groups' offsets in another base. ${advice}`)
-        : save(topics);
+    save: async (topics, isClosed) => {
+      if (views.some((past) => past.topic_id === topics.topic_id && past.base_id !== topics.base_id)) {
+        const advice = `Choose another name, or first run \`winnow view delete ${name} --delete-topic\`.`;
+        refuse('conflict', `The topic ${name} still holds its groups' offsets in another base. ${advice}`);
+      }
+      const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;
+      return {
+        ...(await save(topics)),
+        ...(isClosed && { warnings: [{ pointer: '', reason: 'topic_closed', hint }] }),
+      };
     },
     abandon: async (topicId, undo) => {
-      // If the catalog can't say, the topic stays. A second try adopts it.
-      const isUndone = async () => (await storedView(call))?.topic_id === topicId || !(await undo()).error;
-      if (!(await isUndone().catch(() => false)))
-        call.log.warn({ stream, view: name }, 'a view was not created, but its empty topic stays');
+      // If the catalog can't say whether the view exists, the topic stays. A second try adopts it.
+      const isSettled = async () => (await storedView(call))?.topic_id === topicId || !(await undo()).error;
+      if (await isSettled().catch(() => false)) return;
+      call.log.warn({ stream, view: name }, 'a view was not created, but its empty topic stays');
     },
   });
 }
@@ -219,7 +205,7 @@ function changeView(
   call: Call,
   operationId: string | number | undefined,
   actions: readonly Action[],
-  mutation: ViewMutation,
+  mutation: Extract<Mutation, ViewName>,
 ): Promise<Outcome> {
   return applyChange(call, { operationId, actions, resource: viewKey(mutation.stream, mutation.name), mutation });
 }
@@ -251,13 +237,8 @@ async function statusesOf(call: Call, views: readonly ViewObject[]): Promise<wir
 }
 
 function kafkaOf({ kafka }: Call): KafkaSide {
-  return (
-    kafka ??
-    refuse(
-      'unsupported',
-      'Views need the Kafka listener. Set kafka.listen, kafka.broker, and catalog.file or catalog.url.',
-    )
-  );
+  const advice = 'Set kafka.listen, kafka.broker and a catalog, or give winnow serve --kafka and --catalog.';
+  return kafka ?? refuse('unsupported', `Views need the Kafka listener. ${advice}`);
 }
 
 /** Returns the view in the path. */

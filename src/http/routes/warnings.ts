@@ -48,7 +48,8 @@ export async function withWarnings<Reply extends object>(
 ): Promise<Reply> {
   const reply = await replying;
   const warnings = await warningsOf(call, filter, source);
-  return warnings === undefined ? reply : { ...reply, warnings };
+  const own = (reply as { warnings?: Warning[] }).warnings ?? [];
+  return warnings === undefined ? reply : { ...reply, warnings: [...own, ...warnings] };
 }
 
 export async function withWarningsOfBoth(

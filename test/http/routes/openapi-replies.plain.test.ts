@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { Catalog } from '../../../src/catalog/catalog.js';
+import { PAST_VIEW, VIEW } from '../../../src/http/routes/catalog-examples.js';
 import { SATELLITES, SCAN_EXAMPLE } from '../../../src/http/routes/openapi-examples.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import {
@@ -13,6 +15,8 @@ import {
   stopServices,
   type TestService,
 } from '../../support/http-service.js';
+import { AdminBroker } from '../../support/kafka/admin-broker.js';
+import { saveView, stickView } from '../../support/kafka/example-views.js';
 import { examplePath } from '../../support/openapi-requests.js';
 
 interface Media {
@@ -29,6 +33,8 @@ interface Operation {
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-schemas-'));
 let service: TestService;
+let broker: AdminBroker;
+let catalog: Catalog;
 let removeCatalog: () => Promise<void>;
 let document: {
   readonly paths: Record<string, Record<string, Operation>>;
@@ -40,10 +46,10 @@ beforeAll(async () => {
     join(folder, '7.changes.avsc'),
     '{"type":"record","name":"Change","fields":[{"name":"table","type":"string"}]}',
   );
-  const { catalog, remove } = await newCatalog();
-  removeCatalog = remove;
+  ({ catalog, remove: removeCatalog } = await newCatalog());
+  broker = await AdminBroker.start();
   service = await serviceWith(
-    { WINNOW_SCHEMAS_FOLDER: folder, WINNOW_STORES_DATA: folder },
+    { WINNOW_SCHEMAS_FOLDER: folder, WINNOW_STORES_DATA: folder, ...broker.env },
     { catalog, workerUrl: LATER_WORKER },
   );
   writeFileSync(join(folder, 'changes.ndjson'), SCAN_EXAMPLE.segments[0]!.bytes, 'base64');
@@ -51,6 +57,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await stopServices();
+  broker.stop();
   await removeCatalog();
   rmSync(folder, { recursive: true });
 });
@@ -62,7 +69,7 @@ async function send(method: string, path: string, body?: object): Promise<unknow
 
 /** Replaces the values that differ from one service to the next by their type. */
 function stable(reply: unknown): unknown {
-  const varying = /^(request_id|continuation|engine)$|_micros$/;
+  const varying = /^(request_id|continuation|engine|address)$|_micros$/;
   return JSON.parse(JSON.stringify(reply, (key, value: unknown) => (varying.test(key) ? typeof value : value)));
 }
 
@@ -99,6 +106,13 @@ it('every route answers its first example request with its example reply', async
   await send('PUT', '/v1/groups/orbit/changes/old%20dashboard', {});
   await check('deleteGroup');
   await check('buildIndex', 'getIndex', 'dropIndex');
+  broker.add(VIEW.topic, { id: VIEW.base_id });
+  broker.nextId = VIEW.topic_id;
+  await check('putView', 'getView', 'listViews', 'getKafkaListener', 'changeView');
+  await stickView(catalog, VIEW.name);
+  broker.nextId = PAST_VIEW.topic_id;
+  await saveView(service, PAST_VIEW);
+  await check('skipViewRecord', 'deleteView');
 
   // These replies are too long to show, so their examples are excerpts.
   expect([...unchecked.keys()]).toEqual(['getMetrics', 'getStats', 'getOpenApi']);

@@ -5,9 +5,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { decodeCbor } from '../../../src/codec/cbor/decode.js';
 import type { Value } from '../../../src/codec/value.js';
 import { VERSION } from '../../../src/core/version.js';
+import { PAST_VIEW, VIEW } from '../../../src/http/routes/catalog-examples.js';
 import { decodeMsgpack, decodeMsgpackFrames, encodeMsgpack } from '../../../src/wire/msgpack.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { saveWhatExamplesSpeakOf } from '../../support/catalog/example-catalog.js';
+import { AdminBroker } from '../../support/kafka/admin-broker.js';
+import { saveView, stickView } from '../../support/kafka/example-views.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { ask, serviceWith, stat, stopServices, type Reply, type TestService } from '../../support/http-service.js';
 import { examplePath } from '../../support/openapi-requests.js';
@@ -37,6 +40,7 @@ interface OpenApi {
 }
 
 let service: TestService;
+let broker: AdminBroker;
 let remove: () => Promise<void>;
 let document: OpenApi;
 
@@ -45,12 +49,17 @@ beforeAll(async () => {
   remove = opened.remove;
   const store = newFolder();
   writeUnder(store, 'changes.ndjson', '{}\n');
-  service = await serviceWith({ WINNOW_STORES_DATA: store }, { catalog: opened.catalog });
+  broker = await AdminBroker.start();
+  broker.add(VIEW.topic);
+  service = await serviceWith({ WINNOW_STORES_DATA: store, ...broker.env }, { catalog: opened.catalog });
   await saveWhatExamplesSpeakOf(service);
+  for (const view of [VIEW, PAST_VIEW]) await saveView(service, view);
+  await stickView(opened.catalog, VIEW.name);
   document = JSON.parse((await ask(service, { method: 'GET', path: '/openapi.json' })).text) as OpenApi;
 });
 afterAll(async () => {
   await stopServices();
+  broker.stop();
   await remove();
   removeFolders();
 });

@@ -1,0 +1,61 @@
+/** Words what is wrong with a view's topics, each problem with the way out (docs/contract/views.md). */
+import type { ViewObject } from '../catalog/views/view.js';
+import type { TopicOutline } from '../kafka/client/questions.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import type { ViewProblem } from '../wire/views.js';
+import { declined, growAdvice } from './empty-topic.js';
+import type { TopicAdmin, Verdict } from './topic-admin.js';
+
+/** A view with the topics that now have its name and that of its base. */
+export interface Sighting {
+  readonly view: ViewObject;
+  readonly own: TopicOutline;
+  readonly base: TopicOutline;
+}
+
+/** True if the topic with this id no longer exists. A topic that the login can't see may still be there. */
+export function isGone({ error, id }: TopicOutline, storedId: string): boolean {
+  return error ? error === KAFKA_ERRORS.unknownTopic : id !== storedId;
+}
+
+/** `refusal` is the broker's answer if it wouldn't grow the empty topic. */
+export function* mismatchesOf(
+  admin: TopicAdmin,
+  { view, own, base }: Sighting,
+  refusal?: Verdict,
+): Generator<ViewProblem> {
+  const { name, topic } = view;
+  const [has, needs] = [own.leaders.length, base.leaders.length];
+  const fate = ({ error }: TopicOutline): string => (error ? 'deleted' : 'deleted and created again');
+  if (isGone(base, view.base_id)) {
+    const what = `The base ${topic} was ${fate(base)}, so the view ${name} delivers nothing.`;
+    const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${anew(`${name} --delete-topic`)}`;
+    yield { code: base.error ? 'base_missing' : 'base_replaced', detail };
+  } else if (base.error) yield { code: 'unknown', detail: declined('describe', topic, base) };
+  else if (refusal !== undefined) {
+    const what = `The view ${name} delivers only ${has} of the ${needs} partitions of ${topic}.`;
+    const advice = growAdvice(admin, { name, partitions: needs });
+    yield { code: 'topic_too_small', detail: `${what} ${declined('grow', name, refusal)} ${advice}` };
+  } else if (has > needs && own.id === view.topic_id) {
+    const what = `The topic ${name} has ${has} partitions, but its base has ${needs}. Give the base as many.`;
+    yield { code: 'topic_too_large', detail: `${what} ${growAdvice(admin, { name: topic, partitions: has })}` };
+  }
+  if (isGone(own, view.topic_id)) {
+    const what = `The empty topic of the view ${name} was ${fate(own)}, and its groups' offsets are lost.`;
+    yield { code: own.error ? 'topic_missing' : 'topic_replaced', detail: `${what} ${anew(name)}` };
+  } else if (own.error) yield { code: 'unknown', detail: declined('describe', name, own) };
+}
+
+/** For a topic that isn't known to be empty. */
+export function recordsProblem(admin: TopicAdmin, name: string, isWritten: boolean | undefined): ViewProblem {
+  if (!isWritten)
+    return { code: 'unknown', detail: `A leader of the topic ${name} doesn't answer. Check the brokers.` };
+  const detail =
+    `Someone has written to the topic ${name}, and the view doesn't deliver those records. Copy any that you need. ` +
+    `Then delete the topic, and with it the groups' offsets. ${admin.advice('topics', name, '--delete')}`;
+  return { code: 'topic_has_records', detail };
+}
+
+function anew(parameters: string): string {
+  return `Run \`winnow view delete ${parameters}\`, and create the view again.`;
+}

@@ -1,0 +1,206 @@
+/**
+ * A mock cluster that has topics and their settings, but no records or groups: enough to manage views. Node 0 is the
+ * controller, and only it takes changes, as with ZooKeeper. The last node leads every partition.
+ */
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import * as admin from '../../../src/kafka/protocol/admin-messages.js';
+import { type ApiName, APIS_BY_KEY, headerVersions } from '../../../src/kafka/protocol/apis.js';
+import type { Messages } from '../../../src/kafka/protocol/declare.js';
+import type { Given } from '../../../src/kafka/protocol/fields.js';
+import { LIST_GROUPS } from '../../../src/kafka/protocol/group-messages.js';
+import * as messages from '../../../src/kafka/protocol/messages.js';
+
+export interface MockTopic {
+  readonly id: string;
+  readonly partitions: number;
+  readonly replicas: number;
+  /** Its own `max.message.bytes`. */
+  readonly limit: string | null;
+  /** The end offset of its last partition. The others are empty. */
+  readonly end: number;
+}
+
+type Topics = ReadonlyMap<string, MockTopic>;
+type Answer = (body: Buffer, version: number, node: number) => Uint8Array;
+
+const [NO_TOPIC, INVALID_TOPIC, FORBIDDEN, EXISTS, ENOUGH_PARTITIONS, NOT_CONTROLLER, NO_ID] = [
+  3, 17, 29, 36, 37, 41, 100,
+];
+
+export class AdminBroker {
+  readonly topics = new Map<string, MockTopic>();
+  /** The requests that the login may not make. */
+  readonly denied = new Set<ApiName>();
+  readonly asked: ApiName[] = [];
+  /** Runs before each answer. */
+  onRequest: (name: ApiName, node: number) => void = () => {};
+  /** The id of the next topic that a request creates. */
+  nextId: string | undefined;
+  /** What some nodes still believe. */
+  readonly behind = new Map<number, Topics>();
+  private readonly servers: Server[] = [];
+  private readonly ports: number[] = [];
+  private readonly sockets = new Set<Socket>();
+  private readonly answers = new Map<ApiName, Answer>();
+
+  /** `address` is the last node's, so with several nodes it isn't the controller's. */
+  static async start(nodes = 1): Promise<AdminBroker> {
+    const broker = new AdminBroker();
+    broker.declareReads();
+    broker.declareChanges();
+    for (let node = 0; node < nodes; node += 1) {
+      const server = createServer((socket) => broker.serve(socket, node));
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      broker.servers.push(server);
+      broker.ports.push((server.address() as AddressInfo).port);
+    }
+    return broker;
+  }
+
+  get address(): string {
+    return `127.0.0.1:${this.ports.at(-1)}`;
+  }
+
+  /** The settings of a service that listens in front of it. */
+  get env(): Record<string, string> {
+    return { WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_BROKER: this.address };
+  }
+
+  /** Creates a topic, in place of any other of that name. */
+  add(name: string, more: Partial<MockTopic> = {}): void {
+    const id = randomBytes(16).toString('hex');
+    this.topics.set(name, { id, partitions: 3, replicas: 1, limit: null, end: 0, ...more });
+  }
+
+  alter(name: string, more: Partial<MockTopic>): void {
+    this.add(name, { ...this.topics.get(name)!, ...more });
+  }
+
+  stop(): void {
+    for (const server of this.servers) server.close();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private declareReads(): void {
+    const leaderId = (): number => this.ports.length - 1;
+    this.on(messages.API_VERSIONS, () => ({ apis: [...APIS_BY_KEY.values()] }));
+    this.on(LIST_GROUPS, () => ({}));
+    this.on(messages.METADATA, ({ topics, createsTopics }, node) => ({
+      brokers: this.ports.map((port, nodeId) => ({ nodeId, host: '127.0.0.1', port })),
+      controllerId: 0,
+      topics: (topics?.map(({ name }) => name!) ?? [...this.topics.keys()]).map((name) => {
+        if (this.denied.has('Metadata')) return { name, error: FORBIDDEN };
+        if (createsTopics && !this.topics.has(name)) this.add(name);
+        const topic = (this.behind.get(node) ?? this.topics).get(name);
+        if (topic === undefined) return { name, error: NO_TOPIC };
+        const replicas = Array.from({ length: topic.replicas }, (_, replica) => replica);
+        const partition = {
+          error: 0,
+          leaderId: leaderId(),
+          leaderEpoch: 0,
+          replicas,
+          inSyncReplicas: replicas,
+          offlineReplicas: [],
+        };
+        const decode = () => Array.from({ length: topic.partitions }, (_, index) => ({ ...partition, index }));
+        return { name, id: topic.id, partitions: { decode }, operations: this.denied.has('DeleteTopics') ? 0 : 0xfff };
+      }),
+    }));
+    this.on(messages.LIST_OFFSETS, ({ topics }) => ({
+      topics: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ index }) => {
+          const topic = this.topics.get(name);
+          return topic ? { index, offset: index === topic.partitions - 1 ? topic.end : 0 } : { index, error: NO_TOPIC };
+        }),
+      })),
+    }));
+    this.on(admin.DESCRIBE_CONFIGS, ({ resources }) => ({
+      results: resources.map(({ name }) => {
+        if (this.denied.has('DescribeConfigs')) return { name, error: FORBIDDEN };
+        const { limit } = this.topics.get(name)!;
+        return {
+          name,
+          settings: [{ name: 'max.message.bytes', value: limit ?? '1048588', source: limit === null ? 5 : 1 }],
+        };
+      }),
+    }));
+  }
+
+  private declareChanges(): void {
+    const refusal = (name: ApiName, node: number): number =>
+      node === 0 ? (this.denied.has(name) ? FORBIDDEN : 0) : NOT_CONTROLLER;
+    this.on(admin.CREATE_TOPICS, ({ topics }, node) => ({
+      results: topics.map(({ name, partitions, replicas, settings }) => {
+        const error = refusal('CreateTopics', node) || (this.topics.has(name) ? EXISTS : 0);
+        if (error) return { name, error };
+        const twin = [...this.topics.keys()].find((other) => other.replaceAll('.', '_') === name.replaceAll('.', '_'));
+        if (twin !== undefined) return { name, error: INVALID_TOPIC, errorMessage: `Collides with ${twin}` };
+        const limit = settings.find((setting) => setting.name === 'max.message.bytes')?.value ?? null;
+        this.add(name, { partitions, replicas, limit, ...(this.nextId && { id: this.nextId }) });
+        this.nextId = undefined;
+        return { name, id: this.topics.get(name)!.id };
+      }),
+    }));
+    this.on(admin.CREATE_PARTITIONS, ({ topics, isTrial }, node) => ({
+      results: topics.map(({ name, partitions }) => {
+        const error =
+          refusal('CreatePartitions', node) ||
+          (this.topics.get(name)!.partitions >= partitions ? ENOUGH_PARTITIONS : 0);
+        if (!error && !isTrial) this.alter(name, { partitions });
+        return { name, error };
+      }),
+    }));
+    this.on(admin.DELETE_TOPICS, ({ topics }, node) => ({
+      results: topics.map(({ id }) => {
+        const [name] = [...this.topics].find(([, topic]) => topic.id === id) ?? [];
+        const error = refusal('DeleteTopics', node) || (name === undefined ? NO_ID : 0);
+        if (!error) this.topics.delete(name!);
+        return { id, error };
+      }),
+    }));
+    this.on(admin.ALTER_CONFIGS, ({ resources }, node) => ({
+      results: resources.map(({ name, settings: [setting] }) => {
+        const error = refusal('IncrementalAlterConfigs', node);
+        if (!error) this.alter(name, { limit: setting!.operation === 0 ? setting!.value : null });
+        return { name, error };
+      }),
+    }));
+  }
+
+  private on<Request, Reply>(
+    { api, request, reply }: Messages<Request, Reply>,
+    answer: (request: Request, node: number) => Given<Reply>,
+  ): void {
+    this.answers.set(api.name, (body, version, node) =>
+      reply.write(answer(request.read(body, version), node), version),
+    );
+  }
+
+  private serve(socket: Socket, node: number): void {
+    let left = Buffer.alloc(0);
+    this.sockets.add(socket.setNoDelay(true).on('error', () => {}));
+    socket.on('data', (chunk: Buffer) => {
+      left = Buffer.concat([left, chunk]);
+      while (left.length >= 4 && left.length >= 4 + left.readInt32BE()) {
+        const end = 4 + left.readInt32BE();
+        socket.write(this.replyTo(left.subarray(4, end), node));
+        left = left.subarray(end);
+      }
+    });
+  }
+
+  private replyTo(message: Buffer, node: number): Buffer {
+    const { key, version, correlationId } = messages.REQUEST_START.read(message, 0);
+    const api = APIS_BY_KEY.get(key)!;
+    const headers = headerVersions(api, version);
+    this.asked.push(api.name);
+    this.onRequest(api.name, node);
+    const body = this.answers.get(api.name)!(messages.REQUEST_HEADER.split(message, headers.request)[1], version, node);
+    const reply = Buffer.concat([Buffer.alloc(4), messages.REPLY_HEADER.write({ correlationId }, headers.reply), body]);
+    reply.writeInt32BE(reply.length - 4);
+    return reply;
+  }
+}
