@@ -13,11 +13,11 @@
  * - If a group's policy can't be determined, the read fails. It never falls back to "no filter".
  */
 import type { Problem } from '../core/error-codes.js';
+import type { Binding } from '../wire/catalog.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup } from '../wire/policy.js';
-import type { ViewMutation, ViewName, ViewObject } from './views/view.js';
-import type { KafkaTopics } from './views/views.js';
+import type { ViewName, ViewObject, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -82,13 +82,6 @@ export interface Revision extends Definition {
   readonly enabled: boolean;
 }
 
-export interface Binding {
-  readonly filter_id: number;
-  readonly revision: number;
-  readonly digest: string;
-  readonly bound_at_micros: number;
-}
-
 export interface GroupObject extends GroupKey {
   readonly identity: GroupIdentity;
   readonly policy_generation: number;
@@ -118,7 +111,6 @@ export interface FilterUse {
 
 /** A change to the catalog (docs/contract/catalog.md §2). */
 export type Mutation =
-  | ViewMutation
   | { readonly kind: 'register'; readonly name: string; readonly description: string; readonly definition: Definition }
   | {
       readonly kind: 'revise';
@@ -165,7 +157,11 @@ export type Mutation =
       readonly group: GroupKey;
       readonly partition_id: number;
       readonly to: ResetTarget;
-    };
+    }
+  | ({ readonly kind: 'put_view' } & ViewName & ViewTopics & FilterUse)
+  | ({ readonly kind: 'set_view_paused'; readonly paused: boolean } & ViewName)
+  /** `forget` says that the empty topic is gone, so that nothing needs to be remembered. */
+  | ({ readonly kind: 'delete_view'; readonly forget?: true } & ViewName);
 
 /**
  * The record that a group should read next: the oldest retained one, the next one to be written, the one at an offset,
@@ -212,6 +208,12 @@ export type Policy = {
   readonly policy_generation: number;
   readonly catalog_position: number;
 } & ({ readonly mode: 'unfiltered' } | { readonly mode: 'filtered'; readonly revision: Revision });
+
+/** One snapshot of a stream's views, deleted ones too, and of the topics on which a group has a filter. */
+export interface StreamTopics {
+  readonly views: readonly ViewObject[];
+  readonly filtered: ReadonlySet<string>;
+}
 
 /** A page of a list, newest first; `before_id` of the next page is the last id of this one. */
 export interface ListQuery {
@@ -357,7 +359,7 @@ export interface Catalog {
   view(stream: string, name: string): Promise<ViewObject>;
   /** Returns the views of a stream by name, deleted ones too. */
   views(stream: string): Promise<readonly ViewObject[]>;
-  kafkaTopics(stream: string): Promise<KafkaTopics>;
+  kafkaTopics(stream: string): Promise<StreamTopics>;
   /**
    * Returns a group's policy. Throws `not_found` for an unknown group, `source_changed` if it belongs to another source
    * generation, and `revision_disabled` if its revision is paused.

@@ -4,7 +4,8 @@
  */
 import { refuse } from '../core/error-codes.js';
 import { isViewKey } from '../core/view-key.js';
-import type { Binding, FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
+import type { Binding } from '../wire/catalog.js';
+import type { FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
 import type { SqlRow } from './db/database.js';
 
 export const FILTER_STATES: readonly FilterState[] = ['active', 'archived', 'dropped'];

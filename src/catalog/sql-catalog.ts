@@ -25,6 +25,7 @@ import type {
   ResetGroup,
   Revision,
   StoredOffset,
+  StreamTopics,
 } from './catalog.js';
 import { beginChange, type Change, readEpoch, readPosition } from './change.js';
 import { checkUnchanged } from './condition.js';
@@ -45,7 +46,7 @@ import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
 import type { ViewObject } from './views/view.js';
 import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
-import { type KafkaTopics, readKafkaTopics, readView, readViews } from './views/views.js';
+import { readKafkaTopics, readView, readViews } from './views/views.js';
 
 /**
  * Creates a catalog on a migrated database. Closing the catalog closes the database. `nowMicros` returns the wall-clock
@@ -149,7 +150,7 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => readViews(sql, stream));
   }
 
-  kafkaTopics(stream: string): Promise<KafkaTopics> {
+  kafkaTopics(stream: string): Promise<StreamTopics> {
     return this.#read((sql) => readKafkaTopics(sql, stream));
   }
 

@@ -253,5 +253,6 @@ export const LIST_QUERY = {
   before_id: Id('Returns only older items. Use the last id (or revision) of the previous page.'),
 } as const;
 
+export type Binding = Readonly<Type.Static<typeof BindingSchema>>;
 export type RegisterRequest = Type.Static<typeof RegisterRequestSchema>;
 export type OutcomeReply = Type.Static<typeof OutcomeSchema>;

@@ -9,16 +9,17 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
+import type { Mutation } from '../catalog.js';
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
 import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../groups/group-mutations.js';
 import { beginIdentity, checkRoom, findGroupRow } from '../groups/groups.js';
 import { checkView } from '../naming.js';
 import { textOf } from '../rows.js';
-import type { ViewMutation, ViewName, ViewObject } from './view.js';
+import type { ViewName, ViewObject } from './view.js';
 import { findView, readView, refuseMissingView } from './views.js';
 
-type Asked<Kind extends ViewMutation['kind']> = Extract<ViewMutation, { kind: Kind }>;
+type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
 
 const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state) VALUES (?, ?, ?, ?, ?, ?)
   ON CONFLICT (stream, name) DO UPDATE

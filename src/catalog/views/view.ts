@@ -1,8 +1,8 @@
 /**
- * A view as the catalog keeps it, and its mutations (docs/contract/catalog.md §9). A view is a topic name that stands
+ * A view as the catalog keeps it (docs/contract/catalog.md §9). A view is a topic name that stands
  * for a base topic and a filter. The filter is an ordinary binding under the view's key (`core/view-key.ts`).
  */
-import type { Binding, FilterUse } from '../catalog.js';
+import type { Binding } from '../../wire/catalog.js';
 
 export const VIEW_STATES = ['active', 'paused', 'deleted'] as const;
 
@@ -27,11 +27,3 @@ export interface ViewObject extends ViewName, ViewTopics {
   readonly policy_generation: number;
   readonly changed_at: number;
 }
-
-export type ViewMutation = ViewName &
-  (
-    | ({ readonly kind: 'put_view' } & ViewTopics & FilterUse)
-    | { readonly kind: 'set_view_paused'; readonly paused: boolean }
-    /** `forget` says that the empty topic is gone, so that nothing needs to be remembered. */
-    | { readonly kind: 'delete_view'; readonly forget?: true }
-  );

@@ -1,5 +1,6 @@
 /** Reads views, and which topics of a stream have a filter (docs/contract/catalog.md §9). */
 import { refuse } from '../../core/error-codes.js';
+import type { StreamTopics } from '../catalog.js';
 import type { Sql, SqlRow } from '../db/database.js';
 import { groupRowOf, refuseDamage, textOf } from '../rows.js';
 import { VIEW_STATES, type ViewName, type ViewObject } from './view.js';
@@ -41,14 +42,17 @@ export function refuseMissingView(name: string): never {
   refuse('not_found', `There is no view ${JSON.stringify(name)}. Check the name, or run \`winnow view create\` first.`);
 }
 
-export async function readKafkaTopics(sql: Sql, stream: string): Promise<KafkaTopics> {
+export async function readKafkaTopics(sql: Sql, stream: string): Promise<StreamTopics> {
   const views = await readViews(sql, stream);
   const rows = await sql.rows(
     `SELECT DISTINCT topic FROM group_identities
       WHERE stream = ? AND is_current = 1 AND group_name <> '' AND filter_id IS NOT NULL`,
     stream,
   );
-  const filtered = new Set(rows.map((row) => textOf(row, 'topic')));
+  return { views, filtered: new Set(rows.map((row) => textOf(row, 'topic'))) };
+}
+
+export function indexTopics({ views, filtered }: StreamTopics): KafkaTopics {
   const byName = new Map(views.map((view) => [view.name, view]));
   const byId = new Map(views.map((view) => [view.topic_id, view]));
   return {

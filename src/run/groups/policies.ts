@@ -11,7 +11,7 @@
  */
 import type { Catalog, GroupKey, ListenerStops, Policy, Revision, StoredOffset } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
-import type { KafkaTopics } from '../../catalog/views/views.js';
+import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -173,7 +173,10 @@ export class Policies {
     const position = (await this.reads.confirm()) ?? (await this.reads.lookUp('', (catalog) => catalog.position()));
     const known = this.topicLookups.get(stream);
     if (known !== undefined && known.position >= position) return known.topics;
-    const lookup = { position, topics: this.reads.lookUp('', (catalog) => catalog.kafkaTopics(stream)) };
+    const lookup = {
+      position,
+      topics: this.reads.lookUp('', (catalog) => catalog.kafkaTopics(stream)).then(indexTopics),
+    };
     const isLatest = (): boolean => this.topicLookups.get(stream) === lookup;
     this.topicLookups.set(stream, lookup);
     try {

@@ -15,7 +15,7 @@ import type {
   StoredOffset,
 } from '../../../src/catalog/catalog.js';
 import type { CatalogLimits } from '../../../src/catalog/settings.js';
-import type { ViewMutation, ViewObject } from '../../../src/catalog/views/view.js';
+import type { ViewObject } from '../../../src/catalog/views/view.js';
 import type { ErrorCode } from '../../../src/core/error-codes.js';
 
 export interface ModelFilter {
@@ -286,7 +286,7 @@ export class CatalogModel {
     return result();
   }
 
-  #putView(mutation: Extract<ViewMutation, { kind: 'put_view' }>): void {
+  #putView(mutation: Extract<Mutation, { kind: 'put_view' }>): void {
     const { stream, name, topic, base_id, topic_id, replace } = mutation;
     if (name === topic) reject('invalid_request');
     const before = this.views.get(name);

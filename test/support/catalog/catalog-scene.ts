@@ -19,7 +19,7 @@ import { migrate } from '../../../src/catalog/db/migrations.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from '../../../src/catalog/settings.js';
 import { sqlCatalog } from '../../../src/catalog/sql-catalog.js';
 import { openSqlite } from '../../../src/catalog/db/sqlite.js';
-import type { ViewMutation, ViewObject } from '../../../src/catalog/views/view.js';
+import type { ViewName, ViewObject } from '../../../src/catalog/views/view.js';
 import { type Problem, Refusal } from '../../../src/core/error-codes.js';
 
 export const GROUP: GroupKey = { stream: 'shop', topic: 'orders', group: 'billing' };
@@ -45,7 +45,7 @@ type ResultOf<M extends Mutation> = M['kind'] extends 'revise' | 'set_revision_e
   ? Revision
   : M['kind'] extends 'register' | 'describe' | 'archive' | 'drop'
     ? FilterObject
-    : M extends ViewMutation
+    : M extends ViewName
       ? ViewObject
       : GroupObject;
 
