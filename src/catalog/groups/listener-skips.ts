@@ -1,5 +1,5 @@
 /**
- * Keeps the skips of groups that read through the Kafka listener (docs/contract/kafka-listener.md). Kafka has their
+ * Keeps the skips of groups that read through the Kafka listener (docs/contract/kafka-fetches.md). Kafka has their
  * offsets, so a skip can't move one. It is a permission instead: to drop that record if it stops the filter.
  */
 import { refuse } from '../../core/error-codes.js';
