@@ -1,7 +1,9 @@
-/** The series of groups are bounded (docs/contract/catalog.md §8). */
+/** The series of groups and views, and their bounds (docs/contract/catalog.md §8). */
 import { expect, it } from 'vitest';
 import { PARTITION_LABELS_MAX } from '../../src/core/limits/status-limits.js';
+import { viewKey } from '../../src/core/view-key.js';
 import { GroupFigures } from '../../src/metrics/group-figures.js';
+import { Metrics } from '../../src/metrics/metrics.js';
 
 it('too many partitions leave out those with the least lag, but not a stuck one', () => {
   const figures = new GroupFigures();
@@ -26,4 +28,57 @@ it('gives series to the largest counts of records that are left out', () => {
     PARTITION_LABELS_MAX,
     [{ stream: 's', topic: 't', group: 'g2', reason: 'malformed' }, 2],
   ]);
+});
+
+it('counts a Kafka group as unmeasured only if the broker failed it', () => {
+  const figures = new GroupFigures();
+  for (const code of ['no_commit', 'unsupported', 'unavailable']) {
+    figures.add({ stream: 's', topic: 't', group: code, offsets_in_kafka: true, partitions: [], problem: { code } });
+  }
+  expect(figures.series().groups).toEqual([
+    [{ state: 'ok' }, 2],
+    [{ state: 'stuck' }, 0],
+    [{ state: 'unmeasured' }, 1],
+  ]);
+});
+
+it("gives a view metrics of its own, and none of a group's", async () => {
+  const metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
+  const counts = { examined: 5, matched: 2, unevaluated: 0, dropped: 0, bytesExamined: 9, leftOut: {} };
+  metrics.fetches.recordFiltered(viewKey('kafka', 'eu'), 0, { records: new Uint8Array(4), lastOffset: 4, counts });
+  const figures = new GroupFigures();
+  figures.addView({ stream: 'kafka', name: 'off', state: 'paused' }, { partitions: [], groups: [] });
+  figures.addView(
+    { stream: 'kafka', name: 'blind', state: 'active' },
+    { partitions: [], groups: [], groups_problem: {} },
+  );
+  figures.addView(
+    { stream: 'kafka', name: 'eu', state: 'active' },
+    {
+      stuck: true,
+      partitions: [{ partition_id: 0, stuck: true, last_fault: { offset: 5, reason: 'malformed' } }],
+      waiting: [{ partition_id: 1, offset: 8, reason: 'schema_pending' }],
+      left_out: { foreign_codec: 3 },
+      groups: [{ group: 'billing', partitions: [{ partition_id: 0, lag: 7 }] }],
+    },
+  );
+  metrics.replaceGauges(figures.series());
+  const lines = (await metrics.exposition()).split('\n').filter((line) => /^winnow_.*(stream=|views)/.test(line));
+  expect(lines.filter((line) => !line.includes('bytes')).toSorted()).toEqual([
+    'winnow_kafka_view_last_offset{stream="kafka",view="eu",partition="0"} 4',
+    'winnow_kafka_view_reads_total{stream="kafka",view="eu"} 1',
+    'winnow_kafka_view_records_examined_total{stream="kafka",view="eu"} 5',
+    'winnow_kafka_view_records_matched_total{stream="kafka",view="eu"} 2',
+    'winnow_view_lag{stream="kafka",view="eu",group="billing",partition="0"} 7',
+    'winnow_view_records_left_out_total{stream="kafka",view="eu",reason="foreign_codec"} 3',
+    'winnow_view_stuck_offset{stream="kafka",view="eu",partition="0",reason="malformed"} 5',
+    'winnow_view_waiting_offset{stream="kafka",view="eu",partition="1",reason="schema_pending"} 8',
+    'winnow_views{state="ok"} 0',
+    'winnow_views{state="paused"} 1',
+    'winnow_views{state="stuck"} 1',
+    'winnow_views{state="unmeasured"} 1',
+  ]);
+  metrics.replaceGauges(new GroupFigures().series());
+  expect((await metrics.snapshot())['winnow_view_lag']).toEqual([]);
+  metrics.close();
 });

@@ -16,6 +16,9 @@ export class BrokerFault extends Error {
   }
 }
 
+/** The coordinator is loading, missing or has moved. A new cluster says so until somebody has asked for a group. */
+const COORDINATOR_ERRORS: readonly number[] = [14, 15, 16];
+
 /** Only a missing right is final. Other errors go away once a leader is elected or a broker has caught up. */
 export function faultOf(error: number): BrokerFault {
   if (error === KAFKA_ERRORS.topicForbidden)
@@ -25,5 +28,6 @@ export function faultOf(error: number): BrokerFault {
       "doesn't let Winnow see a group's offsets. Grant its Kafka user Describe on the group",
       true,
     );
+  if (COORDINATOR_ERRORS.includes(error)) return new BrokerFault("isn't ready to tell a group's offsets. Try again");
   return new BrokerFault(`answers with Kafka's error ${error}`);
 }

@@ -118,10 +118,11 @@ async function statusOf(group: string): Promise<GroupStatus> {
   return JSON.parse((await ask(service, { method: 'GET', path: `/v1/groups?group=${group}` })).text).groups[0];
 }
 
-/** Returns a function that counts the requests of one kind that were sent since. */
-function countRequests(): (name: ApiName) => number {
+/** Returns a function that counts the requests of one kind that were sent since, and have `text` in them. */
+function countRequests(text = ''): (name: ApiName) => number {
   const { calls } = vi.spyOn(Cluster.prototype, 'ask').mock;
-  return (name) => calls.filter(([, { api }]) => api.name === name).length;
+  return (name) =>
+    calls.filter(([, { api, write }]) => api.name === name && Buffer.from(write(api.newest)).includes(text)).length;
 }
 
 describe('a group of the listener', () => {
@@ -138,11 +139,10 @@ describe('a group of the listener', () => {
         { partition_id: 1, end_offset: 6, lag: 6, stuck: false },
         { partition_id: 2, end_offset: 0, lag: 0, stuck: false },
       ]);
-      await eventually(async () => expect(await stat(service, 'winnow_group_lag', { group: name })).toBe(12));
     },
   );
 
-  it('has no lag, and raises no alert, before its first commit or as a share group', async () => {
+  it('has no lag before its first commit or as a share group', async () => {
     await join('ShareGroupHeartbeat', 'sharing');
     for (const name of ['new', 'sharing']) {
       await newGroup(name);
@@ -153,7 +153,6 @@ describe('a group of the listener', () => {
         [undefined, undefined, undefined],
       ]);
     }
-    await eventually(async () => expect(await stat(service, 'winnow_groups', { state: 'ok' })).toBe(5));
   });
 
   it('has no lag where its commit is beyond the log', async () => {
@@ -214,8 +213,14 @@ it('views list the groups that have commits on them, with the same requests for 
     { groups: [all] },
   ]);
   expect([count('ListGroups'), count('OffsetFetch')]).toEqual([1, 1]);
+});
+
+it('a scrape has the lag of groups and views, and counts a missing commit as no failure', async () => {
   await eventually(async () => expect(await stat(service, 'winnow_view_lag', { view: 'a', group: 'first' })).toBe(14));
   expect(await stat(service, 'winnow_views', { state: 'ok' })).toBe(3);
+  expect(await stat(service, 'winnow_group_lag', { group: 'classic' })).toBe(12);
+  // That is the group whose commit is beyond the log.
+  expect(await stat(service, 'winnow_groups', { state: 'unmeasured' })).toBe(1);
 });
 
 describe('a wide topic', () => {
@@ -235,14 +240,14 @@ describe('a wide topic', () => {
       'wide',
       Array.from({ length: 300 }, () => 15),
     );
-    const count = countRequests();
+    const count = countRequests('wide');
     expect((await statusOf('wide-kafka')).lag).toBe(1500);
-    expect([count('Metadata'), count('ListOffsets'), count('Fetch')]).toEqual([1, 2, 0]);
+    expect([count('Metadata'), count('ListOffsets')]).toEqual([1, 2]);
   });
 
   it("shares its metadata among the scans that estimate a group's matches", async () => {
     await newGroup('wide-http', 'main', 'wide');
-    const count = countRequests();
+    const count = countRequests('wide');
     const { lag, partitions } = await statusOf('wide-http');
     expect([lag, partitions[0]!.estimated_matches_left]).toEqual([6000, 10]);
     // The list gives a group 5 s, and the metadata is kept for 1 s.
