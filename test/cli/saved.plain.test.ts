@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { GroupFilter, Winnow } from '../../src/client/client.js';
+import { ConsumerGroup, GroupFilter, type GroupStatus, type ResetGroup, Winnow } from '../../src/client/client.js';
 import { type Ended, winnow } from '../support/command.js';
 import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 import { runHere } from './run-here.js';
@@ -250,6 +250,30 @@ describe('winnow group', () => {
     expect(await refused([...ack, '50', '--generation', 'g0'])).toMatch(/^winnow group ack: /);
     expect(await done(['group', 'offsets', ...read])).toBe('partition  done up to\n        3          41\n');
     expect(await objects(['group', 'offsets', ...read])).toEqual([{ partition_id: 3, offset: 41 }]);
+  });
+
+  it("shows a Kafka group's commits, or why it can't, and reports no move that didn't happen", async () => {
+    const kafka = names('kafka');
+    const [group] = await objects(['group', 'create', ...kafka]);
+    const status = (more: object) =>
+      vi.spyOn(Winnow.prototype, 'groups').mockImplementationOnce(async function* () {
+        yield { ...group, offsets_in_kafka: true, partitions: [], ...more } as unknown as GroupStatus;
+      });
+    status({ partitions: [{ partition_id: 0 }, { partition_id: 1, stored_offset: 8 }] });
+    expect(await objects(['group', 'offsets', ...kafka])).toEqual([{ partition_id: 1, offset: 8 }]);
+    status({ problem: { code: 'unavailable', detail: 'No broker.' } });
+    expect(await refused(['group', 'offsets', ...kafka])).toContain('No broker.');
+    status({ lag: 3 });
+    expect(await done(['group', 'show', ...kafka])).toMatch(/^lag +3$/m);
+
+    const reset = (reply: object): Promise<Ended> => {
+      vi.spyOn(ConsumerGroup.prototype, 'reset').mockResolvedValueOnce({ reset: reply } as ResetGroup);
+      return run(['group', 'reset', ...kafka, '--partition', '0', '--to', 'earliest']);
+    };
+    expect((await reset({ stuck_cleared: true })).out).toMatch(
+      /^partition 0 is no longer marked as stuck; .* not moved\n$/,
+    );
+    expect((await reset({ kafka_unmoved: true })).error).toContain('Kafka listener have not moved');
   });
 
   it('goes on in a partition where it is told to, in either direction', async () => {

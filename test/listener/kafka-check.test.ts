@@ -98,6 +98,31 @@ describe('views', () => {
     });
   });
 
+  it('have a warning for a group that reads the base too', async () => {
+    const groups = [{ group: 'g', reads_base: true as const, partitions: [] }];
+    const { warnings, readers } = await check({ views: [{ groups }], members: { g: 'id' } });
+    expect(warnings).toEqual([expect.stringContaining('Group g has commits on both t and its view v')]);
+    expect(readers).toContainEqual({ kind: 'group', name: 'g', receives: 'everything' });
+  });
+
+  it('have a warning for a group that committed 0 as if they were empty', async () => {
+    const groups = [
+      { group: 'direct', partitions: [{ partition_id: 0, lag: 8 }] },
+      {
+        group: 'behind',
+        partitions: [
+          { partition_id: 0, lag: 8 },
+          { partition_id: 1, stored_offset: 3, lag: 4 },
+        ],
+      },
+      { group: 'idle', partitions: [{ partition_id: 0, lag: 0 }] },
+    ];
+    expect((await check({ views: [{ groups }] })).warnings).toEqual([
+      expect.stringMatching(/^Group direct .*bootstrap\.servers/),
+    ]);
+    expect((await check({ views: [{ groups, stuck: true }] })).warnings).toEqual([]);
+  });
+
   it('are advised if nothing is filtered, and a deleted one does not count', async () => {
     expect(await check({ views: [{ state: 'deleted' }] })).toEqual({
       readers: [],

@@ -62,10 +62,8 @@ export async function statusOf(
 /** Returns what a group of the Kafka listener has committed, as partitions and their last offsets that are done. */
 export function commitsOf(status: GroupStatus | undefined): [number, number][] {
   if (status?.offsets_in_kafka !== true) return [];
-  const problem = [status, ...status.partitions].find(
-    (one) => one.problem && one.problem.code !== 'no_commit',
-  )?.problem;
-  if (problem !== undefined) refuse('unavailable', `The group's offsets are in Kafka. ${shown(problem.detail)}`);
+  if (status.partitions.length === 0 && status.problem !== undefined)
+    refuse('unavailable', `The group's offsets are in Kafka. ${shown(status.problem.detail)}`);
   return status.partitions.flatMap(({ partition_id, stored_offset }) =>
     stored_offset === undefined ? [] : [[partition_id, stored_offset]],
   );

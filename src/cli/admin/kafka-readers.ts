@@ -23,7 +23,7 @@ const DEFAULT_CLIENT_ID =
 
 const CREATE_VIEW = 'winnow view create NAME --topic TOPIC --where EXPRESSION';
 
-/** Returns undefined if the call fails with one of `codes`, or without them, at all. A release before views answers `not_found`. */
+/** Returns undefined where `unless` does. A release from before views answers `not_found`. */
 export function summaryOf({ connection }: ServiceAccess, ...codes: string[]): Promise<KafkaSummary | undefined> {
   return unless(connection.askAgain<KafkaSummary>({ path: '/v1/kafka' }), ...codes);
 }
@@ -79,7 +79,20 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Pr
         ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
         : { receives: 'nothing' };
     readers.push({ kind: 'view', name: view, topic, view, ...delivery });
-    for (const { group: name } of groups) readers.push({ kind: 'group', name, topic, view, ...delivery });
+    for (const { group: name, reads_base, partitions } of groups) {
+      readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
+      if (reads_base)
+        warnings.push(
+          `Group ${name} has commits on both ${topic} and its view ${view}. If it reads both, as a pattern of topics may, it gets each match twice.`,
+        );
+      const isAtZero =
+        partitions.every(({ stored_offset }) => stored_offset === undefined) &&
+        partitions.some(({ lag = 0 }) => lag > 0);
+      if (isAtZero && delivery.receives === 'matches' && !status.stuck)
+        warnings.push(
+          `Group ${name} has committed only offset 0 on the view ${view}. Check its bootstrap.servers: at the broker, a view is an empty topic.`,
+        );
+    }
   }
   return readers;
 }
@@ -99,7 +112,9 @@ async function groupReaders(
       readers.push({ kind: 'group', name, topic, ...(await groupDelivery(status, winnow.filters, findings)) });
     else if (status.binding !== undefined) otherStreams.set(name, status.stream);
   }
-  const inCatalog = new Set([...readers, ...ofViews].flatMap(({ kind, name }) => (kind === 'group' ? name : [])));
+  const inCatalog = new Set(
+    [...readers, ...ofViews].flatMap(({ kind, name, reads_base }) => (kind === 'group' && !reads_base ? name : [])),
+  );
   for (const { group: name } of inKafka.filter(({ group }) => !inCatalog.has(group))) {
     readers.push({ kind: 'group', name, receives: 'everything' });
     const other = otherStreams.get(name);

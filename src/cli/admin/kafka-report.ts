@@ -31,6 +31,8 @@ export interface ReaderDelivery extends Delivery {
   readonly topic?: string;
   /** For a view, and for a group that reads the topic through one. */
   readonly view?: string;
+  /** That group has commits on the topic itself too. */
+  readonly reads_base?: true;
 }
 
 export interface CheckReport extends Findings {
