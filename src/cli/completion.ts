@@ -3,8 +3,8 @@
  * generated from the registered commands. For everything else the shell completes file names.
  */
 import { Argument, type Command } from 'commander';
+import { shellWord } from '../core/shell-word.js';
 import { STANDARD_OUTPUT } from './command-output.js';
-import { quoted } from './terminal-text.js';
 
 type Shell = 'bash' | 'zsh';
 
@@ -23,7 +23,7 @@ export function register(program: Command): void {
  */
 function wordsFunction(program: Command): string {
   const commands = [...tree(program, program.name())];
-  const paths = commands.slice(1).map(([path]) => quoted(path));
+  const paths = commands.slice(1).map(([path]) => shellWord(path));
   const choices = commands.flatMap(([path, command]) =>
     command.options
       .filter(({ required, optional }) => required || optional)
@@ -76,8 +76,8 @@ function* tree(command: Command, path: string): Generator<readonly [path: string
 
 /** An arm of a `case` that prints these words and ends the function. */
 function row(pattern: string, words: readonly string[]): string {
-  const print = words.length === 0 ? '' : `printf '%s\\n' ${words.map(quoted).join(' ')}; `;
-  return `${quoted(pattern)}) ${print}return 0 ;;`;
+  const print = words.length === 0 ? '' : `printf '%s\\n' ${words.map(shellWord).join(' ')}; `;
+  return `${shellWord(pattern)}) ${print}return 0 ;;`;
 }
 
 const SHELL_PARTS: Readonly<Record<Shell, string>> = {

@@ -1,6 +1,7 @@
 /**
  * Formatting for the terminal: escapes and shortens text from records and filters, and aligns numbers in columns.
  */
+import { shellWord } from '../core/shell-word.js';
 
 /** Control characters (C0, DEL, C1) as JSON escapes. */
 export function shown(text: string): string {
@@ -13,14 +14,9 @@ export function shown(text: string): string {
   return out;
 }
 
-/** One word for a shell. */
-export function quoted(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
-}
-
 /** A command to paste into a shell. `names` are users' text, and stay arguments even if one looks like an option. */
 export function commandText(command: string, names: readonly string[], ...options: readonly string[]): string {
-  const words = names.map((name) => (/^[\w.:/-]+$/.test(name) ? name : quoted(name)));
+  const words = names.map(shellWord);
   const rest = names.some((name) => name.startsWith('-')) ? [...options, '--', ...words] : [...words, ...options];
   return [command, ...rest].join(' ');
 }

@@ -10,11 +10,10 @@ import {
   type ClusterOutline,
   type KafkaGroup,
   OUTLINE,
-  placeOfPartition,
+  isNoTopic,
   VERSIONS,
 } from '../../kafka/client/questions.js';
 import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
-import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } from '../../config/broker-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
@@ -149,9 +148,9 @@ async function visitNode(
 }
 
 async function checkTopic(listener: Cluster, topic: string, { warnings }: Findings): Promise<void> {
-  const place = await orFault(listener.ask(undefined, placeOfPartition(topic, 0)));
+  const place = await orFault(listener.topic(topic));
   if (place instanceof BrokerFault) warnings.push(`The topic ${topic} wasn't checked: the listener ${place.message}.`);
-  else if (place.error === KAFKA_ERRORS.unknownTopic || place.error === KAFKA_ERRORS.invalidTopic) {
+  else if (isNoTopic(place.error)) {
     warnings.push(`Kafka has no topic ${topic}. If that name is misspelt, its groups read the real topic unfiltered.`);
   }
 }

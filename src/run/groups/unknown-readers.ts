@@ -1,5 +1,6 @@
 /** Remembers which clients of this replica's Kafka listener wait because their group is unknown. */
 import type { Clock } from '../../core/clock.js';
+import { RecentlyUsed } from '../../core/recently-used.js';
 
 /** Enough to name the programs that wait. The log has all of them. */
 const READERS_MAX = 64;
@@ -10,15 +11,10 @@ const FORGOTTEN_AFTER_MS = 5000;
 /** A client id may have 32 KiB, but the ids of real programs, and all names of topics, are shorter than this. */
 const NAME_CHARS_MAX = 256;
 
-export interface UnknownReader {
-  readonly client_id: string;
-  readonly topic: string;
-}
-
 export class UnknownReaders {
   readonly #clock: Clock;
-  /** The one that waited last comes last. */
-  readonly #readers = new Map<string, { readonly reader: UnknownReader; readonly atMs: number }>();
+  /** When each last waited, by its JSON. */
+  readonly #atMs = new RecentlyUsed<number>(READERS_MAX, Infinity);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -26,14 +22,11 @@ export class UnknownReaders {
 
   note(clientId: string, topic: string): void {
     const reader = { client_id: clientId.slice(0, NAME_CHARS_MAX), topic: topic.slice(0, NAME_CHARS_MAX) };
-    const key = JSON.stringify(reader);
-    this.#readers.delete(key);
-    this.#readers.set(key, { reader, atMs: this.#clock.nowMs() });
-    if (this.#readers.size > READERS_MAX) this.#readers.delete(this.#readers.keys().next().value!);
+    this.#atMs.set(JSON.stringify(reader), this.#clock.nowMs(), 0);
   }
 
-  list(): UnknownReader[] {
+  list(): { client_id: string; topic: string }[] {
     const sinceMs = this.#clock.nowMs() - FORGOTTEN_AFTER_MS;
-    return [...this.#readers.values()].filter(({ atMs }) => atMs > sinceMs).map(({ reader }) => reader);
+    return this.#atMs.keys().flatMap((key) => (this.#atMs.get(key)! > sinceMs ? JSON.parse(key) : []));
   }
 }

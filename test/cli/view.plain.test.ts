@@ -1,0 +1,140 @@
+/** `winnow view …` against a whole service with a mock broker. Each test has a view of its own. */
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import type { Catalog } from '../../src/catalog/catalog.js';
+import { viewLines, viewRow } from '../../src/cli/admin/view-status.js';
+import type { ViewStatus } from '../../src/wire/views.js';
+import { newCatalog } from '../support/catalog/catalog.js';
+import type { Ended } from '../support/command.js';
+import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
+import { AdminBroker } from '../support/kafka/admin-broker.js';
+import { stickView } from '../support/kafka/example-views.js';
+import { runHere } from './run-here.js';
+
+let broker: AdminBroker;
+let catalog: Catalog;
+let removeCatalog: () => Promise<void>;
+let service: TestService;
+let name: string;
+let tests = 0;
+
+beforeAll(async () => {
+  broker = await AdminBroker.start();
+  broker.add('orders');
+  ({ catalog, remove: removeCatalog } = await newCatalog());
+  service = await serviceWith(broker.env, { catalog });
+});
+afterAll(async () => {
+  await stopServices();
+  await removeCatalog();
+  broker.stop();
+});
+beforeEach(() => void (name = `view-${(tests += 1)}`));
+
+const run = (...words: string[]): Promise<Ended> => runHere([...words, '--address', service.address]);
+
+async function view(verb: string, ...more: string[]): Promise<string> {
+  const { code, out, error } = await run('view', verb, ...(verb === 'list' ? [] : [name]), ...more);
+  expect([code, error]).toEqual([0, '']);
+  return out;
+}
+
+const create = (...more: string[]): Promise<string> =>
+  view('create', '--topic', 'orders', '--where', 'a == 1', ...more);
+const status = async (): Promise<ViewStatus> => JSON.parse(await view('show', '--json')) as ViewStatus;
+
+/** Runs the command that ends a line of `text`. */
+async function follow(text: string, verb: string): Promise<string> {
+  const { code, out } = await run(...new RegExp(`: winnow (view ${verb} .*)`).exec(text)![1]!.split(' '));
+  expect(code).toBe(0);
+  return out;
+}
+
+it('create ends with the address and the topic for consumers', async () => {
+  const { address } = JSON.parse(await create('--json')) as ViewStatus;
+  expect(address).toMatch(/^127\.0\.0\.1:[1-9]/);
+  expect((await create()).split('\n').at(-2)).toContain(`kcat -C -b ${address} -t ${name}`);
+  expect(await view('list')).toMatch(new RegExp(`^${name} +orders +0 +- +ok +a == 1$`, 'm'));
+  expect(await view('list', '--json')).toContain(`"name":"${name}"`);
+});
+
+it('create prints warnings, and leaves no topic if it fails', async () => {
+  const tried = (filter: string) => run('view', 'create', name, '--topic', 'orders', '--where', filter);
+  expect(await tried('a = 1')).toMatchObject({
+    code: 2,
+    out: '',
+    error: expect.stringMatching(/^winnow view create: /),
+  });
+  expect(broker.topics.has(name)).toBe(false);
+  expect(await tried('a > 1 && a < 0')).toMatchObject({ code: 0, error: expect.stringContaining('never_true') });
+});
+
+it('change keeps the text and the options that are not repeated', async () => {
+  await create('--codec', 'cbor');
+  expect(await view('change', '--fault-policy', 'drop')).toMatch(
+    /^filter +a == 1\noptions +codec=cbor fault_policy=drop/m,
+  );
+  expect(await view('change', '--where', 'a == 2')).toMatch(
+    /^filter +a == 2\noptions +codec=cbor fault_policy=drop[^]*position on/m,
+  );
+  expect(await view('change', '--reset-options')).toMatch(/^filter +a == 2\noptions +codec=auto fault_policy=stop/m);
+});
+
+it('change takes a saved filter, and says when the view leaves it', async () => {
+  await run('filter', 'register', 'shared', '--where', 'b == 1');
+  await create();
+  expect(await view('change', '--saved', 'shared')).toMatch(/^filter +b == 1\nsaved as +shared, revision 1$/m);
+  expect((await run('filter', 'show', 'shared')).out).toMatch(new RegExp(`^used by +view ${name}$`, 'm'));
+  expect(await view('change', '--fault-policy', 'drop')).toContain('no longer runs the saved filter shared');
+});
+
+it('show gives the command that resumes a paused view', async () => {
+  await create();
+  await view('pause');
+  await follow(await view('show'), 'resume');
+  expect((await status()).state).toBe('active');
+});
+
+it('show gives the command that skips the record at which a view is stuck', async () => {
+  await create();
+  await stickView(catalog, name);
+  expect(await view('list')).toMatch(new RegExp(`^${name} .* stuck `, 'm'));
+  expect(await follow(await view('show'), 'skip')).toBe('partition 0 goes on at offset 2\n');
+});
+
+it('delete keeps the topic, and gives the command that removes it', async () => {
+  await create();
+  const said = await view('delete');
+  expect([(await status()).state, broker.topics.has(name)]).toEqual(['deleted', true]);
+  expect(await run('view', 'change', name, '--where', 'a == 2')).toMatchObject({
+    code: 2,
+    error: expect.stringContaining('is deleted'),
+  });
+  await follow(said, 'delete');
+  expect(broker.topics.has(name)).toBe(false);
+});
+
+it('show has counts, waits, problems and lag, and list gives no highest lag while one is unknown', async () => {
+  await create();
+  const full: ViewStatus = {
+    ...(await status()),
+    examined: 9,
+    left_out: { foreign_codec: 2 },
+    waiting: [{ partition_id: 1, offset: 4, reason: 'schema_pending', detail: 'slow' }],
+    problems: [{ code: 'topic_too_small', detail: 'Grow it.' }],
+    groups: [
+      { group: 'a\u001b', lag: 7, partitions: [] },
+      { group: 'b', problem: { code: 'unavailable', detail: 'No leader.' }, partitions: [] },
+    ],
+  };
+  expect(viewLines(full).map((line) => line.replace(/ +/, ' '))).toEqual(
+    expect.arrayContaining([
+      'problem Grow it.',
+      'left out  2 foreign_codec (of 9 examined)',
+      'waits partition 1 at 4: schema_pending: slow',
+      'group a\\u001b, lag 7',
+      'group b, lag unknown: No leader.',
+    ]),
+  );
+  expect(viewRow(full).slice(2, 5)).toEqual(['2', '-', 'waits, topic_too_small']);
+  expect(viewRow({ ...full, groups: full.groups.slice(0, 1) })[3]).toBe('7');
+});
