@@ -1,4 +1,4 @@
-/** With `--broker`, Kafka's Java consumer reads a topic from a real broker, and then through the Kafka listener. */
+/** With `--broker`, Kafka's Java consumer reads a topic from a real broker, and then a view of it. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { aligned, figure } from '../../src/cli/terminal-text.js';
@@ -12,6 +12,7 @@ import { type Consumed, onStage } from '../listener/stage.js';
 import { oracleOffsets } from '../oracle-offsets.js';
 
 const PERCENT = 5;
+const VIEW = 'low-slots';
 
 /** Throws if the consumer receives other records than it should. */
 export async function showListener(count: number): Promise<void> {
@@ -23,16 +24,19 @@ export async function showListener(count: number): Promise<void> {
   console.log(`\nStarting Kafka ${KAFKA_VERSION}, with ${figure(count)} records in the topic "orbit".`);
   return onStage(count, async (stage) => {
     await stage.fill('orbit', 'none');
-    console.log(`The group "alerts" has the filter ${await stage.filter('orbit', 'alerts', PERCENT)}`);
-    console.log("Kafka's Java consumer reads the topic twice; only bootstrap.servers changes.\n");
+    const filter = await stage.view('orbit', VIEW, PERCENT);
+    console.log(
+      `A view gives a filter a topic's name:\n\n   winnow view create ${VIEW} --topic orbit --where '${filter}'\n`,
+    );
+    console.log("Kafka's Java consumer reads both. Only the address and the topic's name change.\n");
     const before = await stage.consume(stage.broker, 'orbit', 'alerts');
-    const after = await stage.consume(stage.listener, 'orbit', 'alerts');
+    const after = await stage.consume(stage.listener, VIEW, 'alerts');
     const rows = [
-      ['bootstrap.servers', 'records', 'bytes', 'committed offset'],
-      rowOf(`${stage.broker} (Kafka)`, before),
-      rowOf(`${stage.listener} (Winnow)`, after),
+      ['bootstrap.servers', 'topic', 'records', 'bytes', 'committed offset'],
+      rowOf(`${stage.broker} (Kafka)`, 'orbit', before),
+      rowOf(`${stage.listener} (Winnow)`, VIEW, after),
     ];
-    console.log(`${aligned(rows, [0]).join('\n')}\n`);
+    console.log(`${aligned(rows, [0, 1]).join('\n')}\n`);
     if (before.records !== count || after.checksum !== expected.value || after.committedOffset !== count) {
       throw new Error('The consumer received other records than it should, or did not commit the end of the log.');
     }
@@ -40,8 +44,8 @@ export async function showListener(count: number): Promise<void> {
   });
 }
 
-function rowOf(address: string, { records, bytes, committedOffset }: Consumed): string[] {
-  return [address, ...[records, bytes, committedOffset].map(figure)];
+function rowOf(address: string, topic: string, { records, bytes, committedOffset }: Consumed): string[] {
+  return [address, topic, ...[records, bytes, committedOffset].map(figure)];
 }
 
 /** Fetches the broker's jars if Java and Maven are there. Half a folder would pass for a whole one, so it is removed. */

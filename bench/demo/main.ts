@@ -4,7 +4,7 @@
  *   --orbit N      records in the topic
  *   --folder DIR   where the topic is written; it stays there for the commands that the demo suggests
  *   --webhooks N   also checks nine groups on three logs, one of which has N of GitHub's example webhooks
- *   --broker N     also sends N records through a real Kafka broker and the listener, which needs Java
+ *   --broker N     begins with a view of N records on a real Kafka broker, which needs Java
  *
  * It exits with 1 if a record differs or anything fails.
  */
@@ -14,6 +14,10 @@ import { parseArgs } from 'node:util';
 import { checkGroups } from './groups.js';
 import { showListener } from './listener.js';
 import { showNextCommands, tellStory } from './story.js';
+
+const WITHOUT_BROKER = `
+A view gives a filter a topic's name, which any Kafka client can read. That needs a broker: with Java and Maven,
+"npm run demo -- --broker 20000" starts one and shows a view. This run filters a broker's file instead.`;
 
 try {
   const { values: options } = parseArgs({
@@ -28,9 +32,10 @@ try {
   const webhooks = countOf('webhooks', options.webhooks, 0);
   const brokerRecords = countOf('broker', options.broker, 0);
   const folder = resolve(options.folder);
+  if (brokerRecords > 0) await showListener(brokerRecords);
+  else console.log(WITHOUT_BROKER);
   await tellStory(folder, records);
   if (webhooks > 0) await checkGroups(records, webhooks);
-  if (brokerRecords > 0) await showListener(brokerRecords);
   showNextCommands(folder);
 } catch (thrown) {
   console.error(`The demo failed: ${reasonOf(thrown)}`);

@@ -2,7 +2,7 @@
  * Kafka's Java consumer behind the listener, against the same consumer reading everything and filtering itself: bytes,
  * CPU time of both processes, and the time added to a fetch. The sides take turns, and must keep the same offsets.
  *
- * Options: `--records N` and `--rounds N`.
+ * Options: `--records N` and `--rounds N`. `--views N` measures views instead (`views.ts`), up to that many.
  */
 import { parseArgs } from 'node:util';
 import { figure } from '../../src/cli/terminal-text.js';
@@ -11,6 +11,8 @@ import { missingForKafka } from '../java-consumer.js';
 import { processNanoseconds, usageOf } from '../macro/process-usage.js';
 import { timeFetches } from './latency.js';
 import { BATCH_RECORDS, type Consumed, onStage, type Stage } from './stage.js';
+import { printHead, printRow, ratioOf } from './table.js';
+import { compareViews } from './views.js';
 
 /** Each has a topic of its name. */
 const CODECS = ['none', 'lz4'] as const;
@@ -28,7 +30,11 @@ interface Round {
 }
 
 const { values: options } = parseArgs({
-  options: { records: { type: 'string', default: '100000' }, rounds: { type: 'string', default: '3' } },
+  options: {
+    records: { type: 'string', default: '100000' },
+    rounds: { type: 'string', default: '3' },
+    views: { type: 'string' },
+  },
 });
 const [records, rounds] = [Number(options.records), Number(options.rounds)];
 if (!(records >= 1000 && rounds >= 1)) throw new Error('Give at least 1000 records and 1 round.');
@@ -36,6 +42,7 @@ const missing = usageOf(process.pid) === null ? "Measuring the listener's CPU ti
 if (missing !== '') throw new Error(missing);
 
 await onStage(records, async (stage) => {
+  if (options.views !== undefined) return compareViews(stage, records, rounds, Number(options.views));
   console.log(`${figure(records)} records. CPU time is in nanoseconds per record of the topic.\n`);
   printHead([
     'Compression',
@@ -80,7 +87,7 @@ async function compareCost(stage: Stage, codec: (typeof CODECS)[number]): Promis
       median(({ alone }) => alone.cpuNs / records),
       median(({ behind }) => behind.cpuNs / records),
       median(({ listenerNs }) => listenerNs / records),
-      `${ratio.median.toFixed(2)} (${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)})`,
+      ratioOf(ratio),
       percent === CPU_GOAL_PERCENT ? verdict(ratio.median, 1) : '',
       list[0]!.behind.checksum.toString(16).padStart(8, '0'),
     ]);
@@ -112,13 +119,4 @@ async function compareLatency(stage: Stage, percent: number | undefined): Promis
 
 function verdict(value: number, goal: number): string {
   return `under ${goal}, ${value < goal ? 'met' : 'missed'}`;
-}
-
-function printHead(headings: readonly string[]): void {
-  printRow(headings);
-  console.log(`|${'---|'.repeat(headings.length)}`);
-}
-
-function printRow(cells: readonly string[]): void {
-  console.log(`| ${cells.join(' | ')} |`);
 }

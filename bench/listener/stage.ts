@@ -17,10 +17,14 @@ export interface Stage {
   readonly broker: string;
   readonly listener: string;
   readonly servicePid: number;
+  /** The same broker behind another service, which has a catalog of its own. */
+  withNewService(): Promise<Stage>;
   /** Writes the change records to a new topic of one partition. */
   fill(topic: string, codec: string): Promise<void>;
-  /** Gives a group the filter that selects this share of the records, and returns its text. */
-  filter(topic: string, group: string, percent: number): Promise<string>;
+  /** Gives a group the filter that selects this share of the records. */
+  filter(topic: string, group: string, percent: number): Promise<void>;
+  /** Creates a view with that filter, and returns the filter's text. */
+  view(topic: string, name: string, percent: number): Promise<string>;
   /** Reads a topic from start to end. With `percent`, the consumer itself selects that share. */
   consume(address: string, topic: string, group: string, percent?: number): Promise<Consumed>;
 }
@@ -38,6 +42,8 @@ export interface Consumed {
 /** `source.slot` is spread evenly from 0 to 9,999. */
 const slotBelow = (percent: number): number => Math.round(percent * 100);
 
+const filterOf = (percent: number) => ({ dialect: 'cel', filter: `source.slot < ${slotBelow(percent)}` }) as const;
+
 export async function onStage<Result>(records: number, work: (stage: Stage) => Promise<Result>): Promise<Result> {
   const folder = mkdtempSync(join(tmpdir(), 'winnow-listener-'));
   const started: { stop(): Promise<void> }[] = [];
@@ -47,37 +53,42 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
     started.push(consumer, broker);
     const lines = join(folder, 'records.ndjson');
     writeSegmentFile(orbitDataset(), 'ndjson', records, lines);
-    const [port, nodePort] = await freePorts(2);
-    const listener = `127.0.0.1:${port}`;
-    const service = await startService({
-      ...PATIENT_SETTINGS,
-      WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
-      WINNOW_KAFKA_LISTEN: listener,
-      WINNOW_KAFKA_BROKER: broker.address,
-      WINNOW_KAFKA_PORTS: `1=${nodePort}`,
-    });
-    started.push(service);
-    const stream = new Winnow({ address: service.address }).stream('kafka');
-    return await work({
-      broker: broker.address,
-      listener,
-      servicePid: service.pid,
-      async fill(topic, codec) {
-        await consumer.ask(`fill ${topic} ${codec} ${lines} ${BATCH_RECORDS}`);
-      },
-      async filter(topic, group, percent) {
-        const filter = `source.slot < ${slotBelow(percent)}`;
-        await stream
-          .topic(topic)
-          .consumerGroup(group)
-          .create({ filter: { dialect: 'cel', filter } });
-        return filter;
-      },
-      async consume(address, topic, group, percent) {
-        const slot = percent === undefined ? 'all' : slotBelow(percent);
-        return consumedOf(await consumer.ask(`consume ${address} ${topic} ${group} ${slot}`));
-      },
-    });
+    const withNewService = async (): Promise<Stage> => {
+      const [port, nodePort] = await freePorts(2);
+      const listener = `127.0.0.1:${port}`;
+      const service = await startService({
+        ...PATIENT_SETTINGS,
+        WINNOW_CATALOG_FILE: join(folder, `catalog-${port}.db`),
+        WINNOW_KAFKA_LISTEN: listener,
+        WINNOW_KAFKA_BROKER: broker.address,
+        WINNOW_KAFKA_PORTS: `1=${nodePort}`,
+      });
+      started.push(service);
+      const winnow = new Winnow({ address: service.address });
+      return {
+        broker: broker.address,
+        listener,
+        servicePid: service.pid,
+        withNewService,
+        async fill(topic, codec) {
+          await consumer.ask(`fill ${topic} ${codec} ${lines} ${BATCH_RECORDS}`);
+        },
+        async filter(topic, group, percent) {
+          const filter = filterOf(percent);
+          await winnow.stream('kafka').topic(topic).consumerGroup(group).create({ filter });
+        },
+        async view(topic, name, percent) {
+          const filter = filterOf(percent);
+          await winnow.view(name).create({ topic, filter });
+          return filter.filter;
+        },
+        async consume(address, topic, group, percent) {
+          const slot = percent === undefined ? 'all' : slotBelow(percent);
+          return consumedOf(await consumer.ask(`consume ${address} ${topic} ${group} ${slot}`));
+        },
+      };
+    };
+    return await work(await withNewService());
   } finally {
     await Promise.all(started.map((one) => one.stop())).finally(() => rmSync(folder, { recursive: true }));
   }

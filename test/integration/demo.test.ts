@@ -56,8 +56,8 @@ it('serves nine groups exactly what the oracle or the recorded consumer selects'
   expect(out).not.toContain('DIFFERS');
 });
 
-it('shows a Kafka consumer without and with the listener', { timeout: 300_000 }, async () => {
+it('shows a Kafka consumer on a topic and on its view', { timeout: 300_000 }, async () => {
   const { out } = await demo('broker', '--orbit', '100', '--broker', '2000');
-  expect(out).toMatch(/\(Kafka\) +2,000 +[\d,]+ +2,000$/m);
+  expect(out).toMatch(/\(Kafka\) +orbit +2,000 +[\d,]+ +2,000$/m);
   expect(out).toContain('Through Winnow the consumer received exactly the matching records');
 });

@@ -1,0 +1,103 @@
+/**
+ * What a view costs the listener: against a group's filter, and among many views against among ten. The sides take turns,
+ * and must deliver the same records.
+ */
+import { crc32 } from 'node:zlib';
+import { figure } from '../../src/cli/terminal-text.js';
+import { readAddress } from '../../src/config/broker-url.js';
+import { BrokerConnection } from '../../src/kafka/client/connection.js';
+import { batchesFrom, placeOfPartition } from '../../src/kafka/client/questions.js';
+import { spreadOf } from '../harness.js';
+import { processNanoseconds } from '../macro/process-usage.js';
+import { BATCH_RECORDS, type Stage } from './stage.js';
+import { printHead, printRow, ratioOf } from './table.js';
+
+const TOPIC = 'none';
+const PERCENT = 5;
+const FEW_VIEWS = 10;
+/** Compiling counts in a process's CPU time, so these rounds aren't measured. */
+const WARMUPS = 3;
+const REQUESTS = 1000;
+/** Room for one batch, but not for two. */
+const FETCH_BYTES = 20_000;
+
+/** Does one side's work on this stage, and returns a checksum of what arrived. */
+type Side = readonly [stage: Stage, work: (stage: Stage) => Promise<number>];
+
+export async function compareViews(few: Stage, records: number, rounds: number, views: number): Promise<void> {
+  if (!(views >= FEW_VIEWS)) throw new Error(`Give at least ${FEW_VIEWS} views.`);
+  await few.fill(TOPIC, 'none');
+  await few.filter(TOPIC, 'filtered', PERCENT);
+  const [ten, many] = [await few.withNewService(), await few.withNewService()];
+  await few.view(TOPIC, 'view-0', PERCENT);
+
+  const compare = async (name: string, count: number, first: Side, second: Side): Promise<void> => {
+    const measured: (readonly [number, number])[] = [];
+    let checksum: number | undefined;
+    const time = async ([stage, work]: Side): Promise<number> => {
+      const startNs = processNanoseconds(stage.servicePid);
+      const found = await work(stage);
+      if (found !== (checksum ??= found)) throw new Error(`The sides differ for "${name}".`);
+      return (processNanoseconds(stage.servicePid) - startNs) / count;
+    };
+    for (let round = -WARMUPS; round < rounds; round += 1) {
+      const isSwapped = round % 2 !== 0;
+      const [a, b] = [await time(isSwapped ? second : first), await time(isSwapped ? first : second)];
+      if (round >= 0) measured.push(isSwapped ? [b, a] : [a, b]);
+    }
+    const medians = [0, 1].map((side) => figure(Math.round(spreadOf(measured.map((one) => one[side]!)).median)));
+    const ratio = ratioOf(spreadOf(measured.map(([a, b]) => b / a)));
+    printRow([name, ...medians, ratio, checksum!.toString(16).padStart(8, '0')]);
+  };
+
+  console.log(`${figure(records)} records. The listener's CPU time is in nanoseconds.\n`);
+  printHead(['Comparison', 'First', 'Second', 'Second ÷ first', 'Checksum']);
+  const consume = (topic: string, group: string): Side => [
+    few,
+    async (stage) => (await stage.consume(stage.listener, topic, group)).checksum,
+  ];
+  await compare("A record: a group's filter, a view", records, consume(TOPIC, 'filtered'), consume('view-0', 'any'));
+
+  for (let view = 0; view < views; view += 1) {
+    // The smaller catalog adopts the topics that the larger one has made.
+    for (const stage of view < FEW_VIEWS ? [many, ten] : [many]) await stage.view(TOPIC, `view-${view}`, PERCENT);
+  }
+  const among = `among ${FEW_VIEWS} views, among ${figure(views)}`;
+  await compare(`Metadata of a view: ${among}`, REQUESTS, [ten, askMetadata], [many, askMetadata]);
+  const fetches = Math.min(REQUESTS, Math.floor(records / BATCH_RECORDS));
+  const fetch = (stage: Stage): Promise<number> => fetchBatches(stage, fetches);
+  await compare(`Fetch of one batch: ${among}`, fetches, [ten, fetch], [many, fetch]);
+}
+
+function askMetadata(stage: Stage): Promise<number> {
+  return repeat(stage, REQUESTS, async (connection) => {
+    const { error, topicId, partitions } = await connection.ask(placeOfPartition('view-0', 0));
+    if (error !== 0) throw new Error(`Metadata returned Kafka error ${error}`);
+    return `${topicId} ${partitions}`;
+  });
+}
+
+function fetchBatches(stage: Stage, count: number): Promise<number> {
+  const view = { topic: 'view-0', topicId: '', partition: 0, isCommitted: false };
+  return repeat(stage, count, async (connection, batch) => {
+    const reply = await connection.ask(batchesFrom(view, batch * BATCH_RECORDS, FETCH_BYTES));
+    if (!('records' in reply) || reply.error !== 0) throw new Error(`A fetch returned Kafka error ${reply.error}`);
+    return reply.records;
+  });
+}
+
+/** Asks one question at a time on a new connection, and returns a checksum of the answers. */
+async function repeat(
+  { listener }: Stage,
+  count: number,
+  ask: (connection: BrokerConnection, index: number) => Promise<string | Uint8Array>,
+): Promise<number> {
+  const connection = await BrokerConnection.open(readAddress(listener)!, { tls: undefined, login: undefined });
+  try {
+    let checksum = 0;
+    for (let index = 0; index < count; index += 1) checksum = crc32(await ask(connection, index), checksum);
+    return checksum;
+  } finally {
+    connection.close();
+  }
+}
