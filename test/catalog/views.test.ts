@@ -77,10 +77,11 @@ describe('a view', () => {
     const scene = await openScene();
     await scene.done(PUT);
     expect(await scene.rejected({ ...CHANGE, topic: 'other' })).toMatchObject({ code: 'conflict', field: '/topic' });
-    expect(await scene.rejected({ ...PUT, base_id: NEW_ID })).toMatchObject({ code: 'conflict' });
+    expect(await scene.rejected({ ...CHANGE, base_id: NEW_ID })).toMatchObject({ code: 'conflict' });
     expect(await scene.rejected({ ...PUT, topic_id: NEW_ID })).toMatchObject({ code: 'conflict' });
     await scene.done(DELETE);
     expect(await scene.rejected({ ...PUT, topic: 'other' })).toMatchObject({ code: 'conflict', field: '/topic' });
+    expect((await scene.rejected({ ...PUT, base_id: NEW_ID })).detail).toContain('an earlier topic orders');
     expect(await scene.done({ ...PUT, topic: 'other', topic_id: NEW_ID })).toMatchObject({ topic: 'other' });
   });
 
@@ -139,7 +140,8 @@ describe('a view', () => {
     expect(await skip()).toBe(true);
     await scene.done(CHANGE);
     expect((await progress.listenerStops(KEY)).skips).toEqual(new Map([[0, [7]]]));
-    await scene.done({ ...CHANGE, base_id: NEW_ID });
+    await scene.done(DELETE);
+    await scene.done({ ...PUT, base_id: NEW_ID, topic_id: NEW_ID });
     expect((await progress.listenerStops(KEY)).skips).toEqual(new Map());
   });
 });

@@ -36,11 +36,10 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   const key = viewKey(asked.stream, asked.name);
   const current = await findGroupRow(sql, key);
   if (current === undefined) checkRoom(change);
-  // Skips and faults name offsets of the base, so a new base gets a new identity.
-  const kept = living?.base_id === asked.base_id ? current : undefined;
+  const kept = living && current;
   const chosen = await chooseFilter(change, key, kept, asked);
-  if (chosen !== undefined) await setBinding(change, kept ?? (await beginIdentity(change, key, '', current)), chosen);
-  else if (living?.topic_id === asked.topic_id) return living;
+  if (chosen === undefined) return living!;
+  await setBinding(change, kept ?? (await beginIdentity(change, key, '', current)), chosen);
   return saveView(change, { ...asked, state: living?.state ?? 'active' });
 }
 
@@ -80,21 +79,17 @@ async function saveView(
   return readView(change.sql, view);
 }
 
-function checkSameTopics(before: ViewObject, { name, topic, base_id, topic_id, replace }: Asked<'put_view'>): void {
-  const isDeleted = before.state === 'deleted';
-  if (before.topic !== topic && !(isDeleted && before.topic_id !== topic_id)) {
-    const detail =
-      `The groups of the view ${name} have offsets of ${before.topic}, which would mean other records in ${topic}. ` +
-      `Choose another name, or first delete the view with those offsets: \`winnow view delete ${name} --delete-topic\`.`;
-    refuse('conflict', detail, { field: '/topic' });
+function checkSameTopics(before: ViewObject, { name, topic, base_id, topic_id }: Asked<'put_view'>): void {
+  if (before.topic_id !== topic_id) {
+    if (before.state === 'deleted') return;
+    refuse('conflict', `The view ${name} exists with another empty topic. First run \`winnow view delete ${name}\`.`);
   }
-  if (isDeleted || replace || (before.base_id === base_id && before.topic_id === topic_id)) return;
-  const [changed, flag] = before.base_id === base_id ? [name, ''] : [topic, ' --delete-topic'];
-  refuse(
-    'conflict',
-    `The view ${name} exists, but the topic ${changed} was deleted and created again since. Run ` +
-      `\`winnow view delete ${name}${flag}\`, and then create the view again.`,
-  );
+  if (before.topic === topic && before.base_id === base_id) return;
+  const old = before.topic === topic ? `an earlier topic ${topic}` : before.topic;
+  const detail =
+    `The groups of the view ${name} have offsets of ${old}, which would mean other records in ${topic}. ` +
+    `Choose another name, or first delete the view with those offsets: \`winnow view delete ${name} --delete-topic\`.`;
+  refuse('conflict', detail, { field: '/topic' });
 }
 
 async function checkNotNested(sql: Sql, { stream, name, topic }: ViewName & { readonly topic: string }): Promise<void> {

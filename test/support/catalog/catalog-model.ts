@@ -293,11 +293,11 @@ export class CatalogModel {
     const isLiving = before !== undefined && before.state !== 'deleted';
     if (replace && !isLiving) reject('not_found');
     const hasOffsets = isLiving || before?.topic_id === topic_id;
-    if (hasOffsets && before!.topic !== topic) reject('conflict');
-    if (isLiving && !replace && (before.base_id !== base_id || before.topic_id !== topic_id)) reject('conflict');
+    if (hasOffsets && (before!.topic !== topic || before!.base_id !== base_id)) reject('conflict');
+    if (isLiving && before.topic_id !== topic_id) reject('conflict');
     if (this.views.has(topic) || [...this.views.values()].some((view) => view.topic === name)) reject('conflict');
     const group = keyOf(mutation);
-    if (!isLiving || before.base_id !== base_id) {
+    if (!isLiving) {
       this.groups.delete(nameOf(group));
       this.#createGroup({ kind: 'create_group', group, source_generation: '' });
     }
