@@ -122,7 +122,7 @@ export class Readers {
       reader.is === 'unknown' &&
       client !== undefined &&
       (client.settledAtMs === Infinity || isStranger(link, client)) &&
-      this.clock.nowMs() >= Math.max(client.sinceMs, this.outageAtMs) + this.settings.settle_time;
+      this.clock.nowMs() >= client.sinceMs + this.settings.settle_time;
     return isWithoutGroup ? { is: 'named', filter: entry[1] } : { ...reader, otherwise: entry[1] };
   }
 

@@ -152,14 +152,14 @@ describe('a pattern in kafka.clients', () => {
     expect(clientEntry(new Map(keys.map((one) => [one, null])), id)?.[0]).toBe(key);
   });
 
-  it('applies to every topic only once a group would have shown itself, also after an outage', () => {
+  it('applies to every topic only once a group would have shown itself, and then through any outage', () => {
     const link = connect([], FLINK);
     nowMs += SETTLE_MS - 1;
     expect(readers.readerOf(link)).toEqual(WAITING);
     nowMs += 1;
     expect(readers.readerOf(link)).toEqual(NAMED);
     readers.noteOutage();
-    expect(readers.readerOf(link)).toEqual(WAITING);
+    expect(readers.readerOf(link)).toEqual(NAMED);
   });
 
   it('gives way to a group as soon as it is named, and stays for the topics without its filter', () => {
