@@ -1,0 +1,212 @@
+/**
+ * Two replicas with one PostgreSQL catalog manage views on a real broker that has ACLs. Their login may see every topic,
+ * and change only those whose names start with `free`. The test itself is the administrator.
+ */
+import { execFileSync } from 'node:child_process';
+import { parseArgs } from 'node:util';
+import kafkajs, { type Admin } from 'kafkajs';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { cel, Winnow } from '../../../src/client/client.js';
+import { testDatabases } from '../../support/catalog/databases.js';
+import { serviceWith, stopServices } from '../../support/http-service.js';
+import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
+import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+
+const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, Partitioners, ResourcePatternTypes } = kafkajs;
+const EU = cel`region == "eu"`;
+const PATIENT = { timeout: 60_000, interval: 100 };
+
+const [[, databases]] = testDatabases();
+let broker: KafkaBroker;
+let kafka: kafkajs.Kafka;
+let admin: Admin;
+let one: Winnow;
+let other: Winnow;
+
+beforeAll(async () => {
+  const settings = [
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users=User:ANONYMOUS',
+    'auto.create.topics.enable=true',
+  ];
+  broker = await startKafkaBroker({ isSecured: true, settings });
+  kafka = new Kafka({ brokers: [broker.address], logLevel: 0 });
+  admin = kafka.admin();
+  await admin.connect();
+  const { LITERAL, PREFIXED } = ResourcePatternTypes;
+  const allowed = {
+    resourceType: AclResourceTypes.TOPIC,
+    principal: `User:${KAFKA_USER}`,
+    host: '*',
+    permissionType: AclPermissionTypes.ALLOW,
+  };
+  const seeing = [AclOperationTypes.DESCRIBE, AclOperationTypes.DESCRIBE_CONFIGS];
+  await admin.createAcls({
+    acl: [
+      ...seeing.map((operation) => ({ ...allowed, resourceName: '*', resourcePatternType: LITERAL, operation })),
+      { ...allowed, resourceName: 'free', resourcePatternType: PREFIXED, operation: AclOperationTypes.ALL },
+    ],
+  });
+  await createTopic('orders', 3);
+  const { address, ca } = broker.secure!;
+  const env = {
+    WINNOW_KAFKA_LISTEN: '127.0.0.1:0',
+    WINNOW_KAFKA_BROKER: `kafkas://${KAFKA_USER}:${encodeURIComponent(KAFKA_PASSWORD)}@${address}?sasl=plain&ca=${ca}`,
+    WINNOW_CATALOG_URL: databases.create(),
+  };
+  one = new Winnow({ address: (await serviceWith(env)).address });
+  other = new Winnow({ address: (await serviceWith(env)).address });
+}, 120_000);
+afterAll(async () => {
+  await stopServices();
+  await admin.disconnect();
+  await broker.stop();
+});
+
+/** Returns 0 for a missing topic, and doesn't create it. */
+async function partitionsOf(name: string): Promise<number> {
+  const { topics } = await admin.fetchTopicMetadata();
+  return topics.find((topic) => topic.name === name)?.partitions.length ?? 0;
+}
+
+async function untilPartitions(name: string, count: number): Promise<void> {
+  await vi.waitFor(async () => expect(await partitionsOf(name)).toBe(count), PATIENT);
+}
+
+async function createTopic(topic: string, numPartitions: number, more: object = {}): Promise<void> {
+  await admin.createTopics({ topics: [{ topic, numPartitions, ...more }], waitForLeaders: false });
+  await untilPartitions(topic, numPartitions);
+}
+
+async function grow(topic: string, count: number): Promise<void> {
+  await admin.createPartitions({ topicPartitions: [{ topic, count }] });
+  await untilPartitions(topic, count);
+}
+
+async function deleteTopic(topic: string): Promise<void> {
+  await admin.deleteTopics({ topics: [topic] });
+  await untilPartitions(topic, 0);
+}
+
+async function write(topic: string): Promise<void> {
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+  await producer.connect();
+  await producer.send({ topic, messages: [{ value: '{}' }] }).finally(() => producer.disconnect());
+}
+
+/** Lets a shell split the command at the end of a message, and does what `kafka-topics` does with those options. */
+async function follow(advice: string): Promise<void> {
+  const line = /: kafka-topics (.*)$/.exec(advice)![1];
+  const args = execFileSync('sh', ['-c', `printf '%s\\n' ${line}`], { encoding: 'utf8' })
+    .trimEnd()
+    .split('\n');
+  const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
+  const options = { 'bootstrap-server': text, 'replication-factor': text, topic: text, partitions: text, config: text };
+  const { values } = parseArgs({ args, options: { ...options, create: flag, alter: flag, delete: flag } });
+  expect(values['bootstrap-server']).toBe(broker.secure!.address);
+  if (values.delete) return deleteTopic(values.topic!);
+  if (values.alter) return grow(values.topic!, Number(values.partitions));
+  const [name, value] = values.config!.split('=');
+  const more = { replicationFactor: Number(values['replication-factor']), configEntries: [{ name, value }] };
+  return createTopic(values.topic!, Number(values.partitions), more);
+}
+
+function adviceOf(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    () => expect.unreachable('it was not refused'),
+    ({ message }: Error) => message,
+  );
+}
+
+async function problemsOf(name: string): Promise<string[]> {
+  return (await other.view(name).status()).problems.map(({ code }) => code);
+}
+
+it('two replicas create one view at once, and the broker refuses writes to its topic', async () => {
+  const [first, second] = await Promise.all(
+    [one, other].map((replica) => replica.view('free-eu').create('orders', EU)),
+  );
+  expect(second).toEqual(first);
+  expect([await partitionsOf('free-eu'), await problemsOf('free-eu')]).toEqual([3, []]);
+  await expect(write('free-eu')).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
+});
+
+it('a missing base is refused, although the broker creates topics on request', async () => {
+  await expect(one.view('free-none').create('free-typo', EU)).rejects.toMatchObject({ code: 'not_found' });
+  expect([await partitionsOf('free-typo'), await partitionsOf('free-none')]).toEqual([0, 0]);
+});
+
+it('a name that Kafka confuses with another is refused', async () => {
+  await createTopic('free.uk', 1);
+  await expect(one.view('free_uk').create('orders', EU)).rejects.toThrow(
+    /collides with .*free\.uk.* Choose another name/,
+  );
+});
+
+it('an ordinary empty topic is closed and grown, but is open again if the catalog refuses', async () => {
+  for (const topic of ['free-auto', 'free-refused']) await createTopic(topic, 1);
+  expect(await one.view('free-auto').create('orders', EU)).toMatchObject({ warnings: [{ reason: 'topic_closed' }] });
+  expect(await partitionsOf('free-auto')).toBe(3);
+  await expect(write('free-auto')).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
+
+  const { id } = await one.filters.register({ name: 'archived', ...EU });
+  await one.filters.archive(id);
+  await expect(one.view('free-refused').create('orders', { filter_id: id, revision: 1 })).rejects.toThrow('archived');
+  await write('free-refused');
+  expect(await partitionsOf('free-refused')).toBe(1);
+});
+
+it('a topic whose records were all deleted is not adopted', async () => {
+  await createTopic('free-used', 1);
+  await write('free-used');
+  await admin.deleteTopicRecords({ topic: 'free-used', partitions: [{ partition: 0, offset: '-1' }] });
+  await expect(one.view('free-used').create('orders', EU)).rejects.toThrow('has held records');
+});
+
+it('a login that may change nothing gets commands to create, grow and delete the topic', async () => {
+  await createTopic('payments', 2);
+  const view = one.view('locked');
+  const advice = await adviceOf(view.create('payments', EU));
+  expect(advice).toContain('may not create the topic locked');
+  await expect(view.status()).rejects.toMatchObject({ code: 'not_found' });
+  await follow(advice);
+  expect(await view.create('payments', EU)).not.toHaveProperty('warnings');
+
+  await grow('payments', 4);
+  const { problems } = await view.status();
+  expect(problems).toMatchObject([{ code: 'topic_too_small' }]);
+  await follow(problems[0]!.detail);
+  expect(await problemsOf('locked')).toEqual([]);
+
+  const deletion = await adviceOf(view.delete({ deleteTopic: true }));
+  expect(await view.status()).toMatchObject({ state: 'active' });
+  await view.delete();
+  await follow(deletion);
+  await vi.waitFor(() => expect(view.status()).rejects.toMatchObject({ code: 'not_found' }), PATIENT);
+});
+
+it('the empty topic grows with its base without any request, and a new base takes a new topic', async () => {
+  await createTopic('events', 1);
+  const view = one.view('free-events');
+  await view.create('events', EU);
+  await grow('events', 3);
+  await untilPartitions('free-events', 3);
+
+  await deleteTopic('events');
+  expect(await problemsOf('free-events')).toEqual(['base_missing']);
+  await createTopic('events', 2);
+  expect(await problemsOf('free-events')).toEqual(['base_replaced']);
+  await view.delete({ deleteTopic: true });
+  await view.create('events', EU);
+  expect([await partitionsOf('free-events'), await problemsOf('free-events')]).toEqual([2, []]);
+});
+
+it('without the broker, a filter can be changed, and the topics are unknown', async () => {
+  await one.view('free-last').create('orders', EU);
+  await broker.kill();
+  await one.view('free-last').change(cel`region == "uk"`);
+  expect(await other.view('free-last').status()).toMatchObject({
+    revision: { filter_text: 'region == "uk"' },
+    problems: [{ code: 'unknown', detail: expect.stringContaining("can't be reached") }],
+  });
+});

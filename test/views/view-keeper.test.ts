@@ -1,0 +1,137 @@
+/** The keeper's rounds, one by one, against a mock cluster of two nodes. */
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { Mutation, Outcome } from '../../src/catalog/catalog.js';
+import type { ViewObject } from '../../src/catalog/views/view.js';
+import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
+import { Cluster } from '../../src/kafka/client/cluster.js';
+import { TopicAdmin } from '../../src/views/topic-admin.js';
+import { ViewKeeper } from '../../src/views/view-keeper.js';
+import { AdminBroker } from '../support/kafka/admin-broker.js';
+
+let broker: AdminBroker;
+let cluster: Cluster;
+let keeper: ViewKeeper;
+let views: ViewObject[];
+let changes: [Mutation, unknown][];
+let warnings: object[];
+
+function adminAt(url: string): TopicAdmin {
+  const settings = readBrokerUrl(url) as BrokerSettings;
+  cluster = new Cluster('test', settings);
+  return new TopicAdmin(cluster, settings, new AbortController().signal);
+}
+
+beforeEach(async () => {
+  [views, changes, warnings] = [[], [], []];
+  broker = await AdminBroker.start(2);
+  broker.add('orders');
+  keeper = new ViewKeeper({
+    admin: adminAt(`kafka://${broker.address}`),
+    catalog: {
+      apply: async ({ mutation, if_changed_at }) => {
+        changes.push([mutation, if_changed_at]);
+        return {} as Outcome;
+      },
+    },
+    views: async () => views,
+    warn: (fields) => warnings.push(fields),
+    onFault: (fault) => expect.unreachable(String(fault)),
+  });
+});
+afterEach(async () => {
+  await cluster.close();
+  broker.stop();
+});
+
+function addView(name: string, state: ViewObject['state'] = 'active'): void {
+  broker.add(name, { limit: '0' });
+  const [base_id, topic_id] = [broker.topics.get('orders')!.id, broker.topics.get(name)!.id];
+  views.push({ stream: 'kafka', name, topic: 'orders', base_id, topic_id, state, policy_generation: 1, changed_at: 7 });
+}
+
+it('asks nothing without views, and one question for a thousand', async () => {
+  await keeper.round();
+  expect(broker.asked).toEqual([]);
+  for (let index = 0; index < 1000; index += 1) addView(`view-${index}`);
+  await keeper.round();
+  expect([broker.asked, warnings]).toEqual([['ApiVersions', 'Metadata'], []]);
+});
+
+it('grows the topics of active and paused views in one request, but no topic of anyone else', async () => {
+  for (const state of ['active', 'paused', 'deleted'] as const) addView(state, state);
+  addView('replaced');
+  broker.add('replaced');
+  broker.alter('orders', { partitions: 5 });
+  await keeper.round();
+  expect(views.map(({ name }) => broker.topics.get(name)!.partitions)).toEqual([5, 5, 3, 3]);
+  expect(broker.asked.filter((request) => request === 'CreatePartitions')).toHaveLength(1);
+});
+
+it("doesn't grow a topic for a base that was created again", async () => {
+  addView('eu');
+  broker.add('orders', { partitions: 5 });
+  await keeper.round();
+  expect([broker.topics.get('eu')!.partitions, warnings]).toMatchObject([3, [{ code: 'base_replaced' }]]);
+});
+
+it('finds no problem if another replica has grown the topic first', async () => {
+  addView('eu');
+  broker.alter('orders', { partitions: 5 });
+  broker.onRequest = (request) => void (request === 'CreatePartitions' && broker.alter('eu', { partitions: 5 }));
+  await keeper.round();
+  expect(warnings).toEqual([]);
+});
+
+it('logs a problem once, keeps trying, and logs it again if it comes back', async () => {
+  addView('eu');
+  for (const partitions of [4, 5]) {
+    broker.denied.add('CreatePartitions');
+    broker.alter('orders', { partitions });
+    await keeper.round();
+    await keeper.round();
+    broker.denied.clear();
+    await keeper.round();
+    expect(broker.topics.get('eu')).toMatchObject({ partitions });
+  }
+  expect(warnings).toMatchObject([{ code: 'topic_too_small' }, { code: 'topic_too_small' }]);
+});
+
+it('forgets only deleted views whose topic is gone or is another one', async () => {
+  for (const name of ['kept', 'gone', 'replaced']) addView(name, 'deleted');
+  addView('living');
+  for (const name of ['gone', 'living']) broker.topics.delete(name);
+  broker.add('replaced');
+  await keeper.round();
+  expect(changes).toEqual(
+    ['gone', 'replaced'].map((name) => [{ kind: 'delete_view', stream: 'kafka', name, forget: true }, [7]]),
+  );
+});
+
+it("doesn't forget a view whose topic the login can't see", async () => {
+  addView('eu', 'deleted');
+  broker.denied.add('Metadata');
+  await keeper.round();
+  expect(changes).toEqual([]);
+});
+
+it("doesn't forget a view while another broker still has its topic", async () => {
+  addView('eu', 'deleted');
+  broker.behind.set(0, new Map(broker.topics));
+  broker.topics.delete('eu');
+  const changesAtQuestion: number[] = [];
+  broker.onRequest = (request, node) => {
+    if (request === 'Metadata' && node === 0 && changesAtQuestion.push(changes.length) === 2) broker.behind.clear();
+  };
+  await keeper.round();
+  expect([changesAtQuestion, changes.length]).toEqual([[0, 0], 1]);
+});
+
+it.each([
+  ['kafka://[::1]:9092', "Run this: kafka-topics --bootstrap-server '[::1]:9092' --topic eu --delete"],
+  [
+    'kafka://me:secret@one,two?sasl=plain',
+    "Run this, with an administrator's login in --command-config FILE: kafka-topics --bootstrap-server one:9092 --topic eu --delete",
+  ],
+])('advice for %s can be pasted, and has no password', (url, advice) => {
+  expect(adminAt(url).advice('topics', 'eu', '--delete')).toBe(advice);
+});
