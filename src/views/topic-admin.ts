@@ -2,6 +2,7 @@
  * Reads and changes topics on the broker behind the listener, with Winnow's own login. The rules for a view's topic are
  * in `empty-topic.ts`. Every method refuses with `unavailable` if the cluster can't be reached.
  */
+import { setMaxListeners } from 'node:events';
 import type { BrokerAddress, BrokerSettings } from '../config/broker-url.js';
 import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
@@ -50,6 +51,8 @@ export class TopicAdmin {
     this.#cluster = cluster;
     this.#broker = broker;
     this.#signal = stopped;
+    // Every question in flight listens to it.
+    setMaxListeners(0, stopped);
   }
 
   /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
@@ -58,7 +61,9 @@ export class TopicAdmin {
     const { host, port } = addresses[0]!;
     const word = shellWord(`${host.includes(':') ? `[${host}]` : host}:${port}`);
     const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
-    return `Run this${who}: kafka-${tool} --bootstrap-server ${word} --topic ${name} ${options}`;
+    // To change or delete topics, kafka-topics takes a pattern: `eu.x` would also delete `eu-x`.
+    const topic = tool === 'topics' && !options.startsWith('--create') ? name.replaceAll('.', '[.]') : name;
+    return `Run this${who}: kafka-${tool} --bootstrap-server ${word} --topic ${shellWord(topic)} ${options}`;
   }
 
   topics(names: readonly string[]): Promise<readonly TopicOutline[]> {

@@ -135,3 +135,12 @@ it.each([
 ])('advice for %s can be pasted, and has no password', (url, advice) => {
   expect(adminAt(url).advice('topics', 'eu', '--delete')).toBe(advice);
 });
+
+it.each([
+  ['topics', '--delete', "'eu[.]x'"],
+  ['topics', '--alter --partitions 2', "'eu[.]x'"],
+  ['topics', '--create', 'eu.x'],
+  ['configs', '--alter', 'eu.x'],
+] as const)('advice for kafka-%s %s names no topic but eu.x', (tool, options, word) => {
+  expect(adminAt('kafka://one').advice(tool, 'eu.x', options)).toContain(` --topic ${word} ${options}`);
+});
