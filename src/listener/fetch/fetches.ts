@@ -1,5 +1,5 @@
 /**
- * Answers Fetch requests: decides what to ask the broker for, and which of its answers count (docs/contract/kafka-fetches.md).
+ * Answers Fetch requests: decides what the broker is asked, and which answers count (docs/contract/kafka-fetches.md).
  *
  * Invariants:
  * - A request is routed by what the catalog said last, and the routes are confirmed after the broker has answered. So an
@@ -24,11 +24,12 @@ import type { Answered, FetchedPartition } from './messages.js';
 import { PartitionTurns } from './partition-turns.js';
 import { needsOwnWatermark, RejectedStretches } from './progress.js';
 import { type Route, routeOf } from './routes.js';
-import { type Chunk, type Connection, type Fetching, FetchServing, type Wanted } from './serving.js';
+import { type Chunk, type Fetching, FetchServing, type Wanted } from './serving.js';
 import type { TimedCall } from './timed-call.js';
 
 /** By the client's name or id of the topic. */
 type Routes = ReadonlyMap<string, Route>;
+type Connection = Omit<Fetching, 'call' | 'request'>;
 
 const ERRORS: Partial<Record<Closed['reason'], number>> = {
   group_unclear: KAFKA_ERRORS.invalidGroupId,
@@ -54,7 +55,9 @@ export class Fetches {
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
     const fetching = { call, request, ...this.#connectionOf(call) };
     const names = request.partitions.map(({ topic }) => topic);
-    const guessed = await this.#guess(call, names);
+    if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics([...new Set(names)]);
+    // The catalog isn't asked yet, because the client may not even have logged in.
+    const guessed = this.#route(call, names);
     const isPaused = this.#serving.pausesOf(call);
     const awake = request.partitions
       .map((asked) => ({ key: keyOf(asked), asked, sent: fetching.stretches.ahead(asked, request) }))
@@ -63,11 +66,8 @@ export class Fetches {
     const waitMs = taken.length < request.partitions.length ? Math.min(request.waitMs, PAUSE_MS) : request.waitMs;
     const sent = new Map(taken.map((one) => [keyOf(one.sent), one.sent]));
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
-    const body = writeFetchRequest(
-      { ...request, waitMs: mayWait ? waitMs : 0, partitions: [...sent.values()] },
-      version,
-    );
-    const reply = readFetchReply(await timed.forward(body), version);
+    const changed = { ...request, waitMs: mayWait ? waitMs : 0, partitions: [...sent.values()] };
+    const reply = readFetchReply(await timed.forward(writeFetchRequest(changed, version)), version);
     const answers = new Map(reply.partitions.map((one) => [keyOf(one), one]));
     for (const key of answers.keys()) if (!sent.has(key)) throw new BrokenMessage('a partition that was not asked for');
     const routes = await this.#confirm(fetching, awake, reply.partitions);
@@ -91,13 +91,6 @@ export class Fetches {
     return writeFetchReply({ ...reply, endpoints }, partitions, version);
   }
 
-  /** Routes without the catalog, because the client may not even have logged in. */
-  async #guess(call: FetchCall, names: readonly string[]): Promise<Routes> {
-    const { policies, settings } = this.#options;
-    if (call.version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics([...new Set(names)]);
-    return this.#route(call, names, policies.lastKafkaTopics(settings.stream));
-  }
-
   /**
    * Returns the routes as they are now. If the catalog is down, those that need it are left out, and their partitions
    * are paused. A topic that has ever held a record is no view, so a known reader needs no catalog for its route.
@@ -106,7 +99,7 @@ export class Fetches {
     const { call, filled } = fetching;
     const { policies, settings } = this.#options;
     const names = awake.map(({ asked }) => asked.topic);
-    const routes = this.#route(call, names, policies.lastKafkaTopics(settings.stream));
+    const routes = this.#route(call, names);
     const { is } = call.reader();
     const isSure = (name: string, proofs: ReadonlySet<string>): boolean => {
       const route = routes.get(name)!;
@@ -126,15 +119,16 @@ export class Fetches {
       for (const [name, route] of routes) {
         if (isSure(name, filled)) continue;
         routes.delete(name);
-        this.#warnings.problem(call, 'reader' in route ? route.reader : undefined, route.topic, thrown.problem);
+        this.#warnings.problem(call, 'reader' in route ? route.reader : undefined, route.topic ?? name, thrown.problem);
       }
       return routes;
     }
   }
 
-  #route(call: FetchCall, names: readonly string[], topics: KafkaTopics | undefined): Map<string, Route> {
-    const { require_filter } = this.#options.settings;
-    return new Map([...new Set(names)].map((name) => [name, routeOf(name, call, topics, require_filter)]));
+  #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Map<string, Route> {
+    const { policies, settings } = this.#options;
+    const topics = confirmed ?? policies.lastKafkaTopics(settings.stream);
+    return new Map([...new Set(names)].map((name) => [name, routeOf(name, call, topics, settings.require_filter)]));
   }
 
   /** Returns the errors of the topics that weren't asked for, and still can't be. Most get none. */
@@ -149,13 +143,10 @@ export class Fetches {
   }
 
   #connectionOf({ gone }: FetchCall): Connection {
-    if (!this.#connections.has(gone))
-      this.#connections.set(gone, {
-        turns: new PartitionTurns(),
-        stretches: new RejectedStretches(),
-        filled: new Set(),
-      });
-    return this.#connections.get(gone)!;
+    let connection = this.#connections.get(gone);
+    connection ??= { turns: new PartitionTurns(), stretches: new RejectedStretches(), filled: new Set() };
+    this.#connections.set(gone, connection);
+    return connection;
   }
 }
 

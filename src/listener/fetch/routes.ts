@@ -25,15 +25,15 @@ export function routeOf(topic: string, call: FetchCall, topics: KafkaTopics | un
   const view = hasIds ? viewWithId(topic, call, topics) : topics?.viewNamed(topic);
   if (view?.state === 'active')
     return { reader: { is: 'view', view }, topic: view.topic, source: hasIds ? view.base_id : view.topic };
-  if (view !== undefined) return { reason: `view_${view.state}`, topic: view.name };
+  if (view !== undefined) return { reason: `view_${view.state}`, view: view.name };
   const name = hasIds ? call.topicNamed(topic) : topic;
-  if (name === undefined) return { reason: 'topic_unknown', topic };
+  if (name === undefined) return { reason: 'topic_unknown' };
   const reader = call.reader();
   if (reader.is === 'group' || reader.is === 'named') return { reader, topic: name, source: topic };
   const { otherwise } = reader;
   if (topics?.hasGroupFilter(name) === false && (otherwise !== undefined || !needsFilter))
     return { reader: { is: 'named', filter: otherwise ?? null }, topic: name, source: topic };
-  return { reason: `group_${reader.is}`, topic: name };
+  return { reason: `group_${reader.is}`, topic: name, ...(reader.is === 'unclear' && { groups: reader.groups }) };
 }
 
 /** A broker may create a view's empty topic anew after someone has deleted it. It is still the view, under a new id. */

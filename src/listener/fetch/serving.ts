@@ -25,17 +25,14 @@ import type { PartitionTurns } from './partition-turns.js';
 import { hidesMarkers, type RejectedStretches } from './progress.js';
 import type { OpenRoute } from './routes.js';
 
-/** What a connection keeps from one Fetch to the next. */
-export interface Connection {
+/** One Fetch, with what its connection keeps from one to the next. */
+export interface Fetching {
+  readonly call: FetchCall;
+  readonly request: FetchRequest;
   readonly turns: PartitionTurns;
   readonly stretches: RejectedStretches;
   /** The topics that have been seen to hold records. */
   readonly filled: Set<string>;
-}
-
-export interface Fetching extends Connection {
-  readonly call: FetchCall;
-  readonly request: FetchRequest;
 }
 
 /** A partition as the client asks for it, with its key, and as the broker is asked. */
@@ -119,22 +116,15 @@ export class FetchServing {
   /** Withholds the views whose base is gone. An answer to the base's id is the base's own, unless it is an error. */
   async #withoutReplaced(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {
     const { call } = fetching;
-    const replaced = new Map<string, boolean>();
-    const kept: Chunk[] = [];
-    for (const chunk of chunks) {
-      const { reader } = chunk.route;
-      if (reader.is === 'view' && (call.version < FETCH_TOPIC_IDS_FROM || chunk.fetched.error !== KAFKA_ERRORS.none)) {
-        const { view } = reader;
-        if (!replaced.has(view.base_id)) replaced.set(view.base_id, await call.isBaseReplaced(view));
-        if (replaced.get(view.base_id)) {
-          this.#warnings.closed(call, { reason: 'base_replaced', topic: view.name });
-          this.pause(fetching, chunk);
-          continue;
-        }
-      }
-      kept.push(chunk);
+    const replaced = new Map<OpenRoute, boolean>();
+    for (const { route, fetched } of chunks) {
+      const isInDoubt = call.version < FETCH_TOPIC_IDS_FROM || fetched.error !== KAFKA_ERRORS.none;
+      if (route.reader.is !== 'view' || !isInDoubt || replaced.has(route)) continue;
+      replaced.set(route, await call.isBaseReplaced(route.reader.view));
+      if (replaced.get(route)) this.#warnings.closed(call, { reason: 'base_replaced', view: route.reader.view.name });
     }
-    return kept;
+    for (const chunk of chunks) if (replaced.get(chunk.route)) this.pause(fetching, chunk);
+    return chunks.filter(({ route }) => !replaced.get(route));
   }
 
   async #fill(fetching: Fetching, selected: readonly Selected[], served: Served): Promise<void> {

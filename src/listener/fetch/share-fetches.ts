@@ -95,11 +95,9 @@ export class ShareFetches {
     const partitions = new Map<string, Answered<AcquiredPartition>>();
     for (const one of paused) {
       if (before.has(one.topic)) continue;
-      if (!views.has(one.topic)) this.#warnings.closed(call, { reason: 'topic_unknown', topic: one.topic });
-      partitions.set(keyOf(one), {
-        ...one,
-        error: KAFKA_ERRORS[views.has(one.topic) ? 'invalidTopic' : 'unknownTopicId'],
-      });
+      const isView = views.has(one.topic);
+      if (!isView) this.#warnings.closed(call, { reason: 'topic_unknown' });
+      partitions.set(keyOf(one), { ...one, error: isView ? KAFKA_ERRORS.invalidTopic : KAFKA_ERRORS.unknownTopicId });
     }
     for (const one of reply.partitions) {
       partitions.set(keyOf(one), await this.#serve(reading, one, after.get(one.topic), bytesMax));
@@ -135,7 +133,7 @@ export class ShareFetches {
     for (const id of ids) {
       const view = viewWithId(id, call, topics);
       if (view === undefined) ids.delete(id);
-      else this.#warnings.closed(call, { reason: 'view_in_share_group', topic: view.name });
+      else this.#warnings.closed(call, { reason: 'view_in_share_group', view: view.name });
     }
     return ids;
   }

@@ -135,7 +135,10 @@ export class FetchFilter implements FiltersFetches {
     if (leaders.length === 0) return;
     let announce!: () => void;
     const ended = new Promise<void>((resolve) => (announce = resolve));
-    const passes = forOneTask(leaders).map((leader) => this.sharing.lead(leader, ended));
+    // A run that follows an earlier pass of this task needs none of its own, as with two views of one base.
+    const passes = forOneTask(leaders).flatMap((run, index) =>
+      index > 0 && this.sharing.follow(run) !== undefined ? [] : [this.sharing.lead(run, ended)],
+    );
     const reply = await this.runTask(passes);
     // Those who wait go on only after this function has returned.
     announce();

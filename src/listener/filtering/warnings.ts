@@ -15,8 +15,7 @@ const NOT_SERVED = {
   group_unknown:
     'a Kafka client waits until its group is known: if it has none, let it read a view (winnow view create), or add ' +
     'its client id or a pattern to kafka.clients',
-  group_unclear:
-    'one Kafka client id is in several groups: give each program its own client.id, or let them read views',
+  group_unclear: 'one Kafka client id is in several groups: give each program its own client.id, or a view',
   topic_unknown: 'a Kafka client fetches a topic whose id is not known yet',
   view_paused: 'a Kafka client waits for a paused view: winnow view resume lets it go on',
   view_deleted: 'a Kafka client waits for a deleted view: create the view again, or give the client another topic',
@@ -24,10 +23,12 @@ const NOT_SERVED = {
   view_in_share_group: "a share group can't read a view: let it read the base, and give the group a filter",
 } as const;
 
-/** Why a topic isn't read at all. `topic` is the name that the client uses, or an id that has none. */
+/** Why a topic isn't read at all. The other members go to the log. */
 export interface Closed {
   readonly reason: keyof typeof NOT_SERVED;
-  readonly topic: string;
+  readonly topic?: string;
+  readonly view?: string;
+  readonly groups?: readonly string[];
 }
 
 export class Warnings {
@@ -38,19 +39,9 @@ export class Warnings {
     this.#options = options;
   }
 
-  closed(call: FetchCall, { reason, topic }: Closed): void {
-    if (reason === 'group_unknown') this.#options.groupMonitor.unknownReaders.note(call.clientId, topic);
-    const reader = reason === 'group_unclear' ? call.reader() : undefined;
-    const about = reason.includes('view') || reason === 'base_replaced' ? { view: topic } : { topic };
-    // A client can make up any number of ids, so they share one line.
-    const [fields, more] = reason === 'topic_unknown' ? [{}, { topic_id: topic }] : [about, {}];
-    this.#report(
-      call,
-      reason,
-      { ...(reader?.is === 'unclear' && { groups: reader.groups }), ...fields },
-      NOT_SERVED[reason],
-      more,
-    );
+  closed(call: FetchCall, { reason, ...fields }: Closed): void {
+    if (reason === 'group_unknown') this.#options.groupMonitor.unknownReaders.note(call.clientId, fields.topic!);
+    this.#report(call, reason, fields, NOT_SERVED[reason]);
   }
 
   problem(call: FetchCall, reader: KnownReader | undefined, topic: string, { code, detail }: Problem): void {
@@ -105,7 +96,6 @@ export class Warnings {
 }
 
 function nameOf(reader: KnownReader | undefined): object {
-  if (reader === undefined) return {};
-  if (reader.is === 'view') return { view: reader.view.name };
-  return reader.is === 'group' ? { group: reader.group } : { filter: reader.filter };
+  if (reader?.is === 'view') return { view: reader.view.name };
+  return reader?.is === 'group' ? { group: reader.group } : { filter: reader?.filter };
 }

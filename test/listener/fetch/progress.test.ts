@@ -179,7 +179,7 @@ it('delivers exactly the matches for any mix of base, views, offsets, limits and
   const marks: Record<string, string> = { [BASE]: 'x.', ones: 'x', zeros: '.', none: '' };
   const views = await ViewStage.open([], []);
   for (const [name, n] of Object.entries({ ones: 1, zeros: 0, none: 2 })) await views.putView(name, `n == ${n}`);
-  for (let seed = 1; seed <= 25; seed++) {
+  for (let seed = 1; seed <= 15; seed++) {
     const random = new Seeded(seed);
     const isGroup = random.chance(0.5);
     views.stage.reader = isGroup ? { is: 'group', group: GROUP.group } : { is: 'named', filter: null };

@@ -26,7 +26,15 @@ const BY_ID_AND_NAME = [
 
 /** The base has the views `ones` and `zeros`. */
 async function open(...partitions: string[][]): Promise<ViewStage> {
-  const views = await ViewStage.open(...partitions);
+  return withViews(await ViewStage.open(...partitions));
+}
+
+/** No other test has left passes in its fetch filter. */
+async function openAlone(...partitions: string[][]): Promise<ViewStage> {
+  return withViews(ViewStage.before(await FetchStage.open(undefined, '', new FilterStage()), ...partitions));
+}
+
+async function withViews(views: ViewStage): Promise<ViewStage> {
   await views.putView('ones', 'n == 1');
   await views.putView('zeros', 'n == 0');
   await views.learn();
@@ -136,7 +144,7 @@ describe('a view', () => {
   });
 
   it('shares a pass with other views and with the groups of its base', async () => {
-    const views = await open(['.x']);
+    const views = await openAlone(['.x']);
     const { stage } = views;
     stage.reader = { is: 'group', group: GROUP.group };
     const consumers = ['zeros', 'ones', BASE].map((name) => views.consumer(JAVA, { [name]: 0 }));
@@ -177,6 +185,17 @@ describe('a base and its views in one Fetch', () => {
     const consumer = views.consumer(JAVA, { ones: 0, [BASE]: 0, zeros: 0 });
     expect(await consumer.polls(1)).toEqual({ ones: [1], [BASE]: [0, 1], zeros: [0] });
     expect(views.asked).toEqual([`${BASE}/0@0`]);
+  });
+
+  it('share one pass there', async () => {
+    const views = await openAlone(['.x']);
+    const { tasks } = views.stage.filtering;
+    const consumer = views.consumer(JAVA, { ones: 0, zeros: 0 });
+    await consumer.poll();
+    views.log().write('x.');
+    const before = tasks.length;
+    expect(await consumer.polls(1)).toEqual({ ones: [1, 2], zeros: [0, 3] });
+    expect(tasks.slice(before).flatMap(({ jobs }) => jobs.map(({ filters }) => filters.length))).toEqual([2]);
   });
 
   it('take turns at other offsets, and one at the end makes no other wait', async () => {
