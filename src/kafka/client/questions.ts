@@ -117,11 +117,6 @@ export function printedId(id: string): string {
   return id === NO_UUID ? '' : Buffer.from(id, 'hex').toString('base64url');
 }
 
-export function placeOfPartition(name: string, _partition: number): Question<TopicOutline> {
-  const all = topicsNamed([name]);
-  return { ...all, read: (body, version) => all.read(body, version)[0]! };
-}
-
 /** A partition, and whether only its committed records are visible. */
 export interface PartitionName {
   readonly topic: string;
