@@ -10,7 +10,7 @@ import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
-import { checkStoredOffset } from '../../core/same-log.js';
+import { checkStoredOffset, type LogState } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import { type Commits, printedId } from '../../kafka/client/questions.js';
 import { type Range, Survey } from '../../kafka/client/survey.js';
@@ -55,6 +55,8 @@ interface Measurable {
 }
 
 interface Ranged extends Pick<Measurable, 'ids'> {
+  /** What a stored offset must fit. Only a broker tells that without a scan. */
+  readonly log?: LogState;
   /** `done` is the offset at which the group goes on. */
   rangeOf(this: void, request: ScanRequest, done: number): Range | Promise<Range>;
 }
@@ -145,7 +147,7 @@ export class LagMeasurement {
     const endsAtMs = clock.nowMs() + groupMsMax;
     const { stream, topic, group } = progress.group;
     const place = typeof progress.place === 'object' ? progress.place : defaultPlace(stream);
-    const { ids, rangeOf } = await ('broker' in place
+    const { ids, log, rangeOf } = await ('broker' in place
       ? this.#onBroker(progress, place)
       : this.#inStore(progress, place, endsAtMs));
     const figuresOf = async (partition_id: number): Promise<Figures> => {
@@ -160,7 +162,8 @@ export class LagMeasurement {
         const left = { start: Math.max(start, done), end };
         figures.end_offset = end;
         figures.lag = Math.max(end - left.start, 0);
-        if ('broker' in place && left.start === end) return { ...figures, estimated_matches_left: 0 };
+        if (log !== undefined && stored !== null) checkStoredOffset(log, stored, group, '');
+        if (log !== undefined && left.start === end) return { ...figures, estimated_matches_left: 0 };
         if (clock.nowMs() > endsAtMs) refuse('unavailable', 'The matches that are left were not estimated in time.');
         return { ...figures, ...(await this.#sample(request, entryOf(progress, stored), left)) };
       } catch (thrown) {
@@ -175,21 +178,18 @@ export class LagMeasurement {
 
   /** A broker tells the ranges of all partitions at once. */
   async #onBroker(
-    { group: { stream, topic, group }, offsets }: Progress,
+    { group: { stream, topic }, offsets }: Progress,
     place: LogPlace & { broker: string },
   ): Promise<Ranged> {
     const survey = this.#survey(this.#options.runner.topics.clusterOf(place.broker, stream));
     const reached = new Map([...offsets].map(([id, { offset }]) => [id, offset + 1]));
     const { id, partitions } = await survey.ranges(topic, place.isolation !== 'uncommitted', reached);
-    const log = { topicId: printedId(id) || undefined };
     const rangeOf: Ranged['rangeOf'] = ({ partition_id }) => {
       const range = partitions[partition_id] ?? refuse('not_found', 'The topic has no such partition.');
       if (range instanceof Refusal) throw range;
-      const stored = offsets.get(partition_id);
-      if (stored !== undefined) checkStoredOffset(log, stored, group, '');
       return range;
     };
-    return { ids: partitions.keys(), rangeOf };
+    return { ids: partitions.keys(), log: { topicId: printedId(id) || undefined }, rangeOf };
   }
 
   async #inStore({ group: { stream, topic } }: Progress, log: LogPlace, endsAtMs: number): Promise<Ranged> {

@@ -5,7 +5,7 @@ import { cel, Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
-import type { GroupStatus } from '../../../src/wire/group-status.js';
+import type { GroupStatus, PartitionStatus } from '../../../src/wire/group-status.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
@@ -221,6 +221,16 @@ it('a scrape has the lag of groups and views, and counts a missing commit as no 
   expect(await stat(service, 'winnow_group_lag', { group: 'classic' })).toBe(12);
   // That is the group whose commit is beyond the log.
   expect(await stat(service, 'winnow_groups', { state: 'unmeasured' })).toBe(1);
+});
+
+it('a group that reads over HTTP has no lag in a topic that was created again, even at the same offset', async () => {
+  await createTopic('anew', [4]);
+  await (await newGroup('anew', 'main', 'anew')).reset(0, 'latest');
+  expect(await statusOf('anew')).toMatchObject({ lag: 0, estimated_matches_left: 0 });
+  await admin.deleteTopics({ topics: ['anew'], timeout: 60_000 });
+  await createTopic('anew', [4]);
+  const [{ lag, end_offset, problem }] = (await statusOf('anew')).partitions as [PartitionStatus];
+  expect([lag, end_offset, problem?.code]).toEqual([undefined, 4, 'source_changed']);
 });
 
 describe('a wide topic', () => {
