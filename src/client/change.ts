@@ -19,8 +19,6 @@ export type Revision = Extract<Result, { enabled: boolean }>;
 export type ResetGroup = Extract<Result, { reset: object }>;
 /** A consumer group, as the service shows it. */
 export type GroupObject = Exclude<Extract<Result, { identity: object }>, ResetGroup>;
-/** A view, as the catalog has it. */
-export type ViewObject = Extract<Result, { base_id: string }>;
 
 /** The result of a change that took a filter. `warnings` are those of `validate`, and are absent if there are none. */
 export type Warned<T> = T & { readonly warnings?: readonly Warning[] };

@@ -433,12 +433,3 @@ describe('permissions', () => {
     expect((await clientOf('denied').filters.list()).map(({ id }) => id)).not.toContain(filter_id);
   });
 });
-
-it('a service without a listener says what to configure', async () => {
-  const plain = await serviceWith({}, { catalog });
-  for (const path of ['/v1/views', '/v1/views/eu'])
-    expect(JSON.parse((await ask(plain, { method: 'GET', path })).text)).toMatchObject({
-      code: 'unsupported',
-      detail: expect.stringContaining('kafka.listen'),
-    });
-});

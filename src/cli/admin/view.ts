@@ -4,9 +4,10 @@
  * Exit codes: 0 success, 2 the service refused or was unreachable.
  */
 import type { Command } from 'commander';
-import type { ViewObject, Warned } from '../../client/change.js';
+import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import type { ViewObject } from '../../wire/views.js';
 import { countOf } from '../command-output.js';
 import { aligned, commandText } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';

@@ -176,16 +176,11 @@ async function createView(call: Call, topic: string, { use }: FilterUse, save: S
   if (name.startsWith('__') || topic.startsWith('__'))
     refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");
   if ('filter_id' in use) await call.catalog().revision(use.filter_id, use.revision);
-  const views = await call.catalog().views(stream);
-  const other = views.find((view) => view.name === topic || view.topic === name);
+  const other = (await call.catalog().views(stream)).find((view) => view.name === topic || view.topic === name);
   if (other)
     refuse('conflict', `${other.name} is a view of ${other.topic}, and no topic can be both a view and a base.`);
   return provideTopic(kafkaOf(call).admin, name, topic, {
     save: async (topics, isClosed) => {
-      if (views.some((past) => past.topic_id === topics.topic_id && past.base_id !== topics.base_id)) {
-        const advice = `Choose another name, or first run \`winnow view delete ${name} --delete-topic\`.`;
-        refuse('conflict', `The topic ${name} still holds its groups' offsets in another base. ${advice}`);
-      }
       const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;
       return {
         ...(await save(topics)),

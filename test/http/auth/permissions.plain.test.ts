@@ -159,3 +159,8 @@ it('an operation is told to its caller only', async () => {
   const other = await as('everything', 'PATCH', '/v1/filters/1', body);
   expect(JSON.parse(other.text)).toMatchObject({ code: 'conflict' });
 });
+
+it.each(['/v1/views', '/v1/views/eu'])('%s says what to configure if there is no Kafka listener', async (path) => {
+  const problem = JSON.parse((await as('everything', 'GET', path)).text) as object;
+  expect(problem).toMatchObject({ code: 'unsupported', detail: expect.stringContaining('kafka.listen') });
+});
