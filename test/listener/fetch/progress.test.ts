@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { viewKey } from '../../../src/core/view-key.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { batchOf, type Message, partitionsOf, savedOf } from './stage.js';
@@ -175,11 +176,12 @@ describe('the high watermark', () => {
   });
 });
 
-it('delivers exactly the matches for any mix of base, views, offsets, limits and libraries', async () => {
+it('delivers exactly the matches for any mix of base, views, offsets, limits and libraries', FUZZ_SUITE, async () => {
   const marks: Record<string, string> = { [BASE]: 'x.', ones: 'x', zeros: '.', none: '' };
   const views = await ViewStage.open([], []);
   for (const [name, n] of Object.entries({ ones: 1, zeros: 0, none: 2 })) await views.putView(name, `n == ${n}`);
-  for (let seed = 1; seed <= 15; seed++) {
+  await views.learn();
+  for (let seed = fuzzSeed(1); seed < fuzzSeed(1) + fuzzScale(100, 5000); seed++) {
     const random = new Seeded(seed);
     const isGroup = random.chance(0.5);
     views.stage.reader = isGroup ? { is: 'group', group: GROUP.group } : { is: 'named', filter: null };
