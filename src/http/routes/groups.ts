@@ -274,7 +274,7 @@ export const GROUPS: Resource = {
 
 /** Returns a page of the groups that the caller may read, with their lag and faults. */
 async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | keyof GroupKey>): Promise<GroupList> {
-  const { trace, catalog, groupMonitor, clock, metrics } = call;
+  const { trace, catalog, groupMonitor, clock } = call;
   const { caller, gone, arrivedAtMs } = trace;
   const { progress } = catalog();
   const { page_size, before_id } = listQueryOf(query);
@@ -294,9 +294,7 @@ async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | k
     // The key may have been revoked since the request arrived.
     trace.permit(['source:read'], group);
     const one = await progress.of(group);
-    const listener = metrics.fetches.ofGroup(group);
-    const status = one && (await lags.measure(one));
-    if (status) groups.push({ ...(groupMonitor?.tallies.completed(status) ?? status), ...(listener && { listener }) });
+    if (one !== undefined) groups.push(await lags.measure(one));
     lastId = identity;
   }
   return { groups };
