@@ -17,7 +17,6 @@ const PERCENT = 5;
 const FEW_VIEWS = 10;
 /** Compiling counts in a process's CPU time, so these rounds aren't measured. */
 const WARMUPS = 3;
-const REQUESTS = 1000;
 /** Room for one batch, but not for two. */
 const FETCH_BYTES = 20_000;
 
@@ -63,14 +62,15 @@ export async function compareViews(few: Stage, records: number, rounds: number, 
     for (const stage of view < FEW_VIEWS ? [many, ten] : [many]) await stage.view(TOPIC, `view-${view}`, PERCENT);
   }
   const among = `among ${FEW_VIEWS} views, among ${figure(views)}`;
-  await compare(`Metadata of a view: ${among}`, REQUESTS, [ten, askMetadata], [many, askMetadata]);
-  const fetches = Math.min(REQUESTS, Math.floor(records / BATCH_RECORDS));
-  const fetch = (stage: Stage): Promise<number> => fetchBatches(stage, fetches);
-  await compare(`Fetch of one batch: ${among}`, fetches, [ten, fetch], [many, fetch]);
+  const requests = Math.floor(records / BATCH_RECORDS);
+  const metadata = (stage: Stage): Promise<number> => askMetadata(stage, requests);
+  await compare(`Metadata of a view: ${among}`, requests, [ten, metadata], [many, metadata]);
+  const fetch = (stage: Stage): Promise<number> => fetchBatches(stage, requests);
+  await compare(`Fetch of one batch: ${among}`, requests, [ten, fetch], [many, fetch]);
 }
 
-function askMetadata(stage: Stage): Promise<number> {
-  return repeat(stage, REQUESTS, async (connection) => {
+function askMetadata(stage: Stage, count: number): Promise<number> {
+  return repeat(stage, count, async (connection) => {
     const { error, topicId, partitions } = await connection.ask(placeOfPartition('view-0', 0));
     if (error !== 0) throw new Error(`Metadata returned Kafka error ${error}`);
     return `${topicId} ${partitions}`;

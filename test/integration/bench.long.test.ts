@@ -71,6 +71,12 @@ it('a case is profiled', async () => {
   expect(out).toMatch(/^\| document records \(walker\), walker \| own time \|$/m);
 });
 
+it("a view delivers what a group's filter does, among few views or many", { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['--records', '1000', '--rounds', '1', '--views', '12'];
+  const { out } = await runBuilt([join(DIST, 'bench/listener/main.js'), ...small], BENCHMARKS_MS_MAX);
+  expect(out.match(/\| [0-9a-f]{8} \|$/gm)).toHaveLength(3);
+});
+
 it('the consumer keeps the same records alone and behind the listener', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '2000', '--rounds', '1'];
   const { out } = await runBuilt([join(DIST, 'bench/listener/main.js'), ...small], BENCHMARKS_MS_MAX);
