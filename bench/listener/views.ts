@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import { figure } from '../../src/cli/terminal-text.js';
 import { readAddress } from '../../src/config/broker-url.js';
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
-import { batchesFrom, placeOfPartition } from '../../src/kafka/client/questions.js';
+import { batchesFrom, topicsNamed } from '../../src/kafka/client/questions.js';
 import { spreadOf } from '../harness.js';
 import { processNanoseconds } from '../macro/process-usage.js';
 import { BATCH_RECORDS, type Stage } from './stage.js';
@@ -71,9 +71,9 @@ export async function compareViews(few: Stage, records: number, rounds: number, 
 
 function askMetadata(stage: Stage, count: number): Promise<number> {
   return repeat(stage, count, async (connection) => {
-    const { error, topicId, partitions } = await connection.ask(placeOfPartition('view-0', 0));
+    const { error, id, leaders } = (await connection.ask(topicsNamed(['view-0'])))[0]!;
     if (error !== 0) throw new Error(`Metadata returned Kafka error ${error}`);
-    return `${topicId} ${partitions}`;
+    return `${id} ${leaders.length}`;
   });
 }
 
