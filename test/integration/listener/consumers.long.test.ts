@@ -1,6 +1,9 @@
 /** Unmodified consumers of four libraries read through the listener from real brokers of two versions. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { laser } from '../../../src/client/client.js';
+import { cel, laser } from '../../../src/client/client.js';
+import { framed, requestOf, text } from '../../listener/relay/stage.js';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_VERSIONS } from '../../support/kafka/kafka-broker.js';
@@ -225,12 +228,38 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
     await scene.expectRead(group, [consumer], { records: records.toSpliced(2, 1), ends });
   });
 
+  each("a group's filter is replaced under a running consumer, from its position on", async (library) => {
+    const topic = await filled('.x.x..', 2);
+    const { group, consumer } = await readAll(library, topic);
+    const filter = scene.winnow.stream('kafka').topic(topic.name).consumerGroup(group).filter();
+    await filter.configure(cel`level == "info"`, { replace: true });
+    await scene.write(topic, 'x..x.x');
+    const log = await scene.log(topic);
+    await scene.expectRead(group, [consumer], log, (record) => isWanted(record) === record.offset < 6);
+    expect(consumer.records).toHaveLength(2 * (2 + 3));
+  });
+
+  each(
+    'assign() without a group reads a topic on which no group has a filter',
+    async (library) => {
+      const topic = await filled('.x..', 2);
+      const consumer = scene.open(library, topic, { clientId: `stranger-${library}`, assign: topic.partitions });
+      await expectReceived([consumer], (await scene.log(topic)).records);
+    },
+    ['java', 'librdkafka'],
+  );
+
   each('a second group under the same client id sees an error and no records', async (library) => {
     const topic = await filled('.x.');
     const clientId = `twice-${library}`;
     const first = await readAll(library, topic, { clientId });
+    // The first consumer gets the error too, and may quit, which would end the conflict. This connection keeps it up.
+    const claim = connect(scene.ports[0]!, '127.0.0.1');
+    claim.write(framed(requestOf('FindCoordinator', 0, text(first.group), clientId)));
+    await once(claim, 'data');
     const second = scene.open(library, topic, { clientId, group: await scene.group(topic, library) });
     await eventually(() => expect(second.errors.join()).toMatch(/group.?id|error code 24/i));
+    claim.destroy();
     expect([first.consumer.records.length, second.records.length]).toEqual([1, 0]);
   });
 

@@ -75,6 +75,6 @@ it('a share group outlasts a pause, a fault and a restart', { timeout: TIMEOUT_M
   expect(await command('skip', '--partition', '0', '--offset', '2')).toMatchObject({ code: 0 });
   await eventually(async () => expect(await scene.official.shareLags(group)).toEqual([0]));
   expect([offsets(), consumer.errors]).toEqual([[1, 3, 5], []]);
-  expect((await command('list')).out).toMatch(/last fault at 2.*offsets and lag are in Kafka/);
+  expect((await command('list')).out).toMatch(/last fault at 2.*offsets are in Kafka/);
   expect(await metric('groups{state="unmeasured"}')).toBe(0);
 });
