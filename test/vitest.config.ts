@@ -3,6 +3,7 @@
  *
  *   long          `*.long.test.ts` and test/bench/, and the quick suite's random tests at full size
  *   integration   the rest of test/integration/, and the quick suite's catalog tests on PostgreSQL
+ *   clients       test/integration/clients/ once more, with the heavy clients too
  *   quick         every other file
  *   fuzz          the quick suite's random tests, larger and with a new seed
  *
@@ -48,6 +49,7 @@ function contains(file: string, pattern: RegExp): boolean {
 }
 
 function isInSuite(file: string): boolean {
+  if (testSuite === 'clients') return file.startsWith('test/integration/clients/');
   if (file.endsWith('.long.test.ts') || file.startsWith('test/bench/')) return testSuite === 'long';
   if (file.startsWith('test/integration/')) return testSuite === 'integration';
   if (testSuite === 'quick') return true;

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { endingWithUs, findPostgres, hasJdk } from '../support/installed.js';
+import { endingWithUs, findPostgres, hasJdk, namesNewGo } from '../support/installed.js';
 import { installPrograms, type Machine, type Program } from './install-programs.js';
 
 /** Sets up a machine that lacks `missing` until Maven is installed. Returns the commands that were run. */
@@ -13,6 +13,7 @@ function commandsFor(missing: Program[], changes: Partial<Machine> = {}): string
     isRoot: true,
     hasCommand: (name) => name === 'apt-get' || name === 'sudo',
     offersPackage: () => true,
+    offersNewGo: () => true,
     missingPrograms: () => (commands.at(-1)?.endsWith(' maven') ? [] : missing),
     say: () => undefined,
     run: (command) => commands.push(command.join(' ')) > 0,
@@ -69,6 +70,21 @@ describe('the set-up', () => {
   ])('says "%s" and what to install', (reason, changes) => {
     const message = new RegExp(`${reason}.*apt-get install maven\n.*dnf install maven\n.*brew install maven$`, 's');
     expect(() => commandsFor(['maven'], changes)).toThrow(message);
+  });
+
+  it('takes Go from apt only if that one is new enough, and otherwise says where to get it', () => {
+    expect(commandsFor(['go', 'maven']).at(-1)).toMatch(/ golang-go maven$/);
+    expect(() => commandsFor(['go'], { offersNewGo: () => false })).toThrow(/too old.*go\.dev.*again:\n {2}Fedora/s);
+  });
+
+  it.each([
+    ['go version go1.26.8 linux/amd64', true],
+    ['go version go1.9 linux/amd64', false],
+    ['Package: golang-go\nVersion: 2:1.27~1', true],
+    ['Package: golang-go\nVersion: 2:1.19~1', false],
+    [undefined, false],
+  ])('accepts the Go of %j: %s', (text, isAccepted) => {
+    expect(namesNewGo(text)).toBe(isAccepted);
   });
 
   it('finds PostgreSQL on PATH', () => {

@@ -2,7 +2,7 @@
  * Installs the missing programs with apt, as root or through sudo. If that is not possible, it says what to install.
  * The machine is a parameter, so that tests can try every case without installing anything.
  */
-import { JAVA_VERSION_MIN } from '../support/installed.js';
+import { GO_MINOR_MIN, JAVA_VERSION_MIN } from '../support/installed.js';
 
 /** A failure that the user can fix. It is printed without a stack trace. */
 export class SetupError extends Error {}
@@ -14,6 +14,8 @@ export interface Machine {
   readonly hasCommand: (name: string) => boolean;
   /** True if apt knows the package. */
   readonly offersPackage: (name: string) => boolean;
+  /** True if the Go that apt would install is new enough. */
+  readonly offersNewGo: () => boolean;
   readonly missingPrograms: () => Program[];
   readonly say: (text: string) => void;
   /** Runs a command and returns whether it succeeded. */
@@ -36,11 +38,18 @@ const PROGRAMS = {
   },
   maven: { what: 'Maven, to fetch Kafka (mvn on PATH)', apt: 'maven', dnf: 'maven', macos: 'brew install maven' },
   pip: {
-    what: 'Python with pip, to fetch and run a librdkafka consumer (python3 on PATH)',
+    what: 'Python with pip, to fetch and run Kafka clients (python3 on PATH)',
     apt: 'python3-pip',
     dnf: 'python3-pip',
     macos: 'brew install python',
   },
+  go: {
+    what: `Go 1.${GO_MINOR_MIN} or later, to build Kafka clients (go on PATH; see https://go.dev/dl/)`,
+    apt: 'golang-go',
+    dnf: 'golang',
+    macos: 'brew install go',
+  },
+  kcat: { what: 'kcat', apt: 'kcat', dnf: 'kcat', macos: 'brew install kcat' },
   tools: {
     what: 'curl, jq and openssl, for the examples in the docs',
     apt: 'curl jq openssl',
@@ -74,7 +83,9 @@ export function installPrograms(machine: Machine): void {
     mustRun(...APT_INSTALL, 'postgresql-common');
     mustRun('sed', '-i', 's/^[# ]*create_main_cluster.*/create_main_cluster = false/', CLUSTER_SETTINGS);
   }
-  mustRun(...APT_INSTALL, ...aptPackages(machine, missing));
+  const packages = aptPackages(machine, missing);
+  if (packages.length > 0) mustRun(...APT_INSTALL, ...packages);
+  if (missing.includes('go') && !machine.offersNewGo()) throw advice(machine, 'The Go that apt offers is too old.');
   if (machine.missingPrograms().length > 0) {
     throw advice(
       machine,
@@ -84,9 +95,11 @@ export function installPrograms(machine: Machine): void {
 }
 
 function aptPackages(machine: Machine, programs: readonly Program[]): string[] {
-  return programs.flatMap((program) =>
-    program === 'jdk' && machine.offersPackage(OLDEST_JDK) ? [OLDEST_JDK] : PROGRAMS[program].apt.split(' '),
-  );
+  return programs
+    .filter((program) => program !== 'go' || machine.offersNewGo())
+    .flatMap((program) =>
+      program === 'jdk' && machine.offersPackage(OLDEST_JDK) ? [OLDEST_JDK] : PROGRAMS[program].apt.split(' '),
+    );
 }
 
 function listOf(programs: readonly Program[]): string {
@@ -95,12 +108,13 @@ function listOf(programs: readonly Program[]): string {
 
 function advice(machine: Machine, reason: string): SetupError {
   const missing = machine.missingPrograms();
+  const packages = aptPackages(machine, missing).join(' ');
   const lines = [
     reason,
     'The tests still need:',
     listOf(missing),
     'Install them, then run the tests again:',
-    `  Debian, Ubuntu (as root): apt-get install ${aptPackages(machine, missing).join(' ')}`,
+    ...(packages === '' ? [] : [`  Debian, Ubuntu (as root): apt-get install ${packages}`]),
     `  Fedora (as root):         dnf install ${missing.map((program) => PROGRAMS[program].dnf).join(' ')}`,
     `  macOS:                    ${missing.map((program) => PROGRAMS[program].macos).join(' && ')}`,
   ];

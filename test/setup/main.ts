@@ -1,21 +1,25 @@
 /**
  * `npm run test:setup`: gets everything that the integration suite and the long suite need and `npm ci` doesn't bring.
- * It prints every command before it runs it, and does nothing if all is there.
+ * It prints every command before it runs it, and does nothing if all is there. With `TEST_SUITE=clients` it also
+ * gets the heavy Kafka clients.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findOnPath, findPgBouncer, findPostgres, hasJdk, outputOf } from '../support/installed.js';
-import { type Download, downloads, TOOL_SETTINGS } from './downloads.js';
+import { findOnPath, findPgBouncer, findPostgres, hasJdk, namesNewGo, outputOf } from '../support/installed.js';
+import { type Download, TOOL_SETTINGS } from './download.js';
+import { downloads } from './downloads.js';
 import { installPrograms, type Machine, type Program, SetupError } from './install-programs.js';
 
-/** This file is written last, so that a download that broke off is done again. */
+/** This file is written last, so that a download that broke off is done again. It holds the digest of the sources. */
 const FETCHED = 'fetched';
 
 const machine: Machine = {
   isRoot: process.getuid?.() === 0,
   hasCommand: (name) => findOnPath(name) !== undefined,
   offersPackage: (name) => Boolean(outputOf('apt-cache', 'show', name)),
+  offersNewGo: () => namesNewGo(outputOf('apt-cache', 'show', '--no-all-versions', 'golang-go')),
   missingPrograms() {
     const missing: Program[] = [];
     if (findPostgres() === undefined) missing.push('postgres');
@@ -24,6 +28,8 @@ const machine: Machine = {
     const tools = new Set(missingDownloads().map(({ tool }) => tool));
     if (tools.has('Maven') && !machine.hasCommand('mvn')) missing.push('maven');
     if (tools.has('pip') && outputOf('python3', '-m', 'pip', '--version') === undefined) missing.push('pip');
+    if (tools.has('Go') && !namesNewGo(outputOf('go', 'version'))) missing.push('go');
+    if (!machine.hasCommand('kcat')) missing.push('kcat');
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');
     return missing;
   },
@@ -35,17 +41,25 @@ const machine: Machine = {
 };
 
 function missingDownloads(): Download[] {
-  return downloads().filter(({ folder }) => !existsSync(join(folder, FETCHED)));
+  return downloads().filter(({ folder, sources }) => {
+    const mark = join(folder, FETCHED);
+    return !existsSync(mark) || readFileSync(mark, 'utf8') !== digestOf(sources);
+  });
 }
 
-function download({ what, tool, folder, commands }: Download): void {
+function digestOf(sources: readonly string[] = []): string {
+  return sources.map((file) => createHash('sha256').update(readFileSync(file)).digest('hex')).join('\n');
+}
+
+function download({ what, tool, folder, sources, commands }: Download): void {
   machine.say(`Fetching ${what} into ${folder}.`);
+  rmSync(folder, { recursive: true, force: true });
   if (!commands.every(machine.run)) {
     throw new SetupError(
       `${tool} could not fetch ${what}. If you need a proxy or mirror, set it in ${TOOL_SETTINGS[tool]}.`,
     );
   }
-  writeFileSync(join(folder, FETCHED), '');
+  writeFileSync(join(folder, FETCHED), digestOf(sources));
 }
 
 try {

@@ -4,12 +4,13 @@
  *   quick         `npm test`                   a twentieth of the rounds, with fixed seeds
  *   integration   `npm run test:integration`   all rounds, with the same seeds
  *   long          `npm run test:long`          the same
+ *   clients       `npm run test:clients`       the same
  *   fuzz          `npm run fuzz`               many more rounds, from a new seed
  *
  * To repeat a failure, set the same suite. After `npm run fuzz`, also set `TEST_SEED` to the seed that it printed.
  */
 
-const SUITES = ['quick', 'integration', 'long', 'fuzz'] as const;
+const SUITES = ['quick', 'integration', 'long', 'clients', 'fuzz'] as const;
 const given = process.env['TEST_SUITE'] ?? 'quick';
 const found = SUITES.find((name) => name === given);
 if (found === undefined) throw new Error(`TEST_SUITE must be one of ${SUITES.join(', ')}, but it is "${given}".`);
@@ -17,7 +18,7 @@ if (found === undefined) throw new Error(`TEST_SUITE must be one of ${SUITES.joi
 export const testSuite = found;
 
 /** An integration test runs in no other suite, so it runs at full size. */
-export const testSize = testSuite === 'integration' ? 'long' : testSuite;
+export const testSize = testSuite === 'integration' || testSuite === 'clients' ? 'long' : testSuite;
 
 /** Options for tests that grow with the size. A timeout can't stop an endless loop; `watchdog.ts` does that. */
 export const FUZZ_SUITE = { timeout: testSize === 'fuzz' ? 3_600_000 : 240_000 };

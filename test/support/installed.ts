@@ -7,12 +7,23 @@ import { delimiter, dirname, join } from 'node:path';
 /** Kafka 4 needs this version of Java. */
 export const JAVA_VERSION_MIN = 17;
 
+/** The Kafka libraries for Go need Go 1.26. */
+export const GO_MINOR_MIN = 26;
+
 /** Debian and Ubuntu keep the server off `PATH`, in one folder for each version. */
 const DEBIAN_POSTGRES = '/usr/lib/postgresql';
+
+let pythonTag: string | undefined;
 
 /** Returns the folder for a download. It is outside the checkout, so a new clone finds it too. */
 export function cacheFolder(name: string): string {
   return join(homedir(), '.cache/winnow', name);
+}
+
+/** A library may be compiled for one version of Python, so each version has its own folder. */
+export function pythonFolder(library: string, version: string): string {
+  pythonTag ??= outputOf('python3', '-c', 'import sys; print(sys.implementation.cache_tag)');
+  return cacheFolder(`${library}-${version}-${pythonTag}`);
 }
 
 /** Returns what a command prints, or `undefined` if it is missing or fails. */
@@ -51,6 +62,11 @@ export function findPgBouncer(): string | undefined {
 export function hasJdk(): boolean {
   const compiler = /^jdk\.compiler@(\d+)/m.exec(outputOf('java', '--list-modules') ?? '');
   return compiler !== null && Number(compiler[1]) >= JAVA_VERSION_MIN;
+}
+
+/** True if the text names a version of Go that is new enough, as in "go1.26.2" or in apt's "Version: 2:1.26~1". */
+export function namesNewGo(text = ''): boolean {
+  return Number(/(?:\bgo|^Version: \d+:)1\.(\d+)/m.exec(text)?.[1]) >= GO_MINOR_MIN;
 }
 
 /**

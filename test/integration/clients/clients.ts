@@ -1,0 +1,65 @@
+/** The clients that read views in the tests, and what each one does with its default settings. */
+import { testSuite } from '../../support/fuzz-mode.js';
+import { go, type Install, INSTALLS, node } from './installs.js';
+
+export interface Client extends Install {
+  readonly name: string;
+  /** More arguments, each as NAME=VALUE. */
+  readonly settings?: readonly string[];
+  /** What it commits if the log ends with rejected records: that end, the offset after the last match, or nothing. */
+  readonly commits: 'end' | 'match' | 'nothing';
+  /** What it puts before the group's name. */
+  readonly groupPrefix?: string;
+  /** True if it ends when it can't reach any broker. The others read on after a restart of Winnow. */
+  readonly endsInOutage?: boolean;
+}
+
+/** The broker's default. With KIP-848, librdkafka gives up on a heartbeat after this time, so it must not be short. */
+export const USUAL_HEARTBEAT = 'group.consumer.heartbeat.interval.ms=5000';
+
+const KIP_848 = ['group.protocol=consumer'];
+
+export const JAVA: Client = { name: 'Java', ...INSTALLS.consumer, commits: 'end' };
+export const JAVA_848: Client = { ...JAVA, name: 'Java with KIP-848', settings: KIP_848 };
+export const LIBRDKAFKA: Client = { name: 'librdkafka', ...INSTALLS.confluent, commits: 'end' };
+export const LIBRDKAFKA_848: Client = { ...LIBRDKAFKA, name: 'librdkafka with KIP-848', settings: KIP_848 };
+export const FRANZ: Client = { name: 'franz-go', ...go('franz-go'), commits: 'match' };
+export const FRANZ_848: Client = { name: 'franz-go with KIP-848', ...go('franz-go-848'), commits: 'match' };
+export const KCAT: Client = { name: 'kcat -C', ...INSTALLS.kcat, commits: 'nothing', endsInOutage: true };
+export const STREAMS: Client = { name: 'Streams', ...INSTALLS.streams, commits: 'end' };
+const FLINK: Client = { name: 'Flink', ...INSTALLS.flink, commits: 'nothing' };
+
+const LIGHT: readonly Client[] = [
+  JAVA,
+  JAVA_848,
+  LIBRDKAFKA,
+  LIBRDKAFKA_848,
+  FRANZ,
+  FRANZ_848,
+  // It moves past rejected records, but commits that only when it delivers another record.
+  { name: 'kafkajs', ...node('kafkajs'), commits: 'match' },
+  { name: '@platformatic/kafka', ...node('platformatic'), commits: 'end', endsInOutage: true },
+  { name: '@platformatic/kafka with KIP-848', ...node('platformatic-848'), commits: 'end', endsInOutage: true },
+  { name: 'sarama', ...go('sarama'), commits: 'match' },
+  { name: 'kafka-go', ...go('kafka-go'), commits: 'match' },
+  { name: 'kafka-python 3.0', ...INSTALLS.kafkaPython, commits: 'end' },
+  { name: 'kafka-python 2.0', ...INSTALLS.oldKafkaPython, commits: 'match' },
+  { name: 'aiokafka', ...INSTALLS.aiokafka, commits: 'end' },
+  KCAT,
+  STREAMS,
+];
+
+const HEAVY: readonly Client[] = [
+  { ...STREAMS, name: 'Streams with KIP-1071', settings: ['group.protocol=streams'] },
+  { name: 'Spring', ...INSTALLS.spring, commits: 'match' },
+  { name: 'Connect', ...INSTALLS.connect, commits: 'match', groupPrefix: 'connect-' },
+  FLINK,
+];
+
+const isFull = testSuite === 'clients';
+
+/** Only `npm run test:clients` has the heavy ones. */
+export const CLIENTS = isFull ? [...LIGHT, ...HEAVY] : LIGHT;
+
+/** Readers that fetch without ever naming a group. */
+export const GROUPLESS = isFull ? [KCAT, FLINK] : [KCAT];

@@ -1,0 +1,76 @@
+/** How `npm run test:setup` installs the readers in `programs/`, and the command that starts each one afterwards. */
+import { join } from 'node:path';
+import { type Download, pipDownload } from '../../setup/download.js';
+import { CONFLUENT_VERSION } from '../../support/consumers/libraries.js';
+import { cacheFolder } from '../../support/installed.js';
+import { KAFKA_VERSION } from '../../support/kafka/kafka-broker.js';
+
+const PROGRAMS = 'test/integration/clients/programs';
+
+/** Small and quick to compile, because a reader lives for seconds. */
+const JAVA = ['java', '-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
+
+export interface Install {
+  readonly download?: Download;
+  /** Returns the start of the command. The reader may keep files in `scratch`. */
+  readonly command: (scratch: string) => readonly string[];
+}
+
+/** `name` is the start of the class's name. In lower case it is the profile in `pom.xml`. */
+function java(name: string, version: string): Install {
+  const profile = name.toLowerCase();
+  const folder = cacheFolder(`reader-${profile}-${version}`);
+  const [pom, ...code] = ['pom.xml', 'Program.java', `${name}Reader.java`].map((file) => `${PROGRAMS}/${file}`);
+  const settings = [`-P${profile}`, `-Dclient.version=${version}`, `-DoutputDirectory=${folder}`];
+  const commands = [
+    ['mvn', '-q', '-B', '-f', pom!, 'dependency:copy-dependencies', ...settings],
+    ['javac', '-encoding', 'UTF-8', '-proc:none', '-cp', `${folder}/*`, '-d', folder, ...code],
+  ];
+  const options = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', `${folder}:${folder}/*`];
+  return {
+    download: { what: `the ${name} reader (${version})`, tool: 'Maven', folder, sources: [pom!, ...code], commands },
+    command: (scratch) => [...JAVA, `-Djava.io.tmpdir=${scratch}`, ...options, `${name}Reader`],
+  };
+}
+
+function python(library: string, version: string, ...dependencies: string[]): Install {
+  const download = pipDownload(library, version, dependencies);
+  return {
+    download,
+    command: () => ['env', `PYTHONPATH=${download.folder}`, 'python3', `${PROGRAMS}/reader.py`, library],
+  };
+}
+
+/** One program has all of Go's libraries. `go.mod` has their versions. */
+const GO_FOLDER = cacheFolder('reader-go');
+const GO: Download = {
+  what: 'franz-go, sarama and kafka-go',
+  tool: 'Go',
+  folder: GO_FOLDER,
+  sources: ['go.mod', 'go.sum', 'reader.go'].map((file) => `${PROGRAMS}/${file}`),
+  // Without optimisation, the first build takes much less time.
+  commands: [['go', '-C', PROGRAMS, 'build', '-buildvcs=false', '-gcflags=all=-N -l', '-o', join(GO_FOLDER, 'reader')]],
+};
+
+export function go(library: string): Install {
+  return { download: GO, command: () => [join(GO_FOLDER, 'reader'), library] };
+}
+
+/** The other tests of the listener install these libraries. */
+export function node(library: string): Install {
+  return { command: () => [process.execPath, `dist/${PROGRAMS}/node-reader.js`, library] };
+}
+
+export const INSTALLS = {
+  consumer: java('Consumer', KAFKA_VERSION),
+  streams: java('Streams', KAFKA_VERSION),
+  spring: java('Spring', '4.0.0'),
+  connect: java('Connect', '4.1.0'),
+  flink: java('Flink', '2.0.1'),
+  confluent: python('confluent-kafka', CONFLUENT_VERSION),
+  kafkaPython: python('kafka-python', '3.0.13'),
+  // The last version that shows control records to its program. Earlier ones don't run on Python 3.12.
+  oldKafkaPython: python('kafka-python', '2.0.3'),
+  aiokafka: python('aiokafka', '0.15.0', 'async-timeout==5.0.1', 'packaging==25.0', 'typing_extensions==4.16.0'),
+  kcat: { command: () => ['sh', `${PROGRAMS}/kcat.sh`] },
+} satisfies Record<string, Install>;

@@ -1,0 +1,91 @@
+/**
+ * Runs one client as a user's program would: in its own process, and with the library's defaults.
+ *
+ * A program in `programs/` takes ADDRESS TOPICS GROUP [NAME=VALUE …], with commas between topics. It reads from the
+ * beginning, prints "TOPIC PARTITION OFFSET VALUE" for each record, and closes its consumer on SIGTERM. Anything else
+ * that it prints is an error, from the program or from the library's log.
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { expect } from 'vitest';
+import type { ConsumedRecord } from '../../support/consumers/protocol.js';
+import { endingWithUs } from '../../support/installed.js';
+import { eventually } from '../listener/scene.js';
+import type { Client } from './clients.js';
+
+const RECORD = /^\S+ \d+ \d+ /;
+/** kafka-go allows a reply one second more than its wait, and kafkajs a connection. A busy machine can take longer. */
+const STALL = /i\/o timeout|Connection timeout/;
+const RESTORED = /^restored (\d+) (\d+)$/;
+
+export class Reader {
+  readonly errors: string[] = [];
+  /** Only for Streams: the entries in each partition's store when its task started. */
+  readonly restored: Record<number, number> = {};
+  readonly #lines: string[] = [];
+  readonly #process: ChildProcess;
+  readonly #ended: Promise<void>;
+  #hasEnded = false;
+
+  constructor(client: Client, address: string, topics: string, group: string) {
+    const scratch = mkdtempSync(join(tmpdir(), 'winnow-reader-'));
+    const [program, ...parameters] = [...client.command(scratch), address, topics, group, ...(client.settings ?? [])];
+    this.#process = spawn(...endingWithUs('KILL', program!, parameters), { stdio: ['ignore', 'pipe', 'pipe'] });
+    createInterface({ input: this.#process.stderr! }).on('line', (line) => this.#report(line));
+    createInterface({ input: this.#process.stdout! }).on('line', (line) => {
+      const restored = RESTORED.exec(line);
+      if (restored !== null) this.restored[Number(restored[1])] = Number(restored[2]);
+      else if (RECORD.test(line)) this.#lines.push(line);
+      else this.#report(line);
+    });
+    this.#ended = once(this.#process, 'close').then(() => {
+      this.#hasEnded = true;
+      rmSync(scratch, { recursive: true });
+    });
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** Sorted by topic and partition. Records keep their order within a partition, so a wrong order shows. */
+  get lines(): string[] {
+    return byPartition(this.#lines);
+  }
+
+  /** Waits until it has printed as many records as `lines`, and expects exactly those and no error. */
+  async expectLines(lines: readonly string[]): Promise<void> {
+    await eventually(() => {
+      if (this.errors.length === 0 && !this.#hasEnded) expect(this.#lines.length).toBeGreaterThanOrEqual(lines.length);
+    });
+    expect(this.errors).toEqual([]);
+    expect(this.lines).toEqual(byPartition(lines));
+  }
+
+  /** A second call does nothing. */
+  stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
+    this.#process.kill(signal);
+    return this.#ended;
+  }
+
+  #report(line: string): void {
+    if (!STALL.test(line)) this.errors.push(line);
+  }
+}
+
+/** Returns what a reader of `topic` prints for these records. */
+export function linesOf(
+  topic: string,
+  records: readonly Pick<ConsumedRecord, 'partition' | 'offset' | 'value'>[],
+): string[] {
+  return records.map(({ partition, offset, value }) => `${topic} ${partition} ${offset} ${value}`);
+}
+
+function byPartition(lines: readonly string[]): string[] {
+  const placeOf = (line: string): string => line.split(' ', 2).join(' ');
+  return lines.toSorted((a, b) => Number(placeOf(a) > placeOf(b)) - Number(placeOf(a) < placeOf(b)));
+}

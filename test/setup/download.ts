@@ -1,0 +1,27 @@
+/** One thing that the set-up fetches into the cache folder. */
+import { pythonFolder } from '../support/installed.js';
+
+/** Where each tool is told about a proxy or mirror. */
+export const TOOL_SETTINGS = {
+  Maven: '~/.m2/settings.xml',
+  pip: '~/.config/pip/pip.conf',
+  npm: '~/.npmrc',
+  Go: 'GOPROXY',
+};
+
+export interface Download {
+  readonly what: string;
+  readonly tool: keyof typeof TOOL_SETTINGS;
+  readonly folder: string;
+  /** Files of the checkout that the commands compile. If one changes, the folder is filled anew. */
+  readonly sources?: readonly string[];
+  readonly commands: readonly (readonly string[])[];
+}
+
+/** `dependencies` lists all that the library needs, each as NAME==VERSION. */
+export function pipDownload(library: string, version: string, dependencies: readonly string[] = []): Download {
+  const folder = pythonFolder(library, version);
+  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--upgrade', '--no-deps', '--only-binary=:all:'];
+  const commands = [[...pip, '--target', folder, `${library}==${version}`, ...dependencies]];
+  return { what: `${library} ${version}`, tool: 'pip', folder, commands };
+}
