@@ -128,6 +128,9 @@ export class Connection {
   async open(ask: Ask, accept: string): Promise<Exchange> {
     const { method = 'GET', path, body, headers, signal, silenceMs = SILENCE_MS_MAX } = ask;
     signal?.throwIfAborted();
+    // A URL drops these parts, so deleting the filter of the group "." would delete the group "filter".
+    if (/\/\.\.?(?:[/?]|$)/.test(path))
+      throw new WinnowError('invalid_request', 'A name cannot be "." or "..". Choose another name.');
     const cut = new AbortController();
     const exchange = new Exchange(`${method} ${path}`, this.timer, silenceMs, cut, signal);
     try {
