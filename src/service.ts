@@ -21,6 +21,7 @@ import { isLoopback } from './core/loopback.js';
 import { slowEngineWarning } from './core/engine.js';
 import { refuse } from './core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from './core/limits/service-limits.js';
+import { ADMIN_ANSWER_MS_MAX } from './core/limits/broker-limits.js';
 import { VERSION } from './core/version.js';
 import type { Dialect } from './filter/dialect/compiled-filter.js';
 import { DIALECTS } from './filter/dialect/dialects.js';
@@ -250,7 +251,7 @@ function brokerSideOf(
   log: Log,
   stopped: AbortSignal,
 ): Omit<KafkaSide, 'address'> {
-  const cluster = new Cluster('kafka.broker', settings.broker);
+  const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
   const keeper = new ViewKeeper({
     admin,

@@ -63,12 +63,10 @@ export class Change {
   limit(name: keyof CatalogLimits, given: number, what: string): void {
     const limit = this.limits[name];
     if (limit === 0 || given <= limit) return;
-    refuse(
-      'capacity_exhausted',
-      `The catalog allows at most ${limit} ${what}, and this change needs ${given}. Delete unused filters or ` +
-        `groups, or raise catalog.${name}.`,
-      { limit, given, retryable: false },
-    );
+    const advice =
+      name === 'revisions_per_filter' ? 'Register a new filter and use that' : 'Delete unused filters, groups or views';
+    const detail = `The catalog allows at most ${limit} ${what}, and this change needs ${given}. ${advice}, or raise catalog.${name}.`;
+    refuse('capacity_exhausted', detail, { limit, given, retryable: false });
   }
 
   /** The policy generation after `current`. It is above those of all earlier epochs, lost or not. */

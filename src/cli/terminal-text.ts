@@ -1,7 +1,6 @@
 /**
  * Formatting for the terminal: escapes and shortens text from records and filters, and aligns numbers in columns.
  */
-import { shellWord } from '../core/shell-word.js';
 
 /** Control characters (C0, DEL, C1) as JSON escapes. */
 export function shown(text: string): string {
@@ -12,13 +11,6 @@ export function shown(text: string): string {
     out += isControl ? `\\u${code.toString(16).padStart(4, '0')}` : character;
   }
   return out;
-}
-
-/** A command to paste into a shell. `names` are users' text, and stay arguments even if one looks like an option. */
-export function commandText(command: string, names: readonly string[], ...options: readonly string[]): string {
-  const words = names.map(shellWord);
-  const rest = names.some((name) => name.startsWith('-')) ? [...options, '--', ...words] : [...words, ...options];
-  return [command, ...rest].join(' ');
 }
 
 /** Shortens text to `width` characters, ending in an ellipsis if it was longer. */

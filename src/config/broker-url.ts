@@ -66,6 +66,10 @@ export function readAddress(text: string, portMin = 1): BrokerAddress | undefine
   return { host: host.replaceAll(/[[\]]/g, ''), port: Number(port) };
 }
 
+export function addressText({ host, port }: BrokerAddress): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
 function readTls(isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | { readonly fault: string } {
   const given = FILES.filter((name) => options.has(name));
   if (!isTls)

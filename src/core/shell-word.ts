@@ -2,3 +2,10 @@
 export function shellWord(text: string): string {
   return /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
+
+/** A command to paste into a shell. `names` are users' text, and stay arguments even if one looks like an option. */
+export function commandText(command: string, names: readonly string[], ...options: readonly string[]): string {
+  const words = names.map(shellWord);
+  const rest = names.some((name) => name.startsWith('-')) ? [...options, '--', ...words] : [...words, ...options];
+  return [command, ...rest].join(' ');
+}

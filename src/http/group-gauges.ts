@@ -60,7 +60,11 @@ export class GroupGauges {
       }
       for (const view of kafka === undefined ? [] : await catalog.views(kafka.settings.stream)) {
         if (view.state === 'deleted') continue;
-        figures.addView(view, await lags.ofView(await progress.of(viewKey(view.stream, view.name)), view));
+        const state = kafka!.keeper.broken.has(view.name) ? 'broken' : view.state;
+        figures.addView(
+          { ...view, state },
+          await lags.ofView(await progress.of(viewKey(view.stream, view.name)), view),
+        );
         if (stopped.aborted) return;
       }
       metrics.replaceGauges(figures.series());

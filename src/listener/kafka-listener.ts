@@ -1,6 +1,7 @@
 /** The Kafka listener (docs/contract/kafka-listener.md): accepts connections, gives each a relay, and shuts down. */
 import type { Socket } from 'node:net';
 import { BrokenMessage } from '../kafka/protocol/message-reader.js';
+import { addressText } from '../config/broker-url.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import { BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
 import type { Clock } from '../core/clock.js';
@@ -110,8 +111,7 @@ export class KafkaListener {
 
   /** `HOST:PORT`, for `bootstrap.servers`. */
   get address(): string {
-    const host = this.options.settings.advertised_host;
-    return `${host.includes(':') ? `[${host}]` : host}:${this.ports.first}`;
+    return addressText({ host: this.options.settings.advertised_host, port: this.ports.first });
   }
 
   get connections(): number {

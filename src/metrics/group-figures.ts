@@ -41,7 +41,7 @@ export type GaugeSeries = Partial<Record<MetricName, readonly (readonly [Labels,
 
 export class GroupFigures {
   readonly #groups = { ok: 0, stuck: 0, unmeasured: 0 };
-  readonly #views = { ok: 0, stuck: 0, paused: 0, unmeasured: 0 };
+  readonly #views = { ok: 0, stuck: 0, paused: 0, broken: 0, unmeasured: 0 };
   readonly #worst: (PartitionFigures & { readonly labels: Labels })[] = [];
   #omitted = 0;
   readonly #waiting: [Labels, number][] = [];
@@ -60,7 +60,9 @@ export class GroupFigures {
   ): void {
     const { stuck, groups, groups_problem } = figures;
     const isMeasured = groups_problem === undefined && groups.every(isAnswered);
-    this.#views[state === 'paused' ? state : stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured'] += 1;
+    this.#views[
+      state === 'paused' || state === 'broken' ? state : stuck ? 'stuck' : isMeasured ? 'ok' : 'unmeasured'
+    ] += 1;
     this.#addSeries({ stream, view }, figures);
     for (const reader of groups) this.#addSeries({ stream, view, group: reader.group }, reader);
   }

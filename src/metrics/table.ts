@@ -144,7 +144,7 @@ export const METRICS = {
     from: ['catalog', 'cache'],
   }),
   groups: gauge('Consumer groups', { state: ['ok', 'stuck', 'unmeasured'] }),
-  views: gauge('Views that are not deleted', { state: ['ok', 'stuck', 'paused', 'unmeasured'] }),
+  views: gauge('Views that are not deleted', { state: ['ok', 'stuck', 'paused', 'broken', 'unmeasured'] }),
   ...READER_METRICS,
   ...forViews(READER_METRICS),
   group_estimated_matches_left: gauge('Records that a group has yet to handle, from a sample', PARTITION_LABELS),

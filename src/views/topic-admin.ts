@@ -3,15 +3,15 @@
  * in `empty-topic.ts`. Every method refuses with `unavailable` if the cluster can't be reached.
  */
 import { setMaxListeners } from 'node:events';
-import type { BrokerAddress, BrokerSettings } from '../config/broker-url.js';
+import { addressText, type BrokerAddress, type BrokerSettings } from '../config/broker-url.js';
 import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import { BrokerFault } from '../kafka/client/broker-fault.js';
 import type { Cluster } from '../kafka/client/cluster.js';
-import { LOG_END, OUTLINE, type Question, speak, type TopicOutline, topicsNamed } from '../kafka/client/questions.js';
+import { LIST_OFFSETS, LOG_END, METADATA, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
+import type { Question, TopicOutline } from '../kafka/client/questions.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
-import * as messages from '../kafka/protocol/messages.js';
 
 // Brokers from 3.0 on have these versions, and name topics by id in them.
 const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
@@ -19,10 +19,8 @@ const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
 const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
 const DESCRIBE = speak(admin.DESCRIBE_CONFIGS, 4, 4);
 const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
-const METADATA = speak(messages.METADATA, 10, 12);
-const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
 
-/** The controller's time for a change: a third of BROKER_ANSWER_MS_MAX, so that its refusal still arrives. */
+/** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
 
 /** With the value 0, a broker refuses every write. */
@@ -58,8 +56,7 @@ export class TopicAdmin {
   /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
   advice(tool: 'topics' | 'configs', name: string, options: string): string {
     const { addresses, login, tls } = this.#broker;
-    const { host, port } = addresses[0]!;
-    const word = shellWord(`${host.includes(':') ? `[${host}]` : host}:${port}`);
+    const word = shellWord(addressText(addresses[0]!));
     const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
     // To change or delete topics, kafka-topics takes a pattern: `eu.x` would also delete `eu-x`.
     const topic = tool === 'topics' && !options.startsWith('--create') ? name.replaceAll('.', '[.]') : name;

@@ -31,6 +31,8 @@ export interface KeeperOptions {
 }
 
 export class ViewKeeper {
+  /** The names of the views in which the last round found a problem. */
+  broken: ReadonlySet<string> = new Set();
   readonly #options: KeeperOptions;
   /** The problems of the last round. The log names each only when it appears. */
   #logged: ReadonlySet<string> = new Set();
@@ -50,8 +52,12 @@ export class ViewKeeper {
 
   /** Costs one question to the broker while all is well, and none if there are no views. */
   async round(): Promise<void> {
-    const problems = (await this.#problemsOf(await this.#options.views(), false)).flat();
-    const codes = new Map(problems.map(({ code, detail }) => [detail, code]));
+    const views = await this.#options.views();
+    const problems = await this.#problemsOf(views, false);
+    this.broken = new Set(
+      views.flatMap(({ name }, at) => (problems[at]!.some(({ code }) => code !== 'unknown') ? name : [])),
+    );
+    const codes = new Map(problems.flat().map(({ code, detail }) => [detail, code]));
     for (const [detail, code] of codes)
       if (!this.#logged.has(detail)) this.#options.warn({ code, detail }, 'a view has a problem');
     this.#logged = new Set(codes.keys());

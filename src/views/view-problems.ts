@@ -1,5 +1,6 @@
 /** Words what is wrong with a view's topics, each problem with the way out (docs/contract/views.md). */
 import type { ViewObject } from '../catalog/views/view.js';
+import { commandText } from '../core/shell-word.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { ViewProblem } from '../wire/views.js';
@@ -29,7 +30,7 @@ export function* mismatchesOf(
   const fate = ({ error }: TopicOutline): string => (error ? 'deleted' : 'deleted and created again');
   if (isGone(base, view.base_id)) {
     const what = `The base ${topic} was ${fate(base)}, so the view ${name} delivers nothing.`;
-    const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${anew(`${name} --delete-topic`)}`;
+    const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${anew(name, '--delete-topic')}`;
     yield { code: base.error ? 'base_missing' : 'base_replaced', detail };
   } else if (base.error) yield { code: 'unknown', detail: declined('describe', topic, base) };
   else if (refusal !== undefined) {
@@ -56,6 +57,6 @@ export function recordsProblem(admin: TopicAdmin, name: string, isWritten: boole
   return { code: 'topic_has_records', detail };
 }
 
-function anew(parameters: string): string {
-  return `Run \`winnow view delete ${parameters}\`, and create the view again.`;
+function anew(name: string, ...options: string[]): string {
+  return `Run \`${commandText('winnow view delete', [name], ...options)}\`, and create the view again.`;
 }

@@ -22,7 +22,9 @@ it.each(CASES)('%s past %i are refused, and say so for ever', async (name, limit
   const scene = await openScene({ limits: { ...DEFAULT_SETTINGS.limits, [name]: limit } });
   await scene.register('first');
   await scene.createGroup();
-  const problem = { code: 'capacity_exhausted', limit, given, retryable: false };
+  // Deleting makes no room for a revision.
+  const detail = expect.stringContaining(name === 'revisions_per_filter' ? 'Register a new filter' : 'Delete unused');
+  const problem = { code: 'capacity_exhausted', detail, limit, given, retryable: false };
   expect(await scene.rejected(mutation, { operation_id: '99' })).toMatchObject(problem);
   await scene.done({ kind: 'drop', filter_id: 1 });
   await scene.done({ kind: 'delete_group', group: GROUP });

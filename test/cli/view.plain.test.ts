@@ -68,6 +68,14 @@ it('create prints warnings, and leaves no topic if it fails', async () => {
   expect(await tried('a > 1 && a < 0')).toMatchObject({ code: 0, error: expect.stringContaining('never_true') });
 });
 
+it.each(['view delete ..', 'view show .', 'group release s t .', 'group show s .. g'])(
+  '%s is refused, because a URL would drop the dots',
+  async (words) => {
+    const refusal = { code: 2, error: expect.stringMatching(/: A name cannot be "\." or "\.\."\. [^\n]*\n$/) };
+    expect(await run(...words.split(' '))).toMatchObject(refusal);
+  },
+);
+
 it('change keeps the text and the options that are not repeated', async () => {
   await create('--codec', 'cbor');
   expect(await view('change', '--fault-policy', 'drop')).toMatch(
@@ -87,9 +95,10 @@ it('change takes a saved filter, and says when the view leaves it', async () => 
   expect(await view('change', '--fault-policy', 'drop')).toContain('no longer runs the saved filter shared');
 });
 
-it('show gives the command that resumes a paused view', async () => {
+it('create says that a paused view delivers nothing, and show gives the command that resumes it', async () => {
   await create();
   await view('pause');
+  expect(await create()).toMatch(/exists, but delivers nothing now\.\n$/);
   await follow(await view('show'), 'resume');
   expect((await status()).state).toBe('active');
 });

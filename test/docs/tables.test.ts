@@ -22,7 +22,7 @@ const LIMITS = sectionOf(HTTP, 'Budgets') + sectionOf(FILTERS, 'Limits');
 
 /** Returns the code spans in the first column of a section's table, without its header. */
 function namesIn(page: string, heading: string): string[] {
-  const body = sectionOf(page, heading).split('---|\n')[1]!;
+  const body = sectionOf(page, heading).split(/--- ?\|\n/)[1]!;
   const cells = body.match(/^\|.*?\|/gm)!.join('');
   return [...cells.matchAll(/`(.*?)`/g)].map(([, name]) => name!);
 }

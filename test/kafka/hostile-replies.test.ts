@@ -46,6 +46,11 @@ function versions(): Uint8Array {
 const NO_LOGIN = { tls: undefined, login: undefined };
 
 describe('a connection', () => {
+  it('ends at silence, after the time that its owner allows', async () => {
+    const opened = BrokerConnection.open(await serverOf(new Uint8Array(0)), { ...NO_LOGIN, answerMsMax: 1 });
+    await expect(opened).rejects.toThrow("doesn't answer within 1 ms");
+  });
+
   it.each([
     ['a length beyond all bounds', new RawWriter().int32(0x7fff_ffff).finish(), /2147483647 bytes/],
     ['a negative length', new RawWriter().int32(-5).finish(), /-5 bytes/],

@@ -7,7 +7,7 @@ import { Cluster } from '../../src/kafka/client/cluster.js';
 import { PartitionLog } from '../../src/kafka/client/partition-log.js';
 import { LOG_START } from '../../src/kafka/client/questions.js';
 import { Survey } from '../../src/kafka/client/survey.js';
-import { COMMITS, LIST_GROUPS } from '../../src/kafka/protocol/group-messages.js';
+import { COMMITS, FIND_COORDINATOR, LIST_GROUPS } from '../../src/kafka/protocol/group-messages.js';
 import { LIST_OFFSETS, METADATA } from '../../src/kafka/protocol/messages.js';
 
 const { signal } = new AbortController();
@@ -23,6 +23,8 @@ class FakeCluster {
   leaders = [1, 2, 1, 2];
   end = 10;
   down: number | undefined;
+  /** The errors of the next replies to FindCoordinator. */
+  errors: number[] = [];
 
   constructor() {
     vi.spyOn(this.cluster, 'ask').mockImplementation(async (address, { api, write, read }) => {
@@ -48,6 +50,11 @@ class FakeCluster {
       }));
       return LIST_OFFSETS.reply.write({ topics: [{ partitions: partitions.toReversed() }] }, version);
     }
+    if (name === 'FindCoordinator')
+      return FIND_COORDINATOR.reply.write(
+        { error: this.errors.shift() ?? 0, host: 'broker.invalid', port: 2 },
+        version,
+      );
     if (name === 'ListGroups') {
       return LIST_GROUPS.reply.write(
         { groups: Array.from({ length: 150 }, (_, n) => ({ group: `${node}-${n}` })) },
@@ -90,6 +97,18 @@ describe('the ranges of a topic', () => {
       ]);
     }
     expect(fake.asked.filter((one) => one === 'ListOffsets 2')).toHaveLength(2);
+  });
+});
+
+describe("a group's commits", () => {
+  it('are asked for again while a new cluster makes its coordinators', async () => {
+    const { survey } = Object.assign(new FakeCluster(), { errors: [15] });
+    expect((await survey.commits('billing', 'eu')).get(0)).toBe(3);
+  });
+
+  it('are refused at once if the login may not see them', async () => {
+    const { survey } = Object.assign(new FakeCluster(), { errors: [30] });
+    await expect(survey.commits('billing', 'eu')).rejects.toThrow('Describe on the group');
   });
 });
 

@@ -132,6 +132,11 @@ describe('views', () => {
   });
 
   const last_fault = { partition_id: 1, offset: 5, at_micros: 0, reason: 'malformed' };
+  it('deliver nothing once their base was replaced', async () => {
+    const { readers } = await check({ views: [{ problems: [{ code: 'base_replaced', detail: '' }] }] });
+    expect(readers).toMatchObject([{ name: 'v', receives: 'nothing' }]);
+  });
+
   it.each<[Partial<ViewStatus>, RegExp]>([
     [{ revision: { enabled: false, filter_id: 3, revision: 2 } as Revision }, /: winnow filter enable 3 2$/],
     [{ state: 'paused' }, /^View v is paused.*: winnow view resume v$/],

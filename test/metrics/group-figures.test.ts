@@ -48,6 +48,7 @@ it("gives a view metrics of its own, and none of a group's", async () => {
   metrics.fetches.recordFiltered(viewKey('kafka', 'eu'), 0, { records: new Uint8Array(4), lastOffset: 4, counts });
   const figures = new GroupFigures();
   figures.addView({ stream: 'kafka', name: 'off', state: 'paused' }, { partitions: [], groups: [] });
+  figures.addView({ stream: 'kafka', name: 'lost', state: 'broken' }, { partitions: [], groups: [] });
   figures.addView(
     { stream: 'kafka', name: 'blind', state: 'active' },
     { partitions: [], groups: [], groups_problem: {} },
@@ -73,6 +74,7 @@ it("gives a view metrics of its own, and none of a group's", async () => {
     'winnow_view_records_left_out_total{stream="kafka",view="eu",reason="foreign_codec"} 3',
     'winnow_view_stuck_offset{stream="kafka",view="eu",partition="0",reason="malformed"} 5',
     'winnow_view_waiting_offset{stream="kafka",view="eu",partition="1",reason="schema_pending"} 8',
+    'winnow_views{state="broken"} 1',
     'winnow_views{state="ok"} 0',
     'winnow_views{state="paused"} 1',
     'winnow_views{state="stuck"} 1',

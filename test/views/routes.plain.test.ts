@@ -342,15 +342,19 @@ describe("a view's problems", () => {
     ['base_replaced', true, () => broker.add(base)],
     ['topic_missing', false, () => broker.topics.delete(name)],
     ['topic_replaced', false, () => broker.add(name, { partitions: 1 })],
-  ])('%s ends when its advice is followed', async (code, deleteTopic, harm) => {
-    harm();
-    const advice = `\`winnow view delete ${name}${deleteTopic ? ' --delete-topic' : ''}\`, and create the view again`;
-    expect((await view.status()).problems).toEqual([{ code, detail: expect.stringContaining(advice) }]);
-    await view.delete({ deleteTopic });
-    if (!broker.topics.has(base)) broker.add(base);
-    await view.create(base, EU);
-    expect(await problems()).toEqual([]);
-  });
+  ])(
+    '%s is not hidden by creating the view again, and ends when its advice is followed',
+    async (code, deleteTopic, harm) => {
+      harm();
+      const advice = `\`winnow view delete ${name}${deleteTopic ? ' --delete-topic' : ''}\`, and create the view again`;
+      expect((await view.status()).problems).toEqual([{ code, detail: expect.stringContaining(advice) }]);
+      expect(await refusal(() => view.create(base, EU))).toEqual(saying('conflict', advice));
+      await view.delete({ deleteTopic });
+      if (!broker.topics.has(base)) broker.add(base);
+      await view.create(base, EU);
+      expect(await problems()).toEqual([]);
+    },
+  );
 
   it.each([
     ['topic_has_records', () => broker.alter(name, { end: 1 }), () => command('topics', '--delete')],
@@ -360,6 +364,17 @@ describe("a view's problems", () => {
     broker.denied.add('CreatePartitions');
     harm();
     expect((await view.status()).problems).toEqual([{ code, detail: expect.stringMatching(`${ending()}$`) }]);
+  });
+
+  it('have advice that keeps a name from being taken for an option', async () => {
+    view = winnow.view('-x');
+    await view.create(base, EU);
+    expect(await refusal(() => view.create(base, UK))).toEqual(saying('conflict', '`winnow view change -- -x`'));
+    broker.add(base);
+    const advice = saying('conflict', '`winnow view delete --delete-topic -- -x`');
+    expect(await refusal(() => view.create(base, EU))).toEqual(advice);
+    await view.delete();
+    expect(await refusal(() => view.create(base, EU))).toEqual(advice);
   });
 
   it("are unknown if the login can't see the topics", async () => {

@@ -74,6 +74,24 @@ it("doesn't grow a topic for a base that was created again", async () => {
   expect([broker.topics.get('eu')!.partitions, warnings]).toMatchObject([3, [{ code: 'base_replaced' }]]);
 });
 
+it('names the views that are broken, but none that it could not check', async () => {
+  for (const name of ['sound', 'gone']) addView(name);
+  broker.topics.delete('gone');
+  await keeper.round();
+  expect([...keeper.broken]).toEqual(['gone']);
+  broker.denied.add('Metadata');
+  await keeper.round();
+  expect([...keeper.broken]).toEqual([]);
+});
+
+it('gets past a configured broker that is down, also with two questions at once', async () => {
+  const down = await AdminBroker.start();
+  down.stop();
+  const admin = adminAt(`kafka://${down.address},${broker.address}`);
+  const answers = await Promise.all([admin.topics(['orders']), admin.topics(['orders'])]);
+  expect(answers.flat().map(({ error }) => error)).toEqual([0, 0]);
+});
+
 it('finds no problem if another replica has grown the topic first', async () => {
   addView('eu');
   broker.alter('orders', { partitions: 5 });

@@ -9,6 +9,7 @@
  * - A filter that a group or a view owns is never bound to another.
  */
 import { refuse } from '../../core/error-codes.js';
+import { commandText } from '../../core/shell-word.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { Definition, FilterObject, FilterUse, GroupKey, GroupObject, Mutation, Revision } from '../catalog.js';
 import type { Change } from '../change.js';
@@ -223,8 +224,8 @@ async function refuseOtherSelection(
   refuse(
     'conflict',
     isViewKey(group)
-      ? `The view ${group.topic} already runs ${difference}. To swap it, run \`winnow view change ${group.topic}\` ` +
-          'with the new filter.'
+      ? `The view ${group.topic} already runs ${difference}. To swap it, run ` +
+          `\`${commandText('winnow view change', [group.topic])}\` with the new filter.`
       : `This group has already used ${difference}, and its offsets are only valid for that selection. To go on from ` +
           'them with the new filter, run `winnow group configure --replace` (`?replace=true`). Or create another group.',
   );

@@ -8,6 +8,7 @@
  * - No base is a view.
  */
 import { refuse } from '../../core/error-codes.js';
+import { commandText } from '../../core/shell-word.js';
 import { viewKey } from '../../core/view-key.js';
 import type { Mutation } from '../catalog.js';
 import type { Change } from '../change.js';
@@ -80,15 +81,16 @@ async function saveView(
 }
 
 function checkSameTopics(before: ViewObject, { name, topic, base_id, topic_id }: Asked<'put_view'>): void {
+  const deletion = (...options: string[]): string => `\`${commandText('winnow view delete', [name], ...options)}\``;
   if (before.topic_id !== topic_id) {
     if (before.state === 'deleted') return;
-    refuse('conflict', `The view ${name} exists with another empty topic. First run \`winnow view delete ${name}\`.`);
+    refuse('conflict', `The view ${name} exists with another empty topic. First run ${deletion()}.`);
   }
   if (before.topic === topic && before.base_id === base_id) return;
   const old = before.topic === topic ? `an earlier topic ${topic}` : before.topic;
   const detail =
     `The groups of the view ${name} have offsets of ${old}, which would mean other records in ${topic}. ` +
-    `Choose another name, or first delete the view with those offsets: \`winnow view delete ${name} --delete-topic\`.`;
+    `Choose another name, or first delete the view with those offsets: ${deletion('--delete-topic')}.`;
   refuse('conflict', detail, { field: '/topic' });
 }
 

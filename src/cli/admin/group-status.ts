@@ -2,9 +2,10 @@
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
 import { faultAdvice, faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
+import { commandText } from '../../core/shell-word.js';
 import type { GroupFault, GroupStatus, PartitionStatus, ViewFigures } from '../../wire/group-status.js';
 import { schemaText } from '../faults.js';
-import { commandText, shown } from '../terminal-text.js';
+import { shown } from '../terminal-text.js';
 import { type Member, type ServiceAccess, timeText, unless } from './service-command.js';
 
 /** A group or a view, as messages and commands name it. */

@@ -14,7 +14,8 @@ import {
   VERSIONS,
 } from '../../kafka/client/questions.js';
 import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
-import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } from '../../config/broker-url.js';
+import { addressText, type BrokerAddress, readAddress, readBrokerUrl } from '../../config/broker-url.js';
+import type { BrokerSettings } from '../../config/broker-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
@@ -175,8 +176,4 @@ async function orFault<Result>(work: Promise<Result>): Promise<Result | BrokerFa
     if (thrown instanceof BrokerFault) return thrown;
     throw thrown;
   }
-}
-
-function addressText({ host, port }: BrokerAddress): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -15,7 +15,7 @@ import { groupSubject, readerProblems } from './group-status.js';
 import type { Delivery, Findings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
-import { resumeHint, viewProblems } from './view-status.js';
+import { isServed, viewProblems } from './view-status.js';
 
 /** The client ids that libraries give every program. Java's holds the group's name, so it tells groups apart. */
 const DEFAULT_CLIENT_ID =
@@ -74,10 +74,9 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Pr
     if (state !== 'deleted') problems.push(...viewProblems(status));
     else if (groups.length === 0) continue;
     else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
-    const delivery: Delivery =
-      state === 'active' && resumeHint(status) === undefined
-        ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
-        : { receives: 'nothing' };
+    const delivery: Delivery = isServed(status)
+      ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
+      : { receives: 'nothing' };
     readers.push({ kind: 'view', name: view, topic, view, ...delivery });
     for (const { group: name, reads_base, partitions } of groups) {
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });

@@ -1,6 +1,7 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
+import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
-import { commandText, cut, shown } from '../terminal-text.js';
+import { cut, shown } from '../terminal-text.js';
 import { readerProblems, statusMembers, type Subject } from './group-status.js';
 import { type Member, memberLines } from './service-command.js';
 
@@ -78,8 +79,13 @@ export function viewProblems(status: ViewStatus): string[] {
   ];
 }
 
+export function isServed(view: ViewObject & Partial<ViewStatus>): boolean {
+  const isLost = view.problems?.some(({ code }) => code.startsWith('base_') || code === 'topic_missing');
+  return view.state === 'active' && resumeHint(view) === undefined && !isLost;
+}
+
 /** Returns undefined unless the view is paused, or the revision that it runs. */
-export function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>): string | undefined {
+function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>): string | undefined {
   if (state === 'paused') return `To resume it: ${commandText('winnow view resume', [name])}`;
   if (revision?.enabled !== false) return undefined;
   return `To resume its filter: winnow filter enable ${revision.filter_id} ${revision.revision}`;

@@ -7,9 +7,10 @@ import type { Command } from 'commander';
 import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import type { ViewObject } from '../../wire/views.js';
+import { commandText } from '../../core/shell-word.js';
+import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { countOf } from '../command-output.js';
-import { aligned, commandText } from '../terminal-text.js';
+import { aligned } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
 import {
@@ -20,7 +21,7 @@ import {
   unless,
   withService,
 } from './service-command.js';
-import { definitionLines, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
+import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
 const EXAMPLES = `
 Examples:
@@ -118,11 +119,11 @@ function list(options: ServiceArguments): Promise<void> {
 async function create(call: ViewCall): Promise<Result> {
   const { winnow, view, name, file, options } = call;
   const created = await view.create(options.topic, await chosenFilter(winnow.filters, file, options));
-  return described(call, created, (address) =>
-    address === undefined
-      ? `Consumers read the topic ${name} from the Kafka listener.`
-      : `Consumers read the topic ${name} at ${address}, for example: kcat -C -b ${address} -t ${name}`,
-  );
+  return described(call, created, ({ address, ...status }) => {
+    if (!isServed(status)) return `The view ${name} exists, but delivers nothing now.`;
+    const where = address && `at ${address}, for example: kcat -C -b ${address} -t ${name}`;
+    return `Consumers read the topic ${name} ${where ?? 'from the Kafka listener.'}`;
+  });
 }
 
 async function change(call: ViewCall): Promise<Result> {
@@ -143,11 +144,11 @@ async function change(call: ViewCall): Promise<Result> {
 async function described(
   { view, output, options }: ViewCall,
   reply: Warned<ViewObject>,
-  lastLine: (address: string | undefined) => string,
+  lastLine: (status: ViewObject & Partial<ViewStatus>) => string,
 ): Promise<Result> {
   printWarnings(output, reply.warnings, options.where);
-  const status = await unless(view.status());
-  return [{ ...reply, address: status?.address }, [...definitionLines(status ?? reply), '', lastLine(status?.address)]];
+  const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? reply;
+  return [{ ...reply, address: status.address }, [...definitionLines(status), '', lastLine(status)]];
 }
 
 async function skip({ view, options }: ViewCall): Promise<Result> {
@@ -158,7 +159,7 @@ async function skip({ view, options }: ViewCall): Promise<Result> {
 
 async function remove({ view, name, options: { deleteTopic = false } }: ViewCall): Promise<Result> {
   const deleted = await view.delete({ deleteTopic });
-  if (deleteTopic) return [deleted, [`View ${name} is deleted, with its empty topic and the groups' offsets.`]];
+  if (deleteTopic) return [deleted, [`View ${name} is deleted. Its empty topic and the groups' offsets are gone.`]];
   const stays = `View ${name} is deleted. Its empty topic stays on the broker, because it holds the groups' offsets.`;
   return [deleted, [stays, `To remove that too: ${commandText('winnow view delete', [name], '--delete-topic')}`]];
 }

@@ -43,6 +43,9 @@ export const BROKER_CONNECT_MS_MAX = 5_000;
 /** The timeout for a broker's reply, in ms: half of a scan's longest deadline. */
 export const BROKER_ANSWER_MS_MAX = 30_000;
 
+/** The same for `kafka.broker`. Our client gives up after 30 s, and would then blame the service, not the broker. */
+export const ADMIN_ANSWER_MS_MAX = 12_000;
+
 /**
  * How long to retry an unreachable broker or a partition without a leader, in ms. An election takes well under a
  * second, and a restarting broker hands over its partitions first.

@@ -51,16 +51,10 @@ export function isInKafka(
 }
 
 export function lagMeasurementOf(
-  {
-    runner,
-    clock,
-    config,
-    kafka,
-    groupMonitor,
-    metrics,
-  }: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'>,
+  options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'>,
   more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'checkAccess'>,
 ): LagMeasurement {
+  const { runner, clock, config, kafka, groupMonitor, metrics } = options;
   const defaultPlace: LagOptions['defaultPlace'] = (stream) => {
     try {
       return logOf({}, stream, config);

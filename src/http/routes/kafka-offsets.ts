@@ -3,6 +3,7 @@
  * §8). Winnow doesn't write to Kafka's groups: it would do that with its own login, not with the caller's.
  */
 import type { Progress, ResetTarget } from '../../catalog/catalog.js';
+import { addressText } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { GroupCall } from '../route.js';
@@ -27,8 +28,7 @@ export function refuseMove(
   to: ResetTarget,
 ): never {
   const server = kafka?.settings.stream === stream ? kafka.settings.broker.addresses[0] : undefined;
-  const host = server?.host.includes(':') === true ? `[${server.host}]` : server?.host;
-  const words = ['--bootstrap-server', server === undefined ? 'BROKER' : `${host}:${server.port}`, '--group', group];
+  const words = ['--bootstrap-server', server ? addressText(server) : 'BROKER', '--group', group];
   words.push('--topic', `${topic}:${partition}`, '--reset-offsets', ...targetWords(to), '--execute');
   refuse(
     'conflict',

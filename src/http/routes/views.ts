@@ -165,7 +165,11 @@ async function putView(call: Call, body: wire.PutViewRequest, isReplacing: boole
   const save: Save = ({ base_id, topic_id }) =>
     changeView(call, operationId, ADMIN, { kind: 'put_view', ...view, topic, base_id, topic_id, ...use });
   // A living view keeps its topics: its groups' offsets would mean other records in a base that was created again.
-  const outcome = await (stored && stored.state !== 'deleted' ? save(stored) : createView(call, topic, use, save));
+  const living = stored?.state === 'deleted' ? undefined : stored;
+  const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).keeper.problemsOf([living]) : [];
+  const loss = problems.find(({ code }) => /_(?:missing|replaced)$/.test(code));
+  if (loss !== undefined) refuse('conflict', loss.detail);
+  const outcome = await (living ? save(living) : createView(call, topic, use, save));
   const entry = await ifThere(() => visibleEntry(call, wanted));
   return entry === undefined ? outcome : withWarnings(call, outcome, entry, viewKey(view.stream, topic));
 }

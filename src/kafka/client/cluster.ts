@@ -10,11 +10,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN, BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
-import {
-  NARROW_TOPIC_PARTITIONS_MAX,
-  WIDE_TOPIC_AGE_MS_MAX,
-  WIDE_TOPICS_KEPT,
-} from '../../core/limits/broker-limits.js';
+import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
+import { WIDE_TOPIC_AGE_MS_MAX, WIDE_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { BrokerFault } from './broker-fault.js';
@@ -32,22 +29,24 @@ export class Cluster {
   private readonly wideTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(WIDE_TOPICS_KEPT, Infinity);
 
   /** Doesn't connect yet. Refuses if a TLS file can't be read. */
-  constructor(name: string, { addresses, tls, login }: BrokerSettings) {
+  constructor(name: string, { addresses, tls, login }: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
     this.name = name;
     this.addresses = addresses;
     const files = Object.entries(tls ?? {}).map(([option, file]) => [option, this.contentOf(file)]);
-    this.options = { login, tls: tls === undefined ? undefined : Object.fromEntries(files) };
+    this.options = { login, answerMsMax, tls: tls === undefined ? undefined : Object.fromEntries(files) };
   }
 
   /** Sends a request to `address`, or to a configured broker if it is undefined. Throws a {@link BrokerFault}. */
   async ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>): Promise<Answer> {
-    const { host, port } = address ?? this.addresses[this.preferred % this.addresses.length]!;
+    const { preferred } = this;
+    const { host, port } = address ?? this.addresses[preferred % this.addresses.length]!;
     try {
       const connection = await this.connection({ host, port });
       return await connection.ask(question);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
-      if (address === undefined) this.preferred += 1;
+      // Requests that fail together move it once. Otherwise two of them could come round to the same broker for ever.
+      if (address === undefined && this.preferred === preferred) this.preferred += 1;
       throw new BrokerFault(`(${host}:${port}) ${thrown.message}`, thrown.isFinal);
     }
   }

@@ -30,6 +30,7 @@ export interface ConnectionOptions {
   readonly login: BrokerSettings['login'];
   /** The default is `winnow`. */
   readonly clientId?: string;
+  readonly answerMsMax?: number;
 }
 
 const CLIENT_ID = 'winnow';
@@ -50,7 +51,7 @@ export class BrokerConnection {
   /** When to replace the connection because its login expires, on the process clock. */
   private endsAtMs = Infinity;
   private readonly socket: Socket;
-  private readonly clientId: string;
+  private readonly options: ConnectionOptions;
   private readonly waiting: Waiting[] = [];
   private versions: Versions = new Map();
   private lastId = 0;
@@ -61,8 +62,8 @@ export class BrokerConnection {
   private arrived = 0;
   private reply: Buffer | undefined;
 
-  private constructor(socket: Socket, clientId: string) {
-    this.clientId = clientId;
+  private constructor(socket: Socket, options: ConnectionOptions) {
+    this.options = options;
     this.socket = socket;
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => this.receive(chunk));
@@ -76,7 +77,7 @@ export class BrokerConnection {
     // TLS server names must be host names, not IP addresses.
     const servername = isIP(host) === 0 ? { servername: host } : {};
     const socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ ...tls, host, port, ...servername });
-    const connection = new BrokerConnection(socket, options.clientId ?? CLIENT_ID);
+    const connection = new BrokerConnection(socket, options);
     const late = new BrokerFault(`doesn't answer within ${BROKER_CONNECT_MS_MAX} ms`);
     const timer = setTimeout(() => connection.end(late), BROKER_CONNECT_MS_MAX);
     try {
@@ -106,7 +107,7 @@ export class BrokerConnection {
     const version = this.versionOf(api);
     const headers = headerVersions(api, version);
     const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);
-    const header = { key: api.key, version, correlationId: id, clientId: this.clientId };
+    const header = { key: api.key, version, correlationId: id, clientId: this.options.clientId ?? CLIENT_ID };
     const reply = await this.exchange(
       id,
       Buffer.concat([REQUEST_HEADER.write(header, headers.request), write(version)]),
@@ -144,8 +145,8 @@ export class BrokerConnection {
   private exchange(id: number, request: Uint8Array): Promise<Buffer> {
     if (this.fault !== undefined) return Promise.reject(this.fault);
     return new Promise((resolve, reject) => {
-      const late = new BrokerFault(`doesn't answer within ${BROKER_ANSWER_MS_MAX} ms`);
-      const timer = setTimeout(() => this.end(late), BROKER_ANSWER_MS_MAX);
+      const { answerMsMax = BROKER_ANSWER_MS_MAX } = this.options;
+      const timer = setTimeout(() => this.end(new BrokerFault(`doesn't answer within ${answerMsMax} ms`)), answerMsMax);
       this.waiting.push({ id, timer, resolve, reject });
       const length = Buffer.alloc(LENGTH_BYTES);
       length.writeInt32BE(request.length);

@@ -35,8 +35,8 @@ export function speak<Request, Reply>(
 
 // Every broker from 3.0 on supports these versions. Raise one only if you need one of its fields.
 const API_VERSIONS = speak(messages.API_VERSIONS, 0, 0);
-const METADATA = speak(messages.METADATA, 10, 12);
-const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
+export const METADATA = speak(messages.METADATA, 10, 12);
+export const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
 const FETCH_BY_NAME = speak(messages.FETCH, 12, 12);
 /** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
 const FETCH = speak(messages.FETCH, 12, 13);
@@ -77,20 +77,13 @@ export interface TopicOutline {
   readonly error: number;
   /** As 32 hex digits. `NO_UUID` if the cluster gives topics none. */
   readonly id: string;
-  readonly isInternal: boolean;
   /** How many copies its first partition has. */
   readonly replicas: number;
   /** One for each partition, in their order. Undefined while a partition has none. */
   readonly leaders: readonly (BrokerAddress | undefined)[];
 }
 
-const NO_TOPIC: TopicOutline = {
-  error: KAFKA_ERRORS.unknownTopic,
-  id: NO_UUID,
-  isInternal: false,
-  replicas: 0,
-  leaders: [],
-};
+const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, replicas: 0, leaders: [] };
 
 /** Answers in the order of `names`. Creates no topic. */
 export function topicsNamed(names: readonly string[]): Question<readonly TopicOutline[]> {
@@ -98,10 +91,10 @@ export function topicsNamed(names: readonly string[]): Question<readonly TopicOu
   return METADATA.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
     const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
     const found = new Map<string | null, TopicOutline>();
-    for (const { error, name, id, isInternal, partitions } of topics) {
+    for (const { error, name, id, partitions } of topics) {
       const byIndex = new Map(partitions.decode().map((one) => [one.index, one]));
       const leaders = Array.from({ length: byIndex.size }, (_, index) => nodes.get(byIndex.get(index)?.leaderId ?? -1));
-      found.set(name, { error, id, isInternal, replicas: byIndex.get(0)?.replicas.length ?? 0, leaders });
+      found.set(name, { error, id, replicas: byIndex.get(0)?.replicas.length ?? 0, leaders });
     }
     return names.map((name) => found.get(name) ?? NO_TOPIC);
   });

@@ -5,6 +5,7 @@
  * Invariant: a broker that is down delays a survey once. After that its part of each answer is missing at once, and the
  * other brokers' parts are still there.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { GROUPS_PER_QUESTION, SURVEY_ANSWER_MS_MAX, SURVEY_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
@@ -13,6 +14,8 @@ import { BrokerFault, faultOf } from './broker-fault.js';
 import { type Cluster, unlessAborted } from './cluster.js';
 import { type Commits, commitsOf, coordinatorOf, GROUP_NAMES, LOG_END, LOG_START, offsetsAt } from './questions.js';
 import { isNoTopic, type ListedOffset, OUTLINE, type Question } from './questions.js';
+
+const PAUSE_MS = SURVEY_RETRY_MS_MAX / 10;
 
 /** The first offset that exists, and the one after the last that may be seen. */
 export interface Range {
@@ -39,6 +42,7 @@ export class Survey {
   readonly #gone: AbortSignal;
   readonly #ranges = new Map<string, Promise<TopicRanges>>();
   #readers: Promise<TopicReaders> | undefined;
+  #pausedMs = 0;
   /** The brokers that didn't answer, by address. */
   readonly #down = new Map<string, Refusal>();
 
@@ -59,10 +63,12 @@ export class Survey {
   /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
   async commits(group: string, topic: string): Promise<Commits> {
     const coordinator = await this.#ask(undefined, coordinatorOf(group));
-    if (coordinator.error !== KAFKA_ERRORS.none) throw this.#refusal(coordinator.error);
-    const [answer] = await this.#ask(coordinator, commitsOf([group]));
-    if (answer?.error !== KAFKA_ERRORS.none) throw this.#refusal(answer?.error ?? KAFKA_ERRORS.unknownServerError);
-    return answer.topics.get(topic)?.() ?? new Map();
+    const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));
+    const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
+    if (error === KAFKA_ERRORS.none) return answer!.topics.get(topic)?.() ?? new Map();
+    // A new cluster makes its coordinators only when it is first asked for one.
+    if (faultOf(error).isFinal || (this.#pausedMs += PAUSE_MS) > SURVEY_RETRY_MS_MAX) throw this.#refusal(error);
+    return pause(PAUSE_MS).then(() => this.commits(group, topic));
   }
 
   /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */
@@ -119,7 +125,7 @@ export class Survey {
     return this.#reach(key, () => this.#cluster.ask(address, question));
   }
 
-  /** Retries only a broker that doesn't answer. An error in an answer is reported, and the next survey tries again. */
+  /** Retries only a broker that doesn't answer. */
   async #reach<Answer>(key: string, ask: () => Promise<Answer>): Promise<Answer> {
     if (this.#down.has(key)) throw this.#down.get(key)!;
     const late = AbortSignal.timeout(SURVEY_ANSWER_MS_MAX);
