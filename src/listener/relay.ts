@@ -192,10 +192,11 @@ export class Relay {
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.learn(request, groups);
-    const { views, cluster, onViewTrouble } = this.context;
+    const { views, cluster, topicIds, onViewTrouble } = this.context;
     const call: ViewCall = {
       request,
       ask: (...question) => this.askTopics(request, ...question),
+      topicNamed: (id) => topicIds.nameOf(id),
       forward: (changed) => this.forward(request, changed),
       warn: (view, reason) => onViewTrouble(reason, { view: view.name, topic: view.topic, address: this.address }),
     };

@@ -134,7 +134,7 @@ export const PRODUCE = api('Produce', {
   reply: { topics: lazy(topics(PRODUCED_PARTITION, 13)), throttleMs: int32('1+'), endpoints: tagged(0, ENDPOINTS) },
 });
 
-const WRITTEN_PARTITIONS = lazy(list(struct({ index: int32(), records: bytes() })));
+const WRITTEN_PARTITIONS = list(struct({ index: int32(), records: bytes() }));
 export const PRODUCE_TOPICS = api('Produce', {
   request: {
     ...PRODUCE_START,

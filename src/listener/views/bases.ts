@@ -9,6 +9,7 @@ import type { AskTopics, Topic } from '../topic-ids.js';
 export interface ViewCall {
   readonly request: Request;
   readonly ask: AskTopics;
+  topicNamed(id: string): string | undefined;
   /** Sends another body under the request's header. The reply before it is then no longer valid. */
   forward(body: Uint8Array): Promise<Buffer>;
   warn(view: ViewObject, reason: string): void;

@@ -4,7 +4,6 @@ import type { KafkaTopics } from '../../catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { ADD_PARTITIONS_TO_TXN, DELETE_RECORDS, DESCRIBE_PRODUCERS } from '../../kafka/protocol/messages.js';
 import { PRODUCE, PRODUCE_TOPICS } from '../../kafka/protocol/messages.js';
-import type { Request } from '../request.js';
 import { findBases, type ViewCall } from './bases.js';
 
 export interface Refused {
@@ -16,21 +15,25 @@ export interface Refused {
 
 const READ_ONLY = { error: KAFKA_ERRORS.invalidTopic, errorMessage: 'This topic is a view, which can only be read.' };
 
-/** The views that a Produce or an AddPartitionsToTxn names. No record is read or copied. */
-export function viewsWritten({ name, version, body }: Request, catalog: KafkaTopics): ViewObject[] {
+/** The views that a Produce or an AddPartitionsToTxn names, also by the id of a topic that was created again. */
+export function viewsWritten({ request, topicNamed }: ViewCall, catalog: KafkaTopics): ViewObject[] {
+  const { name, version, body } = request;
   const { topics } = (name === 'Produce' ? PRODUCE_TOPICS : ADD_PARTITIONS_TO_TXN).request.read(body, version);
-  return topics.flatMap((topic) => catalog.viewNamed(topic.name) ?? catalog.viewWithId(topic.id) ?? []);
+  return topics.flatMap((one) => catalog.viewWithId(one.id) ?? catalog.viewNamed(topicNamed(one.id) ?? one.name) ?? []);
 }
 
-export function refuseProduce({ version, body }: Request, views: readonly ViewObject[]): Refused {
+export function refuseProduce(
+  { request: { version, body }, topicNamed }: ViewCall,
+  views: readonly ViewObject[],
+): Refused {
   const request = PRODUCE_TOPICS.request.read(body, version);
   const keys = new Set(views.flatMap(({ name, topic_id }) => [name, topic_id]));
-  const isView = ({ name, id }: { name: string; id: string }): boolean => keys.has(name === '' ? id : name);
+  const isView = ({ name, id }: { name: string; id: string }): boolean => keys.has(topicNamed(id) ?? (name || id));
   const kept = request.topics.filter((topic) => !isView(topic));
   const failed = request.topics.filter(isView).map(({ name, id, partitions }) => ({
     name,
     id,
-    partitions: partitions.decode().map(({ index }) => ({ index, baseOffset: -1n, ...READ_ONLY })),
+    partitions: partitions.map(({ index }) => ({ index, baseOffset: -1n, ...READ_ONLY })),
   }));
   return {
     rest: kept.length === 0 ? undefined : PRODUCE_TOPICS.request.write({ ...request, topics: kept }, version),
@@ -46,7 +49,7 @@ export function refuseProduce({ version, body }: Request, views: readonly ViewOb
  * The empty topic can't even take the marker that ends a transaction, which would then stay open on its other topics. As
  * in a broker, no partition is added if one can't be. After this error a producer can abort, and go on.
  */
-export function refuseTransaction({ version, body }: Request, views: readonly ViewObject[]): Refused {
+export function refuseTransaction({ request: { version, body } }: ViewCall, views: readonly ViewObject[]): Refused {
   const names = new Set(views.map(({ name }) => name));
   const topics = ADD_PARTITIONS_TO_TXN.request.read(body, version).topics.map(({ name, partitions }) => {
     const error = names.has(name) ? KAFKA_ERRORS.topicForbidden : KAFKA_ERRORS.notAttempted;

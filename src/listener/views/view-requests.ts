@@ -44,15 +44,14 @@ export class ViewRequests {
 
   /** Returns undefined unless the request writes to a view. Other writes never wait for the catalog. */
   async refusalOf(call: ViewCall): Promise<Refused | undefined> {
-    const { request } = call;
-    const [refuse, last] = [REFUSALS.get(request.name), this.source.lastKafkaTopics(this.stream)];
+    const [refuse, last] = [REFUSALS.get(call.request.name), this.source.lastKafkaTopics(this.stream)];
     if (refuse === undefined || !last?.views.length) return undefined;
-    const named = viewsWritten(request, last);
+    const named = viewsWritten(call, last);
     if (named.length === 0) return undefined;
     const bases = await findBases(call, named);
-    const views = viewsWritten(request, (await this.recent()) ?? last).filter(({ name }) => bases.has(name));
+    const views = viewsWritten(call, (await this.recent()) ?? last).filter(({ name }) => bases.has(name));
     for (const view of views) call.warn(view, `a producer was refused, because ${view.name} is a view`);
-    return views.length === 0 ? undefined : refuse(request, views);
+    return views.length === 0 ? undefined : refuse(call, views);
   }
 
   /** Returns the reply for the client, or undefined if the broker's is right. */

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { ViewObject } from '../../../src/catalog/views/view.js';
 import type { KafkaTopics } from '../../../src/catalog/views/views.js';
 import { refuse } from '../../../src/core/error-codes.js';
+import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
 import type { Messages } from '../../../src/kafka/protocol/declare.js';
 import { type Given, NO_UUID } from '../../../src/kafka/protocol/fields.js';
 import * as kafka from '../../../src/kafka/protocol/messages.js';
@@ -84,7 +85,7 @@ async function offsets(times: Record<string, number>, version = 9): Promise<numb
 }
 
 function produceOf(names: string[], acks: number): Given<ReturnType<typeof kafka.PRODUCE_TOPICS.request.read>> {
-  const partitions = { decode: () => [{ index: 1, records: Buffer.from('records') }] };
+  const partitions = [{ index: 1, records: Buffer.from('records') }];
   return { acks, topics: names.map((name) => ({ name, id: topics.get(name)!.id, partitions })) };
 }
 
@@ -265,6 +266,18 @@ describe('Produce', () => {
       const rest = Buffer.from(kafka.PRODUCE_TOPICS.request.write(produceOf(['plain'], -1), version));
       expect(sent('Produce').slice(version)).toEqual([rest]);
     }
+  });
+
+  it("is refused by id too after the view's topic was created again, which would take the records", async () => {
+    topics.get('eu')!.id = idOf(8);
+    await metadata(['eu']);
+    expect(await produce(['eu', 'plain'], 13)).toEqual([READ_ONLY, 0]);
+  });
+
+  it('with more partitions than any request may have closes the connection', async () => {
+    const partitions = Array.from({ length: REQUEST_ITEMS_MAX }, (_, index) => ({ index }));
+    const body = kafka.PRODUCE_TOPICS.request.write({ acks: 1, topics: [{ name: 'eu', partitions }] }, 3);
+    expect(await client.ask('Produce', 3, body)).toBeUndefined();
   });
 
   it('with acks=0 loses only the records for the view, and the log says so', async () => {
