@@ -31,6 +31,8 @@ export class MessageMemory {
   private readonly spans: { readonly from: number; readonly to: number }[] = [];
   private readonly idle: SharedArrayBuffer[] = [];
   private counted = 0;
+  /** The part of `counted` that is room for bytes that don't exist yet. */
+  private reserved = 0;
 
   constructor(bytesMax: number, messageBytesMax: number) {
     this.arena = new SharedArrayBuffer(Math.max(bytesMax, messageBytesMax));
@@ -42,8 +44,9 @@ export class MessageMemory {
     return this.counted;
   }
 
+  /** True if messages are in the way. A wait that is mostly for reserved room ends soon, however slow the peers are. */
   get isScarce(): boolean {
-    return this.waiters.size > 0 || this.counted > this.bytesMax;
+    return this.counted - this.reserved > (this.waiters.size > 0 ? this.reserved : this.bytesMax);
   }
 
   /** Calls `grant` at once if there is room, or else later. Returns a function that gives up waiting. */
@@ -72,7 +75,11 @@ export class MessageMemory {
         () => (this.counted === 0 || this.counted + bytes <= this.bytesMax ? this.count(bytes) : undefined),
         (giveBack) => {
           gone.removeEventListener('abort', giveUp);
-          resolve(giveBack);
+          this.reserved += bytes;
+          resolve(() => {
+            this.reserved -= bytes;
+            giveBack();
+          });
         },
       );
     });

@@ -73,6 +73,21 @@ it('room is given in order, also above the bound, and a client that leaves gives
   expect([memory.heldBytes, memory.isScarce]).toEqual([0, false]);
 });
 
+it('a wait for room is blamed on slow clients only if they hold more than the fetches being filtered', async () => {
+  const memory = new MessageMemory(4 * MIB, 0);
+  const { signal } = new AbortController();
+  const giveBack = await memory.reserve(3 * MIB, signal);
+  const sent = memory.count(MIB);
+  const waiting = memory.reserve(4 * MIB, signal);
+  expect(memory.isScarce).toBe(false);
+  giveBack();
+  expect(memory.isScarce).toBe(true);
+  sent();
+  (await waiting)();
+  await memory.reserve(9 * MIB, signal);
+  expect(memory.isScarce).toBe(false);
+});
+
 it("a question of the listener's own doesn't wait for the memory that its connection holds", async () => {
   const broker = await MockBroker.start();
   const empty = broker.answers.Metadata!;
