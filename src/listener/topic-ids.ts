@@ -34,11 +34,8 @@ export class TopicIds {
   /** Asks for the names that aren't known. Behind a balancer, the client's Metadata may have gone to another replica. */
   async learn(ids: readonly string[], ask: AskTopics): Promise<void> {
     const unknown = [...new Set(ids)].filter((id) => id !== NO_UUID && this.nameOf(id) === undefined);
-    if (unknown.length > 0)
-      await ask(
-        unknown.map((id) => ({ id })),
-        METADATA_BY_ID_FROM,
-      );
+    const topics = unknown.map((id) => ({ id }));
+    if (topics.length > 0) await ask(topics, METADATA_BY_ID_FROM);
   }
 
   async isReplaced({ topic, base_id }: Base, ask: AskTopics): Promise<boolean> {

@@ -55,10 +55,10 @@ export class Fetches {
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
     const fetching = { call, request, ...this.#connectionOf(call) };
     const names = request.partitions.map(({ topic }) => topic);
-    if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics([...new Set(names)]);
+    if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
-    const isPaused = this.#serving.pausesOf(call);
+    const isPaused = this.#serving.pausesOf(fetching);
     const awake = request.partitions
       .map((asked) => ({ key: keyOf(asked), asked, sent: fetching.stretches.ahead(asked, request) }))
       .filter((one) => !isPaused(one));

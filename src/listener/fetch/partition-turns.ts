@@ -1,10 +1,11 @@
 /**
  * Keeps the partitions of one connection from starving each other. A broker fills a reply in the order of the request,
- * and a client has no reason to change the place of a partition from which it got nothing.
+ * and only the first partition with records may exceed the limits, there and here. So the longest wait goes first.
  *
  * A broker also answers only one entry for a partition, but a base and its views are several. Those at the same place
  * share one entry. The others wait for a later request, because a connection may hold only one reply of the broker.
  */
+import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { type AskedPartition, keyOf } from './messages.js';
 
 interface Entry {
@@ -15,28 +16,26 @@ interface Entry {
 }
 
 export class PartitionTurns {
-  /** Since the last reply in which none was paused, the latest last. */
-  readonly #paused = new Set<string>();
-  #wasAnyPaused = false;
-  /** Those that didn't fit in a reply, and those that the last request left out. The longest wait comes first. */
-  readonly #passedOver = new Set<string>();
+  /** Those that were served or paused, the latest last. */
+  readonly #hadTurn = new Set<string>();
+  /** Those that the last request left out. The longest wait comes first. */
   #deferred = new Set<string>();
   /** How many requests have left some out since the broker last sent records. */
   #emptyTurns = 0;
 
-  notePaused(key: string): void {
-    this.#paused.delete(key);
-    this.#paused.add(key);
-    this.#wasAnyPaused = true;
+  noteTurn(key: string): void {
+    // While the catalog is down, even partitions that don't exist are paused.
+    if (!this.#hadTurn.delete(key) && this.#hadTurn.size === REQUEST_ITEMS_MAX) this.#hadTurn.clear();
+    this.#hadTurn.add(key);
   }
 
-  notePassedOver(key: string): void {
-    this.#passedOver.add(key);
+  noteRecords(): void {
+    this.#emptyTurns = 0;
   }
 
   /**
-   * Call it once for each request. Partitions that were paused go last, or their records could fill every reply.
-   * `mayWait` is false while one that is left out may have records. Once all have found none, the client must not spin.
+   * Call it once for each request. `taken` is the order in which to ask and to serve. `mayWait` is false while one that
+   * is left out may have records. Once all have found none, the client must not spin.
    */
   toAsk<One extends Entry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
     const places = new Map<string, Set<string>>();
@@ -51,19 +50,9 @@ export class PartitionTurns {
       if (ofPartition.values().next().value !== place) this.#deferred.add(key);
     }
     this.#emptyTurns = turns === 1 ? 0 : this.#emptyTurns + 1;
-    if (!this.#wasAnyPaused) this.#paused.clear();
-    this.#wasAnyPaused = false;
-    const [paused, others] = split(entries, this.#paused);
-    const taken = [...others, ...paused].filter(({ key }) => !this.#deferred.has(key));
+    const [known, fresh] = split(entries, this.#hadTurn);
+    const taken = [...fresh, ...known].filter(({ key }) => !this.#deferred.has(key));
     return { taken, mayWait: turns === 1 || this.#emptyTurns >= turns };
-  }
-
-  /** Call it once for each reply. Partitions that didn't fit go first, because only the first may exceed the limits. */
-  toServe<One extends Entry>(entries: readonly One[], hasRecords: boolean): One[] {
-    const ordered = split(entries, this.#passedOver).flat();
-    for (const key of this.#passedOver) if (!this.#deferred.has(key)) this.#passedOver.delete(key);
-    if (hasRecords) this.#emptyTurns = 0;
-    return ordered;
   }
 }
 

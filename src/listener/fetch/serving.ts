@@ -67,10 +67,10 @@ export class FetchServing {
   /** Returns what the client gets for each partition. One that is missing gets neither records nor offsets. */
   async serve(fetching: Fetching, answered: readonly Chunk[]): Promise<Served> {
     const { request, turns, stretches } = fetching;
-    const hasRecords = answered.some(({ fetched }) => fetched.records.length > 0);
+    if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
     const chunks: Chunk[] = [];
-    for (const chunk of turns.toServe(await this.#withoutReplaced(fetching, answered), hasRecords)) {
+    for (const chunk of await this.#withoutReplaced(fetching, answered)) {
       const { asked, fetched } = chunk;
       const hasFailed = fetched.error !== KAFKA_ERRORS.none;
       if (hasFailed) stretches.forget(asked);
@@ -97,17 +97,17 @@ export class FetchServing {
   }
 
   /** Leaves a partition out of its reader's requests for a while, as long as those ask for `offset`. */
-  pause({ call, turns }: Fetching, { key, sent }: Wanted, offset: number | bigint = sent.offset): void {
-    turns.notePaused(key);
-    const name = JSON.stringify(call.reader());
+  pause(fetching: Fetching, { key, sent }: Wanted, offset: number | bigint = sent.offset): void {
+    fetching.turns.noteTurn(key);
+    const name = readerKeyOf(fetching);
     const pauses = this.#pauses.get(name) ?? new Map<string, number>();
     pauses.set(`${offset} ${key}`, this.#options.clock.nowMs() + PAUSE_MS);
     this.#pauses.set(name, pauses, name.length + pauses.size * key.length);
   }
 
   /** Returns a test of whether a partition is paused now. */
-  pausesOf(call: FetchCall): (wanted: Wanted) => boolean {
-    const pauses = this.#pauses.get(JSON.stringify(call.reader()));
+  pausesOf(fetching: Fetching): (wanted: Wanted) => boolean {
+    const pauses = this.#pauses.get(readerKeyOf(fetching));
     const nowMs = this.#options.clock.nowMs();
     for (const [key, endsAtMs] of pauses ?? []) if (endsAtMs <= nowMs) pauses!.delete(key);
     return ({ key, sent }) => pauses?.has(`${sent.offset} ${key}`) === true;
@@ -142,10 +142,8 @@ export class FetchServing {
     const add = ({ key, asked }: Chunk, partition: FetchedPartition): boolean => {
       const { length } = partition.records;
       // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
-      if (bytesServed > 0 && length > Math.max(Math.min(asked.bytesMax, room - bytesServed), 0)) {
-        turns.notePassedOver(key);
-        return false;
-      }
+      if (bytesServed > 0 && length > Math.max(Math.min(asked.bytesMax, room - bytesServed), 0)) return false;
+      turns.noteTurn(key);
       bytesServed += length;
       served.set(asked, partition);
       return true;
@@ -168,7 +166,7 @@ export class FetchServing {
     if (!hidesMarkers(call, request)) stretches.note(chunk.asked, request, selection, filtered);
     this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
     stops?.noteServed(index, filtered);
-    stops?.noteProgress(index, filtered.lastOffset);
+    stops?.noteProgress(index, filtered.lastOffset, Number(chunk.sent.offset));
     if (stops === undefined) this.#warnings.leftOut(call, reader, topic, filtered.counts.leftOut);
     const stop = stopOf(filtered);
     if (stop !== undefined) {
@@ -218,6 +216,11 @@ function filterRequestOf(
     bytesMax: Math.max(Math.min(asked.bytesMax, share), 0),
     omitsMarker: !hidesMarkers(call, request),
   };
+}
+
+/** Readers with one key share their pauses. An aborted record stops only those that read uncommitted ones. */
+function readerKeyOf({ call, request }: Fetching): string {
+  return JSON.stringify([call.reader(), request.isCommitted]);
 }
 
 /** True if the broker was asked behind a stretch of rejected records. */

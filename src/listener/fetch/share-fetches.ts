@@ -78,7 +78,7 @@ export class ShareFetches {
     const asked = this.#partitionsAfter(request, call);
     if (asked === undefined) return writeShareReply({ error: KAFKA_ERRORS.shareSessionNotFound }, [], version);
     const reading: Reading = { call, reader: { is: 'group', group: request.group ?? '' } };
-    await call.learnTopics([...new Set(asked.map(({ topic }) => topic))]);
+    await call.learnTopics(asked.map(({ topic }) => topic));
     const [before, views] = await Promise.all([this.#select(reading, 'ofAsked', asked), this.#viewsIn(call, asked)]);
     for (const id of views) before.delete(id);
     const wanted: PartitionName[] = [];

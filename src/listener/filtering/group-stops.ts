@@ -4,8 +4,9 @@
  */
 import type { ListenerStops, NotedReader } from '../../catalog/catalog.js';
 import type { Problem } from '../../core/error-codes.js';
-import { PAUSE_MS, STOPS_AGE_MS_MAX } from '../../core/limits/fetch-limits.js';
+import { PAUSE_MS, STOPS_AGE_MS_MAX, VIEW_STOP_HELD_MS } from '../../core/limits/fetch-limits.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
+import { isViewKey } from '../../core/view-key.js';
 import type { PartitionWait } from '../../wire/group-status.js';
 import type { FilteredRecords } from './filter-request.js';
 import type { FilteringOptions } from './options.js';
@@ -41,6 +42,8 @@ export class GroupStops {
   /** By partition: the faults that this replica has met, which the catalog may not have yet, and those that it has. */
   readonly #met = new Map<number, Stop>();
   #saved = new Map<number, Stop>();
+  /** By partition: until when a reader of a view counts as waiting at the fault in `#met`. */
+  readonly #heldUntilMs = new Map<number, number>();
   #skips: ListenerStops['skips'] = new Map();
   #readAtMs = -Infinity;
 
@@ -110,17 +113,27 @@ export class GroupStops {
   }
 
   noteStop(partition_id: number, stop: Stop): void {
+    if (this.#isHeldBefore(partition_id, stop.offset)) return;
+    if (isViewKey(this.reader.group))
+      this.#heldUntilMs.set(partition_id, this.#options.clock.nowMs() + VIEW_STOP_HELD_MS);
     this.#met.set(partition_id, stop);
     this.#options.groupMonitor.takeFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
   }
 
   /** Ends a fault at or before `lastOffset`. For example, the group's offsets were reset in Kafka. */
-  noteProgress(partition_id: number, lastOffset: number): void {
+  noteProgress(partition_id: number, lastOffset: number, from = 0): void {
+    if (this.#isHeldBefore(partition_id, from)) return;
     for (const stops of [this.#met, this.#saved]) {
       const stop = stops.get(partition_id);
       if (stop === undefined || stop.offset > lastOffset) continue;
       stops.delete(partition_id);
       this.#options.groupMonitor.takeFault({ ...this.reader, passed: { partition_id, offset: stop.offset } });
     }
+  }
+
+  /** A view has many readers. What one meets further on says nothing about another that waits at a fault. */
+  #isHeldBefore(partition: number, offset: number): boolean {
+    const isHeld = this.#options.clock.nowMs() < (this.#heldUntilMs.get(partition) ?? -Infinity);
+    return isHeld && (this.#met.get(partition)?.offset ?? Infinity) < offset;
   }
 }

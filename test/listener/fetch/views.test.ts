@@ -1,10 +1,13 @@
 /** What the readers of a view get, and readers whose group is unknown (docs/contract/kafka-fetches.md). */
+import { gzipSync } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
+import { PAUSE_MS, VIEW_STOP_HELD_MS } from '../../../src/core/limits/fetch-limits.js';
 import { viewKey } from '../../../src/core/view-key.js';
 import type { Reader } from '../../../src/listener/exchange.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { FakeRegistry, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
-import { FetchStage, partitionsOf } from './stage.js';
+import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
+import { batchOf, FetchStage, partitionsOf } from './stage.js';
 import { BASE, JAVA, KAFKAJS, ViewStage } from './view-stage.js';
 
 const ONES = { stream: GROUP.stream, name: 'ones' };
@@ -143,6 +146,42 @@ describe('a view', () => {
     expect(consumer.positions).toEqual({ ones: 3, zeros: 1 });
   });
 
+  it('stays stuck at its first fault while other readers get later records, so that it can be skipped', async () => {
+    const views = await open(['x!x', 'x!', 'xx']);
+    const { stage } = views;
+    const [first, second, ahead] = [0, 3, 5].map((ones) => views.consumer(JAVA, { ones }));
+    for (let round = 0; round < 3; round++) {
+      stage.endPauses();
+      views.log().write('x');
+      for (const consumer of [first, second, ahead]) await consumer!.poll();
+    }
+    expect(stage.events.map(({ fault, isStuck }) => [fault.offset, isStuck])).toEqual([[1, true]]);
+    const record = { partition_id: 0, offset: 1 };
+    await stage.scene.catalog.progress.skipInListener(viewKey(GROUP.stream, 'ones'), record, () => undefined);
+    stage.endPauses();
+    expect(await first!.polls(1)).toEqual({ ones: [0, 2, 3] });
+    expect(stage.events.at(-1)).toMatchObject({ fault: { offset: 4 }, isStuck: true });
+  });
+
+  it('is no longer stuck once its reader has left the fault, and a later record is fetched', async () => {
+    const views = await open(['x!x']);
+    await views.consumer(JAVA, { ones: 0 }).poll();
+    for (let waitedMs = 0; waitedMs < VIEW_STOP_HELD_MS; waitedMs += PAUSE_MS) views.stage.endPauses();
+    await views.consumer(JAVA, { ones: 2 }).poll();
+    const { faults } = (await views.stage.scene.catalog.progress.of(viewKey(GROUP.stream, 'ones')))!;
+    expect(faults.get(0)).toMatchObject({ fault: { offset: 1 }, isStuck: false });
+  });
+
+  it("doesn't hold a read_committed reader at an aborted record that stops another", async () => {
+    const views = await open([]);
+    views.log().append(batchOf('!', { producerId: 7n, attributes: 0x10 }));
+    views.log().write('x');
+    views.stage.more = { aborted: [{ producerId: 7n, firstOffset: 0 }] };
+    const [stuck, committed] = [views.consumer(JAVA, { ones: 0 }), views.consumer(JAVA, { ones: 0 })];
+    committed.request = { isCommitted: true };
+    expect([await stuck.polls(1), await committed.polls(1)]).toEqual([{ ones: [] }, { ones: [1] }]);
+  });
+
   it('shares a pass with other views and with the groups of its base', async () => {
     const views = await openAlone(['.x']);
     const { stage } = views;
@@ -224,6 +263,22 @@ describe('a base and its views in one Fetch', () => {
     const consumer = views.consumer(JAVA, { 'ones/1': 0, ones: 0, zeros: 4 });
     expect((await consumer.polls(6))['ones']).not.toEqual([]);
   });
+});
+
+it('serves a partition whose batch the broker sends only first, while others always exceed their limit', async () => {
+  // Each small batch fits the limit only as long as it is compressed.
+  const records = [{ value: JSON.stringify({ n: 1, text: 'a'.repeat(2000) }) }];
+  const views = await open([], [], ['x'.repeat(100)]);
+  for (let baseOffset = 0; baseOffset < 12; baseOffset++) {
+    const small = kafkaBatch({ baseOffset, records, codec: [1, (bytes) => gzipSync(bytes)] });
+    for (const partition of [0, 1]) views.log(partition).append(small);
+  }
+  const keys = ['ones', 'ones/1', 'ones/2'];
+  const consumer = views.consumer(JAVA, Object.fromEntries(keys.map((key) => [key, 0])));
+  consumer.partition = { bytesMax: 500 };
+  // Like librdkafka, it lets another partition lead each request.
+  for (let round = 0; round < 6; round++) await consumer.poll([...keys.slice(round % 3), ...keys.slice(0, round % 3)]);
+  for (const key of keys) expect(consumer.positions[key], key).toBeGreaterThan(1);
 });
 
 describe('a reader whose group is not known', () => {
