@@ -104,6 +104,12 @@ export async function startService(config: Config, options: ServiceOptions): Pro
   const catalog = await openCatalog({ file, url, outcomes_cached, limits, warn });
   if (catalog === undefined) return startWithCatalog(config, options);
   try {
+    // A misspelt path makes a new catalog, and the listener would pass every view on as an empty topic.
+    if ((await catalog.position()) === 0)
+      options.log[config.kafka ? 'warn' : 'info'](
+        { file: file || undefined },
+        'the catalog is new, and has no views or filters',
+      );
     const service = await startWithCatalog(config, { ...options, catalog });
     return { ...service, close: () => service.close().finally(() => catalog.close()) };
   } catch (thrown) {

@@ -58,6 +58,8 @@ export class Connection {
    */
   readonly boundAt = new Map<string, number>();
   private readonly base: string;
+  /** For messages. It has no password. */
+  private readonly origin: string;
   private readonly headers: Readonly<Record<string, string>>;
   private readonly options: WinnowOptions;
 
@@ -70,6 +72,7 @@ export class Connection {
       );
     }
     this.base = address.replace(/\/+$/, '');
+    this.origin = new URL(address).origin;
     this.headers = {
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
       ...(shard === undefined ? {} : { 'winnow-shard': shard }),
@@ -132,7 +135,7 @@ export class Connection {
     if (/\/\.\.?(?:[/?]|$)/.test(path))
       throw new WinnowError('invalid_request', 'A name cannot be "." or "..". Choose another name.');
     const cut = new AbortController();
-    const exchange = new Exchange(`${method} ${path}`, this.timer, silenceMs, cut, signal);
+    const exchange = new Exchange(`${method} ${path} at ${this.origin}`, this.timer, silenceMs, cut, signal);
     try {
       exchange.response = await exchange.wait(
         (this.options.fetch ?? fetch)(`${this.base}${path}`, {

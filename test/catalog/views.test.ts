@@ -47,6 +47,19 @@ describe('a view', () => {
     expect(await scene.catalog.position()).toBe(1);
   });
 
+  it('shares its topic with no group, whose filter it would ignore', async () => {
+    const scene = await openScene();
+    const group = { ...KEY, group: 'app' };
+    const create = { kind: 'create_group', group, source_generation: '' } as const;
+    await scene.done(create);
+    expect((await scene.rejected(PUT)).detail).toContain('would ignore the group shop/paid/app');
+    await scene.done({ kind: 'delete_group', group });
+    await scene.done(PUT);
+    const configure = { kind: 'configure_group', group, use: PUT.use, create: { source_generation: '' } } as const;
+    for (const mutation of [create, configure])
+      expect((await scene.rejected(mutation)).detail).toContain('paid is a view');
+  });
+
   it('takes another filter only with replace, and stays paused', async () => {
     const scene = await openScene();
     expect(await scene.rejected(CHANGE)).toMatchObject({ code: 'not_found' });

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { Catalog } from '../../src/catalog/catalog.js';
 import { viewLines, viewRow } from '../../src/cli/admin/view-status.js';
+import { Connection } from '../../src/client/connection.js';
 import type { ViewStatus } from '../../src/wire/views.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import type { Ended } from '../support/command.js';
@@ -76,6 +77,17 @@ it.each(['view delete ..', 'view show .', 'group release s t .', 'group show s .
   },
 );
 
+it('a refusal has no pointer to a name that it spells out, and a lost service is named', async () => {
+  expect((await run('view', 'create', name, '--topic', 'none', '--where', 'true')).error).toMatch(
+    /^[^\n]*no topic none[^\n]*\n$/,
+  );
+  const lost = new Connection({
+    address: 'http://me:secret@winnow.invalid:7',
+    fetch: () => Promise.reject(new Error()),
+  });
+  await expect(lost.ask({ path: '/v1/views' })).rejects.toThrow('(GET /v1/views at http://winnow.invalid:7)');
+});
+
 it('change keeps the text and the options that are not repeated', async () => {
   await create('--codec', 'cbor');
   expect(await view('change', '--fault-policy', 'drop')).toMatch(
@@ -107,7 +119,39 @@ it('show gives the command that skips the record at which a view is stuck', asyn
   await create();
   await stickView(catalog, name);
   expect(await view('list')).toMatch(new RegExp(`^${name} .* stuck `, 'm'));
+  expect(await view('show')).toMatch(
+    new RegExp(`^state +stuck$[^]*winnow view change ${name} --fault-policy drop`, 'm'),
+  );
   expect(await follow(await view('show'), 'skip')).toBe('partition 0 goes on at offset 2\n');
+});
+
+it("a reset of a view's reader gives Kafka's command with the listener's address", async () => {
+  await create();
+  const { error } = await run('group', 'reset', 'kafka', name, 'app', '--partition', '0', '--to', 'latest');
+  expect(error).toContain(`--bootstrap-server ${service.kafkaAddress} --group app --topic ${name}:0`);
+});
+
+it('show and list give the lag that is known beside a partition without a commit', async () => {
+  await create();
+  const problem = { code: 'no_commit', detail: '' };
+  const partitions = [
+    { partition_id: 0, lag: 100 },
+    { partition_id: 4, problem },
+  ];
+  const grown = { ...(await status()), groups: [{ group: 'g', problem, partitions }] };
+  expect(viewLines(grown).at(-1)).toMatch(/g, lag 100; no commit yet on partition 4$/);
+  expect(viewRow(grown)[3]).toBe('100');
+});
+
+it('show says how to find out why nothing matched, and blames no codec for one broken record', async () => {
+  await create();
+  const plain = await status();
+  const lines = (records_matched: number): string => {
+    const listener = { records_examined: 9, records_matched, last_offsets: [{ partition_id: 2, offset: 8 }] };
+    return viewLines({ ...plain, listener, left_out: { malformed: 1 } } as ViewStatus).join('\n');
+  };
+  expect(lines(0)).toContain(": winnow grep 'a == 1' kafka://BROKER/orders/2 --codec auto");
+  expect(lines(1)).not.toMatch(/winnow grep|Check that/);
 });
 
 it('delete keeps the topic, and gives the command that removes it', async () => {

@@ -56,7 +56,7 @@ export async function configureGroup(change: Change, asked: Asked<'configure_gro
   const current = await findGroupRow(change.sql, key);
   if (current !== undefined) checkIdentity(current.group, expected_identity);
   else if (create === undefined || expected_identity !== undefined) refuseMissing(key);
-  else checkRoom(change);
+  else await checkRoom(change, key);
   const generation = (create ?? current!.group.identity).source_generation;
   checkGroupKey(key);
   checkGeneration(generation);
@@ -219,8 +219,8 @@ async function refuseOtherSelection(
     );
     if (before !== undefined && allowsMoreSchemas(revisionOf(before), definition)) return;
   }
-  const difference =
-    ran.digest === digest ? 'the same filter with other options' : `the filter with the digest ${ran.digest}`;
+  const other = isViewKey(group) ? 'another filter' : `the filter with the digest ${ran.digest}`;
+  const difference = ran.digest === digest ? 'the same filter with other options' : other;
   refuse(
     'conflict',
     isViewKey(group)

@@ -12,7 +12,7 @@ import type { GroupIdentity, GroupKey, GroupObject, Mutation } from '../catalog.
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
 import { checkGeneration, checkGroupKey } from '../naming.js';
-import { type GroupRow, groupRowOf } from '../rows.js';
+import { type GroupRow, groupRowOf, textOf } from '../rows.js';
 import { refuseMissingView } from '../views/views.js';
 
 export async function createGroup(
@@ -44,12 +44,25 @@ export async function createGroup(
       },
     );
   }
-  if (current === undefined) checkRoom(change);
+  if (current === undefined) await checkRoom(change, key);
   return (await beginIdentity(change, key, source_generation, current, given)).group;
 }
 
-/** Throws `capacity_exhausted` unless one more group or view fits. */
-export function checkRoom(change: Change): void {
+/** Throws unless one more group or view fits. No topic has both, because a view ignores the filters of groups. */
+export async function checkRoom(change: Change, { stream, topic, group }: GroupKey): Promise<void> {
+  const isView = isViewKey({ group });
+  const [other] = await change.sql.rows(
+    `SELECT group_name FROM group_identities
+      WHERE stream = ? AND topic = ? AND group_name ${isView ? '<>' : '='} '' AND is_current = 1 LIMIT 1`,
+    stream,
+    topic,
+  );
+  if (other !== undefined) {
+    const detail = isView
+      ? `A view would ignore the group ${stream}/${topic}/${textOf(other, 'group_name')}. Delete it, or choose another name.`
+      : `${topic} is a view, and gives every group the same records. Change the view, or create another one.`;
+    refuse('conflict', detail);
+  }
   change.limit('group_identities', change.counters.group_identities + 1, 'groups and views');
 }
 

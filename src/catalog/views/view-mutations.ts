@@ -36,7 +36,7 @@ export async function putView(change: Change, asked: Asked<'put_view'>): Promise
   await checkNotNested(sql, asked);
   const key = viewKey(asked.stream, asked.name);
   const current = await findGroupRow(sql, key);
-  if (current === undefined) checkRoom(change);
+  if (current === undefined) await checkRoom(change, key);
   const kept = living && current;
   const chosen = await chooseFilter(change, key, kept, asked);
   if (chosen === undefined) return living!;

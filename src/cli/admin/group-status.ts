@@ -2,18 +2,17 @@
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
 import { faultAdvice, faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
+import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
-import type { GroupFault, GroupStatus, PartitionStatus, ViewFigures } from '../../wire/group-status.js';
+import type { GroupFault, GroupStatus, PartitionStatus, ViewFigures, ViewReader } from '../../wire/group-status.js';
 import { schemaText } from '../faults.js';
 import { shown } from '../terminal-text.js';
 import { type Member, type ServiceAccess, timeText, unless } from './service-command.js';
 
 /** A group or a view, as messages and commands name it. */
-export interface Subject {
-  readonly kind: 'group' | 'view';
+export interface Subject extends Required<Advised> {
   readonly title: string;
   readonly topic: string;
-  readonly names: readonly string[];
 }
 
 type Figures = Omit<ViewFigures, 'groups' | 'groups_problem'>;
@@ -70,6 +69,20 @@ export function commitsOf(status: GroupStatus | undefined): [number, number][] {
   );
 }
 
+/** A partition without a commit has no lag, as Kafka's own tool has it, so it hides no sum. Any other problem does. */
+export function knownLag({ lag: whole, partitions }: Omit<ViewReader, 'group'>): number | undefined {
+  const lags = partitions.filter(({ problem }) => problem?.code !== 'no_commit').map(({ lag }) => lag ?? NaN);
+  return lags.length === 0 || lags.includes(NaN) ? whole : lags.reduce((sum, lag) => sum + lag);
+}
+
+/** For a group whose offsets are in Kafka, such as `100; no commit yet on partition 4`. */
+export function lagText(reader: Omit<ViewReader, 'group'>): string {
+  const lag = knownLag(reader);
+  const ids = reader.partitions.flatMap(({ partition_id, problem }) => (problem ? partition_id : []));
+  if (lag === undefined) return `unknown: ${reader.problem?.detail}`;
+  return ids.length === 0 ? String(lag) : `${lag}; no commit yet on partition ${ids.join(', ')}`;
+}
+
 /** The lines that a status adds to `winnow group show` and `winnow view show`. */
 export function statusMembers(status: Figures, subject: Subject): Member[] {
   const { listener, partitions, waiting = [], left_out: leftOut } = status;
@@ -87,9 +100,11 @@ export function statusMembers(status: Figures, subject: Subject): Member[] {
   }
   if (leftOut !== undefined) {
     const { counts, faults } = leftOutText(leftOut);
+    // A few broken records, such as one that was skipped, are no sign of a wrong codec.
+    const isTelling = ({ reason }: NamedFault): boolean => reason !== 'malformed' || status.mostly_left_out === true;
     members.push(
       ['left out', `${counts} (of ${status.examined} examined)`],
-      ...groupAdvice(faults, undefined, subject.kind).map(adviceMember),
+      ...groupAdvice(faults.filter(isTelling), undefined, subject).map(adviceMember),
     );
   }
   for (const wait of waiting)
@@ -100,7 +115,7 @@ export function statusMembers(status: Figures, subject: Subject): Member[] {
     const skip = `To go on without the record: ${skipCommand(subject, fault)}`;
     members.push(
       ['stuck', `partition ${id} at ${offset}: ${faultText(fault)}`],
-      ...groupAdvice([fault], skip, subject.kind).map(adviceMember),
+      ...groupAdvice([fault], skip, subject).map(adviceMember),
     );
   }
   return members;
@@ -122,7 +137,7 @@ export function readerProblems(status: Figures, subject: Subject): string[] {
     problems.push(
       fault.reason === 'source_corrupt'
         ? `${title} is stuck at a damaged batch (${place}). Move ${kind === 'view' ? "its groups' offsets" : 'its offset'} in Kafka.`
-        : `${title} is stuck at a record (${faultText(fault)}) in ${place}. ${groupAdvice([fault], `To go past it: ${skip}`, kind).join(' ')}`.trimEnd(),
+        : `${title} is stuck at a record (${faultText(fault)}) in ${place}. ${groupAdvice([fault], `To go past it: ${skip}`, subject).join(' ')}`.trimEnd(),
     );
   }
   for (const wait of waiting) {
@@ -134,7 +149,7 @@ export function readerProblems(status: Figures, subject: Subject): string[] {
   if (mostly_left_out === true) {
     const { counts, faults } = leftOutText(left_out);
     problems.push(
-      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${examined} examined: ${counts}). ${groupAdvice(faults, undefined, kind).join(' ')}`,
+      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${examined} examined: ${counts}). ${groupAdvice(faults, undefined, subject).join(' ')}`,
     );
   }
   return problems;

@@ -37,7 +37,7 @@ import {
 import { aligned, shown } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
 import { printWarnings } from '../warnings.js';
-import { commitsOf, groupSubject, LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
+import { commitsOf, groupSubject, lagText, LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
 
 /** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
 const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
@@ -205,7 +205,7 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
           group,
           status && [
             ['offsets', status.offsets_in_kafka && 'in Kafka: it reads through the listener'],
-            ['lag', status.lag ?? (status.offsets_in_kafka && status.problem?.detail)],
+            ['lag', status.offsets_in_kafka ? lagText(status) : status.lag],
             ...statusMembers(status, groupSubject(group)),
           ],
         );

@@ -1,8 +1,9 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
 import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
+import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { cut, shown } from '../terminal-text.js';
-import { readerProblems, statusMembers, type Subject } from './group-status.js';
+import { knownLag, lagText, readerProblems, statusMembers, type Subject } from './group-status.js';
 import { type Member, memberLines } from './service-command.js';
 
 export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state', 'filter'];
@@ -12,23 +13,26 @@ const FILTER_CHARACTERS_SHOWN = 60;
 
 export function viewRow(status: ViewStatus): string[] {
   const { name, topic, groups, groups_problem, revision } = status;
-  const state = resumeHint(status) === undefined ? status.state : 'paused';
-  const lags = groups.flatMap(({ lag }) => lag ?? []);
-  const notes = [
-    ...(state === 'active' ? [] : [state]),
-    ...(status.stuck ? ['stuck'] : []),
-    ...(status.waiting?.length ? ['waits'] : []),
-    ...(status.mostly_left_out ? ['leaves out nearly all records'] : []),
-    ...status.problems.map(({ code }) => code),
-  ];
+  const lags = groups.flatMap((reader) => knownLag(reader) ?? []);
   return [
     name,
     topic,
     groups_problem === undefined ? String(groups.length) : '-',
     groups_problem === undefined && lags.length === groups.length && lags.length > 0 ? String(Math.max(...lags)) : '-',
-    notes.join(', ') || 'ok',
+    stateText(status),
     cut(shown(revision?.filter_text ?? '-'), FILTER_CHARACTERS_SHOWN),
   ];
+}
+
+function stateText(view: ViewObject & Partial<ViewStatus>): string {
+  const notes = [
+    resumeHint(view) ? 'paused' : view.state === 'deleted' && 'deleted',
+    view.stuck && 'stuck',
+    view.waiting?.length && 'waits',
+    view.mostly_left_out && 'leaves out nearly all records',
+    ...(view.problems ?? []).map(({ code }) => code),
+  ];
+  return notes.filter(Boolean).join(', ') || 'ok';
 }
 
 /** What a view is and what is wrong with it, then `more`. */
@@ -42,20 +46,18 @@ export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: re
     ['filter', revision?.filter_text],
     ['saved as', saved_filter && `${saved_filter}, revision ${revision?.revision}`],
     ['options', options.join(' ')],
-    ['state', resume === undefined ? view.state : `paused. ${resume}`],
+    ['state', stateText(view) + (resume === undefined ? '' : `. ${resume}`)],
     ...problems.map(({ detail }): Member => ['problem', detail]),
     ...more,
   ]);
 }
 
 export function viewLines(status: ViewStatus): string[] {
-  const groups = status.groups.map(({ group, lag, problem, partitions }): Member => {
-    const why = (problem ?? partitions.find((partition) => partition.problem)?.problem)?.detail;
-    return ['group', `${group}, lag ${lag ?? 'unknown'}${why === undefined ? '' : `: ${why}`}`];
-  });
+  const groups = status.groups.map((reader): Member => ['group', `${reader.group}, lag ${lagText(reader)}`]);
   return definitionLines(status, [
     ['address', status.address],
     ...statusMembers(status, subjectOf(status)),
+    ['no match', noMatchHint(status)],
     ...groups,
     [
       'groups',
@@ -66,6 +68,19 @@ export function viewLines(status: ViewStatus): string[] {
           : undefined,
     ],
   ]);
+}
+
+/** A misspelt field matches nothing, and is no fault. `winnow grep` finds it. */
+function noMatchHint({ topic, revision, listener }: ViewStatus): string | undefined {
+  if (!listener?.records_examined || listener.records_matched > 0 || revision?.dialect !== EXPRESSION_DIALECT)
+    return undefined;
+  const log = `kafka://BROKER/${topic}/${listener.last_offsets[0]?.partition_id ?? 0}`;
+  const command = commandText(
+    'winnow grep',
+    [revision.filter_text, log],
+    `--codec ${String(revision.beside['codec'])}`,
+  );
+  return `To see why, run this with your broker's HOST:PORT: ${command}`;
 }
 
 /** Whole sentences, each with its advice. */

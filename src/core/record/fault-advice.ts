@@ -4,6 +4,7 @@
  *
  * Invariant: nobody is told to skip a record that only lacks its schema. It may match, and so may all that follow it.
  */
+import { commandText } from '../shell-word.js';
 import { NOT_LOOKED_UP } from './not-looked-up.js';
 import type { REASON_NAMES } from './verdict.js';
 
@@ -18,11 +19,11 @@ export interface NamedFault {
 /** How to find the field behind a `type_mismatch`. */
 export const PREVIEW_HINT = '"winnow preview" shows which one differs, in a segment such as a partition\'s .log file.';
 
-const CHANGE_HINTS = {
-  group:
-    'To change the filter or its options, run "winnow group configure STREAM TOPIC GROUP --replace" with the new ones. The offsets stay.',
-  view: 'To change the filter or its options, run "winnow view change NAME" with the new ones. The offsets stay.',
-} as const;
+/** A group or a view. Without `names`, its commands have placeholders. */
+export interface Advised {
+  readonly kind: 'group' | 'view';
+  readonly names?: readonly string[];
+}
 
 const REMEDIES: Readonly<Record<string, string>> = {
   foreign_codec: 'Give the filter the codec that the header agdx.ct names.',
@@ -112,14 +113,18 @@ export function causeOf({ reason, detail = '' }: NamedFault): Cause | undefined 
 export function groupAdvice(
   faults: readonly NamedFault[],
   skipHint?: string,
-  of: 'group' | 'view' = 'group',
+  { kind, names = kind === 'view' ? ['NAME'] : ['STREAM', 'TOPIC', 'GROUP'] }: Advised = { kind: 'group' },
 ): string[] {
+  const [verb, ...flags] = kind === 'view' ? ['view change'] : ['group configure', '--replace'];
+  const change = (...options: string[]): string => `"${commandText(`winnow ${verb}`, names, ...flags, ...options)}"`;
   const needsOtherFilter = faults.some(
     (fault) => NEEDS_OTHER_FILTER.has(fault.reason) || causeOf(fault) === 'key' || causeOf(fault) === 'reader',
   );
   const advice = faults.map((fault) => faultAdvice(fault)).filter((text) => text !== '');
-  if (needsOtherFilter) advice.push(CHANGE_HINTS[of]);
-  return skipHint !== undefined && faults.some(maySkip) ? [...advice, skipHint] : advice;
+  if (needsOtherFilter)
+    advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
+  if (skipHint === undefined || !faults.some(maySkip)) return advice;
+  return [...advice, `To leave out all such records, run ${change('--fault-policy drop')}.`, skipHint];
 }
 
 /** For example `12 foreign_codec, 1 malformed`, and those reasons as faults to advise on. */

@@ -7,6 +7,7 @@ import { addressText } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { GroupCall } from '../route.js';
+import { ifThere } from './catalog-change.js';
 import { isInKafka } from './group-log.js';
 
 /** The last time that Kafka's tool can read: the end of the year 9999. */
@@ -21,14 +22,18 @@ export async function onlyInKafka(call: GroupCall): Promise<Progress | undefined
   return progress?.offsets.size === 0 && isInKafka(progress, call) ? progress : undefined;
 }
 
+/** Only the listener knows the offsets of a view. Asked at the broker, Kafka's tool would move the group to 0. */
+export async function refuseMoveOnView(call: GroupCall, partition: number, to: ResetTarget): Promise<void> {
+  const { group, kafka, catalog } = call;
+  if (kafka?.settings.stream === group.stream && (await ifThere(() => catalog().view(group.stream, group.topic))))
+    refuseMove(call, partition, to, kafka.address());
+}
+
 /** Throws `conflict`, with the command that makes the group go on at `to`. */
-export function refuseMove(
-  { group: { stream, topic, group }, kafka }: GroupCall,
-  partition: number,
-  to: ResetTarget,
-): never {
-  const server = kafka?.settings.stream === stream ? kafka.settings.broker.addresses[0] : undefined;
-  const words = ['--bootstrap-server', server ? addressText(server) : 'BROKER', '--group', group];
+export function refuseMove({ group: key, kafka }: GroupCall, partition: number, to: ResetTarget, at?: string): never {
+  const { stream, topic, group } = key;
+  const broker = kafka?.settings.stream === stream ? addressText(kafka.settings.broker.addresses[0]!) : 'BROKER';
+  const words = ['--bootstrap-server', at ?? broker, '--group', group];
   words.push('--topic', `${topic}:${partition}`, '--reset-offsets', ...targetWords(to), '--execute');
   refuse(
     'conflict',

@@ -17,7 +17,7 @@ import { applyChange, change } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
 import { logOf } from './group-log.js';
-import { onlyInKafka, refuseMove, unmovedMembers } from './kafka-offsets.js';
+import { onlyInKafka, refuseMove, refuseMoveOnView, unmovedMembers } from './kafka-offsets.js';
 
 const STORED_REPLY = {
   description: 'The offset that is stored now.',
@@ -179,6 +179,7 @@ async function resetOffset(
   const { group, trace, config, runner, log } = call;
   const to = targetOf(wanted);
   const locate = async (): Promise<StoredOffset | null> => {
+    await refuseMoveOnView(call, partition_id, to);
     // A caller who names a log means the consumers that read it over HTTP.
     const kafkas = (named.store ?? named.broker) === undefined ? await onlyInKafka(call) : undefined;
     const isUnsticking = to === 'earliest' && kafkas?.faults.get(partition_id)?.isStuck === true;

@@ -33,7 +33,8 @@ export function logFaultEvent(log: Record<'info' | 'warn', Warn>, { group, fault
   const fields = { ...namesOf(group), partition_id, offset, reason };
   const kind = kindOf(group);
   if (!isStuck) return log.info(fields, `${kind} goes on`);
-  const advice = groupAdvice([fault], `To go past the record, run "winnow ${kind} skip".`, kind).join(' ') || undefined;
+  const advice =
+    groupAdvice([fault], `To go past the record, run "winnow ${kind} skip".`, { kind }).join(' ') || undefined;
   log.warn({ ...fields, schema_id, schema_guid, detail, advice }, `${kind} is stuck`);
 }
 

@@ -85,7 +85,7 @@ export class GroupTallies {
         ...namesOf(reader.group),
         examined,
         left_out: { ...leftOut },
-        advice: groupAdvice(leftOutText(leftOut).faults, undefined, kind).join(' '),
+        advice: groupAdvice(leftOutText(leftOut).faults, undefined, { kind }).join(' '),
       },
       `${isAlarming ? 'nearly all ' : ''}records of a ${kind} are left out`,
     );

@@ -15,7 +15,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const GROUP = '/v1/groups/orders/new/billing';
 
-it('keeps groups from one run of the service to the next', async () => {
+it('keeps groups from one run of the service to the next, and logs the path of a new catalog', async () => {
   const file = join(folder, 'catalog.db');
   const first = await serviceWith({ WINNOW_CATALOG_FILE: file });
   const body = JSON.stringify({ source_generation: '1', operation_id: '7' });
@@ -24,6 +24,8 @@ it('keeps groups from one run of the service to the next', async () => {
   await stopServices();
 
   const second = await serviceWith({ WINNOW_CATALOG_FILE: file });
+  const news = [first, second].map(({ lines }) => lines.filter(({ message }) => message.includes('catalog is new')));
+  expect(news).toMatchObject([[{ file }], []]);
   expect((await ask(second, { method: 'GET', path: GROUP })).status).toBe(200);
   await stopServices();
   expect(await checkCatalog({ file, url: '' })).toEqual([]);
