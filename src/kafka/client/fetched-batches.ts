@@ -16,9 +16,9 @@ import {
   TRANSACTIONAL_BIT,
 } from '../../segment/kafka/layout.js';
 import { AbortedBatches } from '../../segment/kafka/transactions.js';
-import { leaderEpochOf, progressBatch } from '../../segment/kafka/filtered-batches.js';
+import { leaderEpochOf, type Marker, progressBatch } from '../../segment/kafka/filtered-batches.js';
 
-export { PROGRESS_BATCH_BYTES } from '../../segment/kafka/filtered-batches.js';
+export { type Marker, PROGRESS_BATCH_BYTES } from '../../segment/kafka/filtered-batches.js';
 
 /** A Fetch reply says where an aborted transaction begins, but not where it ends. */
 export type AbortedFrom = Omit<AbortedTransaction, 'lastOffset'>;
@@ -85,8 +85,8 @@ export class FetchedBatches {
   }
 
   /** Returns the control batch that moves a consumer past `offset`, with the leader epoch of the batch at `at`. */
-  progressBatch(offset: number, at: number): Uint8Array {
-    return progressBatch(offset, this.view, at);
+  progressBatch(marker: Marker, offset: number, at: number): Uint8Array {
+    return progressBatch(marker, offset, this.view, at);
   }
 
   /** Copies the batches from `start` to `end`, so that they outlive the reply. */

@@ -7,21 +7,27 @@
  */
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
+import { FetchedBatches, type Marker } from '../../kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteredRecords } from '../filtering/filter-request.js';
 import type { Filtered, Selection } from '../filtering/selections.js';
 import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from './messages.js';
 
-/** Java, librdkafka and its bindings, franz-go, sarama, kafka-python (2.0 gives no name) and `@platformatic/kafka`. */
-const HIDES_MARKERS =
-  /^(?:apache-kafka-java|.*rdkafka.*|confluent-kafka-.*|kgo|sarama|kafka-python|platformatic-kafka)$/;
+/** Java, franz-go, sarama, kafka-python (2.0 gives no name) and `@platformatic/kafka`. */
+const HIDES_MARKERS = /^(?:apache-kafka-java|kgo|sarama|kafka-python|platformatic-kafka)$/;
+/**
+ * When librdkafka closes, it discards the records in its queue but commits the control records behind them. Its group
+ * would lose those matches. A control batch without a record moves its fetches, and never its commits.
+ */
+const LIBRDKAFKA = /rdkafka|^confluent-kafka-/;
 /** kafkajs, aiokafka and `@platformatic/kafka` fetch without a name. kafka-go's Reader stays below this version. */
 const NAMELESS_HIDES_FROM = 11;
 
 /** kafka-go's Client shows the session id −1. It hides a marker's offset too, so its program couldn't move on. */
-export function hidesMarkers({ software, version }: FetchCall, { sessionId }: FetchRequest): boolean {
-  return software === undefined ? version >= NAMELESS_HIDES_FROM && sessionId >= 0 : HIDES_MARKERS.test(software);
+export function markerFor({ software, version }: FetchCall, { sessionId }: FetchRequest): Marker | null {
+  if (software === undefined) return version >= NAMELESS_HIDES_FROM && sessionId >= 0 ? 'commit' : null;
+  if (LIBRDKAFKA.test(software)) return 'empty';
+  return HIDES_MARKERS.test(software) ? 'commit' : null;
 }
 
 /**

@@ -22,7 +22,7 @@ import type { Filtered, Selection, Selections } from '../filtering/selections.js
 import type { Warnings } from '../filtering/warnings.js';
 import type { AskedPartition, FetchedPartition, FetchRequest } from './messages.js';
 import type { PartitionTurns } from './partition-turns.js';
-import { hidesMarkers, type RejectedStretches } from './progress.js';
+import { markerFor, type RejectedStretches } from './progress.js';
 import type { OpenRoute } from './routes.js';
 
 /** One Fetch, with what its connection keeps from one to the next. */
@@ -163,7 +163,7 @@ export class FetchServing {
     const { reader, topic } = chunk.route;
     const { index } = chunk.asked;
     const { stops } = selection;
-    if (!hidesMarkers(call, request)) stretches.note(chunk.asked, request, selection, filtered);
+    if (markerFor(call, request) === null) stretches.note(chunk.asked, request, selection, filtered);
     this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
     stops?.noteServed(index, filtered);
     stops?.noteProgress(index, filtered.lastOffset, Number(chunk.sent.offset));
@@ -214,7 +214,7 @@ function filterRequestOf(
     aborted: request.isCommitted ? fetched.aborted : undefined,
     skips: stops?.skipsIn(asked.index),
     bytesMax: Math.max(Math.min(asked.bytesMax, share), 0),
-    omitsMarker: !hidesMarkers(call, request),
+    marker: markerFor(call, request),
   };
 }
 

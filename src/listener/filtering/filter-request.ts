@@ -1,5 +1,5 @@
 /** What the Kafka listener asks of the fetch filter, and what it gets back (docs/contract/kafka-fetches.md). */
-import type { AbortedFrom } from '../../kafka/client/fetched-batches.js';
+import type { AbortedFrom, Marker } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { OffsetRange, FetchPassEnd } from '../../scan/fetch/fetch-task.js';
@@ -26,8 +26,8 @@ export interface FetchFilterRequest {
   readonly bytesMax: number;
   /** If false, the batches of the result aren't compressed. */
   readonly keepsCodec: boolean;
-  /** If true, no control batch follows rejected records. */
-  readonly omitsMarker?: boolean;
+  /** The control batch that follows rejected records, if any. The default is `commit`. */
+  readonly marker?: Marker | null;
 }
 
 export interface FilterCounts {

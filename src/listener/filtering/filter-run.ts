@@ -1,5 +1,5 @@
 /** One request on its way: it collects steps, from its own passes or from those of other fetches, and ends the reply. */
-import { FetchedBatches, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
+import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import { REASON_NAMES } from '../../core/record/verdict.js';
 import {
@@ -64,7 +64,7 @@ export class FilterRun {
     this.filter = filter;
     this.batches = new FetchedBatches(shared, aborted);
     this.next = request.from;
-    this.room = request.bytesMax - (this.isMarked ? PROGRESS_BATCH_BYTES : 0);
+    this.room = request.bytesMax - (this.marker === null ? 0 : PROGRESS_BATCH_BYTES);
     this.findBatch();
   }
 
@@ -173,8 +173,9 @@ export class FilterRun {
     const { problem, parts, counts, unanswered, lastKept } = this;
     if (problem !== undefined) return { problem };
     const lastOffset = this.next - 1;
-    const endsRejected = this.hasMoved && lastKept < lastOffset && this.isMarked;
-    const closing = endsRejected ? [this.batches.progressBatch(lastOffset, this.lastAt)] : [];
+    const endsRejected = this.hasMoved && lastKept < lastOffset;
+    const closing =
+      endsRejected && this.marker ? [this.batches.progressBatch(this.marker, lastOffset, this.lastAt)] : [];
     return {
       records: Buffer.concat([...parts, ...closing]),
       lastOffset,
@@ -186,8 +187,9 @@ export class FilterRun {
     };
   }
 
-  private get isMarked(): boolean {
-    return this.request.acquired === undefined && this.request.omitsMarker !== true;
+  private get marker(): Marker | null {
+    const { acquired, marker = 'commit' } = this.request;
+    return acquired === undefined ? marker : null;
   }
 
   private count({ steps, leftOut }: FetchJobResult, step: number, batchAt: number): void {

@@ -113,9 +113,12 @@ const NOBODY = Number.MAX_SAFE_INTEGER;
 
 export const PROGRESS_BATCH_BYTES = RECORDS_AT + COMMIT_RECORD.length;
 
-/** Returns the control batch that moves a consumer past `offset`, which the fetched batch at `fetchedAt` reached. */
-export function progressBatch(offset: number, fetched: DataView, fetchedAt: number): Uint8Array {
-  const bytes = Buffer.allocUnsafe(PROGRESS_BATCH_BYTES).fill(0);
+/** A control batch with a COMMIT record, or with no record, as compaction leaves it. */
+export type Marker = 'commit' | 'empty';
+
+/** Returns the marker that moves a consumer past `offset`, which the fetched batch at `fetchedAt` reached. */
+export function progressBatch(marker: Marker, offset: number, fetched: DataView, fetchedAt: number): Uint8Array {
+  const bytes = Buffer.allocUnsafe(marker === 'commit' ? PROGRESS_BATCH_BYTES : RECORDS_AT).fill(0);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const timestamp = isBatch(fetched, fetchedAt) ? readLong(fetched, fetchedAt + MAX_TIMESTAMP_AT) : -1;
   writeLong(view, 0, offset);
@@ -127,8 +130,10 @@ export function progressBatch(offset: number, fetched: DataView, fetchedAt: numb
   writeLong(view, PRODUCER_ID_AT, NOBODY);
   // A marker has no base sequence.
   view.setInt32(PRODUCER_EPOCH_AT + 2, -1);
-  view.setInt32(RECORD_COUNT_AT, 1);
-  bytes.set(COMMIT_RECORD, RECORDS_AT);
+  if (marker === 'commit') {
+    view.setInt32(RECORD_COUNT_AT, 1);
+    bytes.set(COMMIT_RECORD, RECORDS_AT);
+  }
   seal(bytes, view, 0, bytes.length);
   return bytes;
 }

@@ -21,7 +21,7 @@ const KIP_848 = ['group.protocol=consumer'];
 
 export const JAVA: Client = { name: 'Java', ...INSTALLS.consumer, commits: 'end' };
 export const JAVA_848: Client = { ...JAVA, name: 'Java with KIP-848', settings: KIP_848 };
-export const LIBRDKAFKA: Client = { name: 'librdkafka', ...INSTALLS.confluent, commits: 'end' };
+export const LIBRDKAFKA: Client = { name: 'librdkafka', ...INSTALLS.confluent, commits: 'match' };
 export const LIBRDKAFKA_848: Client = { ...LIBRDKAFKA, name: 'librdkafka with KIP-848', settings: KIP_848 };
 export const FRANZ: Client = { name: 'franz-go', ...go('franz-go'), commits: 'match' };
 export const FRANZ_848: Client = { name: 'franz-go with KIP-848', ...go('franz-go-848'), commits: 'match' };

@@ -265,12 +265,21 @@ describe('Kafka 4.4', { timeout: 240_000 }, () => {
     expect(await kcat(scene.address, '-L', '-t', view.name)).toContain('with 2 partitions');
 
     await allow();
-    const { records, ends } = await scene.log(grown);
+    const matches = (await scene.log(grown)).records.filter(isWanted);
+    const commits = Object.fromEntries(matches.map(({ partition, offset }) => [partition, offset + 1]));
     for (const { group, reader } of running) {
-      await reader.expectLines(linesOf(view.name, records.filter(isWanted)));
+      await reader.expectLines(linesOf(view.name, matches));
       await reader.stop();
-      await scene.expectCommitted(group, ends);
+      await scene.expectCommitted(group, commits);
     }
+  });
+
+  it('librdkafka loses no match that it had fetched but not delivered when it closed', async () => {
+    const base = await scene.topic(1);
+    await scene.write(base, PATTERN);
+    const { name } = await scene.view(base);
+    const options = ['-G', 'one-at-a-time', '-X', 'auto.offset.reset=earliest', '-c', '1', '-e', '-f', '%o'];
+    for (const offset of ['2', '4', '8', '']) expect(await kcat(scene.address, ...options, name)).toBe(offset);
   });
 
   it("keeps a group's offsets when the view or its base is deleted, and loses them with the empty topic", async () => {

@@ -43,6 +43,13 @@ it('sends a marker only to the clients that are known to hide it', async () => {
   }
 });
 
+it('moves librdkafka on with a control batch that has no record, which it could commit too early', async () => {
+  const views = await open('x.');
+  // This one would show the record.
+  const consumer = views.consumer({ ...LIBRDKAFKA, showsMarkers: true }, { ones: 0 });
+  expect([await consumer.polls(1), consumer.positions]).toEqual([{ ones: [0] }, { ones: 2 }]);
+});
+
 describe('a client without markers', () => {
   it('gets each match once, and the broker is asked for each batch once', async () => {
     const views = await open('x.', '..', '..', '.x', '..');

@@ -6,7 +6,7 @@ import queue
 import sys
 import threading
 
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, TopicPartition
 
 output = threading.Lock()
 
@@ -20,6 +20,9 @@ def settings_of(options):
         "group.id": options.get("group", "unused"),
         "group.protocol": options["protocol"],
         "enable.auto.commit": "group" in options,
+        # As docs/views.md advises, so that the group commits past rejected records.
+        "enable.auto.offset.store": False,
+        "enable.partition.eof": True,
         "auto.commit.interval.ms": options["commitMs"],
         "auto.offset.reset": "earliest",
         "isolation.level": options["isolation"],
@@ -82,10 +85,13 @@ def consume(options, commands):
             report(assigned=assigned)
         if message is None:
             continue
-        if message.error():
-            report(error=str(message.error()))
-        else:
+        if not message.error():
             report(record=record_of(message))
+            consumer.store_offsets(message)
+        elif message.error().code() == KafkaError._PARTITION_EOF:
+            consumer.store_offsets(offsets=[TopicPartition(topic, message.partition(), message.offset())])
+        else:
+            report(error=str(message.error()))
     consumer.close()
     report(closed=True)
 
