@@ -141,59 +141,49 @@ it('a view loses and adds nothing while the cluster and its filter change', { ti
   const view = await scene.view(base, cel`kind in ["old", "both"]`);
   const members = (Object.keys(READERS) as Reader[]).map((reader) => open(reader, view));
   const producer = startProducer();
+  onTestFinished(() => producer.stop());
   const traffic = new Traffic(producer, base);
-  const writing = traffic.run();
-  onTestFinished(async () => {
-    traffic.stop();
-    await Promise.allSettled([writing]);
-    await producer.stop();
-  });
 
-  /** Waits for a transaction that begins from now on, and until all have its first match in each partition. */
-  async function catchUp(): Promise<void> {
-    const { round: first } = traffic;
-    const firstMatches = eventually(() => {
-      const later = [...traffic.committed.values()].filter(({ round }) => round >= first);
-      expect(later, 'records of the producer').not.toEqual([]);
-      return later.filter(({ kind, record }) => kind === 'both' && !record.key!.startsWith('again'));
-    });
-    const written = (await Promise.race([firstMatches, writing])) as Written[];
+  /** Writes during the event, and waits until all have the last transaction in each partition. */
+  async function outlast(event: () => Promise<unknown>): Promise<void> {
+    await traffic.during(event);
+    const last = [...traffic.committed.values()].filter(
+      ({ kind, round }) => kind === 'both' && round === traffic.round - 1,
+    );
     await expectArrived(
       members,
-      written.map(({ record }) => record),
+      last.map(({ record }) => record),
     );
   }
 
-  await catchUp();
-  await lead(base.name, [1, 2, 3]);
-  await lead(base.name, [2, 3, 1]);
-  // Node 3 becomes the coordinator of the groups and of the transactions, so that its death hits them too.
-  for (const topic of ['__consumer_offsets', '__transaction_state']) await lead(topic, [3]);
-  await catchUp();
+  await outlast(() => lead(base.name, [1, 2, 3]));
+  await outlast(async () => {
+    await lead(base.name, [2, 3, 1]);
+    // Node 3 becomes the coordinator of the groups and of the transactions, so that its death hits them too.
+    for (const topic of ['__consumer_offsets', '__transaction_state']) await lead(topic, [3]);
+  });
+  await outlast(() => scene.brokers[2]!.kill());
+  await outlast(() => scene.killListener());
+  await outlast(async () => {
+    await Promise.all([startFirst(), scene.brokers[2]!.restart()]);
+    await lead(base.name, [3, 1, 2]);
+  });
 
-  await scene.brokers[2]!.kill();
-  await catchUp();
-  await scene.killListener();
-  await catchUp();
-  await Promise.all([startFirst(), scene.brokers[2]!.restart()]);
-  await expectInSync(base.name, NODES);
-  await lead(base.name, [3, 1, 2]);
-
-  // This is Java's admin client, whose client id changes after its login.
-  await producer.grow(base.name, 5);
   const grown = { name: base.name, partitions: [0, 1, 2, 3, 4] };
-  traffic.partitions = grown.partitions;
-  const oldUntil = traffic.round;
-  await catchUp();
+  await outlast(async () => {
+    // This is Java's admin client, whose client id changes after its login.
+    await producer.grow(base.name, grown.partitions.length);
+    traffic.partitions = grown.partitions;
+  });
 
   // Everyone is past the rounds before `oldUntil`. Those from there to `newFrom` may meet either filter.
-  await scene.winnow.view(view.name).change(cel`kind in ["new", "both"]`);
-  const newFrom = traffic.round;
-  await catchUp();
-  await lead(base.name, [1, 2, 3, 1, 2]);
-  await catchUp();
-  traffic.stop();
-  await writing;
+  const oldUntil = traffic.round;
+  let newFrom = Infinity;
+  await outlast(async () => {
+    await scene.winnow.view(view.name).change(cel`kind in ["new", "both"]`);
+    newFrom = traffic.round;
+    await lead(base.name, [1, 2, 3, 1, 2]);
+  });
 
   const log = await eventually(async () => {
     const read = await scene.log(grown, true);
@@ -238,7 +228,7 @@ it('a view loses and adds nothing while the cluster and its filter change', { ti
   for (const { group, offsets } of commits) await scene.expectCommitted(group, offsets);
   await scene.closeConsumers();
 
-  await traffic.transact();
+  await traffic.transact('commit');
   await eventually(async () => {
     const { ends } = await scene.log(grown);
     const lags = commits.map(({ group, offsets }) => [

@@ -1,6 +1,6 @@
 /**
- * A transactional producer that writes to a compacted topic until it is stopped, and notes where the broker put each
- * committed record. Every third transaction is aborted.
+ * A transactional producer that writes to a compacted topic, and notes where the broker put each
+ * committed record. About every third transaction is aborted.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
@@ -18,7 +18,7 @@ export interface Written {
 }
 
 /** One batch. It ends in rejected records, and its last is a tombstone. */
-const KINDS: readonly Kind[] = ['neither', 'both', 'old', 'new', 'both', 'old', 'new', 'neither', 'neither'];
+const KINDS: readonly Kind[] = ['neither', 'both', 'old', 'new', 'old', 'new', 'both', 'neither', 'neither'];
 
 /** The pace of the traffic. Without a pause, the producer would take the processors from everyone else. */
 const PAUSE_MS = 200;
@@ -32,7 +32,6 @@ export class Traffic {
   round = 0;
   readonly #producer: KafkaClient;
   readonly #topic: string;
-  #isStopped = false;
 
   constructor(producer: KafkaClient, { name, partitions }: Topic) {
     this.#producer = producer;
@@ -40,19 +39,21 @@ export class Traffic {
     this.partitions = partitions;
   }
 
-  /** Resolves after `stop`, when no transaction is open. */
-  async run(): Promise<void> {
-    while (!this.#isStopped) {
-      await this.transact();
-      await pause(PAUSE_MS);
-    }
+  /** Writes while the event happens, and afterwards aborts one transaction and commits one. */
+  async during(event: () => Promise<unknown>): Promise<void> {
+    const ended = new AbortController();
+    const write = async (): Promise<void> => {
+      while (!ended.signal.aborted) {
+        await this.transact();
+        await pause(PAUSE_MS);
+      }
+    };
+    await Promise.all([write(), event().finally(() => ended.abort())]);
+    await this.transact('abort');
+    await this.transact('commit');
   }
 
-  stop(): void {
-    this.#isStopped = true;
-  }
-
-  async transact(): Promise<void> {
+  async transact(end: 'commit' | 'abort' = this.round % 3 === 1 ? 'abort' : 'commit'): Promise<void> {
     const [topic, round] = [this.#topic, this.round++];
     const written: Written[] = [];
     for (const partition of this.partitions) {
@@ -68,7 +69,6 @@ export class Traffic {
         written.push({ record: { ...records[index]!, partition, offset: offsets[index]! }, kind, round });
       }
     }
-    const end = round % 3 === 1 ? 'abort' : 'commit';
     await this.#producer.endTransaction(topic, end);
     if (end === 'commit') for (const one of written) this.committed.set(placeOf(one.record), one);
   }
