@@ -28,7 +28,7 @@ import type { Route } from './ports.js';
 import { Link, type Program, type Readers } from './readers.js';
 import { askOlderVersion, type ClusterView, readTopics, rewriteReply } from './replies.js';
 import { groupsNamed, hasReply, questionAfter, readRequest, replyBody, replyHeader } from './request.js';
-import { type Request, softwareNamed, userNamed } from './request.js';
+import { forAnyBroker, type Request, softwareNamed, userNamed } from './request.js';
 import type { AskTopics, TopicIds } from './topic-ids.js';
 import type { Dial } from './transport.js';
 import type { ViewCall } from './views/bases.js';
@@ -179,8 +179,9 @@ export class Relay {
 
   /** Returns the reply's body, or undefined if the request has no reply. */
   private async answer(request: Request, message: PooledBuffer): Promise<readonly Uint8Array[] | undefined> {
-    const { name, body } = request;
+    const { name } = request;
     if (request.isTooNew) return askOlderVersion();
+    const body = this.route.isStandIn && name === 'ApiVersions' ? forAnyBroker(request) : request.body;
     if (this.route.isStandIn && !LOGIN_APIS.has(name)) {
       if (name !== 'Metadata' && name !== 'FindCoordinator')
         throw new ConnectionFault("this port's broker isn't known yet");

@@ -83,6 +83,15 @@ export function softwareNamed({ name, version, body }: Request): { name: string;
   return software === '' ? undefined : { name: shortened(software), version: shortened(softwareVersion) };
 }
 
+/**
+ * Returns the body of an ApiVersions without the broker that the client expects. Any other broker would tell the client to
+ * start over (KIP-1242). Java 4.4 then closes all its connections, and `poll` throws if one had a reply waiting.
+ */
+export function forAnyBroker({ version, body }: Request): Uint8Array {
+  const { request } = API_VERSIONS;
+  return request.write({ ...request.read(body, version), clusterId: null, nodeId: -1 }, version);
+}
+
 /** The user in the first message of a login with PLAIN or SCRAM. Kerberos and OAuth send tokens, which name nobody. */
 export function userNamed({ name, version, body }: Request): string | undefined {
   if (name !== 'SaslAuthenticate') return undefined;

@@ -23,7 +23,13 @@ export const REPLY_HEADER = new Message(struct({ correlationId: int32() }), 1, R
 // Connecting
 
 export const API_VERSIONS = api('ApiVersions', {
-  request: { software: string('3+'), softwareVersion: string('3+'), rest: rest() },
+  request: {
+    software: string('3+'),
+    softwareVersion: string('3+'),
+    clusterId: string('5+', null),
+    nodeId: int32('5+', -1),
+    rest: rest(),
+  },
   reply: {
     error: int16(),
     apis: list(struct({ key: int16(), oldest: int16(), newest: int16(), tags: DROPPED })),

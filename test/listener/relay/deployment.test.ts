@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
+import { API_VERSIONS } from '../../../src/kafka/protocol/messages.js';
 import { freePorts } from '../../support/kafka/kafka-broker.js';
 import { HOST, framed, listenTo, loginOf, MockBroker, portOf, RawClient, text, until } from './stage.js';
 
@@ -94,6 +95,25 @@ describe("a broker's port", () => {
     await client.brokers();
     await client.closed;
     expect(await whoAnswers(port)).toBe('two');
+  });
+
+  it('names the node that the client expects only to that node', async () => {
+    const [one, two] = await twoBrokers();
+    one.password = two.password = 'secret';
+    const [port] = (await freePorts(1)) as [number];
+    const { port: first } = await listenTo(one, { ports: `2=${port}` });
+    const greeting = { software: 'java', softwareVersion: '4.4', clusterId: 'ours', nodeId: 2, rest: Uint8Array.of(0) };
+    async function greetingAt(broker: MockBroker): Promise<unknown> {
+      const listed = API_VERSIONS.reply.write({ apis: [], rest: new Uint8Array(5) }, 5);
+      broker.answers.ApiVersions = () => listed;
+      await new RawClient(port).ask('ApiVersions', 5, API_VERSIONS.request.write(greeting, 5));
+      return API_VERSIONS.request.read(broker.requests.at(-1)!.body, 5);
+    }
+    expect(await greetingAt(one)).toMatchObject({ software: 'java', clusterId: null, nodeId: -1 });
+    const client = new RawClient(first);
+    await client.ask('SaslAuthenticate', 1, PASSWORD);
+    await client.brokers();
+    expect(await greetingAt(two)).toMatchObject({ software: 'java', clusterId: 'ours', nodeId: 2 });
   });
 
   it('follows a broker that moves, and the first port outlives the configured broker', async () => {
