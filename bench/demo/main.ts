@@ -17,7 +17,7 @@ import { showNextCommands, tellStory } from './story.js';
 
 const WITHOUT_BROKER = `
 A view gives a filter a topic's name, which any Kafka client can read. That needs a broker: with Java and Maven,
-"npm run demo -- --broker 20000" starts one and shows a view. This run filters a broker's file instead.`;
+"npm run demo -- --broker 20000" starts one and shows a view.`;
 
 try {
   const { values: options } = parseArgs({
@@ -33,9 +33,9 @@ try {
   const brokerRecords = countOf('broker', options.broker, 0);
   const folder = resolve(options.folder);
   if (brokerRecords > 0) await showListener(brokerRecords);
-  else console.log(WITHOUT_BROKER);
   await tellStory(folder, records);
   if (webhooks > 0) await checkGroups(records, webhooks);
+  if (brokerRecords === 0) console.log(WITHOUT_BROKER);
   showNextCommands(folder);
 } catch (thrown) {
   console.error(`The demo failed: ${reasonOf(thrown)}`);

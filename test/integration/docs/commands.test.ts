@@ -89,6 +89,7 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
   const replacements: readonly Replacement[] = [
     ['127.0.0.1:7373', `127.0.0.1:${port}`],
     ['127.0.0.1:9192', `127.0.0.1:${listenerPort}`],
+    ['winnow serve --kafka', `WINNOW_KAFKA_LISTEN=127.0.0.1:${listenerPort} winnow serve --kafka`],
     ['127.0.0.1:9194', `127.0.0.1:${nodePort}`],
     ['/var/lib/winnow', folder],
     ['/var/lib/iggy', join(ROOT, 'test/fixtures/iggy/iggy-0.9.0-edge.5')],
