@@ -18,13 +18,15 @@ const TIMEOUT_MS = 600_000;
 const HOSTS = ['127.0.0.2', '127.0.0.3'] as const;
 const NODES = [1, 2, 3];
 
+/**
+ * kafkajs 2.2 isn't among them. It restarts itself when its coordinator dies, and its `fetcher.js` can then outlive its
+ * runner and loop for ever, without any I/O. `deployment.long.test.ts` has it through a broker's restart and a move.
+ */
 const READERS = {
   java: ['java', {}],
   'java-848': ['java', { protocol: 'consumer' }],
   librdkafka: ['librdkafka', {}],
   'librdkafka-848': ['librdkafka', { protocol: 'consumer' }],
-  // This is its default. kafkajs looks for a new coordinator only when it has spent its retries on the dead one.
-  kafkajs: ['kafkajs', { retries: 5 }],
   // A library whose name the listener doesn't know gets no progress markers.
   markerless: ['librdkafka', { software: 'unheard-of' }],
 } satisfies Record<string, [Library, Reading]>;
@@ -248,7 +250,6 @@ it("a view's readers go back to where a new leader has cut the log", { timeout: 
   const base = await scene.topic(1, { 'unclean.leader.election.enable': 'true' });
   await lead(base.name, [2], [2, 3]);
   const view = await scene.view(base);
-  // kafkajs doesn't ask for leader epochs, so it can't notice a cut.
   const members = (['java', 'java-848', 'librdkafka', 'markerless'] as const).map((reader) => open(reader, view));
   const wanted: ConsumedRecord[] = [];
   async function writeAndRead(pattern: string): Promise<number[]> {
