@@ -3,17 +3,8 @@
  * field and call, no comments, and only the brackets that are needed. Conditions keep their order, because it decides
  * which mismatches and faults are met.
  */
-import {
-  type CelNode,
-  FUNCTIONS,
-  isRoot,
-  KEYWORDS,
-  type LiteralValue,
-  type NodeOf,
-  RESERVED,
-  ROOTS,
-  textOf,
-} from './tree.js';
+import type { Path } from '../../../core/record/path.js';
+import { type CelNode, FUNCTIONS, KEYWORDS, type LiteralValue, type NodeOf, RESERVED, ROOTS, textOf } from './tree.js';
 
 /** The operators, from those that bind least to those that bind most. */
 const RANKS = [
@@ -56,12 +47,22 @@ export function literalText(value: LiteralValue | Uint8Array): string {
   return typeof value === 'number' && !/[.e]/.test(text) ? `${text}.0` : text;
 }
 
+/**
+ * Writes a path as CEL: `items[0].sku`, `payload["log.level"]`, `payload.headers.host`. `owner` is what the path starts
+ * at, such as `headers` or `record.key`.
+ */
+export function fieldText(path: Path, owner = 'payload', variables: readonly string[] = []): string {
+  return path.reduce<string>((text, step) => {
+    if (typeof step === 'number' || !/^[A-Za-z_]\w*$/.test(step) || KEYWORDS.has(step) || RESERVED.has(step))
+      return `${text}[${JSON.stringify(step)}]`;
+    return text === 'payload' && !ROOTS.has(step) && !variables.includes(step) ? step : `${text}.${step}`;
+  }, owner);
+}
+
 function memberText({ of, key }: NodeOf<'member'>, variables: readonly string[]): string {
   const owner = operandText(of, TIGHTEST, variables);
-  const name = textOf(key) ?? '';
-  if (!/^[A-Za-z_]\w*$/.test(name) || KEYWORDS.has(name) || RESERVED.has(name))
-    return `${owner}[${canonicalText(key, variables)}]`;
-  return isRoot(of, 'payload') && !ROOTS.has(name) && !variables.includes(name) ? name : `${owner}.${name}`;
+  const name = textOf(key);
+  return name === undefined ? `${owner}[${canonicalText(key, variables)}]` : fieldText([name], owner, variables);
 }
 
 function callText(node: NodeOf<'call'>, variables: readonly string[]): string {
