@@ -1,13 +1,14 @@
-/** Turns the file arguments of `grep` and `scan` into inputs: files, standard input, and partitions of logs. */
+/** Turns the file arguments of `grep` and `scan` into inputs: files, standard input, partitions and topics. */
 import { fstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, sep } from 'node:path';
 import type { BrokerSettings } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
+import type { Runner } from '../../run/runner.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
-import { brokerOf } from './broker-argument.js';
+import { type BrokerArgument, brokerOf } from './broker-argument.js';
 import { troubleText } from './trouble.js';
 
 /** The request members that name the source. */
@@ -20,6 +21,13 @@ export type Input = { readonly name: string } & (
   | { readonly kind: 'partition'; readonly place: Place }
   | { readonly kind: 'unreadable'; readonly why: string }
 );
+
+/** All partitions of a topic. A command reads them as one search, or as the inputs that `partitionsOf` gives. */
+export interface TopicInput {
+  readonly kind: 'topic';
+  readonly name: string;
+  readonly log: Pick<Place, 'source'> & { readonly broker: string };
+}
 
 /** The store of the temporary folder. */
 export const SPOOL_STORE = 'spool';
@@ -37,7 +45,7 @@ const PARTITION_PATHS: readonly (readonly [StoreLayout, RegExp])[] = [
 ];
 
 export class InputList {
-  readonly inputs: Input[] = [];
+  readonly inputs: (Input | TopicInput)[] = [];
   /** What a local engine needs to read the inputs. */
   readonly stores: Record<string, StoreRoot> = {};
   readonly brokers: Record<string, BrokerSettings> = {};
@@ -52,13 +60,19 @@ export class InputList {
     if (statSync(tmpdir(), { throwIfNoEntry: false })) this.stores[SPOOL_STORE] = { folder: tmpdir() };
     for (const name of names.length === 0 ? ['-'] : names) {
       const broker = brokerOf(name, `kafka${this.inputs.length || ''}`);
-      if (broker !== undefined) {
-        Object.assign(this.brokers, broker.brokers);
-        // The address may contain a password.
-        this.inputs.push({ kind: 'partition', name: name.replaceAll(/[^/]*@|\?.*/g, ''), place: broker.request });
-      } else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
+      if (broker !== undefined) this.addBroker(broker);
+      else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
       else this.attempt(name, () => this.addNamed(name));
     }
+  }
+
+  private addBroker({ brokers, broker, name, topic, partition }: BrokerArgument): void {
+    if (topic === undefined)
+      refuse('invalid_request', `Name a topic, as in ${name}/TOPIC. To list them, run "winnow topics ${name}".`);
+    Object.assign(this.brokers, brokers);
+    const log = { broker, source: { stream: broker, topic } };
+    if (partition === undefined) this.inputs.push({ kind: 'topic', name, log });
+    else this.inputs.push({ kind: 'partition', name, place: { ...log, partition_id: partition } });
   }
 
   private attempt(name: string, add: () => void): void {
@@ -130,6 +144,23 @@ export class InputList {
     this.storeNames.set(key, name);
     this.stores[name] = root;
     return name;
+  }
+}
+
+/** Returns a topic as one input for each partition, and any other input as it is. */
+export async function partitionsOf(runner: Runner, input: Input | TopicInput): Promise<Input[]> {
+  if (input.kind !== 'topic') return [input];
+  const { name, log } = input;
+  try {
+    const ids = await runner.topics.list({ ...log.source, log }, 'cli');
+    // Reading partition 0 of a missing topic says that it is missing.
+    return (ids.length === 0 ? [0] : ids).map((id) => ({
+      kind: 'partition',
+      name: `${name}/${id}`,
+      place: { ...log, partition_id: id },
+    }));
+  } catch (thrown) {
+    return [{ kind: 'unreadable', name, why: troubleText(thrown) }];
   }
 }
 

@@ -9,7 +9,7 @@ export function topicOf(names: readonly string[]): string | undefined {
 }
 
 function topicOfOne(name: string): string | undefined {
-  if (!existsSync(name)) return /^kafkas?:\/\/[^/]+\/([\w.-]+)\//.exec(name)?.[1];
+  if (!existsSync(name)) return /^kafkas?:\/\/[^/]+\/([\w.-]+)(\/|$|\?)/.exec(name)?.[1];
   const path = resolve(name);
   const isSegment = /^\d{20}\.log/.test(basename(path));
   if (!isSegment && !statSync(path).isDirectory()) return undefined;

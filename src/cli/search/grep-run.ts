@@ -19,7 +19,7 @@ import { GrepPrinter } from './grep-print.js';
 import { type Findings, type Found, Search } from './grep-search.js';
 import { Sample } from './grep-why.js';
 import type { LineChunk } from '../input/lines.js';
-import { type Input, InputList, type Place } from '../input/list.js';
+import { type Input, InputList, partitionsOf, type Place } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
 import { topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
@@ -77,7 +77,8 @@ export async function runGrep(where: string, files: readonly string[], options: 
       totals: { examined: 0, selected: 0, troubles: 0, isCutShort: false, hasToldOfRegistry: false },
       stopAll: () => greps.forEach((one) => one.stop.abort()),
     };
-    const greps = inputs.map((input) => new InputGrep(run, input));
+    const parts = await Promise.all(inputs.map((input) => partitionsOf(engine.runner, input)));
+    const greps = parts.flat().map((input) => new InputGrep(run, input));
     if (options.follow === true) await Promise.all(greps.map((one) => one.read()));
     else for (const one of greps) await one.read();
     const { examined, selected, troubles, isCutShort } = run.totals;

@@ -4,7 +4,7 @@ import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
 import { localAdviser } from '../faults.js';
 import type { FilterArguments, GivenFilter } from '../filter-options.js';
 import { hintsFor } from '../input/file-hints.js';
-import { type Input, InputList, type Place } from '../input/list.js';
+import { type Input, InputList, partitionsOf, type Place } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
 import { topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
@@ -41,9 +41,10 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
     const payloads = await Payloads.of(engine, filter, deps.schemas);
     let left = limit;
     let hasTrouble = false;
-    for (const input of inputs) {
+    const parts = await Promise.all(inputs.map((input) => partitionsOf(engine.runner, input)));
+    for (const input of parts.flat()) {
       if (left === 0) break;
-      const name = namesInputs ? input.name : undefined;
+      const name = namesInputs || inputs[0]!.kind === 'topic' ? input.name : undefined;
       const printer = options.json === true ? new NdjsonPrinter(output, name) : new TablePrinter(output, name);
       const progress = new ProgressLine(process.stderr);
       const sink = new PageSink(left, options.count === true ? undefined : printer, progress, payloads);

@@ -13,7 +13,7 @@ import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from './span-limits.js';
 import { usableProcessors } from '../../pool/processors.js';
 import { openFile } from '../../source/files/stored-file.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
-import { brokerOf } from '../input/broker-argument.js';
+import { type BrokerArgument, brokerOf } from '../input/broker-argument.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { hintsFor, rethrowWithHints } from '../input/file-hints.js';
 import { type FilterArguments, filterOf, filterOptions, type GivenFilter } from '../filter-options.js';
@@ -51,7 +51,7 @@ export interface ScanArguments extends SegmentArguments, FilterArguments, UntilA
 export function register(program: Command): void {
   untilOption(filterOptions(segmentOptions(program.command('scan'))))
     .argument('[files...]', 'segment files (also gzip, zstd), folders or kafka:// addresses; default: standard input')
-    .description('print the matching records of a segment file or of kafka://HOST:PORT/TOPIC/PARTITION')
+    .description('print the matching records of a segment file or of kafka://HOST:PORT/TOPIC[/PARTITION]')
     .option('--filter <file>', 'filter document (JSON), - for standard input')
     .option('--json', 'one JSON object per record instead of a table')
     .option('--count', 'print only the number of records')
@@ -88,7 +88,7 @@ export async function runScanCommand(
     );
   }
   const broker = brokerOf(file);
-  const request = requestFor(broker?.request ?? fileRequest(file, options), options, filter);
+  const request = requestFor(broker ? partitionRequest(broker) : fileRequest(file, options), options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
   const progress = new ProgressLine(process.stderr);
   const sources = broker === undefined ? { stores: storeOf(file) } : { brokers: broker.brokers };
@@ -112,10 +112,15 @@ export async function runScanCommand(
   return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
 }
 
-/** True for a plain file and for a broker's address, which the workers read themselves. */
+/** True for a plain file and for a partition on a broker, which the workers read themselves. */
 function isOneLog(file: string): boolean {
-  if (file === '-') return false;
+  const broker = brokerOf(file);
+  if (file === '-' || broker !== undefined) return broker?.partition !== undefined;
   return !existsSync(file) || (statSync(file).isFile() && compressionOf(headOfFile(file)) === undefined);
+}
+
+function partitionRequest({ broker, topic, partition }: BrokerArgument): Place {
+  return { broker, source: { stream: broker, topic: topic! }, partition_id: partition! };
 }
 
 function fileRequest(file: string, options: ScanArguments): Place {
