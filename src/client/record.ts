@@ -1,12 +1,9 @@
 /**
  * A delivered record (docs/contract/scan-protocol.md §1 "A page"). All 64-bit numbers stay exact.
  */
-import type { HeaderValue } from '../core/record/header-value.js';
-import type { Page } from '../wire/page.js';
+import { type HeaderValue, headerValueOf, TEXT_KEY_KIND } from '../core/record/header-value.js';
+import type { PageRecord } from '../wire/page.js';
 import { bytesOf } from './wire-text.js';
-
-type WireRecord = Extract<NonNullable<Page['records']>, readonly unknown[]>[number];
-type WireHeader = NonNullable<WireRecord['headers']>[number];
 
 export interface RecordHeader {
   /** Bytes if the key wasn't stored as text. */
@@ -35,7 +32,7 @@ export class WinnowRecord {
   /** Why the filter couldn't evaluate this record, if a `pass` policy delivered it anyway. */
   readonly unevaluated: string | undefined;
 
-  constructor(partitionId: number, wire: WireRecord, unevaluated: string | undefined) {
+  constructor(partitionId: number, wire: PageRecord, unevaluated: string | undefined) {
     this.partitionId = partitionId;
     this.offset = wire.offset;
     this.id = wire.id;
@@ -72,28 +69,6 @@ function binary(value: string | Uint8Array): Uint8Array {
   return typeof value === 'string' ? bytesOf(value) : value;
 }
 
-/** Code of keys that are text. */
-const TEXT_KEY = 2;
-
-function headerOf({ key, key_kind: keyKind, value }: WireHeader): RecordHeader {
-  return { key: keyKind === TEXT_KEY ? key : bytesOf(key), value: valueOf(value) };
-}
-
-function valueOf(stored: WireHeader['value']): HeaderValue {
-  if (stored === null) return { kind: 'null', value: null };
-  const { kind, value } = stored;
-  switch (kind) {
-    case 'bool':
-      return { kind, value: value === true };
-    case 'int':
-    case 'uint':
-      return { kind, value: BigInt(value) };
-    // Values that JSON can't express arrive as text, such as "NaN" and "-0.0". `Number` parses them.
-    case 'float':
-      return { kind, value: Number(value) };
-    case 'string':
-      return { kind, value: String(value) };
-    case 'raw':
-      return { kind, value: bytesOf(String(value)) };
-  }
+function headerOf({ key, key_kind: keyKind, value }: NonNullable<PageRecord['headers']>[number]): RecordHeader {
+  return { key: keyKind === TEXT_KEY_KIND ? key : bytesOf(key), value: headerValueOf(value, bytesOf) };
 }

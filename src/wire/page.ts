@@ -93,6 +93,7 @@ export const RecordSchema = Type.Object({
     }),
   ),
 });
+export type PageRecord = Type.Static<typeof RecordSchema>;
 
 /** `records` of a MessagePack page: the stored frames byte for byte, or Kafka's records in batches. */
 export const RecordBatchSchema = Type.Object({

@@ -4,21 +4,13 @@
  * Control characters in payloads and headers never reach the terminal: the table shows them as JSON escapes.
  */
 import type { CommandOutput } from '../command-output.js';
-import type { Readable } from './payloads.js';
+import type { Readable } from '../../scan/describe/record-decoder.js';
+import { bytesAs, objectText, storedMembers, textOf } from '../../scan/describe/record-text.js';
+import type { PageRecord } from '../../wire/page.js';
 import { cut, shown } from '../terminal-text.js';
 
 /** A record of a JSON page (docs/contract/scan-protocol.md §1 "A page"); bytes are base64. */
-export interface PrintedRecord {
-  readonly offset: number;
-  readonly timestamp: number | string;
-  /** Only Kafka records have this member. Null if the record has no key. */
-  readonly key?: string | null;
-  readonly headers?: readonly {
-    readonly key: string;
-    readonly value: { readonly kind: string; readonly value: unknown } | null;
-  }[];
-  readonly payload?: string | null;
-}
+export type PrintedRecord = PageRecord & { readonly key?: string | null; readonly payload?: string | null };
 
 /** What decoding adds to a record. `payload` and `key` are JSON, and are absent where the stored bytes say as much. */
 export interface Decodings {
@@ -44,13 +36,12 @@ export class NdjsonPrinter implements RecordPrinter {
   }
 
   print(record: PrintedRecord, unevaluated: string | undefined, decodings: Decodings = {}): void {
-    const { key, payload = '', ...rest } = record;
+    const { payload = '', ...stored } = record;
     this.output.out(
       objectText(
         {
           file: this.file,
-          ...rest,
-          ...(key === undefined ? {} : bytesAs('key', key)),
+          ...storedMembers(stored),
           ...bytesAs('payload', payload),
           ...(unevaluated === undefined ? {} : { unevaluated }),
           ...decodings.names,
@@ -61,30 +52,7 @@ export class NdjsonPrinter implements RecordPrinter {
   }
 }
 
-/** Writes an object that has some `members`, followed by those whose values are JSON text already. */
-export function objectText(members: object, written: Readonly<Record<string, string | undefined>>): string {
-  let text = JSON.stringify(members).slice(0, -1);
-  for (const [name, json] of Object.entries(written)) if (json !== undefined) text += `,"${name}":${json}`;
-  return `${text}}`;
-}
-
-/** Null and bytes that aren't UTF-8 stay unchanged. */
-export function bytesAs(name: 'key' | 'payload', base64: string | null): Record<string, string | null> {
-  const text = base64 === null ? undefined : textOf(base64);
-  return text === undefined ? { [name]: base64 } : { [`${name}_text`]: text };
-}
-
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-/** Decodes base64 to text. Returns undefined if the bytes aren't UTF-8. */
-function textOf(base64: string): string | undefined {
-  try {
-    return utf8.decode(Buffer.from(base64, 'base64'));
-  } catch (thrown) {
-    if (thrown instanceof TypeError) return undefined;
-    throw thrown;
-  }
-}
+export { bytesAs, objectText };
 
 const OFFSET_WIDTH = 12;
 const TIME_WIDTH = 24;

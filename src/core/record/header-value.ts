@@ -38,3 +38,29 @@ export const CONTENT_TYPE_NAMES: ReadonlyMap<number, string> = new Map([
   [7, 'arrow'],
   [8, 'ref'],
 ]);
+
+/** The `key_kind` of a header whose key is text. */
+export const TEXT_KEY_KIND = 2;
+
+/** Reads a header's value as a reply has it. `bytesOf` decodes base64. */
+export function headerValueOf(
+  replied: { readonly kind: Exclude<HeaderValue['kind'], 'null'>; readonly value: boolean | number | string } | null,
+  bytesOf: (base64: string) => Uint8Array,
+): HeaderValue {
+  if (replied === null) return { kind: 'null', value: null };
+  const { kind, value } = replied;
+  switch (kind) {
+    case 'bool':
+      return { kind, value: value === true };
+    case 'int':
+    case 'uint':
+      return { kind, value: BigInt(value) };
+    // Values that JSON can't express arrive as text, such as "NaN" and "-0.0". `Number` parses them.
+    case 'float':
+      return { kind, value: Number(value) };
+    case 'string':
+      return { kind, value: String(value) };
+    case 'raw':
+      return { kind, value: bytesOf(String(value)) };
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Decodes single records for people, as a filter reads them. It judges none. The commands use it on their main thread,
+ * and the service in a worker.
+ *
+ * The reference evaluator chooses the schema. One that only the registry has leaves the record undecoded, and its name
+ * in the schema cache's `takeWanted`. The caller fetches it and asks again.
+ */
+import { isUtf8 } from 'node:buffer';
+import type { PayloadDecoders } from '../../codec/schema-decoders.js';
+import { isJson } from '../../core/json/is-json.js';
+import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
+import { headerValueOf, SCHEMA_ID_KEY, TEXT_KEY_KIND } from '../../core/record/header-value.js';
+import { NOT_LOOKED_UP } from '../../core/record/not-looked-up.js';
+import { PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
+import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
+import { Reading } from '../../filter/oracle/evaluate.js';
+import { readableJson } from '../../filter/typed-values.js';
+import type { PageRecord } from '../../wire/page.js';
+import type { ScanCompiler } from '../compile/compile.js';
+import { sharedDecoders } from '../compile/payload-decoders.js';
+import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
+
+/** A line of a text, or a record of a JSON page, with its payload as bytes. A null payload is a tombstone. */
+export type Undecoded = { readonly payload: Buffer | null } & (
+  { readonly line: number } | { readonly record: Omit<PageRecord, 'payload'> }
+);
+
+/** A payload for people. */
+export interface Readable {
+  /** The payload as JSON. Undefined if it doesn't decode. */
+  readonly json: string | undefined;
+  /** True if the stored bytes are readable as they are: JSON without a prefix, or text. */
+  readonly isPlain: boolean;
+  /** The schema that the record names. The members are named like those of `record` in an expression. */
+  readonly names: { readonly schema?: string | undefined } & ReturnType<typeof schemaMembers>;
+}
+
+const OPENING_BRACE = 0x7b;
+
+export class RecordDecoder {
+  readonly filter: LoweredFilter;
+  readonly limits: EvaluationLimits;
+  private readonly decoders: PayloadDecoders;
+
+  /** Refuses a filter that doesn't compile. */
+  constructor(compiler: ScanCompiler, filter: FilterTextSpec, schemas: readonly SchemaSpec[]) {
+    const seen = compiler.schemaCache.seenBy(schemas);
+    this.filter = compiler.compileText(filter, seen).lowered;
+    this.decoders = sharedDecoders(seen)(this.filter);
+    this.limits = compiler.limits;
+  }
+
+  /** True if the payload needs no decoding to be read. It is a quick test, so false proves nothing. */
+  isPlain(found: Undecoded): boolean {
+    const { codec } = this.filter;
+    if (found.payload === null || codec === 'text') return true;
+    return (codec === 'auto' || codec === 'json') && found.payload[0] === OPENING_BRACE && !hasSchemaHeader(found);
+  }
+
+  readable(found: Undecoded): Readable {
+    const { payload } = found;
+    if (payload === null) return { json: 'null', isPlain: true, names: {} };
+    const { codec } = this.filter;
+    const mayBeJson = codec === 'auto' || codec === 'json';
+    // The reference decoder is slow, and most records don't need it.
+    const own = mayBeJson && !hasSchemaHeader(found) ? jsonText(payload) : undefined;
+    if (own !== undefined && payload[0] === OPENING_BRACE) return { json: own, isPlain: true, names: {} };
+    const { decoded, name, writer, bytes = payload } = this.readingOf(found).datum!;
+    const names = {
+      schema: writer?.typeName,
+      ...schemaMembers(name),
+      ...(writer?.id !== undefined && { schema_id: writer.id }),
+    };
+    if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
+    const isReadAsJson = mayBeJson && writer === undefined;
+    return {
+      json: (isReadAsJson ? jsonText(bytes) : undefined) ?? readableJson(decoded.value),
+      isPlain: codec === 'text' || (isReadAsJson && bytes.length === payload.length),
+      names,
+    };
+  }
+
+  /** Returns a key as JSON, if it is a JSON object or names its schema. */
+  readableKey(found: Undecoded): string | undefined {
+    if (!('record' in found) || typeof found.record.key !== 'string') return undefined;
+    const datum = this.readingOf(found).keyDatum;
+    if (datum?.decoded.ok !== true || (datum.name === undefined && !(datum.decoded.value instanceof Map)))
+      return undefined;
+    return (datum.writer === undefined ? jsonText(datum.bytes!) : undefined) ?? readableJson(datum.decoded.value);
+  }
+
+  /** Finds out what is wrong with a bad record. */
+  faultOf(found: Undecoded, reason: string, isRegistryDown: boolean): NamedFault {
+    const reading = this.readingOf(found);
+    const { maxPayloadBytes } = this.limits;
+    const isLong = (found.payload?.length ?? Infinity) > maxPayloadBytes;
+    const size = isLong
+      ? `the record has over ${maxPayloadBytes} bytes`
+      : 'the expression needs too much work for this record';
+    const isOfSize = reason === 'too_large' && (isLong || reading.decoded?.ok === true);
+    // This reading has its own share of requests, so it can find a schema that the search went without.
+    const isFoundNow = reason === 'unknown_schema' && !isRegistryDown && reading.decoded?.ok !== false;
+    const detail = reading.faultDetail ?? (isOfSize ? size : isFoundNow ? `its schema ${NOT_LOOKED_UP}` : undefined);
+    return { reason, detail, ...schemaMembers(reading.schema) };
+  }
+
+  readingOf(found: Undecoded): Reading {
+    const { headers: stored = [], key } = 'record' in found ? found.record : {};
+    const named = stored.filter(({ key_kind: kind }) => kind === TEXT_KEY_KIND);
+    const headers = new Map(named.map(({ key: name, value }) => [name, headerValueOf(value, bytesOf)]));
+    const payload = 'line' in found && found.payload?.at(-1) === 0x0d ? found.payload.subarray(0, -1) : found.payload;
+    const record = { payload, key: typeof key === 'string' ? bytesOf(key) : key, headers: () => headers };
+    return new Reading(this.filter, this.decoders, limitsFor(this.filter, this.limits), headers, record);
+  }
+}
+
+function bytesOf(base64: string): Uint8Array {
+  return Buffer.from(base64, 'base64');
+}
+
+function hasSchemaHeader(found: Undecoded): boolean {
+  const headers = 'record' in found ? (found.record.headers ?? []) : [];
+  return headers.some(({ key }) => key === SCHEMA_ID_KEY || Object.values(PAYLOAD_SCHEMA_HEADERS).includes(key));
+}
+
+/** JSON keeps its own text, and so every digit. Returns undefined for anything else. */
+function jsonText(bytes: Uint8Array): string | undefined {
+  if (!isUtf8(bytes)) return undefined;
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+  return isJson(text) ? text.replaceAll(/[\t\r\n]/g, '') : undefined;
+}
