@@ -100,6 +100,17 @@ export function topicsNamed(names: readonly string[]): Question<readonly TopicOu
   });
 }
 
+export interface ListedTopic {
+  readonly name: string;
+  readonly partitions: number;
+}
+
+/** The topics that the user may describe. */
+export const TOPICS: Question<readonly ListedTopic[]> = METADATA.question(
+  { topics: null, createsTopics: false },
+  ({ topics }) => topics.map(({ name, partitions }) => ({ name: name ?? '', partitions: partitions.decode().length })),
+);
+
 /** A name that Kafka doesn't allow counts as missing. */
 export function isNoTopic(error: number): boolean {
   return error === KAFKA_ERRORS.unknownTopic || error === KAFKA_ERRORS.invalidTopic;

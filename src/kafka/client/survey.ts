@@ -13,7 +13,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault, faultOf } from './broker-fault.js';
 import { type Cluster, unlessAborted } from './cluster.js';
 import { type Commits, commitsOf, coordinatorOf, GROUP_NAMES, LOG_END, LOG_START, offsetsAt } from './questions.js';
-import { isNoTopic, type ListedOffset, OUTLINE, type Question } from './questions.js';
+import { isNoTopic, type ListedOffset, type ListedTopic, OUTLINE, type Question, TOPICS } from './questions.js';
 
 const PAUSE_MS = SURVEY_RETRY_MS_MAX / 10;
 
@@ -28,6 +28,14 @@ export interface TopicRanges {
   readonly id: string;
   /** One for each partition: its range, or why that is unknown. */
   readonly partitions: readonly (Range | Refusal)[];
+}
+
+/** A part of a topic. A time stands for the first record at or after it, or for the end if there is none. */
+interface Wanted {
+  readonly sinceMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+  /** Other partitions aren't asked for, and their entries mean nothing. */
+  readonly indexes?: readonly number[] | undefined;
 }
 
 export interface TopicReaders {
@@ -60,6 +68,19 @@ export class Survey {
     return this.#ranges.get(key)!;
   }
 
+  /** Measures a part of a topic. Asks again for a moment while a leader is missing or has moved. */
+  async between(topic: string, isCommitted: boolean, wanted: Wanted): Promise<TopicRanges> {
+    const found = await this.#findRanges(topic, isCommitted, wanted);
+    const ranges = wanted.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
+    const mayPass = ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
+    if (!mayPass || this.#gone.aborted || (this.#pausedMs += PAUSE_MS) > SURVEY_RETRY_MS_MAX) return found;
+    return pause(PAUSE_MS).then(() => this.between(topic, isCommitted, wanted));
+  }
+
+  topics(): Promise<readonly ListedTopic[]> {
+    return this.#ask(undefined, TOPICS);
+  }
+
   /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
   async commits(group: string, topic: string): Promise<Commits> {
     const coordinator = await this.#ask(undefined, coordinatorOf(group));
@@ -76,27 +97,41 @@ export class Survey {
     return (this.#readers ??= this.#findReaders());
   }
 
-  async #findRanges(topic: string, isCommitted: boolean): Promise<TopicRanges> {
+  async #findRanges(topic: string, isCommitted: boolean, wanted: Wanted = {}): Promise<TopicRanges> {
     const { error, id, leaders } = await this.#reach('', () => this.#cluster.topic(topic));
     if (isNoTopic(error)) refuse('not_found', 'No partition of this topic was found.');
     if (error !== KAFKA_ERRORS.none) throw this.#refusal(error);
     const noLeader = this.#cluster.refusalOf(new BrokerFault('has no leader for this partition'));
     const partitions = leaders.map((): Range | Refusal => noLeader);
+    const asked = [...new Set(wanted.indexes ?? leaders.keys())];
     const askLeader = async (leader: BrokerAddress): Promise<void> => {
-      const indexes = [...leaders.keys()].filter((index) => leaders[index] === leader);
-      const ask = (time: number) => this.#ask(leader, offsetsAt({ topic, isCommitted }, indexes, time));
+      const indexes = asked.filter((index) => leaders[index] === leader);
       // Kafka refuses a request that names a partition twice.
-      const answers = await Promise.all([ask(LOG_START), ask(LOG_END)]).catch(asRefusal);
+      const ask = (...times: (number | undefined)[]) =>
+        Promise.all(
+          times.map(async (time) =>
+            time === undefined ? time : this.#ask(leader, offsetsAt({ topic, isCommitted }, indexes, time)),
+          ),
+        );
+      // The end is asked for first, so that a record which arrives between two answers isn't skipped.
+      const answers = await ask(LOG_START, LOG_END)
+        .then(async (bounds) => [...bounds, ...(await ask(wanted.sinceMs, wanted.untilMs))])
+        .catch(asRefusal);
       for (const index of indexes)
-        partitions[index] = answers instanceof Refusal ? answers : this.#rangeOf(answers[0](index), answers[1](index));
+        partitions[index] = answers instanceof Refusal ? answers : this.#rangeOf(answers.map((of) => of?.(index)));
     };
-    await Promise.all([...new Set(leaders)].flatMap((leader) => (leader === undefined ? [] : [askLeader(leader)])));
+    await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(askLeader));
     return { id, partitions };
   }
 
-  #rangeOf(start: ListedOffset, end: ListedOffset): Range | Refusal {
-    const error = start.error || end.error;
-    return error === KAFKA_ERRORS.none ? { start: start.offset, end: end.offset } : this.#refusal(error);
+  #rangeOf(answers: readonly (ListedOffset | undefined)[]): Range | Refusal {
+    const error = answers.find((one) => one?.error)?.error;
+    if (error !== undefined) return this.#refusal(error);
+    const [first, last, since, until] = answers.map((one) => one?.offset);
+    // Kafka answers −1 if all records are older.
+    const within = (offset: number, least: number) => (offset < 0 ? last! : Math.min(Math.max(offset, least), last!));
+    const start = within(since ?? first!, first!);
+    return { start, end: within(until ?? last!, start) };
   }
 
   /** Each broker lists the groups that it coordinates. */
@@ -146,7 +181,7 @@ export class Survey {
   }
 }
 
-function asRefusal(thrown: unknown): Refusal {
+export function asRefusal(thrown: unknown): Refusal {
   if (thrown instanceof Refusal) return thrown;
   throw thrown;
 }

@@ -8,7 +8,6 @@ import type { FaultState, LogPlace, Progress, StoredOffset } from '../../catalog
 import type { ViewObject } from '../../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
 import { checkStoredOffset, type LogState } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
@@ -21,15 +20,12 @@ import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Runner } from '../runner.js';
 import { scanPage } from '../scan-page.js';
+import { NO_GROUP, type Probe, storedRange, UNFILTERED } from '../stored-range.js';
 import type { GroupTallies } from './group-tallies.js';
 import { committedFigures, type Figures, problemFor, totalsOf } from './kafka-lag.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
-
-/** The ids of a measurement's pages, which nobody acknowledges. */
-const NO_GROUP = { group_id: 0, policy_generation: 0 };
-const UNFILTERED: ResolvedEntry = { policy: { group: NO_GROUP }, definition: null };
 
 export interface LagOptions {
   readonly runner: Runner;
@@ -202,7 +198,8 @@ export class LagMeasurement {
       const key = JSON.stringify([wanted, request.partition_id]);
       // The group may have read records that arrived after the range was found for another group.
       if (done > ((await this.#ranges.get(key))?.end ?? Infinity)) this.#ranges.delete(key);
-      return kept(this.#ranges, key, () => this.#range(request));
+      const probe: Probe = (start) => this.#scan({ ...request, start, max_examined: 1 }, UNFILTERED);
+      return kept(this.#ranges, key, () => storedRange(probe));
     };
     return { ids, rangeOf };
   }
@@ -219,24 +216,6 @@ export class LagMeasurement {
 
   #survey(cluster: Cluster): Survey {
     return kept(this.#surveys, cluster, () => new Survey(cluster, this.#options.gone));
-  }
-
-  async #range(request: ScanRequest): Promise<Range> {
-    const first = await this.#scan({ ...request, start: 'first', max_examined: 1 }, UNFILTERED);
-    const end = await this.#end(request);
-    const noRecord = first.stop === 'corrupt' ? 0 : end;
-    return { start: first.next_scan_offset === undefined ? noRecord : first.next_scan_offset - first.examined, end };
-  }
-
-  async #end(request: ScanRequest): Promise<number> {
-    // A start beyond all records opens only the newest file, while `last` also walks through the one before it.
-    const { stop, frontier } = await this.#scan({ ...request, start: { offset: OFFSET_MAX } }, UNFILTERED);
-    if (stop === 'end_of_visible' && frontier !== undefined) return frontier + 1;
-    const last = await this.#scan({ ...request, start: 'last', max_examined: 1 }, UNFILTERED);
-    if (last.stop === 'corrupt') {
-      refuse('source_corrupt', 'Damage hides the end of the log. Check it with winnow inspect --verify.');
-    }
-    return last.next_scan_offset ?? (last.frontier ?? -1) + 1;
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */

@@ -1,0 +1,38 @@
+/**
+ * Finds offsets in a store's partition with unfiltered scans of at most one record. That works for every layout, and
+ * gives what a scan would see.
+ */
+import { refuse } from '../core/error-codes.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
+import type { Range } from '../kafka/client/survey.js';
+import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
+import type { Page } from '../wire/page.js';
+import type { ScanRequest } from '../wire/scan-request.js';
+
+/** The ids of pages that nobody acknowledges. */
+export const NO_GROUP = { group_id: 0, policy_generation: 0 };
+/** Replaces the catalog lookup, so a scan has no filter. */
+export const UNFILTERED: ResolvedEntry = { policy: { group: NO_GROUP }, definition: null };
+
+/** Scans the partition from `start` without a filter, up to one record. Throws if time runs out. */
+export type Probe = (start: NonNullable<ScanRequest['start']>) => Promise<Page>;
+
+export async function storedRange(probe: Probe): Promise<Range> {
+  const first = await probe('first');
+  const end = await storedEnd(probe);
+  const noRecord = first.stop === 'corrupt' ? 0 : end;
+  return { start: first.next_scan_offset === undefined ? noRecord : first.next_scan_offset - first.examined, end };
+}
+
+async function storedEnd(probe: Probe): Promise<number> {
+  // A start beyond all records opens only the newest file, while `last` also walks through the one before it.
+  const { stop, frontier } = await probe({ offset: OFFSET_MAX });
+  if (stop === 'end_of_visible' && frontier !== undefined) return frontier + 1;
+  const last = await probe('last');
+  if (last.stop === 'corrupt') refuseHidden('the end of the log');
+  return last.next_scan_offset ?? (last.frontier ?? -1) + 1;
+}
+
+export function refuseHidden(what: string): never {
+  refuse('source_corrupt', `Damage hides ${what}. Check it with winnow inspect --verify.`);
+}

@@ -1,0 +1,141 @@
+/**
+ * Finds the offsets that a time range covers in each partition of a topic, on a broker or in a store.
+ *
+ * Invariant: every wanted partition is in the result. One that can't be measured has a problem, never an empty range.
+ */
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { DEADLINE_MS_MAX } from '../core/limits/limits.js';
+import { identityOfTopic } from '../core/log-identity.js';
+import { nearestWord } from '../filter/dialect/nearest-word.js';
+import { printedId } from '../kafka/client/questions.js';
+import { asRefusal, type Range, Survey } from '../kafka/client/survey.js';
+import { refuseClientGone } from '../run/acquire.js';
+import type { Asker as Caller } from '../run/run-request.js';
+import type { Runner } from '../run/runner.js';
+import { scanPage } from '../run/scan-page.js';
+import { type Probe, refuseHidden, storedRange, UNFILTERED } from '../run/stored-range.js';
+import type { ScanRequest } from '../wire/scan-request.js';
+
+/** `mayList` says which other topics a message may name. Default: none. */
+type Asker = Caller & { readonly mayList?: (topic: string) => boolean };
+
+/** A topic in a `store` or on a `broker`. Exactly one of the two is given. */
+export interface SearchedLog extends Pick<ScanRequest, 'source' | 'store' | 'broker' | 'isolation'> {
+  /** Default: all. */
+  readonly partitions?: readonly number[] | undefined;
+}
+
+/** Microseconds, half-open. Each stands for the first record at or after it, or for the end if there is none. */
+export interface TimeRange {
+  readonly sinceUs?: number | undefined;
+  readonly untilUs?: number | undefined;
+}
+
+/** Half-open offsets, with `start <= end`. */
+export interface PartitionRange extends Range {
+  readonly partition: number;
+}
+
+export interface PartitionProblem {
+  readonly partition: number;
+  readonly problem: Problem;
+}
+
+export interface LogRanges {
+  /** Of a broker's topic (`core/log-identity.ts`). In a store each partition has its own, which its pages tell. */
+  readonly identity: string | undefined;
+  /** Ascending. */
+  readonly partitions: readonly (PartitionRange | PartitionProblem)[];
+}
+
+/** Throws `not_found` for a missing topic or partition, and what a scan throws if the source as a whole fails. */
+export async function rangesOf(
+  runner: Runner,
+  log: SearchedLog,
+  times: TimeRange,
+  asker: Asker,
+  signal: AbortSignal,
+): Promise<LogRanges> {
+  const { source, store, broker } = log;
+  if ((store === undefined) === (broker === undefined))
+    refuse('invalid_request', 'Give either `store` or `broker`.', { field: '/broker' });
+  if (store !== undefined) {
+    const partitions: (PartitionRange | PartitionProblem)[] = [];
+    const ids = await runner.topics.list({ ...source, log: { store } }, asker.shard);
+    if (ids.length === 0) refuseMissing(log, [], asker);
+    for (const partition of wantedOf(log, ids)) {
+      const range = await inStore(probeOf(runner, log, partition, asker, signal), times).catch(asRefusal);
+      if (signal.aborted) refuseClientGone();
+      partitions.push(entryOf(partition, range));
+    }
+    return { identity: undefined, partitions };
+  }
+  const survey = new Survey(runner.topics.clusterOf(broker!, source.stream), signal);
+  const [sinceMs, untilMs] = [times.sinceUs, times.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
+  const found = await survey
+    .between(source.topic, log.isolation !== 'uncommitted', { sinceMs, untilMs, indexes: log.partitions })
+    .catch(asRefusal);
+  if (signal.aborted) refuseClientGone();
+  if (found instanceof Refusal) {
+    if (found.code !== 'not_found') throw found;
+    const names = (await survey.topics().catch(() => [])).map(({ name }) => name);
+    return refuseMissing(log, names, asker);
+  }
+  const topicId = printedId(found.id);
+  return {
+    identity: topicId === '' ? undefined : identityOfTopic(topicId),
+    partitions: wantedOf(log, [...found.partitions.keys()]).map((id) => entryOf(id, found.partitions[id]!)),
+  };
+}
+
+/** Returns a probe whose pages have the record's offset and time. */
+export function probeOf(
+  runner: Runner,
+  { partitions: _partitions, ...log }: SearchedLog,
+  partition_id: number,
+  asker: Asker,
+  signal: AbortSignal,
+): Probe {
+  const filters = [{ id: 'probe', group: 'probe' }];
+  const budgets = { max_examined: 1, deadline_ms: DEADLINE_MS_MAX };
+  return async (start) => {
+    const request: ScanRequest = { v: 1, ...log, partition_id, filters, start, reply: 'offsets', ...budgets };
+    const wanted = { request, resolved: new Map([[0, UNFILTERED]]), isCounted: false };
+    const page = await scanPage(runner, wanted, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, signal);
+    if (page.stop !== 'deadline' && page.stop !== 'cancelled') return page;
+    return refuse('unavailable', 'The place in this partition was not found in time. Try again.');
+  };
+}
+
+async function inStore(probe: Probe, { sinceUs, untilUs }: TimeRange): Promise<Range> {
+  const whole = await storedRange(probe);
+  const offsetAt = async (timestamp: number): Promise<number> => {
+    const { stop, offsets: [offset] = [] } = await probe({ timestamp: Math.max(timestamp, 0) });
+    if (offset === undefined && stop !== 'end_of_visible') refuseHidden('the place of that time');
+    return Math.min(offset ?? Infinity, whole.end);
+  };
+  const start = sinceUs === undefined ? Math.min(whole.start, whole.end) : await offsetAt(sinceUs);
+  return { start, end: untilUs === undefined ? whole.end : Math.max(start, await offsetAt(untilUs)) };
+}
+
+function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): readonly number[] {
+  if (partitions === undefined) return ids;
+  const [known, wanted] = [new Set(ids), new Set(partitions)];
+  const given = partitions.find((id) => !known.has(id));
+  if (given === undefined) return ids.filter((id) => wanted.has(id));
+  const has = `it has ${ids.length}, numbered from ${ids[0]}`;
+  return refuse('not_found', `Topic ${source.topic} has no partition ${given}: ${has}.`, { given });
+}
+
+function refuseMissing({ source, store, broker }: SearchedLog, names: readonly string[], { mayList }: Asker): never {
+  const listed = names.filter((name) => mayList?.(name) === true);
+  const near = nearestWord(source.topic, listed);
+  const place = store === undefined ? `Broker ${broker}` : `Store ${store}`;
+  const hint = near === undefined ? '' : ` Did you mean ${near}?`;
+  return refuse('not_found', `${place} has no topic ${source.topic}.${hint}`, { field: '/source/topic' });
+}
+
+function entryOf(partition: number, range: Range | Refusal): PartitionRange | PartitionProblem {
+  return range instanceof Refusal ? { partition, problem: range.problem } : { partition, ...range };
+}
