@@ -35,8 +35,8 @@ export class RequestTrace implements RequestAtWork {
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
   readonly permit: Permit;
 
-  /** Returns the caller with its current grants. */
-  private callerNow: () => Caller | undefined = () => this.caller;
+  /** Returns the caller with its current grants, or `undefined` once its key is revoked. */
+  callerNow: () => Caller | undefined = () => this.caller;
   private readonly reply: ServerResponse;
   /** True if we abandoned the reply because the client didn't read it. `writableFinished` is unreliable then. */
   private isCut = false;

@@ -11,12 +11,9 @@
  *
  * Invariants: every length is checked before use. A block is either decoded completely or malformed.
  */
-import { CONTENT_TYPE_KEY } from '../core/record/header-value.js';
+import { CONTENT_TYPE_KEY, TEXT_KEY_KIND } from '../core/record/header-value.js';
 import type { HeaderValue } from '../core/record/header-value.js';
 import { isNullHeader } from './plain-frame.js';
-
-/** Key kind of entries that filters can name. */
-export const TEXT_KEY_KIND = 2;
 
 const FIELD_BYTES_MAX = 255;
 const LENGTH_BYTES = 4;

@@ -17,7 +17,7 @@ import {
   SLOT_STRING_ESCAPED,
 } from '../core/record/slots.js';
 import type { ValueTape } from '../core/record/value-tape.js';
-import { TEXT_KEY_KIND } from './header-block.js';
+import { TEXT_KEY_KIND } from '../core/record/header-value.js';
 import { HeaderWalker } from './header-walker.js';
 import { readU32 } from './little-endian.js';
 

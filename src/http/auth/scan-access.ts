@@ -21,8 +21,14 @@ import type { RequestTrace } from '../trace.js';
 /** The group name used to check filters that have no group. No real group has an empty name. */
 const NO_GROUP = '';
 
+/** What decides whether a scan is allowed. The partition `*` stands for all of them. */
+interface WantedScan extends Pick<ScanRequest, 'source' | 'segments' | 'store' | 'broker'> {
+  readonly partition_id: number | '*';
+  readonly filters: readonly { readonly group?: string | undefined }[];
+}
+
 /** Throws `forbidden` if the scan isn't allowed. Returns a function that tells whether it is still allowed. */
-export function scanAccess({ caller, permit }: Pick<RequestTrace, 'caller' | 'permit'>, request: ScanRequest) {
+export function scanAccess({ caller, permit }: Pick<RequestTrace, 'caller' | 'permit'>, request: WantedScan) {
   if (caller === undefined) return () => true;
   const { source, segments = [], filters } = request;
   const { stream, topic } = source;
@@ -52,6 +58,26 @@ export function scanAccess({ caller, permit }: Pick<RequestTrace, 'caller' | 'pe
 }
 
 /**
+ * Like {@link scanAccess}, for scans of all `partitions` of a topic, by default every one. Without `group` the caller
+ * must be allowed any filter. A search can stay open for days, so the returned function checks every grant again.
+ */
+export function topicAccess(
+  trace: Pick<RequestTrace, 'caller' | 'callerNow' | 'permit'>,
+  log: Pick<ScanRequest, 'source' | 'store' | 'broker'> & { readonly partitions?: readonly number[] | undefined },
+  group?: string,
+): () => boolean {
+  // Only the grants on stores tell partitions apart.
+  const partitions = log.store !== undefined && log.partitions?.length ? log.partitions : (['*'] as const);
+  const check = (): void => {
+    // `permit` refuses a revoked key.
+    const asking = { caller: trace.callerNow() ?? trace.caller, permit: trace.permit };
+    for (const partition_id of partitions) scanAccess(asking, { ...log, partition_id, filters: [{ group }] });
+  };
+  check();
+  return () => isAllowed(check);
+}
+
+/**
  * True if the caller may read a topic's records from Kafka, by itself or through `group`. A grant on a stream isn't
  * enough: a registry's subjects don't tell streams apart, so anybody could name another's topic under their own stream.
  */
@@ -63,7 +89,7 @@ export function mayReadTopic(caller: Caller | undefined, stream: string, topic: 
 
 function checkPartition(
   caller: Caller,
-  { source: { stream, topic }, partition_id: partition }: ScanRequest,
+  { source: { stream, topic }, partition_id: partition }: WantedScan,
   store: string,
   resources: readonly Resource[],
 ): void {
