@@ -10,7 +10,7 @@
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { copyChunk } from '../copy-chunk.js';
-import { TEXT_KEY_KIND } from '../header-block.js';
+import { TEXT_KEY_KIND } from '../../core/record/header-value.js';
 import { readU32, writeU32 } from '../little-endian.js';
 import {
   MARK_KEY_LAST,
