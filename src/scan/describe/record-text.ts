@@ -60,14 +60,14 @@ export function textOf(base64: string): string | undefined {
 }
 
 /** RFC 3339 in UTC, with three decimals, or six if it needs them. 0 means no time. */
-function timeOf(micros: bigint): string | undefined {
+export function timeOf(micros: bigint): string | undefined {
   if (micros <= 0n || micros >= TIME_END_US) return undefined;
   const rest = micros % 1000n === 0n ? '' : String(micros % 1000n).padStart(3, '0');
   return new Date(Number(micros / 1000n)).toISOString().replace('Z', `${rest}Z`);
 }
 
 /** A name that is repeated gets the list of its values. Bytes that aren't UTF-8 become `{"base64": …}`. */
-function headersByName(headers: NonNullable<PageRecord['headers']>): object {
+export function headersByName(headers: NonNullable<PageRecord['headers']>): object {
   const byName = new Map<string, unknown[]>();
   for (const { key, key_kind: keyKind, value } of headers) {
     const name = keyKind === TEXT_KEY_KIND ? key : `base64:${key}`;
