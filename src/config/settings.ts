@@ -138,7 +138,7 @@ export const SETTINGS = {
       min: '10ms',
       max: '60s',
       doc:
-        "Time after which a slice's worker is killed. A scan of many filters gets 2 ms more per filter, and 40 ms " +
+        "CPU time after which a slice's worker is killed. A scan of many filters gets 2 ms more per filter, and 40 ms " +
         'per KiB of CEL, for compiling.',
     }),
   },

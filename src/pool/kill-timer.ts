@@ -1,5 +1,6 @@
 /**
- * Decides when a task has run too long (docs/contract/scan-protocol.md §4).
+ * Decides when a task has run too long (docs/contract/scan-protocol.md §4). What counts is its worker's CPU time,
+ * so that a busy machine or Ctrl-Z kills nothing.
  *
  * The bounds on work are made for payloads of 1 MiB, and work grows in step with the payload. So a task gets
  * `slice.kill_after` for each MiB of its largest record, up to the payload limit. Otherwise an allowed record could get
@@ -14,21 +15,39 @@ export interface KillTimes {
   readonly payloadBytesMax: number;
 }
 
+export interface TimedWorker {
+  /** The CPU time that it has used since it started, or NaN if that is unknown just now. */
+  cpuMs(): number;
+  kill(): void;
+}
+
+/** Most tasks are over by then, so they never pay for reading the CPU time. It is taken as spent. */
+const FIRST_LOOK_MS = 50;
+
+/** A task that gets no CPU, such as one that waits for a dead disk, is given up after this many times its limit. */
+const WAITING_TIMES_MAX = 30;
+
 export class KillTimer {
-  /** The time that the task has been given so far. */
+  /** The CPU time that the task has been given so far. */
   allowedMs: number;
   private timer: NodeJS.Timeout;
 
-  constructor(task: WorkerTask, { killAfterMs, compileMs, payloadBytesMax }: KillTimes, kill: () => void) {
-    const onTime = (): void => {
-      const shares = Math.ceil(Math.min(largeRecordBytes(task), payloadBytesMax) / PAYLOAD_BYTES_MAX);
-      const moreMs = shares * killAfterMs + compileMs - this.allowedMs;
-      if (moreMs <= 0) return kill();
-      this.allowedMs += moreMs;
-      this.timer = setTimeout(onTime, moreMs);
-    };
+  constructor(task: WorkerTask, { killAfterMs, compileMs, payloadBytesMax }: KillTimes, worker: TimedWorker) {
     this.allowedMs = killAfterMs + compileMs;
-    this.timer = setTimeout(onTime, this.allowedMs);
+    // The sum of the timer's delays. Unlike a clock, it leaves out the time for which the process was stopped.
+    let waitedMs = Math.min(FIRST_LOOK_MS, this.allowedMs);
+    let startMs = Number.NaN;
+    const look = (): void => {
+      const shares = Math.ceil(Math.min(largeRecordBytes(task), payloadBytesMax) / PAYLOAD_BYTES_MAX);
+      this.allowedMs = Math.max(1, shares) * killAfterMs + compileMs;
+      const cpuMs = worker.cpuMs();
+      if (Number.isNaN(startMs)) startMs = cpuMs - Math.min(waitedMs, FIRST_LOOK_MS);
+      const leftMs = this.allowedMs - (cpuMs - startMs || 0);
+      if (leftMs <= 0 || waitedMs >= this.allowedMs * WAITING_TIMES_MAX) return worker.kill();
+      waitedMs += leftMs;
+      this.timer = setTimeout(look, leftMs);
+    };
+    this.timer = setTimeout(look, waitedMs);
   }
 
   stop(): void {

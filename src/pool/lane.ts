@@ -12,6 +12,7 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:wor
 import type { Piscina } from 'piscina';
 import type { WorkerReply, WorkerTask } from '../scan/task.js';
 import { taskBuffers } from './carried.js';
+import { cpuMsOf } from './cpu-time.js';
 import type { ThreadMessage, ThreadTask } from './thread.js';
 
 /** The result of a task: its reply, the exception that it threw, or `null` if its thread was lost. */
@@ -30,6 +31,7 @@ export class Lane {
   /** Resolves when the thread can't run any more code. Its end of the port closes only then. */
   readonly silent: Promise<void>;
   private isGone = false;
+  private cpuFile: string | undefined;
   private readonly port: MessagePort;
   private readonly killer = new AbortController();
   private announce: () => void = () => undefined;
@@ -64,6 +66,10 @@ export class Lane {
     });
   }
 
+  cpuMs(): number {
+    return cpuMsOf(this.cpuFile);
+  }
+
   /**
    * Kills the thread; its task is answered soon after. If the reply is already waiting on the port, the thread is
    * spared, because it was the main thread that was late.
@@ -84,6 +90,7 @@ export class Lane {
   private receive(message: ThreadMessage): void {
     if ('ready' in message) {
       this.isReady = true;
+      this.cpuFile = message.cpuFile;
       this.announce();
     } else if ('reply' in message) {
       this.answer(message);

@@ -34,7 +34,7 @@ export interface PoolOptions {
   readonly workers: number;
   readonly setup: WorkerSetup;
   /**
-   * A task that runs longer than this many milliseconds is stopped with its worker (docs/contract/scan-protocol.md §4).
+   * A task that uses more than this many milliseconds of CPU time is stopped with its worker (docs/contract/scan-protocol.md §4).
    */
   readonly killAfterMs: number;
   /** Called after a worker was lost. Its replacement is already starting. */
@@ -127,7 +127,7 @@ export class ScanPool {
     this.running += 1;
     const { killAfterMs, setup } = this.options;
     const { payloadBytesMax = PAYLOAD_BYTES_MAX } = setup;
-    const timer = new KillTimer(task, { killAfterMs, compileMs, payloadBytesMax }, () => lane.kill());
+    const timer = new KillTimer(task, { killAfterMs, compileMs, payloadBytesMax }, lane);
     const answer = await lane.run(task);
     timer.stop();
     this.running -= 1;

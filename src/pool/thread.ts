@@ -13,6 +13,7 @@ import { type MessagePort, workerData } from 'node:worker_threads';
 import { isMemoryExhausted } from '../core/memory-exhausted.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { replyBuffers } from './carried.js';
+import { ownCpuFile } from './cpu-time.js';
 
 /** The worker's setup, plus the URL of its entry point. */
 export interface ThreadSetup extends WorkerSetup {
@@ -21,7 +22,7 @@ export interface ThreadSetup extends WorkerSetup {
 
 /** A thread sends `ready` once, then one message for each task. */
 export type ThreadMessage =
-  | { readonly ready: true }
+  | { readonly ready: true; readonly cpuFile: string | undefined }
   | { readonly reply: WorkerReply<unknown> }
   /** The entry point threw unexpectedly. This is plain data, because an error loses its fields between threads. */
   | { readonly thrown: { readonly name: string; readonly message: string; readonly stack: string } };
@@ -47,7 +48,7 @@ export default loadEntry().then(
 
 function serve(entry: RunTask, port: MessagePort): Promise<never> {
   port.on('message', (task: WorkerTask) => void answer(entry, port, task));
-  say(port, { ready: true });
+  say(port, { ready: true, cpuFile: ownCpuFile() });
   return new Promise(() => undefined);
 }
 

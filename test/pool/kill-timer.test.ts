@@ -3,7 +3,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { KillTimer } from '../../src/pool/kill-timer.js';
 import { SliceControl } from '../../src/scan/control.js';
-import { CONTROL_CELLS, type SliceTask } from '../../src/scan/task.js';
+import { CONTROL_CELLS, type SliceTask, type WorkerTask } from '../../src/scan/task.js';
 
 const MIB = 2 ** 20;
 
@@ -19,7 +19,11 @@ it.each([
   const bounds = { recordsMax: 10, bytesMax: MIB, timeMaxMs: 10 };
   const task = { kind: 'slice', control: new SharedArrayBuffer(4 * CONTROL_CELLS), bounds } as SliceTask;
   const kill = vi.fn<() => void>();
-  const timer = new KillTimer(task, { killAfterMs: 2000, compileMs: 7, payloadBytesMax: limit * MIB }, kill);
+  const timer = new KillTimer(
+    task,
+    { killAfterMs: 2000, compileMs: 7, payloadBytesMax: limit * MIB },
+    { kill, cpuMs: Date.now },
+  );
   for (const records of slices) {
     const control = new SliceControl({ ...task, clock: PROCESS_CLOCK });
     for (const size of records) control.passed(size * MIB);
@@ -29,4 +33,27 @@ it.each([
   vi.advanceTimersByTime(1);
   expect(kill).toHaveBeenCalledOnce();
   expect(timer.allowedMs).toBe(ms);
+});
+
+function timedTask(cpuMs: () => number) {
+  vi.useFakeTimers();
+  const kill = vi.fn<() => void>();
+  const times = { killAfterMs: 2000, compileMs: 0, payloadBytesMax: MIB };
+  return { kill, timer: new KillTimer({ kind: 'topic' } as WorkerTask, times, { kill, cpuMs }) };
+}
+
+it('a worker that gets a tenth of a CPU has ten times as long', () => {
+  const { kill } = timedTask(() => Math.floor(Date.now() / 100) * 10);
+  vi.advanceTimersByTime(19_000);
+  expect(kill).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1000);
+  expect(kill).toHaveBeenCalledOnce();
+});
+
+it.each([0, Number.NaN])('a worker whose CPU time stays at %d is given up after thirty times its limit', (cpuMs) => {
+  const { kill } = timedTask(() => cpuMs);
+  vi.advanceTimersByTime(59_999);
+  expect(kill).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(2000);
+  expect(kill).toHaveBeenCalledOnce();
 });

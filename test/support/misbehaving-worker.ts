@@ -1,5 +1,5 @@
 /**
- * A worker for the pool's tests. A task's `record` tells it to answer, throw, die, hang, or run out of memory inside or
+ * A worker for the pool's tests. A task's `record` tells it to answer, throw, die, hang, block, or run out of memory inside or
  * outside its heap. If it is given shared cells for turns, the first cell limits how often it can start.
  */
 import { threadId, workerData } from 'node:worker_threads';
@@ -30,6 +30,9 @@ export default async function obey(order: Order): Promise<unknown> {
       break;
     case 'hang':
       for (;;);
+    case 'block':
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
+      return { ok: { threadId } };
     case 'scribble':
       for (let round = 0; ; round++) new Uint8Array(pageMemory!).fill(1 + (round % 255));
     case 'hoard': {

@@ -19,6 +19,12 @@ it('a stuck task is killed with its worker, names the limit, and the next task i
   expect(restarts).toEqual(['killed']);
 });
 
+it("time in which a worker doesn't run is not held against it", async () => {
+  const { pool, restarts } = await start({ killAfterMs: 200 });
+  expect(await pool.run(taskOf('block'))).toHaveProperty('ok');
+  expect(restarts).toEqual([]);
+});
+
 it('a task whose filters take time to compile is given that time on top', async () => {
   const { pool } = await start({ killAfterMs: 100 });
   expect(problemOfReply(await pool.run(taskOf('hang'), 150))).toMatchObject({ retryable: true, limit: 250 });

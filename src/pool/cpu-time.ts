@@ -1,0 +1,31 @@
+/** Tells how much CPU time a worker thread has used. Node 20 can't, so Linux is asked directly. */
+import { readFileSync, readlinkSync } from 'node:fs';
+
+/** Linux counts CPU time in hundredths of a second, whatever the kernel's own tick. */
+const TICK_MS = 10;
+
+/** Returns the file with the calling thread's CPU time, if the system has one. */
+export function ownCpuFile(): string | undefined {
+  try {
+    return `/proc/${readlinkSync('/proc/thread-self')}/stat`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Without a file, the time of the whole process stands in. It is never less, and also stands still under Ctrl-Z. */
+export function cpuMsOf(file: string | undefined): number {
+  if (file === undefined) {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1000;
+  }
+  try {
+    const stat = readFileSync(file, 'latin1');
+    // The thread's name comes first, in brackets, and may contain anything.
+    const [user, system] = stat.slice(stat.lastIndexOf(')')).split(' ').slice(12);
+    return (Number(user) + Number(system)) * TICK_MS;
+  } catch {
+    // The thread is gone, or the process has no file descriptor to spare.
+    return Number.NaN;
+  }
+}
