@@ -144,9 +144,11 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   async *[Symbol.asyncIterator](): AsyncGenerator<WinnowRecord, void, void> {
     if (this.isClosed) return;
     if (this.loops++ === 0) this.membership = this.join?.();
+    const over = new AbortController();
     try {
-      while (!this.isClosed) yield* this.handOut(await this.nextBatch());
+      while (!this.isClosed) yield* this.handOut(await this.nextBatch(over.signal));
     } finally {
+      over.abort();
       if (--this.loops === 0) {
         if (this.isClosed) this.ended.abort();
         await this.membership?.leave();
@@ -235,13 +237,14 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   }
 
   /** Returns no records if none came in time, so that a failure in the background is soon noticed. */
-  private async nextBatch(): Promise<readonly WinnowRecord[]> {
+  private async nextBatch(loopEnded: AbortSignal): Promise<readonly WinnowRecord[]> {
     this.throwFailure();
     if (this.policy.when === 'polling') await this.store();
     const left = this.left.shift();
     if (left !== undefined) return left;
     try {
       const page: ScanPage | undefined = await this.reader.nextPage({ timeoutMs: CHECK_MS });
+      if (page === undefined) this.reader.awaitRecords(loopEnded);
       return page?.records ?? [];
     } catch (error) {
       if (error instanceof ClosedError || isRetryable(error)) return [];

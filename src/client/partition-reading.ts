@@ -43,6 +43,9 @@ export interface JoinedPolicy extends Judging {
   name?: string;
 }
 
+/** An idle consumer notices a change of its group after this time at the latest. */
+const WAIT_MS = 10_000;
+
 export class PartitionReading {
   readonly partitionId: number;
   readonly acks = new AckTracker();
@@ -52,6 +55,10 @@ export class PartitionReading {
   trouble: WinnowError | undefined;
   /** True if the last page reached the end of the visible records. */
   isAtEnd = false;
+  /** The end of the log, if the last read found nothing new and no wait has ended since. */
+  idleAt: number | undefined;
+  /** True while the service is asked to tell when records arrive. The partition isn't read meanwhile. */
+  isAwaited = false;
   /** The error that stops this partition but not the others, from when it is thrown until a read succeeds. */
   stuckAt: WinnowError | undefined;
   /** The member that holds the partition, unless it was assigned by hand. */
@@ -95,6 +102,7 @@ export class PartitionReading {
   async read(signal: AbortSignal): Promise<ScanPage | undefined> {
     const { blockedBy } = this;
     this.blockedBy = undefined;
+    this.idleAt = undefined;
     try {
       if (blockedBy !== undefined) throw blockedBy;
       await this.passSkipped(signal);
@@ -111,6 +119,7 @@ export class PartitionReading {
       }
       await this.store();
       if (blocked !== undefined) throw blocked;
+      if (this.isAtEnd && page.examined === 0) this.idleAt = (page.frontier ?? -1) + 1;
       return undefined;
     } catch (error) {
       if (!isRetryable(error)) {
@@ -123,6 +132,18 @@ export class PartitionReading {
       this.connection.noteRetry(error);
       return undefined;
     }
+  }
+
+  /** Resolves when this idle partition or one of `others` may have a new record. It takes none. */
+  async awaitRecords(others: readonly PartitionReading[], signal: AbortSignal): Promise<void> {
+    const more = {
+      reply: 'count',
+      max_examined: 1,
+      diagnostic: true,
+      wait_ms: WAIT_MS,
+      wait_for: others.map(({ partitionId, idleAt }) => ({ partition_id: partitionId, offset: idleAt })),
+    };
+    await this.scanFrom({ offset: this.idleAt! }, signal, more);
   }
 
   /** Resolves once everything that is done now is stored. Concurrent calls share the next request. */
@@ -195,7 +216,7 @@ export class PartitionReading {
     return this.scanFrom(nextOffset === undefined ? this.origin : { offset: nextOffset }, signal);
   }
 
-  private async scanFrom(start: GroupStart, signal: AbortSignal): Promise<Page> {
+  private async scanFrom(start: GroupStart, signal: AbortSignal, more?: object): Promise<Page> {
     const { stream, topic, generation, store, broker, isolation } = this.group;
     const group = await this.name();
     const { count, maxExamined, maxReplyBytes, largeRecords } = this.budgets;
@@ -213,6 +234,7 @@ export class PartitionReading {
       max_reply_bytes: maxReplyBytes,
       large_records: largeRecords,
       min_catalog_position: this.connection.boundAt.get(pathNamed(this.group, group)),
+      ...more,
     };
     return asPolicyChange(this.connection.ask<Page>({ method: 'POST', path: '/v1/scan', body, signal }));
   }

@@ -8,7 +8,7 @@
  * from another reader, or from before `rejoin()`, can't be acknowledged.
  */
 import type { Connection } from './connection.js';
-import { ClosedError, NotOfThisReaderError, PartitionLostError } from './errors.js';
+import { ClosedError, NotOfThisReaderError, PartitionLostError, ServiceError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
 import type { ScanPage } from './page.js';
 import { type GroupStart, type JoinedPolicy, type PageBudgets, PartitionReading } from './partition-reading.js';
@@ -42,6 +42,8 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private begun: { readonly page: ScanPage; readonly next: number } | undefined;
   private readonly closing = new AbortController();
   private waking = new AbortController();
+  /** False once the service has refused a wait, as version 0.2.0 does. */
+  private canWait = true;
 
   constructor(connection: Connection, group: GroupAddress, plan: ReaderPlan) {
     this.connection = connection;
@@ -173,6 +175,24 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return partition;
   }
 
+  /**
+   * @internal If all partitions of a broker's topic are idle, one waiting scan takes the place of reading them again and
+   * again. It runs in the background until a record arrives, its time is over, or `signal` aborts.
+   */
+  awaitRecords(signal: AbortSignal): void {
+    const all = this.partitions.filter(({ isLost }) => !isLost);
+    if (!this.canWait || this.group.broker === undefined || all.length === 0) return;
+    if (all.some(({ idleAt, isAwaited }) => idleAt === undefined || isAwaited)) return;
+    const ended = (error?: unknown): void => {
+      // Any other trouble is met again by the reads that follow.
+      if (error instanceof ServiceError && error.problem.field?.startsWith('/wait_') === true) this.canWait = false;
+      for (const partition of all) [partition.isAwaited, partition.idleAt] = [false, undefined];
+      this.wake();
+    };
+    for (const partition of all) partition.isAwaited = true;
+    all[0]!.awaitRecords(all.slice(1), signal).then(ended, ended);
+  }
+
   /** @internal Stops reading a partition. The caller can still store what is done. */
   drop(partitionId: number): PartitionReading {
     const partition = this.readings.get(partitionId)!;
@@ -252,7 +272,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   private isReadable(partition: PartitionReading): boolean {
-    return this.isCurrent(partition) && partition.acks.openPages < this.plan.maxUnackedPages;
+    return this.isCurrent(partition) && !partition.isAwaited && partition.acks.openPages < this.plan.maxUnackedPages;
   }
 
   private owned(page: ScanPage, partition: PartitionReading): ScanPage {

@@ -50,6 +50,7 @@ import { type ListedPartition, PartitionList } from './partition-list.js';
 import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
+import { ScanWaits } from './scan-waits.js';
 import { SentIdentities } from './groups/sent-identities.js';
 import type { ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
@@ -86,6 +87,7 @@ type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 export class Runner {
   readonly sent = new SentIdentities();
   readonly topics: TopicPartitions;
+  readonly waits: ScanWaits;
   private readonly options: RunnerOptions;
   /** The running scans, keyed by the controller that cancels each. */
   private readonly running = new Map<AbortController, Promise<unknown>>();
@@ -95,6 +97,7 @@ export class Runner {
 
   constructor(options: RunnerOptions) {
     this.options = options;
+    this.waits = new ScanWaits(this, options.clock);
     this.partitions = new PartitionList(options.clock);
     this.topics = new TopicPartitions(options, this.stopped, async (task, shard) => {
       const endsAtMs = this.waitEndsAtMs({ arrivedAtMs: options.clock.nowMs() });

@@ -14,7 +14,7 @@ import {
   SEGMENTS_PER_SCAN_MAX,
 } from '../core/limits/limits.js';
 import { ABORTED_TRANSACTIONS_MAX } from '../core/limits/read-limits.js';
-import { Budget, Bytes, CLOSED, JsonValue, Uint64Input, words } from './primitives.js';
+import { Budget, Bytes, CLOSED, JsonValue, Uint53, Uint64Input, words } from './primitives.js';
 
 /** The segment formats. A test checks that this list matches the readers in `segment/formats.ts`. */
 export const FORMAT_NAMES = ['iggy', 'iggy_batch', 'iggy_polled', 'ndjson', 'kafka'] as const;
@@ -23,6 +23,12 @@ export const FORMAT_NAMES = ['iggy', 'iggy_batch', 'iggy_polled', 'ndjson', 'kaf
 export const ISOLATIONS = ['committed', 'uncommitted'] as const;
 
 export const REPLY_FORMS = ['records', 'headers', 'offsets', 'count'] as const;
+
+/** The longest wait for records. Many proxies and clients give up on a reply that hasn't begun after 30 s. */
+export const WAIT_MS_MAX = 20_000;
+
+/** The partitions in `wait_for`. They go into every waiting Fetch, twice a second. */
+export const WAIT_FOR_MAX = 1024;
 
 /** Where a scan begins; an entry's own `start` overrides the request's. */
 export const StartSchema = Type.Union(
@@ -309,6 +315,13 @@ export const ScanRequestSchema = Type.Object(
     max_examined: Type.Optional(Budget(1)),
     max_examined_bytes: Type.Optional(Budget(1)),
     deadline_ms: Type.Optional(Budget(1)),
+    wait_ms: Type.Optional(Budget(0)),
+    wait_for: Type.Optional(
+      Type.Array(Type.Object({ partition_id: Type.Integer({ minimum: 0 }), offset: Uint53 }, CLOSED), {
+        maxItems: WAIT_FOR_MAX,
+        description: "Other partitions of a broker's topic. The wait also ends once one of them has that offset.",
+      }),
+    ),
     pages: Type.Optional(Budget(0)),
     reply: Type.Optional(words(REPLY_FORMS, 'What to return for the matches. Default `records`.')),
     progress_ms: Type.Optional(Budget(1)),

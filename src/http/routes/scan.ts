@@ -8,7 +8,7 @@
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../core/limits/limits.js';
-import type { PreparedScan, ScanSlot } from '../../run/run-request.js';
+import type { PreparedScan, RunRequest, ScanSlot } from '../../run/run-request.js';
 import { BeginFrameSchema, EndFrameSchema, ErrorFrameSchema, ProgressFrameSchema } from '../../wire/frames.js';
 import { PageFrameSchema, PageSchema } from '../../wire/page.js';
 import { ScanRequestSchema, type ScanRequest } from '../../wire/scan-request.js';
@@ -112,9 +112,10 @@ export const SCANS: Resource = {
         if (slot === null) return void call.reply.hijack();
         // Take over the slot. It must be released when the worker has stopped, not when the client disconnects.
         call.trace.slot = null;
-        return prepare(call, body, slot)
+        const held = { slot };
+        return prepare(call, body, held)
           .then(({ form, prepared }) => (form.framed ? stream : sendPage)(call, form.type, prepared))
-          .finally(() => slot.release());
+          .finally(() => held.slot.release());
       },
     }),
   ],
@@ -128,35 +129,39 @@ async function takeSlot({ request, reply, trace, runner }: Call): Promise<void> 
   if (trace.slot === null) reply.hijack();
 }
 
+/** A scan that waits for records gives its slot back, and puts a new one into `held` afterwards. */
 async function prepare(
-  { request, trace, runner, groupMonitor }: Call,
+  { request, trace, runner, groupMonitor, config }: Call,
   body: ScanRequest,
-  slot: ScanSlot,
+  held: { slot: ScanSlot },
 ): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
   const mayRead = scanAccess(trace, body);
   const accept = new Accept(request.headers.accept);
   const isSinglePage = body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
   const form = scanReplyForm(accept, isSinglePage) ?? refuseAccept(accept);
   const { encoding, framed } = form;
-  const preparing = runner().prepare(
-    {
-      slot,
-      request: body,
-      requestId: trace.requestId,
-      encoding,
-      framed,
-      mayRead,
-      wantsWarnings: true,
-      // Running a saved filter on your own records reveals its content, so it requires `filter:read`.
-      checkOwner: (owner) => trace.permit(['filter:read'], owner),
-    },
-    trace.gone,
-  );
-  const prepared = await preparing.catch((thrown: unknown) => {
+  const run: RunRequest = {
+    slot: held.slot,
+    request: body,
+    requestId: trace.requestId,
+    encoding,
+    framed,
+    mayRead,
+    wantsWarnings: true,
+    // Running a saved filter on your own records reveals its content, so it requires `filter:read`.
+    checkOwner: (owner) => trace.permit(['filter:read'], owner),
+  };
+  try {
+    if (body.wait_ms !== undefined || body.wait_for !== undefined) {
+      const bodyBytes = Number(request.headers['content-length'] ?? config.http.json_body_max);
+      held.slot = await runner().waits.wait(run, bodyBytes, trace.gone);
+    }
+    const prepared = await runner().prepare({ ...run, slot: held.slot }, trace.gone);
+    return { form, prepared: groupMonitor?.monitored(body, prepared) ?? prepared };
+  } catch (thrown) {
     groupMonitor?.refused(body, thrown);
     throw thrown;
-  });
-  return { form, prepared: groupMonitor?.monitored(body, prepared) ?? prepared };
+  }
 }
 
 async function sendPage({ reply, trace, runner, config }: Call, type: string, prepared: PreparedScan): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * Keeps one connection to each broker of a configured Kafka cluster, and retries temporary failures.
  *
- * Scans can share a connection, because brokers answer in order and we never ask them to wait for new records. A moved
+ * Scans can share a connection, because brokers answer in order and scans never ask them to wait for records. A moved
  * leader, a restarting broker or a lost connection is retried for BROKER_RETRY_MS_MAX, with growing pauses. Other
  * failures are refused at once, with the cluster's name and the broker's address.
  */
@@ -22,7 +22,7 @@ export class Cluster {
   readonly name: string;
   private readonly addresses: readonly BrokerAddress[];
   private readonly options: ConnectionOptions;
-  /** By `HOST:PORT`; one that can't be used any more is replaced when it is needed. */
+  /** By `HOST:PORT` or line; one that can't be used any more is replaced when it is needed. */
   private readonly connections = new Map<string, Promise<BrokerConnection>>();
   /** The address for requests that any broker can answer. It moves to the next one after each failure. */
   private preferred = 0;
@@ -36,12 +36,15 @@ export class Cluster {
     this.options = { login, answerMsMax, tls: tls === undefined ? undefined : Object.fromEntries(files) };
   }
 
-  /** Sends a request to `address`, or to a configured broker if it is undefined. Throws a {@link BrokerFault}. */
-  async ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>): Promise<Answer> {
+  /**
+   * Sends a request to `address`, or to a configured broker if it is undefined. One that the broker holds back names a
+   * `line`, which is a connection of its own. Throws a {@link BrokerFault}.
+   */
+  async ask<Answer>(address: BrokerAddress | undefined, question: Question<Answer>, line?: string): Promise<Answer> {
     const { preferred } = this;
     const { host, port } = address ?? this.addresses[preferred % this.addresses.length]!;
     try {
-      const connection = await this.connection({ host, port });
+      const connection = await this.connection({ host, port }, line);
       return await connection.ask(question);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
@@ -75,13 +78,16 @@ export class Cluster {
     attempt: () => Promise<Result>,
     retryMsMax = BROKER_RETRY_MS_MAX,
   ): Promise<Result> {
-    const startedAtMs = PROCESS_CLOCK.nowMs();
+    let startedAtMs = PROCESS_CLOCK.nowMs();
     for (let pauseMs = BROKER_PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 2, BROKER_PAUSE_MS_MAX)) {
       signal.throwIfAborted();
       try {
         return await unlessAborted(signal, attempt());
       } catch (thrown) {
         if (!(thrown instanceof BrokerFault)) throw thrown;
+        // A timeout that comes this late means that the process was stopped, as by Ctrl-Z. The retries begin now.
+        const wasStopped = PROCESS_CLOCK.nowMs() - startedAtMs > BROKER_ANSWER_MS_MAX + BROKER_PAUSE_MS_MAX;
+        if (wasStopped && pauseMs === BROKER_PAUSE_MS_MIN) startedAtMs = PROCESS_CLOCK.nowMs();
         const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > retryMsMax;
         if (thrown.isFinal || isOver) throw this.refusalOf(thrown);
       }
@@ -100,14 +106,13 @@ export class Cluster {
     for (const one of connections) if (one.status === 'fulfilled') one.value.close();
   }
 
-  private async connection(address: BrokerAddress): Promise<BrokerConnection> {
-    const key = `${address.host}:${address.port}`;
+  private async connection(address: BrokerAddress, key = `${address.host}:${address.port}`): Promise<BrokerConnection> {
     const existing = this.connections.get(key);
     if (existing !== undefined) {
       const connection = await existing;
       if (connection.isUsable) return connection;
       // Another caller has already replaced the connection.
-      if (this.connections.get(key) !== existing) return this.connection(address);
+      if (this.connections.get(key) !== existing) return this.connection(address, key);
       connection.closeWhenIdle();
     }
     const opened = BrokerConnection.open(address, this.options);

@@ -1,0 +1,103 @@
+/**
+ * Holds a scan with `wait_ms` back until its log has a record to examine (docs/contract/scan-protocol.md §1).
+ *
+ * A scan that counts at most one record looks first. The real scan runs after the wait, so it gets the group's filter
+ * and the caller's grants of that moment.
+ *
+ * Invariant: a waiting scan holds no slot and no worker.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { refuse } from '../core/error-codes.js';
+import { Arrivals } from '../kafka/client/arrivals.js';
+import type { Cluster } from '../kafka/client/cluster.js';
+import type { Clock } from '../core/clock.js';
+import type { EndFrame } from '../wire/frames.js';
+import { WAIT_MS_MAX } from '../wire/scan-request.js';
+import { refuseClientGone } from './acquire.js';
+import type { RunRequest, ScanSlot } from './run-request.js';
+import type { Runner } from './runner.js';
+
+/** Nothing tells when a file grows, so a store is looked at this often. */
+const STORE_POLL_MS = 250;
+
+/** The bodies of waiting scans stay in memory. Each also holds a socket, so at most 2,048 may wait. */
+const WAITING_BYTES_MAX = 64 * 2 ** 20;
+const WAITING_BYTES_MIN = 32 * 2 ** 10;
+
+export class ScanWaits {
+  readonly #runner: Runner;
+  readonly #clock: Clock;
+  readonly #arrivals = new Map<Cluster, Arrivals>();
+  #waitingBytes = 0;
+
+  constructor(runner: Runner, clock: Clock) {
+    this.#runner = runner;
+    this.#clock = clock;
+  }
+
+  /** Returns the slot with which to run the scan. If it throws what a scan throws, it has released `run.slot`. */
+  async wait(run: RunRequest, bodyBytes: number, gone: AbortSignal): Promise<ScanSlot> {
+    const [runner, clock, { request }] = [this.#runner, this.#clock, run];
+    const { broker, source, partition_id: partition, wait_for: others = [] } = request;
+    const waitMs = Math.min(Number(request.wait_ms ?? 0), WAIT_MS_MAX);
+    const bytes = Math.max(bodyBytes, WAITING_BYTES_MIN);
+    let { slot } = run;
+    this.#waitingBytes += bytes;
+    try {
+      checkWait(request);
+      if (waitMs === 0 || this.#waitingBytes > WAITING_BYTES_MAX) return slot;
+      const over = new AbortController();
+      const timer = setTimeout(() => over.abort(), waitMs);
+      const ending = AbortSignal.any([over.signal, gone, runner.stopped]);
+      try {
+        while (!ending.aborted) {
+          const end = await idleEnd(runner, { ...run, slot }, gone);
+          if (end === undefined) break;
+          slot.release();
+          if (broker === undefined) await pause(STORE_POLL_MS, undefined, { signal: ending }).catch(() => undefined);
+          else {
+            const ends = new Map(others.map((other) => [other.partition_id, other.offset])).set(partition, end);
+            const topic = { topic: source.topic, isCommitted: request.isolation !== 'uncommitted' };
+            await this.#arrivalsAt(runner.topics.clusterOf(broker, source.stream)).wait(topic, ends, ending);
+            over.abort();
+          }
+          slot = (await runner.admit(slot.shard, clock.nowMs(), gone)) ?? refuseClientGone();
+        }
+      } finally {
+        clearTimeout(timer);
+      }
+      return slot;
+    } catch (thrown) {
+      slot.release();
+      throw thrown;
+    } finally {
+      this.#waitingBytes -= bytes;
+    }
+  }
+
+  #arrivalsAt(cluster: Cluster): Arrivals {
+    if (!this.#arrivals.has(cluster)) this.#arrivals.set(cluster, new Arrivals(cluster));
+    return this.#arrivals.get(cluster)!;
+  }
+}
+
+function checkWait({ segments, broker, wait_ms: waitMs, wait_for: others }: RunRequest['request']): void {
+  if (segments !== undefined)
+    refuse('invalid_request', 'Only a whole partition can be waited for. Send "store" or "broker", or no "wait_ms".', {
+      field: '/wait_ms',
+    });
+  if (others !== undefined && (broker === undefined || waitMs === undefined))
+    refuse('invalid_request', '"wait_for" needs "broker" and "wait_ms".', { field: '/wait_for' });
+}
+
+/** Returns the log's end if every filter is there already, and so has nothing to examine or report. */
+async function idleEnd(runner: Runner, run: RunRequest, gone: AbortSignal): Promise<number | undefined> {
+  const request = { ...run.request, reply: 'count', max_examined: 1, pages: 1 } as const;
+  const prepared = await runner.prepare({ ...run, request, encoding: 'json', framed: true, isCounted: false }, gone);
+  let ends: EndFrame['filters'] = [];
+  const end = (frame: Uint8Array): void => void ({ filters: ends } = JSON.parse(Buffer.from(frame).toString()));
+  await runner.scan(prepared, { page: () => undefined, end }, gone);
+  const isIdle =
+    ends.length > 0 && ends.every(({ stop, totals }) => stop === 'end_of_visible' && totals.examined === 0);
+  return isIdle ? Number(ends[0]!.frontier ?? -1) + 1 : undefined;
+}
