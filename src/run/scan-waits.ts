@@ -14,8 +14,18 @@ import type { Clock } from '../core/clock.js';
 import type { EndFrame } from '../wire/frames.js';
 import { WAIT_MS_MAX } from '../wire/scan-request.js';
 import { refuseClientGone } from './acquire.js';
-import type { RunRequest, ScanSlot } from './run-request.js';
-import type { Runner } from './runner.js';
+import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
+import type { ScanSink } from './sink.js';
+import type { TopicPartitions } from './topic-partitions.js';
+
+/** What a wait needs of the runner. */
+interface Runner {
+  readonly topics: TopicPartitions;
+  readonly stopped: AbortSignal;
+  admit(shard: string, arrivedAtMs: number, signal: AbortSignal): Promise<ScanSlot | null>;
+  prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan>;
+  scan(prepared: PreparedScan, sink: ScanSink, gone: AbortSignal): Promise<unknown>;
+}
 
 /** Nothing tells when a file grows, so a store is looked at this often. */
 const STORE_POLL_MS = 250;
