@@ -6,41 +6,36 @@
  */
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
+import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Bytes } from './bytes.js';
 import type { Place } from './list.js';
-import { otherTextKind } from '../search/text-kind.js';
 
-const LINE_FEED = 0x0a;
+export const LINE_FEED = 0x0a;
 const MARK_BYTES = 3;
 
+export type LineChunks = AsyncGenerator<LineChunk, void, void>;
+
+/** The writer schema that an input brings itself. */
+type OwnSchemas = Pick<ScanRequest, 'schemas'>;
+
+/** Some records of an input. Whatever their form in the input was, each is one line of `bytes`. */
 export class LineChunk {
   readonly bytes: Buffer;
   readonly firstOffset: number;
-  /** The line number of each record. Blank lines have a number, but aren't records. */
-  readonly lines: number[] = [];
-  readonly nextLine: number;
-  private readonly starts: number[] = [];
+  /** The line of the input on which each record starts. Blank lines have a number, but aren't records. */
+  readonly lines: readonly number[];
+  /** True if `bytes` are the input's own lines, so that `otherTextKind` can tell what the input is. */
+  isAsWritten = false;
+  protected readonly starts: readonly number[];
 
-  /** Takes the lines of `bytes` that come before the next byte order mark. */
-  constructor(bytes: Buffer, firstOffset: number, firstLine: number) {
-    let at = 0;
-    let line = firstLine;
-    for (; at < bytes.length && !hasMark(bytes, at); line += 1) {
-      let text = at;
-      while (bytes[text] === 0x20 || bytes[text] === 0x09 || bytes[text] === 0x0d) text += 1;
-      const end = lineEnd(bytes, text);
-      if (text < end) {
-        this.starts.push(at);
-        this.lines.push(line);
-      }
-      at = end + 1;
-    }
-    this.bytes = bytes.subarray(0, at);
+  constructor(bytes: Buffer, firstOffset: number, lines: readonly number[], starts: readonly number[]) {
+    this.bytes = bytes;
     this.firstOffset = firstOffset;
-    this.nextLine = line;
+    this.lines = lines;
+    this.starts = starts;
   }
 
-  get place(): Place {
+  get place(): Place & OwnSchemas {
     const segments = [{ format: 'ndjson' as const, bytes: this.bytes, base_offset: this.firstOffset }];
     return { source: { stream: 'file', topic: 'file' }, partition_id: 0, segments };
   }
@@ -50,33 +45,44 @@ export class LineChunk {
     const start = this.starts[index]!;
     return this.bytes.subarray(start, lineEnd(this.bytes, start));
   }
+
+  /** Returns a record with all that is needed to decode it. */
+  record(index: number): { readonly line: number; readonly payload: Buffer } & OwnSchemas {
+    return { line: this.lines[index]!, payload: this.text(index) };
+  }
 }
 
 /** An unfinished line waits for its end. It counts if a sealed stream ends, but not if the stream fails. */
-export async function* lineChunks(
-  source: Bytes,
-  baseOffset: number,
-  isSealed: boolean,
-): AsyncGenerator<LineChunk, void, void> {
+export async function* lineChunks(source: Bytes, baseOffset: number, isSealed: boolean): LineChunks {
   let offset = baseOffset;
   let line = 1;
   let open: Buffer[] = [];
   let openBytes = 0;
-  function* chunksOf(bytes: Buffer): Generator<LineChunk> {
-    for (let at = 0; at < bytes.length;) {
-      if (hasMark(bytes, at)) at += MARK_BYTES;
-      const chunk = new LineChunk(bytes.subarray(at), offset, line);
-      at += chunk.bytes.length;
-      offset += chunk.lines.length;
-      line = chunk.nextLine;
-      if (chunk.lines.length > 0) yield chunk;
+  function* chunksOf(all: Buffer): Generator<LineChunk> {
+    for (let bytes = all; bytes.length > 0;) {
+      if (hasMark(bytes, 0)) bytes = bytes.subarray(MARK_BYTES);
+      const lines: number[] = [];
+      const starts: number[] = [];
+      let at = 0;
+      for (; at < bytes.length && !hasMark(bytes, at); line += 1) {
+        let text = at;
+        while (bytes[text] === 0x20 || bytes[text] === 0x09 || bytes[text] === 0x0d) text += 1;
+        const end = lineEnd(bytes, text);
+        if (text < end) {
+          starts.push(at);
+          lines.push(line);
+        }
+        at = end + 1;
+      }
+      const chunk = new LineChunk(bytes.subarray(0, at), offset, lines, starts);
+      chunk.isAsWritten = true;
+      offset += lines.length;
+      if (lines.length > 0) yield chunk;
+      bytes = bytes.subarray(at);
     }
   }
   for await (const bytes of source) {
-    if (openBytes + lineEnd(bytes, 0) > FRAME_BYTES_MAX) {
-      const kind = line === 1 ? otherTextKind(open[0] ?? bytes) : undefined;
-      refuse('too_large', kind ?? `Line ${line} has over ${FRAME_BYTES_MAX} bytes. The rest was not read.`);
-    }
+    if (openBytes + lineEnd(bytes, 0) > FRAME_BYTES_MAX) refuseLong(line);
     const end = bytes.lastIndexOf(LINE_FEED) + 1;
     if (end > 0) {
       yield* chunksOf(Buffer.concat([...open, bytes.subarray(0, end)]));
@@ -89,7 +95,11 @@ export async function* lineChunks(
   if (isSealed) yield* chunksOf(Buffer.concat(open));
 }
 
-function lineEnd(bytes: Buffer, from: number): number {
+export function refuseLong(line: number): never {
+  refuse('too_large', `Line ${line} begins a record of over ${FRAME_BYTES_MAX} bytes. The rest was not read.`);
+}
+
+export function lineEnd(bytes: Buffer, from: number): number {
   const found = bytes.indexOf(LINE_FEED, from);
   return found < 0 ? bytes.length : found;
 }

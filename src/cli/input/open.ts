@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
+import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import { recogniseFormat } from '../../segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
 import { countOf } from '../command-output.js';
@@ -11,18 +12,21 @@ import { type Bytes, bytesOf, gathered, peek } from './bytes.js';
 import { followed } from './follow.js';
 import { type LineChunk, lineChunks } from './lines.js';
 import { type Input, type Place, SPOOL_STORE } from './list.js';
+import { withoutPrefixes } from './prefix.js';
 import { unpacked } from './unpack.js';
-import { type SegmentArguments, segmentOf } from './segment-argument.js';
+import { type InputArguments, segmentOf } from './segment-argument.js';
 import { compressionOf, headOfFile } from './segment-format.js';
 
 export interface InputReader {
+  /** What the records are judged by, which decides whether a lone array is split. Without it, objects are wanted. */
+  readonly question?: { readonly filter: LoweredFilter; readonly limits: EvaluationLimits } | undefined;
   /** Is called again each time a followed file was rotated. */
   lines(chunks: AsyncIterable<LineChunk>): Promise<void>;
   /** `file` is the segment, if the log is a single one. */
   log(place: Place, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
 }
 
-type Options = SegmentArguments & { readonly follow?: boolean };
+type Options = InputArguments & { readonly follow?: boolean; readonly codec?: string | undefined };
 
 /** Hands the input to `reader`. The caller aborts `signal` once it has read enough, and in the end. */
 export async function readInput(
@@ -34,8 +38,13 @@ export async function readInput(
   if (input.kind === 'unreadable') return refuse('not_found', input.why);
   if (input.kind === 'partition') return reader.log(input.place, { mayGrow: true });
   const baseOffset = countOf(options.baseOffset ?? '0', '--base-offset');
-  const readLines = (bytes: Bytes): Promise<void> =>
-    reader.lines(lineChunks(gathered(bytes), baseOffset, options.unsealed !== true));
+  const isSealed = options.unsealed !== true;
+  const readLines = (bytes: Bytes): Promise<void> => {
+    const chunks = lineChunks(gathered(bytes), baseOffset, isSealed);
+    return reader.lines(
+      options.skipPrefix === true ? withoutPrefixes(chunks, options.codec !== 'text', isSealed) : chunks,
+    );
+  };
   const { path } = input;
   const stored = input.kind === 'file' ? headOfFile(path) : undefined;
   if (input.kind === 'file' && stored !== undefined && compressionOf(stored) === undefined) {

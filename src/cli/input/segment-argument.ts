@@ -33,6 +33,16 @@ export function segmentOptions(command: Command): Command {
     .option('--unsealed', "a broker is still writing to the file, so an unfinished end isn't damage");
 }
 
+/** The parsed options of a command that reads every form of input. */
+export interface InputArguments extends SegmentArguments {
+  readonly skipPrefix?: boolean;
+}
+
+/** Adds the option that only such a command has. */
+export function prefixOption(command: Command): Command {
+  return command.option('--skip-prefix', 'skip the text that Docker, Kubernetes or syslog put before each line');
+}
+
 /** The store under which a local engine finds the file. */
 export function storeOf(file: string): Readonly<Record<string, StoreRoot>> {
   return { file: { folder: dirname(resolve(file)) } };

@@ -1,0 +1,86 @@
+/** Skips the text that container runtimes and syslog put before each line, for `--skip-prefix`. */
+import { refuse } from '../../core/error-codes.js';
+import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
+import { LineChunk, type LineChunks, refuseLong } from './lines.js';
+
+/** Names of pods, containers and hosts have at most 253 bytes each, and a prefix has three of them. */
+const PREFIX_BYTES_MAX = 1024;
+
+const TIME = String.raw`\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)`;
+const COLOUR = String.raw`(?:\x1b\[[\d;]*m)*`;
+const FORMS = [
+  // CRI, the files of Kubernetes: `TIME stdout F `. The tag P marks a line that goes on.
+  String.raw`${TIME} (?<stream>stdout|stderr) (?<tag>[FP])(?::\S*)?(?: |$)`,
+  // Compose: `web-1  | `, and kubectl: `[pod/web/app] `. Both may add a time.
+  String.raw`(?:${COLOUR}[\w.@-]+ +\|${COLOUR}(?: |$)${COLOUR}|\[pod/\S+\] )(?:${TIME}(?: |$))?`,
+  // Syslog, RFC 5424: `<34>1 TIME host app 12 id [a b="c"] `
+  String.raw`<\d+>1 (?:\S+ ){5}(?:-|(?:\[(?:[^\]\\]|\\.)*\])+)(?: |$)`,
+  // Syslog's files and journalctl: `Jan 31 08:00:00 host app[12]: `
+  String.raw`(?:<\d+>)?(?:[A-Z][a-z]{2} [ \d]\d [\d:.]{8,}|${TIME}) [\w.-]+ [^\s{"]+:(?: +|$)(?:@cee: ?)?`,
+];
+
+/** Each pattern reads Latin-1, so that its length counts bytes. */
+const KNOWN = String.raw`(?:${FORMS.join('|')})(?:\xef\xbb\xbf)*`;
+const DOCKER = `${TIME}(?: |$)`;
+const BEFORE_TEXT = new RegExp(`^(?:${KNOWN}|${DOCKER})`);
+/** Other tools have other prefixes. Words before an object are taken for one, unless a known prefix came first. */
+const BEFORE_JSON = new RegExp(String.raw`^(?:${KNOWN}|(?=[^{"]*\w)[^{"]*(?=\{)|${DOCKER})`);
+
+/** True if a line seems to be a JSON object behind a prefix. */
+export function hasPrefix(line: string): boolean {
+  const prefix = BEFORE_JSON.exec(line.slice(0, PREFIX_BYTES_MAX));
+  return prefix !== null && /^\{\s*"/.test(line.slice(prefix[0].length));
+}
+
+/** A message of which only the first parts have come. */
+interface Message {
+  readonly line: number;
+  readonly parts: Buffer[];
+  bytes: number;
+}
+
+const NEWLINE = Buffer.from('\n');
+
+/** A line without a prefix stays as it is. Parts are joined for each stream, because the two streams take turns. */
+export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSealed: boolean): LineChunks {
+  const pattern = isJson ? BEFORE_JSON : BEFORE_TEXT;
+  const open = new Map<string | undefined, Message>();
+  let offset: number | undefined;
+  for await (const chunk of chunks) {
+    const parts: Buffer[] = [];
+    const lines: number[] = [];
+    const starts: number[] = [];
+    let bytes = 0;
+    let tooLong: Message | undefined;
+    for (let index = 0; index < chunk.lines.length && tooLong === undefined; index++) {
+      const text = chunk.text(index);
+      const prefix = pattern.exec(text.toString('latin1', 0, PREFIX_BYTES_MAX).replace(/\r$/, ''));
+      const { stream, tag } = prefix?.groups ?? {};
+      const message = open.get(stream) ?? { line: chunk.lines[index]!, parts: [], bytes: 0 };
+      const rest = text.subarray(prefix?.[0].length);
+      if (rest.length > 0) message.parts.push(rest);
+      message.bytes += rest.length;
+      open.delete(stream);
+      if (message.bytes > FRAME_BYTES_MAX) tooLong = message;
+      else if (tag === 'P') open.set(stream, message);
+      else if (!message.parts.every(isBlank)) {
+        for (const part of message.parts) parts.push(part);
+        parts.push(NEWLINE);
+        lines.push(message.line);
+        starts.push(bytes);
+        bytes += message.bytes + 1;
+      }
+    }
+    offset ??= chunk.firstOffset;
+    if (lines.length > 0) yield new LineChunk(Buffer.concat(parts), offset, lines, starts);
+    offset += lines.length;
+    if (tooLong !== undefined) refuseLong(tooLong.line);
+  }
+  const [cut] = open.values();
+  if (cut !== undefined && isSealed)
+    refuse('source_corrupt', `The message that begins in line ${cut.line} is cut off.`);
+}
+
+function isBlank(bytes: Buffer): boolean {
+  return bytes.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d);
+}
