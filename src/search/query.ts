@@ -1,0 +1,113 @@
+/** What a search is asked, and the events that it answers with. Offset ranges are half-open. */
+import type { Problem } from '../core/error-codes.js';
+import type { TimeCounts } from '../core/histogram.js';
+import type { RunRequest } from '../run/run-request.js';
+import type { ScanSpec } from '../scan/plan/spec.js';
+import type { FilterPolicy } from '../scan/task.js';
+import type { LeftOut, PageFrame } from '../wire/page.js';
+import type { FilterEntryInput, ScanRequest } from '../wire/scan-request.js';
+import type { SearchedLog, TimeRange } from './ranges.js';
+
+type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
+
+export type SearchQuery = TimeRange &
+  Pick<RunRequest, 'mayRead' | 'checkOwner'> &
+  Pick<ScanRequest, 'schemas'> & {
+    /** `segments` count as one partition: the first of `partitions`, or 0. */
+    readonly log: SearchedLog & Pick<ScanRequest, 'segments'>;
+    /** The fault policy `stop` acts as `pass`: the record becomes a `problem` event. */
+    readonly filter: Omit<FilterEntryInput, 'id' | 'start'>;
+  } & Optional<SearchOptions>;
+
+interface SearchOptions {
+  /** Default `oldest`. */
+  order: 'oldest' | 'newest';
+  /** Narrows the range of every partition. */
+  offsets: Optional<{ start: number; end: number }>;
+  /** Goes on with new records after the range. */
+  follow: boolean;
+  /** The most matches. */
+  limit: number;
+  /** Default: none. `deadlineMs` counts from the request's arrival. */
+  budgets: Optional<{ examined: number; bytes: number; deadlineMs: number }>;
+  /** It carries the times, so they can be left out with it. */
+  continuation: string;
+  /** Selects the records that the filter rejects. */
+  isInverted: boolean;
+  /** Matches are only counted, and broken records come without `record`. */
+  countsOnly: boolean;
+  wantsHistogram: boolean;
+}
+
+export type FoundRecord = { readonly partition: number } & Extract<PageFrame['records'], unknown[]>[number];
+
+export interface PartitionReport {
+  readonly partition: number;
+  /** Absent if it couldn't be measured. A range without `end` is read to wherever the log ends. */
+  readonly range?: { readonly start: number; readonly end?: number };
+  /** The part of it whose matches were all delivered, by this search and those that it continues. */
+  readonly read?: { readonly start: number; readonly end: number };
+  /** The offsets in `read` that were deleted before the search got to them. */
+  readonly deleted?: number;
+  readonly problem?: Problem;
+}
+
+/** The totals of a search and of its continuations add up: each record is counted once. */
+export interface SearchTotals {
+  /** May include records that were read ahead of the last match. */
+  examined: number;
+  examinedBytes: number;
+  /** Matches that were delivered or, with `countsOnly`, counted. */
+  matched: number;
+  /** Records in `problem` events. */
+  broken: number;
+  /** Offsets in `problem` events. */
+  deleted: number;
+  /** As in a page. Broken records are not among them. */
+  leftOut: LeftOut;
+}
+
+export interface SearchStatus {
+  readonly totals: SearchTotals;
+  /** From 0 to 1, by offsets. Undefined while an end is unknown. */
+  readonly shareRead: number | undefined;
+  /** The time that the merge has come to. */
+  readonly reachedUs: number | undefined;
+  /** Of the records in `totals.examined`. */
+  readonly histogram: TimeCounts | undefined;
+}
+
+export interface SearchBegin extends Omit<FilterPolicy, 'id'> {
+  readonly kind: 'begin';
+  readonly ranges: readonly PartitionReport[];
+  /** The filter and its schemas as workers get them. */
+  readonly spec: Pick<ScanSpec, 'filters' | 'schemas'>;
+}
+
+export type SearchProblem = { readonly kind: 'problem'; readonly partition: number } & (
+  | /** A record that the filter can't judge. One that is too large to send has no `record`. */
+    { readonly offset: number; readonly reason: string; readonly record?: FoundRecord | undefined }
+    /** So many offsets from `offset` on were deleted before they were read. */
+  | { readonly offset: number; readonly deleted: number }
+  /** The rest of the partition can't be read. */
+  | { readonly problem: Problem }
+);
+
+export interface SearchEnd extends SearchStatus {
+  readonly kind: 'end';
+  /** `end_of_range`: no partition has more to give. Only `isComplete` says that all of them were read. */
+  readonly stop: 'end_of_range' | 'limit' | 'budget' | 'deadline' | 'cancelled' | 'failed';
+  /** Why the whole search `failed`. */
+  readonly problem?: Problem;
+  readonly isComplete: boolean;
+  readonly partitions: readonly PartitionReport[];
+  readonly continuation: string;
+}
+
+export type SearchEvent =
+  | SearchBegin
+  | { readonly kind: 'records'; readonly records: readonly FoundRecord[] }
+  | SearchProblem
+  /** Also comes while nothing happens. Call `continuation` before you ask for the next event. */
+  | ({ readonly kind: 'progress'; continuation(): string } & SearchStatus)
+  | SearchEnd;
