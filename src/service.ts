@@ -7,7 +7,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { Config } from './config/load.js';
+import { type Config, readableBrokers } from './config/load.js';
 import { COMMON_CODECS } from './core/codecs.js';
 import { LoopDelayGuard } from './admission/loop-delay.js';
 import type { Catalog } from './catalog/catalog.js';
@@ -162,7 +162,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   });
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
   runtime = await startRuntime({
-    config,
+    config: { ...config, brokers: readableBrokers(config) },
     workers,
     modules,
     schemas,

@@ -77,7 +77,9 @@ function replyTo(task: WorkerTask): WorkerReply<unknown> {
     case 'list':
       return { ok: listPartition(stores, task, setup.continuationKeys, PROCESS_CLOCK, runner.cursor) };
     case 'topic':
-      return { ok: stores.partitionIds(task.store, task.topic, '/store') };
+      return {
+        ok: task.topic ? stores.partitionIds(task.store, task.topic, '/store') : stores.topics(task.store, '/store'),
+      };
     case 'schema':
       runner.compiler.schemaCache.check(task.id);
       return { ok: null };

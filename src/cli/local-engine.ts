@@ -45,8 +45,8 @@ export interface LocalDeps {
 }
 
 /** Describes a request that a command makes now. */
-export function cliAsker(clock: Clock): Asker {
-  return { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli' };
+export function cliAsker(clock: Clock): Asker & { mayList(): boolean } {
+  return { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli', mayList: () => true };
 }
 
 /** No other user waits for a command's workers, so a slice ends only in time to show progress. */

@@ -21,6 +21,7 @@ import { register as registerScan } from './search/scan.js';
 import { register as registerSchema } from './admin/schema.js';
 import { register as registerServe } from './admin/serve.js';
 import { register as registerTest } from './explain/test.js';
+import { register as registerTopics } from './browse/topics.js';
 import { register as registerValidate } from './explain/validate.js';
 import { register as registerView } from './admin/view.js';
 
@@ -34,6 +35,7 @@ export async function runProgram(): Promise<void> {
   program.exitOverride();
   for (const register of [
     registerGrep,
+    registerTopics,
     registerServe,
     registerScan,
     registerPreview,
@@ -54,6 +56,8 @@ export async function runProgram(): Promise<void> {
     register(program);
   }
 
+  // Messages that nobody reads must not end a command or change its result.
+  process.stderr.on('error', () => undefined);
   // The reader of our output may stop early, as `| head` does. That is not an error.
   process.stdout.on('error', (fault: NodeJS.ErrnoException) => {
     if (fault.code !== 'EPIPE') process.stderr.write(`winnow: The output can't be written (${fault.message}).\n`);

@@ -51,6 +51,7 @@ export {
 } from './errors.js';
 export type { GroupFault, GroupStatus, PartitionStatus, PartitionWait, ViewReader } from '../wire/group-status.js';
 export type { ViewObject, ViewProblem, ViewStatus } from '../wire/views.js';
+export type { Source, TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 export type { LeftOut } from '../wire/page.js';
 export type { Warning } from '../wire/warnings.js';
 export type { PayloadCodec } from '../core/codecs.js';

@@ -2,6 +2,7 @@
  * The client's entry point: one service with its streams, topics and groups (docs/contract/catalog.md §7). Only
  * asynchronous methods call the service.
  */
+import type { Source, SourceList, TopicEntry, TopicList } from '../wire/browse/topics.js';
 import type { Capabilities } from '../wire/capabilities.js';
 import type { OutcomeReply } from '../wire/catalog.js';
 import type { GroupList, GroupStatus } from '../wire/group-status.js';
@@ -38,6 +39,27 @@ export class Winnow {
    */
   scan(request: ScanRequest, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
     return scanPages(this.connection, request, signal);
+  }
+
+  /** Returns the brokers and stores that this caller may read. */
+  async sources(): Promise<Source[]> {
+    return (await this.connection.askAgain<SourceList>({ path: '/v1/sources' })).sources;
+  }
+
+  /** Yields the topics of a source that this caller may read, by name. `offsets: false` leaves out the figures. */
+  async *topics(
+    source: string | Source,
+    options: { topic?: string; offsets?: boolean; internal?: boolean } = {},
+  ): AsyncGenerator<TopicEntry> {
+    const named = typeof source === 'string' ? { source } : { source: source.name, kind: source.kind };
+    let after: string | undefined;
+    do {
+      const page: TopicList = await this.connection.askAgain({
+        path: `/v1/topics${queryText({ ...named, ...options, after })}`,
+      });
+      yield* page.topics;
+      after = page.next_after;
+    } while (after !== undefined);
   }
 
   /** Returns the outcome of a change that this caller made, even long ago. */

@@ -62,6 +62,11 @@ export function loadConfig(text: string, env: Variables): Config {
   return frozen({ ...others, auth, schemas, ...(kafka && { kafka }) });
 }
 
+/** The clusters that requests may name as `broker`. The listener's has its stream's name, unless another has that. */
+export function readableBrokers({ kafka, brokers }: Config): Config['brokers'] {
+  return { ...(kafka && { [kafka.stream]: kafka.broker }), ...brokers };
+}
+
 /** The part of `[limits]` that caps a request's budgets. The names are those of the request. */
 export function budgetCaps({
   limits,

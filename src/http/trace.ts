@@ -35,6 +35,9 @@ export class RequestTrace implements RequestAtWork {
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
   readonly permit: Permit;
 
+  /** A message that suggests a topic would tell a caller with grants the names of other people's. */
+  readonly mayList = (): boolean => this.caller === undefined;
+
   /** Returns the caller with its current grants, or `undefined` once its key is revoked. */
   callerNow: () => Caller | undefined = () => this.caller;
   private readonly reply: ServerResponse;

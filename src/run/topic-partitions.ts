@@ -1,23 +1,31 @@
 /**
- * Finds the partitions of a topic in a store or on a broker.
+ * Finds the topics of a store or a broker, and their partitions.
  *
- * Every member of every group asks with each heartbeat, so they share one listing for a short time.
+ * Every member of every group asks with each heartbeat, so they share one listing of partitions for a short time.
  */
 import type { Cluster } from '../kafka/client/cluster.js';
 import { partitionCount } from '../kafka/client/partition-log.js';
+import { topicList } from '../kafka/client/questions.js';
 import { TOPIC_LISTING_MS, TOPICS_LISTED } from '../core/limits/catalog-limits.js';
+import { SURVEY_RETRY_MS_MAX } from '../core/limits/status-limits.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { topicName } from '../scan/plan/plan-partition.js';
 import { checkBrokerStream } from '../scan/plan/plan.js';
 import type { TopicTask } from '../scan/task.js';
+import type { FoundTopic } from '../source/files/listed-partition.js';
+import { refuseClientGone } from './acquire.js';
 import { clusterNamed } from './broker-log.js';
+
+export type { FoundTopic };
+
+export type LogName = { readonly store: string } | { readonly broker: string };
 
 export interface WantedTopic {
   readonly stream: string;
   readonly topic: string;
-  readonly log: { readonly store: string } | { readonly broker: string };
+  readonly log: LogName;
 }
 
 interface Listing {
@@ -33,7 +41,7 @@ interface PartitionsDeps {
   readonly brokers?: ReadonlyMap<string, Cluster>;
 }
 
-type AskWorker = (task: TopicTask, shard: string) => Promise<number[]>;
+type AskWorker = (task: TopicTask, shard: string) => Promise<unknown>;
 
 export class TopicPartitions {
   readonly #deps: PartitionsDeps;
@@ -55,6 +63,21 @@ export class TopicPartitions {
   /** Returns the last result without waiting, and starts a new listing if that one is old. */
   known(wanted: WantedTopic, shard: string): readonly number[] | undefined {
     return this.#listing(wanted, shard).known;
+  }
+
+  /** Returns the topics in the order of {@link pathOf}. Kafka's own are left out, unless they are asked for. */
+  async all(
+    log: LogName,
+    { topic: only, withInternal }: { readonly topic?: string | undefined; readonly withInternal?: boolean },
+    shard: string,
+    signal: AbortSignal,
+  ): Promise<FoundTopic[]> {
+    const found = await ('store' in log
+      ? (this.#askWorker({ kind: 'topic', store: log.store }, shard) as Promise<FoundTopic[]>)
+      : this.#onBroker(log.broker, only, signal));
+    return found
+      .filter(({ topic }) => (only === undefined ? withInternal === true || !topic.startsWith('__') : topic === only))
+      .toSorted((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
   }
 
   /** Throws unless that broker is configured, and may be read under the stream's name. */
@@ -82,9 +105,25 @@ export class TopicPartitions {
     return listing;
   }
 
-  async #find({ log, ...source }: WantedTopic, shard: string): Promise<number[]> {
-    if ('store' in log) return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source) }, shard);
-    const length = await partitionCount(this.clusterOf(log.broker, source.stream), source.topic, this.#stopped);
-    return Array.from({ length }, (_, id) => id);
+  async #onBroker(stream: string, only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
+    const cluster = this.clusterOf(stream, stream);
+    const listed = await cluster
+      .settled(signal, () => cluster.ask(undefined, topicList(only)), SURVEY_RETRY_MS_MAX)
+      .catch((thrown: unknown) => (signal.aborted ? refuseClientGone() : Promise.reject(thrown as Error)));
+    return listed.map(({ name, partitions }) => ({ stream, topic: name, ids: idsBelow(partitions) }));
   }
+
+  async #find({ log, ...source }: WantedTopic, shard: string): Promise<number[]> {
+    if ('store' in log)
+      return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source) }, shard) as Promise<number[]>;
+    return idsBelow(await partitionCount(this.clusterOf(log.broker, source.stream), source.topic, this.#stopped));
+  }
+}
+
+export function pathOf({ stream, topic }: Omit<WantedTopic, 'log'>): string {
+  return `${stream}/${topic}`;
+}
+
+function idsBelow(length: number): number[] {
+  return Array.from({ length }, (_, id) => id);
 }

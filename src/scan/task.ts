@@ -342,11 +342,11 @@ export interface ListTask {
 
 export type ListReply = PartitionListing;
 
-/** Finds the ids of a topic's partitions in a store. */
+/** Finds the ids of a topic's partitions in a store, or without `topic` all topics. */
 export interface TopicTask {
   readonly kind: 'topic';
   readonly store: string;
-  readonly topic: Omit<PartitionName, 'partition'>;
+  readonly topic?: Omit<PartitionName, 'partition'>;
 }
 
 /** Builds one block of the columns that a scan's filters need, in a stored segment. */

@@ -63,7 +63,7 @@ export async function rangesOf(
   if (store !== undefined) {
     const partitions: (PartitionRange | PartitionProblem)[] = [];
     const ids = await runner.topics.list({ ...source, log: { store } }, asker.shard);
-    if (ids.length === 0) refuseMissing(log, [], asker);
+    if (ids.length === 0) return refuseMissing(runner, log, asker, signal);
     for (const partition of wantedOf(log, ids)) {
       const range = await inStore(probeOf(runner, log, partition, asker, signal), times).catch(asRefusal);
       if (signal.aborted) refuseClientGone();
@@ -79,8 +79,7 @@ export async function rangesOf(
   if (signal.aborted) refuseClientGone();
   if (found instanceof Refusal) {
     if (found.code !== 'not_found') throw found;
-    const names = (await survey.topics().catch(() => [])).map(({ name }) => name);
-    return refuseMissing(log, names, asker);
+    return refuseMissing(runner, log, asker, signal);
   }
   const topicId = printedId(found.id);
   return {
@@ -89,18 +88,18 @@ export async function rangesOf(
   };
 }
 
-/** Returns a probe whose pages have the record's offset and time. */
 export function probeOf(
   runner: Runner,
   { partitions: _partitions, ...log }: SearchedLog,
   partition_id: number,
   asker: Asker,
   signal: AbortSignal,
+  reply: 'offsets' | 'headers' = 'offsets',
 ): Probe {
   const filters = [{ id: 'probe', group: 'probe' }];
   const budgets = { max_examined: 1, deadline_ms: DEADLINE_MS_MAX };
   return async (start) => {
-    const request: ScanRequest = { v: 1, ...log, partition_id, filters, start, reply: 'offsets', ...budgets };
+    const request: ScanRequest = { v: 1, ...log, partition_id, filters, start, reply, ...budgets };
     const wanted = { request, resolved: new Map([[0, UNFILTERED]]), isCounted: false };
     const page = await scanPage(runner, wanted, { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() }, signal);
     if (page.stop !== 'deadline' && page.stop !== 'cancelled') return page;
@@ -128,9 +127,15 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
   return refuse('not_found', `Topic ${source.topic} has no partition ${given}: ${has}.`, { given });
 }
 
-function refuseMissing({ source, store, broker }: SearchedLog, names: readonly string[], { mayList }: Asker): never {
-  const listed = names.filter((name) => mayList?.(name) === true);
-  const near = nearestWord(source.topic, listed);
+async function refuseMissing(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal): Promise<never> {
+  const { source, store, broker } = log;
+  const name = store === undefined ? { broker: broker! } : { store };
+  const all = await runner.topics.all(name, {}, asker.shard, signal).catch(() => []);
+  const others = all.filter(({ stream, topic }) => stream === source.stream && asker.mayList?.(topic) === true);
+  const near = nearestWord(
+    source.topic,
+    others.map(({ topic }) => topic),
+  );
   const place = store === undefined ? `Broker ${broker}` : `Store ${store}`;
   const hint = near === undefined ? '' : ` Did you mean ${near}?`;
   return refuse('not_found', `${place} has no topic ${source.topic}.${hint}`, { field: '/source/topic' });

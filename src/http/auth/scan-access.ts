@@ -115,7 +115,7 @@ function isOpened({ grant: { permissions } }: Caller, resources: readonly Resour
   return resources.every((one) => one.group !== NO_GROUP && isPermitted(permissions, 'source:read', one));
 }
 
-function isAllowed(check: () => void): boolean {
+export function isAllowed(check: () => void): boolean {
   try {
     check();
     return true;

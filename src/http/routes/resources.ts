@@ -7,9 +7,20 @@ import { OFFSETS } from './offsets.js';
 import { SAVED_FILTERS } from './saved-filters.js';
 import { SCANS } from './scan.js';
 import { SERVICE } from './service.js';
+import { TOPICS } from './topics.js';
 import { VIEWS } from './views.js';
 
-export const RESOURCES: readonly Resource[] = [SCANS, FILTERS, SAVED_FILTERS, GROUPS, OFFSETS, VIEWS, COLUMNS, SERVICE];
+export const RESOURCES: readonly Resource[] = [
+  SCANS,
+  TOPICS,
+  FILTERS,
+  SAVED_FILTERS,
+  GROUPS,
+  OFFSETS,
+  VIEWS,
+  COLUMNS,
+  SERVICE,
+];
 
 /** The values of the label `route` in metrics. */
 export const ROUTE_LABELS = [...new Set(RESOURCES.flatMap(({ routes }) => routes.map(({ label }) => label)))];

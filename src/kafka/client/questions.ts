@@ -105,11 +105,15 @@ export interface ListedTopic {
   readonly partitions: number;
 }
 
-/** The topics that the user may describe. */
-export const TOPICS: Question<readonly ListedTopic[]> = METADATA.question(
-  { topics: null, createsTopics: false },
-  ({ topics }) => topics.map(({ name, partitions }) => ({ name: name ?? '', partitions: partitions.decode().length })),
-);
+/** Lists the topics that the user may describe: all of them, or only the one that is named. */
+export function topicList(only?: string): Question<readonly ListedTopic[]> {
+  const asked = { topics: only === undefined ? null : [{ name: only }], createsTopics: false };
+  return METADATA.question(asked, ({ topics }) =>
+    topics
+      .filter(({ error }) => !isNoTopic(error))
+      .map(({ name, partitions }) => ({ name: name ?? '', partitions: partitions.decode().length })),
+  );
+}
 
 /** A name that Kafka doesn't allow counts as missing. */
 export function isNoTopic(error: number): boolean {
@@ -137,7 +141,10 @@ export const LOG_END = -1;
  */
 export const LOCAL_START = -4;
 
-export type ListedOffset = { readonly error: number; readonly offset: number };
+/** The record with the highest time. Brokers know it from 3.0 on. */
+export const NEWEST = -3;
+
+export type ListedOffset = { readonly error: number; readonly offset: number; readonly timeMs?: bigint };
 
 /** Asks a leader for the same time in several partitions. The answer gives the offset of each. */
 export function offsetsAt(

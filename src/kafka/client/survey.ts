@@ -13,7 +13,7 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault, faultOf } from './broker-fault.js';
 import { type Cluster, unlessAborted } from './cluster.js';
 import { type Commits, commitsOf, coordinatorOf, GROUP_NAMES, LOG_END, LOG_START, offsetsAt } from './questions.js';
-import { isNoTopic, type ListedOffset, type ListedTopic, OUTLINE, type Question, TOPICS } from './questions.js';
+import { isNoTopic, type ListedOffset, NEWEST, OUTLINE, type Question } from './questions.js';
 
 const PAUSE_MS = SURVEY_RETRY_MS_MAX / 10;
 
@@ -21,6 +21,8 @@ const PAUSE_MS = SURVEY_RETRY_MS_MAX / 10;
 export interface Range {
   readonly start: number;
   readonly end: number;
+  /** The highest time of a record, in microseconds. Only if it was wanted, and the broker knows it. */
+  readonly newestUs?: bigint;
 }
 
 export interface TopicRanges {
@@ -36,6 +38,7 @@ interface Wanted {
   readonly untilMs?: number | undefined;
   /** Other partitions aren't asked for, and their entries mean nothing. */
   readonly indexes?: readonly number[] | undefined;
+  readonly wantsNewest?: true;
 }
 
 export interface TopicReaders {
@@ -77,10 +80,6 @@ export class Survey {
     return pause(PAUSE_MS).then(() => this.between(topic, isCommitted, wanted));
   }
 
-  topics(): Promise<readonly ListedTopic[]> {
-    return this.#ask(undefined, TOPICS);
-  }
-
   /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
   async commits(group: string, topic: string): Promise<Commits> {
     const coordinator = await this.#ask(undefined, coordinatorOf(group));
@@ -115,7 +114,10 @@ export class Survey {
         );
       // The end is asked for first, so that a record which arrives between two answers isn't skipped.
       const answers = await ask(LOG_START, LOG_END)
-        .then(async (bounds) => [...bounds, ...(await ask(wanted.sinceMs, wanted.untilMs))])
+        .then(async (bounds) => [
+          ...bounds,
+          ...(await ask(wanted.sinceMs, wanted.untilMs, wanted.wantsNewest && NEWEST)),
+        ])
         .catch(asRefusal);
       for (const index of indexes)
         partitions[index] = answers instanceof Refusal ? answers : this.#rangeOf(answers.map((of) => of?.(index)));
@@ -125,13 +127,14 @@ export class Survey {
   }
 
   #rangeOf(answers: readonly (ListedOffset | undefined)[]): Range | Refusal {
-    const error = answers.find((one) => one?.error)?.error;
+    const error = answers.slice(0, -1).find((one) => one?.error)?.error;
     if (error !== undefined) return this.#refusal(error);
     const [first, last, since, until] = answers.map((one) => one?.offset);
     // Kafka answers −1 if all records are older.
     const within = (offset: number, least: number) => (offset < 0 ? last! : Math.min(Math.max(offset, least), last!));
     const start = within(since ?? first!, first!);
-    return { start, end: within(until ?? last!, start) };
+    const newestMs = answers.at(-1)?.timeMs;
+    return { start, end: within(until ?? last!, start), ...(newestMs !== undefined && { newestUs: newestMs * 1000n }) };
   }
 
   /** Each broker lists the groups that it coordinates. */

@@ -17,6 +17,11 @@ export interface PartitionName {
 
 export type TopicName = Omit<PartitionName, 'partition'>;
 
+export interface FoundTopic extends TopicName {
+  /** Of its partitions, ascending. */
+  readonly ids: readonly number[];
+}
+
 /** Which records of a log with transactions are visible. */
 export type Isolation = 'committed' | 'uncommitted';
 

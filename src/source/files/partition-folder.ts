@@ -22,6 +22,7 @@ import { FileFolder } from './file-folder.js';
 import type { FrameCursor } from '../frame-cursor.js';
 import { listLog } from './kafka/list-log.js';
 import type {
+  FoundTopic,
   ListedSegment,
   PartitionListing,
   PartitionName,
@@ -155,6 +156,38 @@ export function listTopicFolder(store: OpenStore, topic: TopicName, field: strin
     if (ids.length > 0) return ids.toSorted((a, b) => a - b);
   }
   return [];
+}
+
+/** Returns a store's topics. Refuses with `too_large` if it has more than PARTITION_ENTRIES_MAX folders to look into. */
+export function listStoreFolder(store: OpenStore, field: string): FoundTopic[] {
+  const layout = store.layout ?? attempt(field, () => recognisedLayout(store.folder));
+  let folders = 0;
+  const foldersIn = (folder: string): string[] => {
+    // A volume's `lost+found` can't be read.
+    const names = namesUnder(store, folder, field).filter(
+      (name) => name !== 'lost+found' && attempt(field, () => isFolder(join(store.folder, folder, name))),
+    );
+    if ((folders += names.length) <= PARTITION_ENTRIES_MAX) return names;
+    return refuse('too_large', `The store has over ${PARTITION_ENTRIES_MAX} folders, which is too many to list.`);
+  };
+  if (layout === 'kafka') {
+    const byTopic = new Map<string, number[]>();
+    for (const name of foldersIn('.')) {
+      const [, topic, id] = /^(.+)-(0|[1-9]\d{0,8})$/.exec(name) ?? [];
+      if (topic !== undefined)
+        byTopic
+          .set(topic, byTopic.get(topic) ?? [])
+          .get(topic)!
+          .push(Number(id));
+    }
+    const { name, stream = name } = store;
+    return Array.from(byTopic, ([topic, ids]) => ({ stream, topic, ids: ids.toSorted((a, b) => a - b) }));
+  }
+  const [streams, topics] = layout === 'iggy' ? ['streams', 'topics'] : ['.', '.'];
+  return foldersIn(streams)
+    .flatMap((stream) => foldersIn(join(streams, stream, topics)).map((topic) => ({ stream, topic })))
+    .map((name) => ({ ...name, ids: listTopicFolder({ ...store, layout }, name, field) }))
+    .filter(({ ids }) => ids.length > 0);
 }
 
 function namesUnder(store: OpenStore, folder: string, field: string): string[] {

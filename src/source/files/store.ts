@@ -7,8 +7,14 @@ import { isAbsolute } from 'node:path';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { STORE_PATH_BYTES_MAX } from '../../core/limits/limits.js';
 import type { StoreRoot } from '../../core/store-root.js';
-import type { PartitionListing, PartitionName, TopicName } from './listed-partition.js';
-import { listPartitionFolder, type ListingRequest, listTopicFolder } from './partition-folder.js';
+import type { FoundTopic, PartitionListing, PartitionName, TopicName } from './listed-partition.js';
+import {
+  listPartitionFolder,
+  type ListingRequest,
+  listStoreFolder,
+  listTopicFolder,
+  type OpenStore,
+} from './partition-folder.js';
 import type { OpenedBefore, SegmentSource } from '../segment-source.js';
 import { openUnder, realRootOf, type StoredSource } from './stored-file.js';
 
@@ -52,19 +58,16 @@ export class Stores {
    * otherwise like {@link listPartitionFolder}.
    */
   list(store: string, partition: PartitionName, request: ListingRequest, field: string): PartitionListing {
-    const root = this.#rootOf(store, field);
-    return listPartitionFolder(
-      { ...root, name: store, folder: realRootOf(root.folder, field) },
-      partition,
-      request,
-      field,
-    );
+    return listPartitionFolder(this.#opened(store, field), partition, request, field);
   }
 
   /** Returns the ids of a topic's partitions, ascending. Refuses an unknown store with `not_found`. */
   partitionIds(store: string, topic: TopicName, field: string): number[] {
-    const root = this.#rootOf(store, field);
-    return listTopicFolder({ ...root, name: store, folder: realRootOf(root.folder, field) }, topic, field);
+    return listTopicFolder(this.#opened(store, field), topic, field);
+  }
+
+  topics(store: string, field: string): FoundTopic[] {
+    return listStoreFolder(this.#opened(store, field), field);
   }
 
   /**
@@ -88,6 +91,11 @@ export class Stores {
     }
     source.length = before.length;
     return source;
+  }
+
+  #opened(name: string, field: string): OpenStore {
+    const root = this.#rootOf(name, field);
+    return { ...root, name, folder: realRootOf(root.folder, field) };
   }
 
   #rootOf(store: string, field: string): StoreRoot {

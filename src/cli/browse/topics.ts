@@ -1,0 +1,91 @@
+/**
+ * `winnow topics` lists the topics of a broker or a store's folder.
+ *
+ * Exit codes: 0 success, 2 the source or one of its partitions can't be read.
+ */
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { refuse } from '../../core/error-codes.js';
+import { recognisedLayout } from '../../source/files/store-layout.js';
+import type { TopicEntry } from '../../wire/browse/topics.js';
+import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { brokerOf } from '../input/broker-argument.js';
+import { aligned, figure, shown } from '../terminal-text.js';
+
+interface TopicsArguments {
+  readonly internal?: boolean;
+  readonly json?: boolean;
+}
+
+const HELP = `
+RECORDS counts offsets, so a compacted or transactional topic has fewer records.
+NEWEST is in UTC.
+
+Examples:
+  winnow topics kafka://localhost:9092
+  winnow topics kafka://localhost:9092/orders --json    each partition's offsets
+  winnow topics /var/lib/kafka/data
+
+Then see what the records have, and search them:
+  winnow fields kafka://localhost:9092/orders
+  winnow grep 'status == "PAID"' kafka://localhost:9092/orders --newest -m 20`;
+
+export function register(program: Command): void {
+  program
+    .command('topics')
+    .description('list the topics of a broker or a data folder, with their sizes')
+    .argument('<source>', 'kafka://HOST:PORT, or the data folder of Kafka, Iggy or a store')
+    .option('--internal', "also list Kafka's own topics, whose names begin with __")
+    .option('--json', 'one JSON object per topic, with its partitions')
+    .addHelpText('after', HELP)
+    .action(async (source: string, options: TopicsArguments) => {
+      process.exitCode = await guarded('topics', STANDARD_OUTPUT, () => runTopics(source, options));
+    });
+}
+
+async function runTopics(source: string, { internal = false, json = false }: TopicsArguments): Promise<number> {
+  const { out, error } = STANDARD_OUTPUT;
+  const broker = brokerOf(source);
+  if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true)
+    refuse('not_found', `${source} is no folder. For a broker, write kafka://HOST:PORT.`);
+  const [{ cliAsker, withLocalEngine }, { measureTopics }, { timeOf }] = await Promise.all([
+    import('../local-engine.js'),
+    import('../../search/topics.js'),
+    import('../../scan/describe/record-text.js'),
+  ]);
+  const log = broker === undefined ? { store: 'folder' } : { broker: broker.broker };
+  const deps = broker ?? { stores: { folder: { folder: resolve(source) } } };
+  const hasStream = broker === undefined && recognisedLayout(source) !== 'kafka';
+  const rows = [['TOPIC', 'PARTITIONS', 'RECORDS', 'NEWEST']];
+  const problems: string[] = [];
+  await withLocalEngine(deps, async ({ runner, clock }) => {
+    const [asker, { signal }] = [cliAsker(clock), new AbortController()];
+    const found = await runner.topics.all(log, { topic: broker?.topic, withInternal: internal }, asker.shard, signal);
+    for await (const { stream, ...entry } of measureTopics(runner, log, found, asker, signal)) {
+      const name = shown(hasStream ? `${stream}/${entry.topic}` : entry.topic);
+      const { records, problem, newest_timestamp: newest = 0 } = entry;
+      const time = timeOf(BigInt(newest));
+      if (json) out(JSON.stringify({ ...(hasStream && { stream }), ...entry, newest_time: time }));
+      const figures = records === undefined ? ['unknown', 'unknown'] : [figure(records), time ?? '-'];
+      rows.push([name, figure(entry.partition_count), ...figures]);
+      if (problem !== undefined) problems.push(`${name}${partitionsText(entry)}: ${shown(problem.detail)}`);
+    }
+  });
+  if (rows.length === 1) error(`winnow topics: ${noTopicsText(broker?.name ?? source, broker === undefined)}`);
+  else if (!json) for (const line of aligned(rows, [0, 3])) out(line);
+  if (rows.length > 1 && !json) error('RECORDS counts offsets. Compaction and transactions leave fewer records.');
+  for (const problem of problems) error(`winnow topics: ${problem}`);
+  return problems.length === 0 ? 0 : EXIT_TROUBLE;
+}
+
+function partitionsText({ partitions = [] }: Pick<TopicEntry, 'partitions'>): string {
+  const ids = partitions.flatMap(({ partition, problem }) => (problem === undefined ? [] : [partition]));
+  return ids.length === 0 ? '' : `, ${ids.length === 1 ? 'partition' : 'partitions'} ${ids.join(', ')}`;
+}
+
+function noTopicsText(name: string, isFolder: boolean): string {
+  return isFolder
+    ? `${name} has no topics. Give the folder that has TOPIC-PARTITION/, streams/ or STREAM/TOPIC/PARTITION/ in it.`
+    : `No topic was found at ${name}.`;
+}

@@ -1,0 +1,97 @@
+/** The routes that show what there is to search: sources, their topics, and the fields of records (docs/contract/topics.md). */
+import { type Caller, isGranted } from '../../config/grant.js';
+import { type Config, readableBrokers } from '../../config/load.js';
+import { refuse } from '../../core/error-codes.js';
+import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
+import { pathOf } from '../../run/topic-partitions.js';
+import { entryOf, measureTopics } from '../../search/topics.js';
+import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/browse/topics.js';
+import { SourceListSchema, TOPIC_QUERY, TopicListSchema, TopicQuerySchema } from '../../wire/browse/topics.js';
+import { checked } from '../../wire/check.js';
+import { isAllowed, topicAccess } from '../auth/scan-access.js';
+import { type Call, type Query, type Resource, route } from '../route.js';
+
+/** A page ends at either number. Topics take under 600 bytes each and partitions about 120, so it has about 1 MB. */
+const TOPICS_PER_PAGE = 1000;
+const PARTITIONS_PER_PAGE = 5000;
+
+const FIGURES = { records: 2, newest_timestamp: 1_790_000_000_000_000 };
+
+export const TOPICS: Resource = {
+  name: 'Topics',
+  description: 'Find out what there is to search.',
+  routes: [
+    route({
+      id: 'listSources',
+      method: 'GET',
+      url: '/v1/sources',
+      label: 'sources',
+      access: 'scan',
+      summary: 'List the brokers and stores that you may read',
+      reply: {
+        description: "Brokers first, then stores. The listener's broker has the name of its stream.",
+        schema: SourceListSchema,
+        example: { sources: [{ name: 'data', kind: 'store' }] },
+      },
+      handle: ({ config, trace }): SourceList => ({ sources: sourcesOf(config, trace.caller) }),
+    }),
+    route({
+      id: 'listTopics',
+      method: 'GET',
+      url: '/v1/topics',
+      label: 'topics',
+      access: 'scan',
+      summary: 'List the topics of a source that you may read',
+      query: TOPIC_QUERY,
+      reply: {
+        description: 'A page of topics, by stream and name.',
+        schema: TopicListSchema,
+        example: {
+          topics: [
+            {
+              stream: 'fleet',
+              topic: 'changes',
+              partition_count: 1,
+              ...FIGURES,
+              partitions: [{ partition: 0, start_offset: 0, end_offset: 2, ...FIGURES }],
+            },
+          ],
+        },
+      },
+      handle: ({ query, ...call }) => topicPage(call, query),
+    }),
+  ],
+};
+
+function sourcesOf(config: Config, caller: Caller | undefined): Source[] {
+  const ofKind = (kind: Source['kind'], configured: object): Source[] => {
+    const anyTopic = caller?.grant[`${kind}s`].map(({ head }) => ({ head, tail: [''] }));
+    const names = Object.keys(configured).filter((name) => anyTopic === undefined || isGranted(anyTopic, name, ''));
+    return names.toSorted().map((name) => ({ name, kind }));
+  };
+  return [...ofKind('broker', readableBrokers(config)), ...ofKind('store', config.stores)];
+}
+
+async function topicPage({ config, trace, clock, runner }: Call, query: Query<string>): Promise<TopicList> {
+  const { source, kind, topic, after = '', offsets, internal } = checked(TopicQuerySchema, query);
+  const found =
+    sourcesOf(config, trace.caller).find((one) => one.name === source && one.kind === (kind ?? one.kind)) ??
+    refuse('not_found', `There is no source ${JSON.stringify(source)} that you may read. GET /v1/sources lists them.`);
+  const log = found.kind === 'broker' ? { broker: source } : { store: source };
+  const all = await runner().topics.all(log, { topic, withInternal: internal === 'true' }, trace.shard, trace.gone);
+  const left = all.filter(
+    (one) => pathOf(one) > after && isAllowed(() => topicAccess(trace, { ...log, source: one, partitions: one.ids })),
+  );
+  const wanted = left.slice(0, TOPICS_PER_PAGE);
+  const entries = offsets === 'false' ? wanted.map(entryOf) : measureTopics(runner(), log, wanted, trace, trace.gone);
+  const topics: TopicEntry[] = [];
+  let partitions = 0;
+  for await (const entry of entries) {
+    topics.push(entry);
+    partitions += entry.partitions?.length ?? 0;
+    if (partitions >= PARTITIONS_PER_PAGE) break;
+    if (offsets !== 'false' && clock.nowMs() > trace.arrivedAtMs + STATUS_LIST_MS) break;
+  }
+  const last = topics.at(-1);
+  return { topics, ...(last && topics.length < left.length && { next_after: pathOf(last) }) };
+}

@@ -1,0 +1,57 @@
+/** The replies of `GET /v1/sources` and `GET /v1/topics` (docs/contract/topics.md). An unknown figure is absent, never 0. */
+import Type from 'typebox';
+import { Int64Output, Uint53, words } from '../primitives.js';
+
+const SourceKindSchema = words(['broker', 'store'], 'The member of a request that takes the name.');
+
+const SourceSchema = Type.Object({ name: Type.String(), kind: SourceKindSchema });
+export type Source = Type.Static<typeof SourceSchema>;
+
+export const SourceListSchema = Type.Object({ sources: Type.Array(SourceSchema) }, { $id: 'SourceList' });
+export type SourceList = Type.Static<typeof SourceListSchema>;
+
+export const TOPIC_QUERY = {
+  source: Type.String({ maxLength: 255, description: 'Required: a name from `GET /v1/sources`.' }),
+  kind: Type.Optional(words(['broker', 'store'], 'Needed only for a store that has the name of a broker.')),
+  topic: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Only the topic of this name.' })),
+  offsets: Type.Optional(words(['true', 'false'], '`false` leaves out all figures, which is much quicker.')),
+  internal: Type.Optional(words(['true', 'false'], "`true` also lists Kafka's own topics.")),
+  after: Type.Optional(Type.String({ description: 'The `next_after` of the page before.' })),
+} as const;
+export const TopicQuerySchema = Type.Object(TOPIC_QUERY);
+
+const FIGURES = {
+  records: Type.Optional(
+    Type.Integer({ minimum: 0, description: 'Counts offsets, so compaction and transactions leave fewer records.' }),
+  ),
+  newest_timestamp: Type.Optional(Int64Output),
+  problem: Type.Optional(
+    Type.Object({ code: Type.String(), detail: Type.String() }, { description: 'Why figures are missing.' }),
+  ),
+} as const;
+
+const TopicPartitionSchema = Type.Object({
+  partition: Uint53,
+  start_offset: Type.Optional(Uint53),
+  end_offset: Type.Optional(Type.Integer({ minimum: 0, description: 'The offset after the last visible record.' })),
+  ...FIGURES,
+});
+export type TopicPartition = Type.Static<typeof TopicPartitionSchema>;
+
+const TopicSchema = Type.Object({
+  stream: Type.String(),
+  topic: Type.String(),
+  partition_count: Uint53,
+  ...FIGURES,
+  partitions: Type.Optional(Type.Array(TopicPartitionSchema)),
+});
+export type TopicEntry = Type.Static<typeof TopicSchema>;
+
+export const TopicListSchema = Type.Object(
+  {
+    topics: Type.Array(TopicSchema),
+    next_after: Type.Optional(Type.String({ description: 'Send it as `after` for the next page.' })),
+  },
+  { $id: 'TopicList' },
+);
+export type TopicList = Type.Static<typeof TopicListSchema>;
