@@ -8,7 +8,7 @@
  * Length of the well-formed sequence that starts at `p`, 2…4. If there is none before `end`, returns minus the number
  * of bytes that were right so far, at least one. The byte at `p` is 0x80 or above.
  */
-function utf8Length(bytes: Uint8Array, p: number, end: number): number {
+export function utf8Length(bytes: Uint8Array, p: number, end: number): number {
   const first = bytes[p]!;
   if (first < 0xc2 || first > 0xf4 || p + 1 >= end) return -1;
   // No overlong forms (E0, F0), no surrogates (ED) and nothing above U+10FFFF (F4).
@@ -39,6 +39,14 @@ export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
     p += length;
   }
   return true;
+}
+
+/** Writes a code point, and returns the position after its bytes. */
+export function writeUtf8(point: number, bytes: Uint8Array, start: number): number {
+  const more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x1_0000 ? 2 : 3;
+  bytes[start] = more === 0 ? point : (0xff80 >> more) | (point >> (6 * more));
+  for (let at = 1; at <= more; at++) bytes[start + at] = 0x80 | ((point >> (6 * (more - at))) & 0x3f);
+  return start + more + 1;
 }
 
 /** One bad byte becomes the three bytes of U+FFFD. */

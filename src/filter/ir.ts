@@ -263,6 +263,14 @@ export function isKeyFault(reason: Reason, name: SchemaName | undefined, hasRegi
   return reason === SCHEMA_PENDING || reason === TOO_LARGE || reason === TOO_DEEP;
 }
 
+/**
+ * True if a key's schema is unknown, and the key has the size of a long or a UUID. Those often begin like a prefix, so a
+ * search takes the key as bytes.
+ */
+export function mayBeBinaryId(reason: Reason, keyBytes: number): boolean {
+  return reason === UNKNOWN_SCHEMA && (keyBytes === 8 || keyBytes === 16);
+}
+
 /** The caller's limits on payloads. Without `maxDepth`, the filter's own `depthMax` applies. */
 export interface EvaluationLimits {
   readonly maxPayloadBytes: number;
@@ -311,7 +319,7 @@ function needsPayload(source: ValueSource | TermInput): boolean {
 export function readsHeaders(predicate: Predicate): boolean {
   let found = false;
   forEachLeaf(predicate, (leaf) => {
-    found ||= sourcesOf(leaf).some(({ from }) => from === 'header' || from === 'metadata');
+    found ||= sourcesOf(leaf).some(({ from }) => from === 'header' || from === 'metadata' || from === 'search');
   });
   return found;
 }

@@ -8,7 +8,7 @@
  */
 import { MATCH, NO_MATCH } from '../core/record/truth.js';
 import type { CompareLeaf, Leaf, Predicate, Undecided } from './ir.js';
-import type { Term } from './term.js';
+import { loneSearchOf, type Term } from './term.js';
 
 /** Returns a predicate that matches the records that meet the requirement. It reads nothing that `root` doesn't. */
 export function requirementOf(root: Predicate): Predicate {
@@ -19,6 +19,7 @@ export function requirementOf(root: Predicate): Predicate {
 /** Returns leaves that must all match for `root` to match, and that only match values with certain texts in them. */
 export function requiredTexts(root: Predicate): Leaf[] {
   return conjunctsOf(root).flatMap((leaf): Leaf[] => {
+    if (leaf.node === 'expression' && loneSearchOf(leaf)) return [leaf];
     if (leaf.node === 'expression') return textTermsOf(leaf.term).map((term) => ({ ...leaf, term }));
     return textsOf(leaf).length > 0 ? [leaf] : [];
   });

@@ -32,7 +32,22 @@ export type TermInput =
   | { readonly from: 'header'; readonly key: string }
   | { readonly from: 'record'; readonly field: RecordField }
   /** A value inside a key that holds JSON, Avro or Protobuf. The empty path is the whole decoded key. */
-  | { readonly from: 'key'; readonly keyPath: Path };
+  | { readonly from: 'key'; readonly keyPath: Path }
+  | SearchInput;
+
+/**
+ * `search("…")`: whether the headers, the payload or the key have a text, which is not empty. It is the only input that
+ * takes a payload that doesn't decode.
+ */
+export interface SearchInput {
+  readonly from: 'search';
+  readonly text: string;
+  readonly ignoresCase: boolean;
+  /** It needs the whole payload. */
+  readonly path: readonly [];
+  /** Like that of a leaf: each search has a share of its own. */
+  readonly workMax: number;
+}
 
 /** A time in nanoseconds since 1970, or a duration in nanoseconds. */
 export interface Nanos {
@@ -123,7 +138,7 @@ export type Term =
     };
 
 /**
- * A condition over any number of inputs, which are distinct. If one of them is in the payload, the payload is read
+ * A condition over any number of inputs, which are distinct. If one of them is a field, the payload is read
  * before the term is evaluated, so a bad payload is a fault whichever branch the term would take.
  */
 export interface ExpressionLeaf {
@@ -134,6 +149,16 @@ export interface ExpressionLeaf {
   readonly workMax: number;
   /** The condition as canonical CEL. Two leaves with the same text mean the same. */
   readonly text: string;
+}
+
+/** True if the leaf is a fault for every payload that doesn't decode. */
+export function needsValidPayload({ inputs }: ExpressionLeaf): boolean {
+  return inputs.some(({ from, ...rest }) => from === 'payload' || ('field' in rest && rest.field.startsWith('schema')));
+}
+
+/** Returns the search if that is all that the leaf does. */
+export function loneSearchOf({ term, inputs: [input] }: ExpressionLeaf): SearchInput | undefined {
+  return term.term === 'input' && input?.from === 'search' ? input : undefined;
 }
 
 /** The terms directly below a term, in evaluation order. */

@@ -6,7 +6,7 @@ import { plainOf, type PlainValue, Typed, unwrapped, type Value } from '../codec
 import { DECIMAL_BYTES_MAX, MESSAGE_SECONDS_MAX } from '../core/record/meaning.js';
 import { isScaled, type Scaled, scaledOf, scaledText, unitsOf } from './term-decimals.js';
 import { nanosOf, nanosText, SECOND_NANOS } from './term-times.js';
-import { type Atom, orderAtoms } from './term-values.js';
+import { type Atom, isNanos, orderAtoms } from './term-values.js';
 import type { Nanos } from './term.js';
 
 const DAY_NANOS = 86_400n * SECOND_NANOS;
@@ -88,17 +88,22 @@ export function calculatedAs(value: TermValue, other: TermValue): Reading {
   return areAlike(plain, plainOf(other)) || areAlike(plain, meantOf(other) ?? null) ? plain : (meantOf(value) ?? plain);
 }
 
+/** Returns the reading in which people see a value: what it means, unless that is a time outside CEL's range. */
+export function shownAs(whole: Value): Reading {
+  const value = unwrapped(whole);
+  const meant = meantOf(value);
+  const isBeyondRange = isNanos(meant) && nanosOf(meant.kind, meant.nanos) === undefined;
+  return meant === undefined || isBeyondRange ? plainOf(value) : meant;
+}
+
 /**
  * Prints a value as compact JSON for people: decimals with all their digits, times as RFC 3339, enums by name, wrappers
  * as what they hold, and NaN and the infinities as text. A value that can't be shown that way stays plain.
  */
 export function readableJson(whole: Value): string {
-  const value = unwrapped(whole);
-  const meant = meantOf(value);
-  if (isScaled(meant)) return scaledText(meant);
-  if (typeof meant === 'string') return JSON.stringify(meant);
-  if (meant !== undefined && nanosOf(meant.kind, meant.nanos) !== undefined) return `"${nanosText(meant)}"`;
-  const plain = plainOf(value);
+  const plain = shownAs(whole);
+  if (isScaled(plain)) return scaledText(plain);
+  if (isNanos(plain)) return `"${nanosText(plain)}"`;
   if (Array.isArray(plain)) return `[${plain.map(readableJson).join(',')}]`;
   if (plain instanceof Map) {
     return `{${Array.from(plain, ([key, member]) => `${JSON.stringify(key)}:${readableJson(member)}`).join(',')}}`;

@@ -15,6 +15,7 @@ import {
   SLOT_OBJECT,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
+  type Slots,
 } from '../core/record/slots.js';
 import type { ValueTape } from '../core/record/value-tape.js';
 import { TEXT_KEY_KIND } from '../core/record/header-value.js';
@@ -54,6 +55,20 @@ export class HeaderTape {
     }
     tape.past[root] = tape.count;
     tape.past[headers] = tape.count;
+  }
+
+  /** Like `ProgramDeps.someHeader`. Repeated keys all count. */
+  some(bytes: Uint8Array, start: number, end: number, test: (slots: Slots) => boolean): boolean {
+    for (let p = start; p < end;) {
+      const isNamed = bytes[p] === TEXT_KEY_KIND;
+      const keyEnd = p + PREFIX_BYTES + readU32(bytes, p + 1);
+      const valueStart = keyEnd + PREFIX_BYTES;
+      p = valueStart + readU32(bytes, keyEnd + 1);
+      if (!isNamed || valueStart === end) continue;
+      this.reader.readGoodValue(bytes[keyEnd]!, bytes, valueStart, p);
+      if (test(this.reader.slots)) return true;
+    }
+    return false;
   }
 
   private writeTapeValue(tape: ValueTape, kind: number, bytes: Uint8Array, start: number, end: number): void {

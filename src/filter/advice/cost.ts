@@ -12,6 +12,7 @@ import { equalityOf, hasBoundedText } from '../engine/equality.js';
 import {
   forEachLeaf,
   headerFirst,
+  readsHeaders,
   readsPayload,
   type CompareLeaf,
   type Leaf,
@@ -29,8 +30,8 @@ import { operandsOf, type Term } from '../term.js';
  * - `headers`: never reads the payload.
  * - `indexed`: reads the payload, but a top-level equality rules out most records through an index that filters share.
  * - `decode`: runs its own tests on every payload.
- * - `heavy`: reads the payload, and also runs a regex, lowercases text or tests array elements one by one. The cost
- *   grows with the length of the text or array.
+ * - `heavy`: reads the payload, and also runs a regex or a `search`, lowercases text or tests array elements one by
+ *   one. The cost grows with the length of the text or array.
  */
 export type CostClass = 'headers' | 'indexed' | 'decode' | 'heavy';
 
@@ -72,6 +73,8 @@ const ELEMENTS_EXPECTED = 4;
 const STEP_UNITS = 15;
 /** Searching a text or an array of about 150 bytes, the length of a remark in `orbit`. */
 const SEARCH_UNITS = 250;
+/** `search` on a payload that the needles don't rule out. */
+const RECORD_SEARCH_UNITS = 1500;
 /** Searching a header value, which is short. */
 const HEADER_SEARCH_UNITS = 50;
 /** A glob that begins at the start of the text. */
@@ -104,7 +107,7 @@ export function filterClass(root: Predicate): CostClass {
   if (!readsPayload(root)) return 'headers';
   let isHeavy = false;
   forEachLeaf(root, (leaf) => {
-    isHeavy ||= isHeavyLeaf(leaf);
+    isHeavy ||= isHeavyLeaf(leaf) || searchesOf(leaf) > 0;
   });
   return isHeavy ? 'heavy' : isIndexable(root) ? 'indexed' : 'decode';
 }
@@ -113,6 +116,10 @@ export function filterClass(root: Predicate): CostClass {
 export function isHeavyLeaf(leaf: Leaf): boolean {
   if (leaf.node === 'expression') return isHeavyTerm(leaf.term);
   return leaf.node === 'some' || (leaf.node === 'text' && (leaf.kind === 'regex' || leaf.caseInsensitive));
+}
+
+function searchesOf(leaf: Leaf): number {
+  return sourcesOf(leaf).filter(({ from }) => from === 'search').length;
 }
 
 function isHeavyTerm(term: Term): boolean {
@@ -142,26 +149,24 @@ class Estimate {
         return 1 - this.visit(node.child, reach);
       default:
         this.leafUnits += reach * leafUnits(node);
-        if (sourcesOf(node).some(({ from }) => from === 'payload'))
+        if (sourcesOf(node).some(({ from }) => from === 'payload' || from === 'search'))
           this.payloadReach = Math.max(this.payloadReach, reach);
         return matchesOften(node);
     }
   }
 
   total(root: Predicate): number {
-    let readsHeaders = false;
     const steps = new Set<string>();
     forEachLeaf(root, (leaf) => {
       for (const source of sourcesOf(leaf)) {
-        if (source.from === 'header' || source.from === 'metadata') readsHeaders = true;
-        else if ('path' in source) {
+        if ('path' in source) {
           for (let length = 1; length <= source.path.length; length++)
             steps.add(pathText(source.path.slice(0, length)));
         }
       }
     });
     const payload = this.payloadReach * (VALIDATE_UNITS + PATH_STEP_UNITS * steps.size);
-    return this.leafUnits + payload + (readsHeaders ? HEADERS_UNITS : 0);
+    return this.leafUnits + payload + (readsHeaders(root) ? HEADERS_UNITS : 0);
   }
 }
 
@@ -182,7 +187,7 @@ function leafUnits(leaf: Leaf): number {
     case 'constant':
       return 0;
     case 'expression':
-      return termUnits(leaf.term);
+      return termUnits(leaf.term) + RECORD_SEARCH_UNITS * searchesOf(leaf);
   }
 }
 

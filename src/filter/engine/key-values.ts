@@ -25,6 +25,8 @@ export interface KeyValues {
   readonly state: KeyState;
   /** Reads the key, once for each record. Returns the fault, or else NO_REASON and sets `state`. */
   load(): Reason;
+  /** Takes the range of the key. The headers must be valid. */
+  namesSchema(start: number, end: number): boolean;
 }
 
 /** Returns the distinct paths that the filters read inside keys, sorted. */
@@ -32,8 +34,10 @@ export function keyPathsOf(filters: readonly LoweredFilter[]): Path[] {
   const paths = new Map<string, Path>();
   for (const { root } of filters) {
     forEachLeaf(root, (leaf) => {
-      for (const source of sourcesOf(leaf))
-        if (source.from === 'key') paths.set(pathKey(source.keyPath), source.keyPath);
+      for (const source of sourcesOf(leaf)) {
+        const path = source.from === 'key' ? source.keyPath : source.from === 'search' ? source.path : undefined;
+        if (path !== undefined) paths.set(pathKey(path), path);
+      }
     });
   }
   return [...paths.values()].toSorted(comparePaths);
@@ -65,6 +69,7 @@ export function keyValues<Schema extends FamilySchema>(
     values,
     slots: new Map(paths.map((path, slot) => [pathKey(path), slot])),
     state: 'none' as KeyState,
+    namesSchema: (start: number, end: number) => reading.namesSchema(start, end),
     load(): Reason {
       if (serial === record.serial) return fault;
       serial = record.serial;

@@ -12,6 +12,8 @@
  *   applies to payloads that are too small to contain longer text.
  * - A filter has no legs if one of its expressions may fault on a payload of that size, or if it has a regex on a
  *   header, which in Kafka can be of any length.
+ * - A `search` may find its text in the key or a header, or fault on the key. For such a record the caller must not
+ *   use the needles (`ProgramRecord.searches`).
  * - The caller must check the header block, the content type and the validity of the payload.
  *
  * Needles contain no character that has a short JSON escape, apart from the quotes around the text. A needle therefore
@@ -21,6 +23,7 @@ import type { NeedleSearch, Needles } from '../../codec/walker.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
 import { forEachLeaf, type Leaf, type LoweredFilter, readsPayload, sourcesOf } from '../ir.js';
 import { type RequiredText, requiredTexts, textsOf } from '../requirement.js';
+import { loneSearchOf } from '../term.js';
 import { expressionMayFault } from './expression/term-faults.js';
 
 /** Returns the search for filters of one codec, or null if one has no leg. Ignores filters that read no payload. */
@@ -41,8 +44,11 @@ function legsOf({ mismatchPolicy, root }: LoweredFilter): Needles[] {
 
 /** An expression that can't fault reads no JSON in a text, so each text that it finds in the payload is a string of it. */
 function legOf(leaf: Leaf): Needles[] {
-  if (sourcesOf(leaf).some(({ from }) => from !== 'payload')) return [];
-  const needles = textsOf(leaf).map(needleOf);
+  const search = leaf.node === 'expression' ? loneSearchOf(leaf) : undefined;
+  if (search === undefined && sourcesOf(leaf).some(({ from }) => from !== 'payload')) return [];
+  // The kernel heeds case. So if a search doesn't, a letter ends a needle like a byte that has an escape.
+  const text = search?.ignoresCase === true ? search.text.replaceAll(/[^ -@[-`{-~]/g, '/') : search?.text;
+  const needles = (text === undefined ? textsOf(leaf) : [{ text, isStart: false, isEnd: false }]).map(needleOf);
   return needles.every((needle) => needle !== null) ? [needles] : [];
 }
 

@@ -69,6 +69,11 @@ export class PayloadValues {
     return this.holdsPlain(this.record.payloadStart);
   }
 
+  /** Where the values begin in the record's bytes, or −1 if a schema read them. The last read must have succeeded. */
+  get plainStart(): number {
+    return this.holder!.schema === NO_SCHEMA ? this.holder!.start : -1;
+  }
+
   /** Returns the result of `walk` on these bytes of the current record. It walks only if it has to. */
   read(walk: Walk, start: number, end: number): Reason {
     const { record } = this;

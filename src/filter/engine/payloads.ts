@@ -28,7 +28,7 @@ export interface Payload {
   readonly slots: ReadonlyMap<string, number>;
   readonly values: PayloadValues;
   /** Knows the schema of the loaded payload. Null if the filters don't look for one. */
-  readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName'> | null;
+  readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName' | 'lacksSchemas'> | null;
 }
 
 /** What the readings of one program have in common. */
@@ -126,7 +126,7 @@ function plainReadings<Schema extends FamilySchema>(
   const areAllLenient = readers.every(readsLeniently);
   const walks = new Map<string, Walk>();
   const walkOf = (maxDepth: number, isLenient: boolean, search: NeedleSearch | null = null): Walk => {
-    const key = `${maxDepth} ${isLenient}`;
+    const key = `${maxDepth} ${isLenient} ${search === null}`;
     // Of the readers of JSON, only `auto` is lenient.
     const rules = isLenient && { isLenient, ...(codec === 'json' && { allowsNonFinite: true }) };
     const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...rules };
@@ -135,13 +135,24 @@ function plainReadings<Schema extends FamilySchema>(
   };
   const first = walkOf(least, areAllLenient, usesNeedles ? needleSearchOf(readers) : null);
   const values = new PayloadValues(record, deps.tape, first.walker.slots, first.walker);
+  let withoutNeedles: Walk | undefined;
+  const mayFindBesidePayload = (): boolean => {
+    const { searches, headersStart, headersEnd } = record;
+    if (headersStart === headersEnd) return false;
+    for (let at = 0; at < searches.length; at++) if (searches[at]!.mayFindBesidePayload()) return true;
+    return false;
+  };
   const readingOf = (reader: LoweredFilter) => {
-    const own = walkOf(limitsFor(reader, deps.limits).maxDepth, readsLeniently(reader));
+    const { maxDepth } = limitsFor(reader, deps.limits);
+    const own =
+      maxDepth === least && readsLeniently(reader) === areAllLenient ? first : walkOf(maxDepth, readsLeniently(reader));
     const hasOtherRules = readsLeniently(reader) !== areAllLenient;
     return (start: number, end: number): ReadResult => {
       const reason = values.read(first, start, end);
       if (reason === TOO_DEEP || (hasOtherRules && reason !== NO_REASON)) return values.read(own, start, end);
-      return reason === NO_REASON && first.walker.lacksNeedles ? NO_NEEDLES : reason;
+      if (reason !== NO_REASON || !first.walker.lacksNeedles) return reason;
+      if (!mayFindBesidePayload()) return NO_NEEDLES;
+      return values.read((withoutNeedles ??= walkOf(least, areAllLenient)), start, end);
     };
   };
   return { values, readingOf };

@@ -58,6 +58,8 @@ export class ProgramRecord {
   /** The partition of the records, or −1 if they have none. */
   partition = -1;
   readonly headerSlots: Slots;
+  /** The program's distinct searches. Needles speak only for the payload, so each of these can overrule them. */
+  readonly searches: { readonly name: string; mayFindBesidePayload(): boolean }[] = [];
   /** The serial number of the record whose whole header block will probably be needed. */
   private wholeSerial = 0;
   private hasOddHeaders = false;

@@ -80,6 +80,19 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     return record.hasHeaders() ? this.readNamed(start, end) : MALFORMED;
   }
 
+  /** True if these bytes or the headers name a schema. A small long doesn't count, though it seems to name schema 0. */
+  namesSchema(start: number, end: number): boolean {
+    const { record, names, headers, isKey } = this.parts;
+    if (names.readHeaders(record.bytes, record.headerSlots, headers) !== MISSING_SCHEMA) return true;
+    if (!isKey && record.schemaId !== NO_ID) return true;
+    return names.readPrefix(record.bytes, start, end) && (names.name !== 0 || end - start > 8);
+  }
+
+  /** True if the payload names a schema, but was read as JSON because none can be had. The headers must be valid. */
+  lacksSchemas(): boolean {
+    return this.isJsonOnly && this.namesSchema(this.parts.record.payloadStart, this.parts.record.payloadEnd);
+  }
+
   /** The full name of the type that was read, in UTF-8, or null. */
   typeName(): Uint8Array | null {
     const { names, record } = this.parts;

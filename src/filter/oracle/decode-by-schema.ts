@@ -35,6 +35,8 @@ export interface Datum {
   readonly jsonSchema?: { readonly id: number | undefined };
   /** The bytes after the prefix. */
   readonly bytes?: Uint8Array;
+  /** True if it names a schema, but was read as JSON because none can be had. */
+  readonly lacksSchemas?: boolean;
 }
 
 export interface DatumSetting {
@@ -70,13 +72,15 @@ export class DatumReader {
     const { codec, schemaRefs } = this.#rules;
     if (this.#bytes.length > this.#setting.limits.maxPayloadBytes) return failure(TOO_LARGE);
     const hasSchemas = this.#finder.options.hasRegistry || schemaRefs.length + this.#finder.localIds().length > 0;
-    if (codec === 'json' || (codec === 'auto' && !hasSchemas)) return this.#asJsonOnly(hasSchemas);
+    if (codec === 'json' || (codec === 'auto' && !hasSchemas)) {
+      const json = this.#asJsonOnly(hasSchemas);
+      return json.decoded.ok || !this.namesSchema ? json : { ...json, lacksSchemas: true };
+    }
     const json = codec === 'auto' && firstToken(this.#bytes) === '{' ? this.#asJson(this.#bytes) : undefined;
     if (json?.decoded.ok === true) return { ...json, name: this.#nameOfJson() };
-    const headers = this.#setting.headers();
-    if (headers === undefined) return failure(MALFORMED);
-    const id = this.#setting.isKey ? undefined : headers.get(SCHEMA_ID_KEY);
-    if (id?.kind === 'uint' && id.value <= SCHEMA_ID_MAX) return this.#byId(Number(id.value));
+    if (this.#setting.headers() === undefined) return failure(MALFORMED);
+    const id = this.#idInHeaders();
+    if (id !== undefined) return this.#byId(id);
     const inHeader = this.#inHeaders();
     if (typeof inHeader === 'string') return failure(MALFORMED, inHeader);
     if (inHeader !== undefined) return this.#byNaming(inHeader);
@@ -86,6 +90,17 @@ export class DatumReader {
     if (bare.decoded.ok || codec !== 'auto') return bare;
     const other = this.#asJson(this.#bytes);
     return other.decoded.ok || bare.decoded.reason === MISSING_SCHEMA_FAULT ? other : bare;
+  }
+
+  /** A small long doesn't count, though it seems to name schema 0. */
+  get namesSchema(): boolean {
+    const hasPrefix = this.#prefix !== undefined && (this.#prefix.name !== 0 || this.#bytes.length > 8);
+    return hasPrefix || this.#inHeaders() !== undefined || this.#idInHeaders() !== undefined;
+  }
+
+  #idInHeaders(): number | undefined {
+    const id = this.#setting.isKey ? undefined : this.#setting.headers()?.get(SCHEMA_ID_KEY);
+    return id?.kind === 'uint' && id.value <= SCHEMA_ID_MAX ? Number(id.value) : undefined;
   }
 
   #inHeaders(): Naming | string | undefined {

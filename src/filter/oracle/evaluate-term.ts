@@ -305,7 +305,7 @@ function isEqual(left: TermValue, right: TermValue): boolean {
   return isAtom(a) && isAtom(b) ? orderAtoms(a, b) === 0 : a === b;
 }
 
-function sizeWork(whole: Result): number {
+export function sizeWork(whole: Result): number {
   const result = plainOf(whole);
   if (typeof result === 'string' || result instanceof Uint8Array) return Buffer.byteLength(result);
   if (result instanceof Map) return MEMBER_WORK * result.size;

@@ -51,11 +51,12 @@ import type { EvaluationLimits, Leaf, LoweredFilter, Predicate, ValueSource } fr
 import { finderOf } from '../listed-schemas.js';
 import { requirementOf } from '../requirement.js';
 import type { RegexEngine } from '../text/regex.js';
-import type { ExpressionLeaf, TermInput } from '../term.js';
+import { type ExpressionLeaf, needsValidPayload, type TermInput } from '../term.js';
 import { type Datum, DatumReader } from './decode-by-schema.js';
 import { stepInto } from './evaluate-element.js';
 import { leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
 import type { LeafJudge, Subject } from './evaluate-leaf.js';
+import { searchRecord } from './evaluate-search.js';
 import { type ExpressionJudge, expressionJudge } from './evaluate-term.js';
 import type { TermValue } from '../typed-values.js';
 
@@ -69,6 +70,8 @@ export interface EvaluatedRecord {
    * has to be included. Returns undefined if the part of the block that was read is malformed.
    */
   headers(need: Exclude<HeaderNeed, 'nothing'>): ReadonlyMap<string, HeaderValue> | undefined;
+  /** The values under text keys, also repeated ones, without the record's key. It defaults to those of `headers`. */
+  headerValues?(): readonly HeaderValue[];
   /** Null for a tombstone. Every path is then missing, which is not a fault in any codec. */
   readonly payload: Uint8Array | null;
   /** The record's own data, which only expressions read. Each is left out if the record doesn't have it. */
@@ -159,13 +162,14 @@ export class Evaluator {
   }
 
   #truthOfExpression(leaf: ExpressionLeaf, reading: Reading): Truth | Unjudged {
-    const payload = readsPayload(leaf) ? reading.decoded : null;
+    const payload = needsValidPayload(leaf) ? reading.decoded : null;
     if (payload?.ok === false) return { unjudged: payload.reason };
     const inputs: (TermValue | undefined)[] = [];
-    for (const input of leaf.inputs) {
+    // The fault of a search comes after all others.
+    for (const input of leaf.inputs.toSorted((a, b) => Number(a.from === 'search') - Number(b.from === 'search'))) {
       const found = reading.findInput(input);
       if ('unjudged' in found) return found;
-      inputs.push(found.subject);
+      inputs[leaf.inputs.indexOf(input)] = found.subject;
     }
     const judgement = this.#expressions.get(leaf)!(inputs);
     if (typeof judgement === 'number') return { unjudged: judgement };
@@ -269,10 +273,14 @@ export class Reading {
 
   /** Like `find`, for an input of an expression. */
   findInput(input: TermInput): { readonly subject: TermValue | undefined } | Unjudged {
+    if (input.from === 'search') {
+      const found = searchRecord(input, this.#record, this);
+      return typeof found === 'boolean' ? { subject: found } : { unjudged: found };
+    }
     if (input.from === 'key') {
       const decoded = this.keyDatum?.decoded;
       if (decoded?.ok === true) return { subject: follow(decoded.value, input.keyPath) };
-      return this.#isKeyFault ? { unjudged: decoded!.reason } : { subject: undefined };
+      return this.isKeyFault ? { unjudged: decoded!.reason } : { subject: undefined };
     }
     if (input.from !== 'record') return this.find(input);
     const { key = null, offset, timeNanos, partition } = this.#record;
@@ -322,9 +330,26 @@ export class Reading {
 
   /** The key as JSON, Avro or Protobuf, or null if the record has none. */
   get keyDatum(): Datum | null {
+    return (this.#keyDatum ??= this.#keyReader?.read()) ?? null;
+  }
+
+  get keyNamesSchema(): boolean {
+    return this.#keyReader?.namesSchema === true;
+  }
+
+  get #keyReader(): DatumReader | null {
     const { key = null } = this.#record;
-    const limits = limitsFor({ ...this.#filter, ...KEY_RULES }, this.#limits);
-    return key && (this.#keyDatum ??= this.#read(key, KEY_RULES, limits));
+    return key && this.#readerOf(key, KEY_RULES, limitsFor({ ...this.#filter, ...KEY_RULES }, this.#limits));
+  }
+
+  get headerValues(): Iterable<HeaderValue> {
+    const { key } = this.#record;
+    return this.#record.headerValues?.() ?? [...this.#headers.values()].filter(({ value }) => value !== key);
+  }
+
+  /** True if a payload that no schema reads is JSON. */
+  get mayBeJson(): boolean {
+    return this.#filter.codec === 'auto' || this.#filter.codec === 'json';
   }
 
   /** What the decoder finds wrong with the payload or the key, if the filter reads it. */
@@ -347,11 +372,11 @@ export class Reading {
     const { root } = this.#filter;
     if (readsPayload(root) && this.decoded?.ok === false) return this.#datum;
     let readsKey = false;
-    forEachLeaf(root, (leaf) => (readsKey ||= sourcesOf(leaf).some(({ from }) => from === 'key')));
-    return readsKey && this.#isKeyFault ? this.#keyDatum : undefined;
+    forEachLeaf(root, (leaf) => (readsKey ||= sourcesOf(leaf).some(({ from }) => from === 'key' || from === 'search')));
+    return readsKey && this.isKeyFault ? this.#keyDatum : undefined;
   }
 
-  get #isKeyFault(): boolean {
+  get isKeyFault(): boolean {
     const datum = this.keyDatum;
     const { hasRegistry } = this.#decoders.ofKeys.options;
     return datum?.decoded.ok === false && isKeyFault(datum.decoded.reason, datum.name, hasRegistry);
@@ -369,11 +394,11 @@ export class Reading {
   /** Checks the content type, then the size, then the schema. The decoder makes the remaining checks. */
   #lookIntoPayload(payload: Uint8Array): Datum {
     if (this.#isForeign()) return { decoded: { ok: false, reason: FOREIGN_CODEC } };
-    if (readsNames(this.#filter)) return this.#read(payload, this.#filter, this.#limits);
+    if (readsNames(this.#filter)) return this.#readerOf(payload, this.#filter, this.#limits).read();
     return { decoded: this.#decoders.plain(payload, this.#limits), bytes: payload };
   }
 
-  #read(bytes: Uint8Array, rules: NameRules, limits: DecoderLimits): Datum {
+  #readerOf(bytes: Uint8Array, rules: NameRules, limits: DecoderLimits): DatumReader {
     const isKey = rules === KEY_RULES;
     const decoders = isKey ? { ...this.#decoders, plain: decodeJson } : this.#decoders;
     return new DatumReader(bytes, {
@@ -382,7 +407,7 @@ export class Reading {
       decoders,
       limits,
       headers: () => this.#record.headers('all'),
-    }).read();
+    });
   }
 
   /** True if `agdx.ct` is an integer that names another codec than the filter's. */

@@ -36,6 +36,10 @@ export function explainedRecord(
       const entries = decodeHeaderBlock(bytes, headersStart, headersEnd, isOdd);
       return entries && textHeaders(entries);
     },
+    headerValues: () =>
+      decodeHeaderBlock(bytes, headersStart, headersEnd, isOdd)!
+        .slice(0, hasKey ? -1 : undefined)
+        .flatMap(({ key, value }) => (typeof key === 'string' ? [value] : [])),
   };
 }
 

@@ -64,6 +64,8 @@ const ROOT_USES: Readonly<Record<string, string>> = {
 };
 
 const BYTES_USE = 'Bytes are only compared, as in `headers.x == b"\\x00\\xc8"`. For other tests, use `hex(headers.x)`.';
+const SEARCH_USE =
+  '`search` takes a text in quotes, as in `search("42")`, and then "i" to ignore case. For one field, write `name.contains("a")`.';
 const FORM_USE =
   'The second argument of `timestamp` is "s", "ms", "us" or "ns" for a number, or "UTC" for a text without a zone.';
 
@@ -216,6 +218,11 @@ class Check {
       case 'decoded':
         if (!isRecordKey(first)) this.refuseAt(first.start, '`decoded` takes only `record.key`.');
         return this.field;
+      case 'search':
+        if (textOf(first) === undefined || (args.length > 1 && textOf(second) !== 'i'))
+          this.refuseAt((textOf(first) === undefined ? first : second).start, SEARCH_USE);
+        this.readPayload(node);
+        return CONDITION;
       case 'dyn':
         return [...new Set([...FIELD, ...this.typesOf(first)])];
       default:

@@ -109,6 +109,7 @@ class TermLowering {
     if (name === 'has' && first.kind === 'member')
       return { term: 'has', of: this.term(first.of), key: textOf(first.key)! };
     if (name === 'matches') return { term: 'matches', of: this.term(first), pattern: this.patterns.forTerm(second) };
+    if (name === 'search') return this.search(textOf(first)!, args.length > 1);
     if (name === 'decoded') return this.container(first);
     if (name in RELATIONS) return this.relation(node);
     if (name === 'in' && second.kind !== 'list')
@@ -125,6 +126,12 @@ class TermLowering {
     );
     const range = keepsIntegerType(name) ? integerTypeOf(node) : undefined;
     return range === undefined ? term : folded({ term: 'convert', to: range, of: term });
+  }
+
+  /** As in grep, every record has the empty text. */
+  private search(text: string, ignoresCase: boolean): Term {
+    const input: TermInput = { from: 'search', text, ignoresCase, path: [], workMax: EXPRESSION_WORK_MAX };
+    return text === '' ? { term: 'constant', value: true } : { term: 'input', index: this.indexOf(input) };
   }
 
   private indexOf(input: TermInput): number {

@@ -15,7 +15,7 @@ import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import type { CompareLeaf, NumberRule, Predicate, Scalar, Undecided, ValueLeaf, ValueSource } from '../../ir.js';
 import { isNumber } from '../../term-values.js';
-import type { Relation, TermInput } from '../../term.js';
+import { loneSearchOf, type Relation, type TermInput } from '../../term.js';
 import { expressionLeaf, inputOf, soughtInput } from './lower-term.js';
 import type { Patterns } from './patterns.js';
 import { type CelNode, isPayload, type LiteralValue, type NodeOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
@@ -49,7 +49,9 @@ export function lowerCel(tree: CelNode, patterns: Patterns): LoweredCel {
     return predicate;
   };
   const root = lower(tree);
-  shareWork([...origins.keys()].filter((predicate) => predicate.node === 'expression'));
+  const leaves = [...origins.keys()].filter((predicate) => predicate.node === 'expression');
+  const searches = leaves.flatMap(({ inputs }) => inputs.filter((input) => input.from === 'search'));
+  shareWork([...leaves.filter((leaf) => loneSearchOf(leaf) === undefined), ...searches]);
   return { root, origins };
 }
 

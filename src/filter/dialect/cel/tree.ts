@@ -91,6 +91,7 @@ export const FUNCTIONS: ReadonlyMap<string, Signature> = new Map<string, Signatu
   ['hex', { args: 1, isMethod: false, example: 'hex(headers.trace)' }],
   ['bigEndian', { args: 1, isMethod: false, example: 'bigEndian(record.key)' }],
   ['decoded', { args: 1, isMethod: false, example: 'decoded(record.key)' }],
+  ['search', { args: 1, takesMore: true, isMethod: false, example: 'search("cust-42")' }],
   ['dyn', { args: 1, isMethod: false, example: 'dyn(count)' }],
   ['startsWith', { args: 2, isMethod: true, example: 'name.startsWith("a")' }],
   ['endsWith', { args: 2, isMethod: true, example: 'name.endsWith("a")' }],

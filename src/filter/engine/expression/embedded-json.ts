@@ -8,6 +8,7 @@
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../core/limits/expression-limits.js';
 import { SLOT_ARRAY, SLOT_FALSE, SLOT_NULL, SLOT_OBJECT, SLOT_STRING, SLOT_TRUE } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
+import { writeUtf8 } from '../../../core/utf8.js';
 import { isInfinite, numberEnd } from './number-text.js';
 import { IS_MISMATCH, IS_TOO_DEEP, Operand } from './operand.js';
 import type { TextRoom } from './term-texts.js';
@@ -55,6 +56,14 @@ export class EmbeddedJson {
     this.end = this.room.used;
     if (this.element(0) && this.at === this.end) return null;
     return isTooDeep(text) ? IS_TOO_DEEP : IS_MISMATCH;
+  }
+
+  /** Decodes a valid string into the room. The range begins after its first quote, and includes its second. */
+  unescape(bytes: Uint8Array, start: number, end: number, out: Operand): Operand {
+    this.at = this.room.copy(bytes, start, end, out).start;
+    this.end = out.end;
+    out.end = this.string();
+    return out;
   }
 
   /** Reads a value and the space around it. */
@@ -169,14 +178,6 @@ export class EmbeddedJson {
     this.at += word.length;
     return true;
   }
-}
-
-/** Returns the position after the code point's bytes. */
-function writeUtf8(point: number, bytes: Uint8Array, start: number): number {
-  const more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x1_0000 ? 2 : 3;
-  bytes[start] = more === 0 ? point : (0xff80 >> more) | (point >> (6 * more));
-  for (let at = 1; at <= more; at++) bytes[start + at] = 0x80 | ((point >> (6 * (more - at))) & 0x3f);
-  return start + more + 1;
 }
 
 /** Counts the open brackets outside strings. As in a payload, too many of them win over any other flaw. */

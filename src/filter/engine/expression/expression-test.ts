@@ -15,8 +15,15 @@ import {
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { isUtf8 } from '../../../core/utf8.js';
 import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
-import { type LoweredFilter, readsPayload } from '../../ir.js';
-import type { ExpressionLeaf, RecordField, TermInput } from '../../term.js';
+import type { LoweredFilter } from '../../ir.js';
+import {
+  type ExpressionLeaf,
+  loneSearchOf,
+  needsValidPayload,
+  type RecordField,
+  type SearchInput,
+  type TermInput,
+} from '../../term.js';
 import type { ProgramDeps } from '../deps.js';
 import type { KeyValues } from '../key-values.js';
 import type { Test, TestResult } from '../leaf-tests.js';
@@ -39,6 +46,7 @@ import type { Payload } from '../payloads.js';
 import type { PlaceOf } from '../prefilter.js';
 import { FAULTED, type ProgramRecord } from '../record.js';
 import type { TapeTests } from '../tape-tests.js';
+import { RecordSearch } from './record-search.js';
 import { runOn, type TermRun } from './term-run.js';
 import { type CompiledInput, TermCompiler } from './terms.js';
 
@@ -49,18 +57,24 @@ export interface ProgramParts {
   readonly payloadOf: (filter: LoweredFilter) => Payload;
   readonly keyOf: (filter: LoweredFilter) => KeyValues;
   readonly tapeTests: TapeTests;
-  readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart'>;
+  readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart' | 'someHeader'>;
 }
 
 export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, parts: ProgramParts): Test {
   const { record, deps } = parts;
+  const lone = loneSearchOf(leaf);
+  if (lone !== undefined) return searchTest(filter, lone, parts);
   const run = runOn(deps.tape);
-  const payload = readsPayload(leaf) ? parts.payloadOf(filter).source : null;
+  const payload = needsValidPayload(leaf) ? parts.payloadOf(filter).source : null;
   const loads = leaf.inputs.flatMap((input) => loadOf(filter, input, parts) ?? []);
+  const searches = leaf.inputs.flatMap((input, at) =>
+    input.from === 'search' ? [{ at, test: searchTest(filter, input, parts) }] : [],
+  );
   const texts = payload?.texts ?? record.headerTexts;
   // An input is read once in an evaluation, because finding it on the tape may take long.
   const known = leaf.inputs.map((): Operand | null => null);
   const inputs = leaf.inputs.map((input, at): CompiledInput => {
+    if (input.from === 'search') return { value: () => known[at]!, isPresent: () => true };
     const { value, isPresent } = inputOf(filter, input, parts);
     return { value: () => (known[at] ??= value()), isPresent };
   });
@@ -77,12 +91,30 @@ export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, part
     if (payload !== null && !payload.isReady && !payload.load()) return payload.whyNotLoaded();
     for (let at = 0; at < loads.length; at++) if ((record.fault = loads[at]!()) !== NO_REASON) return FAULTED;
     for (let at = 0; at < known.length; at++) known[at] = null;
+    for (let place = 0; place < searches.length; place++) {
+      const { at, test } = searches[place]!;
+      const truth = test();
+      if (truth !== MATCH && truth !== NO_MATCH) return truth;
+      known[at] = truth === MATCH ? YES : NO;
+    }
     const result = run.evaluate(term, texts, leaf.workMax);
     record.work = Math.min(record.work + leaf.workMax - run.workLeft, FILTER_WORK_MAX);
     const truth = truthOf(result, record);
     if (truth === UNKNOWN && key?.state === 'unstructured') record.mismatch = true;
     return truth;
   };
+}
+
+function searchTest(filter: LoweredFilter, input: SearchInput, parts: ProgramParts): Test {
+  const payload = inputOf(filter, { from: 'payload', path: [] }, parts).value;
+  const search = new RecordSearch(
+    filter,
+    input,
+    parts,
+    payload,
+    inputOf(filter, { from: 'key', keyPath: [] }, parts).value,
+  );
+  return () => search.test();
 }
 
 function truthOf(result: Operand, record: ProgramRecord): TestResult {
@@ -103,7 +135,7 @@ function loadOf(filter: LoweredFilter, input: TermInput, parts: ProgramParts): (
   return named && (() => (parts.record.isPayloadNull ? NO_REASON : named.findId()));
 }
 
-function inputOf(filter: LoweredFilter, input: TermInput, parts: ProgramParts): CompiledInput {
+function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, parts: ProgramParts): CompiledInput {
   const out = new Operand();
   const run = runOn(parts.deps.tape);
   if (input.from === 'key') return keyInput(parts.keyOf(filter), input.keyPath, run, out);

@@ -21,6 +21,8 @@ export function expressionMayFault(
   // Even `has` of these needs the record's schema, which may be unknown.
   if (inputs.some((input) => input.from === 'key' || (input.from === 'record' && input.field === 'schema_id')))
     return true;
+  // A search can fault on the key too. A caller that bounds the payload must see to that (`../needles.ts`).
+  if (inputs.some((input) => input.from === 'search' && payloadBytes > input.workMax)) return true;
   let terms = 0;
   let calls = 0;
   let copies = 1;
@@ -39,6 +41,7 @@ export function expressionMayFault(
     if (one.term !== 'input') return;
     const input = inputs[one.index]!;
     if (input.from === 'payload') inputBytes = Math.max(inputBytes, payloadBytes);
+    else if (input.from === 'search') return;
     else if (input.from !== 'record' || input.field === 'key' || input.field === 'schema') inputBytes = Infinity;
   });
   const workPerRun = TERM_WORK + copies * growth * (textBytes + 3 * ENTRY_WORK);

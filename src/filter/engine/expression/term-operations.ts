@@ -141,6 +141,17 @@ export function converter(to: Conversion): Converter {
   };
 }
 
+/** Returns the reading in which people see a value that is no wrapper, as `shownAs` in `typed-values.ts` does. */
+export function shownAs(value: Operand): Operand {
+  const meant = value.typing?.meant ?? null;
+  return meant === null || isBeyondRange(meant) ? value : meant;
+}
+
+/** Prints a result of `shownAs` that is neither null nor a container. */
+export function printed(value: Operand, out: Operand, room: TextRoom): Operand {
+  return value.kind === DECIMAL ? byRule('string', value, out) : CONVERSIONS.string(value, out, room);
+}
+
 /** The conversions of plain values. */
 export const CONVERSIONS: Readonly<Record<Conversion, Converter>> = {
   negate(value, out) {

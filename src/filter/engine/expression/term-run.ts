@@ -44,7 +44,7 @@ export class TermRun {
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
   workLeft = 0;
-  private readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
+  readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
   /** Two operands for each level of the containers that are being compared. */
   private readonly spares: Operand[] = [];
   private readonly element = new Operand();
@@ -191,7 +191,8 @@ export class TermRun {
     return isEqual;
   }
 
-  private spare(index: number): Operand {
+  /** An operand for one level of a walk through containers. */
+  spare(index: number): Operand {
     return (this.spares[index] ??= new Operand());
   }
 }

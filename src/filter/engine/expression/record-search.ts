@@ -1,0 +1,217 @@
+/**
+ * Looks for a text anywhere in the current record, for `search("…")` (docs/contract/expressions.md).
+ *
+ * JSON is searched where it lies, so a number counts as it is written. Other codecs are searched on the tape. The order
+ * of the parts decides which fault shows, so it is that of the oracle: headers, payload, key.
+ */
+import { CALL_WORK, FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
+import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
+import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
+import { MALFORMED, NO_REASON, type Reason, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
+import { type LoweredFilter, mayBeBinaryId } from '../../ir.js';
+import type { SearchInput } from '../../term.js';
+import { SoughtText } from '../../text/sought-text.js';
+import type { KeyValues } from '../key-values.js';
+import type { TestResult } from '../leaf-tests.js';
+import type { Payload } from '../payloads.js';
+import { FAULTED, LACKS_NEEDLES, type ProgramRecord } from '../record.js';
+import type { ProgramParts } from './expression-test.js';
+import { FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
+import { CONVERSIONS, printed, shownAs } from './term-operations.js';
+import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
+
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const COLON = 0x3a;
+const BACKSLASH = 0x5c;
+const OPEN_OBJECT = 0x7b;
+
+/** Outside strings, only numbers begin with these bytes, and only they have the second set. */
+const BEGINS_NUMBER = byteSet(/[-\dNI]/);
+const IS_IN_NUMBER = byteSet(/[-+.\w]/);
+
+function byteSet(pattern: RegExp): Uint8Array {
+  return Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))));
+}
+
+export class RecordSearch {
+  readonly name: string;
+  private readonly sought: SoughtText;
+  private readonly workMax: number;
+  private readonly parts: ProgramParts;
+  private readonly record: ProgramRecord;
+  private readonly payload: Payload;
+  private readonly mayBeJson: boolean;
+  private readonly key: KeyValues;
+  private readonly run: TermRun;
+  private readonly inPayload: CompiledTerm;
+  private readonly inKey: CompiledTerm;
+  private readonly out = new Operand();
+  /** Why a part of this record couldn't be read, so that "not found" would be a guess. */
+  private doubt: Reason = NO_REASON;
+  private workLeft = 0;
+
+  /** The two terms give the whole payload and the whole decoded key. */
+  constructor(
+    filter: LoweredFilter,
+    input: SearchInput,
+    parts: ProgramParts,
+    payload: CompiledTerm,
+    key: CompiledTerm,
+  ) {
+    this.sought = new SoughtText(input);
+    this.workMax = input.workMax;
+    this.parts = parts;
+    this.record = parts.record;
+    this.payload = parts.payloadOf(filter);
+    this.mayBeJson = filter.codec === 'auto' || filter.codec === 'json';
+    this.key = parts.keyOf(filter);
+    this.run = runOn(parts.deps.tape);
+    this.inPayload = () => (this.isInValue(payload(), 0) ? YES : NO);
+    this.inKey = () => (this.isInValue(key(), 0) ? YES : NO);
+    this.name = `${input.ignoresCase} ${input.text}`;
+    if (!this.record.searches.some(({ name }) => name === this.name)) this.record.searches.push(this);
+  }
+
+  /** The whole header block must be valid. */
+  test(): TestResult {
+    const { record } = this;
+    const { source } = this.payload;
+    this.doubt = NO_REASON;
+    if (!source.isReady && !source.load()) {
+      if (source.whyNotLoaded() === LACKS_NEEDLES) return LACKS_NEEDLES;
+      if (record.fault === SCHEMA_PENDING || record.fault === TOO_LARGE) return FAULTED;
+      if (record.fault !== MALFORMED || this.payload.named?.lacksSchemas() === true) this.doubt = record.fault;
+    }
+    this.workLeft = this.workMax;
+    const keyStart = this.keyStart();
+    const isFound = this.isInHeaders(keyStart) || this.isInPayload() || (this.workLeft >= 0 && this.isInKey(keyStart));
+    record.work = Math.min(record.work + this.workMax - this.workLeft, FILTER_WORK_MAX);
+    record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.doubt;
+    return record.fault !== NO_REASON ? FAULTED : isFound ? MATCH : NO_MATCH;
+  }
+
+  /** Returns false if the headers and the key can give neither a match nor a fault. */
+  mayFindBesidePayload(): boolean {
+    if (!this.record.hasHeaders()) return false;
+    const keyStart = this.keyStart();
+    return this.isInHeaders(keyStart) || (keyStart >= 0 && this.mayBeInKey(keyStart));
+  }
+
+  /** Returns −1 if the record has no key. */
+  private keyStart(): number {
+    const { marks, bytes, headersStart, headersEnd } = this.record;
+    return (marks & MARK_KEY_LAST) === 0 ? -1 : this.parts.deps.recordKeyStart(bytes, headersStart, headersEnd);
+  }
+
+  private isInHeaders(keyStart: number): boolean {
+    const { bytes, headersStart, headersEnd } = this.record;
+    return this.parts.deps.someHeader(bytes, headersStart, keyStart < 0 ? headersEnd : keyStart, this.isInHeader);
+  }
+
+  private readonly isInHeader = (slots: Slots): boolean => {
+    const { sought, run, out } = this;
+    const kind = slots.kinds[0];
+    if (kind === SLOT_STRING || kind === SLOT_OBJECT)
+      return sought.isIn(this.record.bytes, slots.starts[0], slots.ends[0]);
+    if (!sought.mayBeInNumber || !run.taped.scalar(slots, 0, out).isNumber) return false;
+    return this.isInText(CONVERSIONS.string(out, out, run.room), 0);
+  };
+
+  private isInPayload(): boolean {
+    const { bytes, payloadStart, payloadEnd, isPayloadNull } = this.record;
+    const { source, values } = this.payload;
+    if (isPayloadNull) return false;
+    if (!source.isReady)
+      return this.spend(payloadEnd - payloadStart) && this.sought.isIn(bytes, payloadStart, payloadEnd);
+    const start = this.mayBeJson ? values.plainStart : -1;
+    return start < 0 ? this.isOnTape(this.inPayload) : this.isInJson(start, payloadEnd);
+  }
+
+  /** Decoding a key allocates, so the stored bytes are asked first. */
+  private mayBeInKey(start: number): boolean {
+    const { bytes, headersEnd: end } = this.record;
+    if (bytes[start] === OPEN_OBJECT) for (let at = start; at < end; at++) if (bytes[at] === BACKSLASH) return true;
+    return this.key.namesSchema(start, end) || this.sought.isIn(bytes, start, end);
+  }
+
+  private isInKey(start: number): boolean {
+    const { key } = this;
+    const { bytes, headersEnd: end } = this.record;
+    if (start < 0 || !this.mayBeInKey(start)) return false;
+    const isNamed = key.namesSchema(start, end);
+    const fault = isNamed || bytes[start] === OPEN_OBJECT ? key.load() : MALFORMED;
+    if (fault === NO_REASON && key.state === 'structured') {
+      const { plainStart } = key.values;
+      return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(plainStart, end, 0);
+    }
+    if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, end - start)) this.doubt = fault;
+    return fault !== SCHEMA_PENDING && this.sought.isIn(bytes, start, end);
+  }
+
+  /** Takes valid JSON. */
+  private isInJson(start: number, end: number, work: number = end - start): boolean {
+    const { sought, run } = this;
+    const { bytes } = this.record;
+    if (!this.spend(work)) return false;
+    for (let at = start; at < end;) {
+      const first = at++;
+      if (bytes[first] === QUOTE) {
+        let isEscaped = false;
+        for (let byte = bytes[at++]; byte !== QUOTE; byte = bytes[at++]) {
+          if (byte !== BACKSLASH) continue;
+          isEscaped = true;
+          at += 1;
+        }
+        const past = at;
+        while (at < end && bytes[at]! <= SPACE) at += 1;
+        if (at < end && bytes[at] === COLON) continue;
+        const isFound = isEscaped
+          ? this.isInText(run.parser.unescape(bytes, first + 1, past, this.out), 0)
+          : sought.isIn(bytes, first + 1, past - 1);
+        if (isFound) return true;
+      } else if (sought.mayBeInNumber && BEGINS_NUMBER[bytes[first]!] === 1) {
+        while (at < end && IS_IN_NUMBER[bytes[at]!] === 1) at += 1;
+        if (sought.isIn(bytes, first, at)) return true;
+      }
+    }
+    return false;
+  }
+
+  private isOnTape(term: CompiledTerm): boolean {
+    const { kind, number } = this.run.evaluate(term, this.payload.source.texts, this.workLeft);
+    this.workLeft = this.run.workLeft;
+    return kind < FAULT_TOO_LARGE && number === 1;
+  }
+
+  /** It goes on after a find, so that the work doesn't depend on the order of an object's members. */
+  private isInValue(whole: Operand, depth: number): boolean {
+    const { run, sought } = this;
+    const { used } = run.room;
+    const value = shownAs(run.counted(whole));
+    if (value.kind < INTEGER || value.kind >= FAULT_TOO_LARGE) return false;
+    if (value.kind === TEXT) return this.isInText(value, used);
+    if (value.kind < LIST) {
+      if (!sought.mayBeInNumber || (value.kind !== INTEGER && !run.spend(CALL_WORK['string']!))) return false;
+      return this.isInText(printed(value, this.out, run.room), used);
+    }
+    const cells = run.cellsOf(value);
+    let isFound = false;
+    for (let place = 0; place < value.entries && run.workLeft >= 0; place++) {
+      if (this.isInValue(cells.value(cells.entry(value, place), run.spare(depth)), depth + 1)) isFound = true;
+      run.room.used = used;
+    }
+    return isFound;
+  }
+
+  /** Afterwards the room is free again from `used` on. */
+  private isInText({ bytes, start, end }: Operand, used: number): boolean {
+    this.run.room.used = used;
+    return this.sought.isIn(bytes, start, end);
+  }
+
+  private spend(work: number): boolean {
+    return (this.workLeft -= work) >= 0;
+  }
+}
