@@ -45,7 +45,7 @@ export interface LocalDeps {
 }
 
 /** Describes a request that a command makes now. */
-export function cliAsker(clock: Clock): Asker & { mayList(): boolean } {
+export function cliAsker(clock: Clock): Asker {
   return { shard: 'cli', arrivedAtMs: clock.nowMs(), requestId: 'cli', mayList: () => true };
 }
 

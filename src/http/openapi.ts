@@ -66,7 +66,9 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
     ...(isGuarded && { security: securityOf(route) }),
     params: { type: 'object', required: Object.keys(params), properties: params },
     headers: { type: 'object', properties: headers },
-    ...(typeof query === 'object' && { querystring: { type: 'object', properties: query } }),
+    ...(typeof query === 'object' && {
+      querystring: { type: 'object', properties: query, required: requiredOf(query) },
+    }),
     ...(body && { consumes: [JSON_TYPE, MSGPACK_TYPE], body: referenceTo(app, body) }),
     response: {
       200: { description: route.reply.description, content: contentOf(app, route) },
@@ -74,6 +76,11 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
       '5XX': problem('The service could not answer. `retryable` says whether to try again.', UNAVAILABLE),
     },
   };
+}
+
+/** Only a parameter that must be given has an example, so that the example request runs. */
+function requiredOf(query: Readonly<Record<string, Schema>>): string[] {
+  return Object.keys(query).filter((name) => 'example' in query[name]!);
 }
 
 /** Returns the schemas of a path's parameters, each with an example. */

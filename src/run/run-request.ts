@@ -51,6 +51,8 @@ export interface Asker {
   readonly shard: string;
   readonly arrivedAtMs: number;
   readonly requestId: string;
+  /** True if a message may name topics that weren't asked for. */
+  readonly mayList?: () => boolean;
 }
 
 /**

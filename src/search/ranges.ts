@@ -11,17 +11,14 @@ import { nearestWord } from '../filter/dialect/nearest-word.js';
 import { printedId } from '../kafka/client/questions.js';
 import { asRefusal, type Range, Survey } from '../kafka/client/survey.js';
 import { refuseClientGone } from '../run/acquire.js';
-import type { Asker as Caller } from '../run/run-request.js';
+import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { scanPage } from '../run/scan-page.js';
 import { type Probe, refuseHidden, storedRange, UNFILTERED } from '../run/stored-range.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
-/** `mayList` says which other topics a message may name. Default: none. */
-type Asker = Caller & { readonly mayList?: (topic: string) => boolean };
-
-/** A topic in a `store` or on a `broker`. Exactly one of the two is given. */
-export interface SearchedLog extends Pick<ScanRequest, 'source' | 'store' | 'broker' | 'isolation'> {
+/** A topic in a `store` or on a `broker`, or the `segments` of one partition. Exactly one of them is given. */
+export interface SearchedLog extends Pick<ScanRequest, 'source' | 'store' | 'broker' | 'segments' | 'isolation'> {
   /** Default: all. */
   readonly partitions?: readonly number[] | undefined;
 }
@@ -57,12 +54,15 @@ export async function rangesOf(
   asker: Asker,
   signal: AbortSignal,
 ): Promise<LogRanges> {
-  const { source, store, broker } = log;
-  if ((store === undefined) === (broker === undefined))
+  const { source, store, broker, segments } = log;
+  if ([store, broker, segments].filter((given) => given !== undefined).length !== 1)
     refuse('invalid_request', 'Give either `store` or `broker`.', { field: '/broker' });
-  if (store !== undefined) {
+  if (broker === undefined) {
     const partitions: (PartitionRange | PartitionProblem)[] = [];
-    const ids = await runner.topics.list({ ...source, log: { store } }, asker.shard);
+    const ids =
+      store === undefined
+        ? [log.partitions?.[0] ?? 0]
+        : await runner.topics.list({ ...source, log: { store } }, asker.shard);
     if (ids.length === 0) return refuseMissing(runner, log, asker, signal);
     for (const partition of wantedOf(log, ids)) {
       const range = await inStore(probeOf(runner, log, partition, asker, signal), times).catch(asRefusal);
@@ -71,7 +71,7 @@ export async function rangesOf(
     }
     return { identity: undefined, partitions };
   }
-  const survey = new Survey(runner.topics.clusterOf(broker!, source.stream), signal);
+  const survey = new Survey(runner.topics.clusterOf(broker, source.stream), signal);
   const [sinceMs, untilMs] = [times.sinceUs, times.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
   const found = await survey
     .between(source.topic, log.isolation !== 'uncommitted', { sinceMs, untilMs, indexes: log.partitions })
@@ -127,11 +127,17 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
   return refuse('not_found', `Topic ${source.topic} has no partition ${given}: ${has}.`, { given });
 }
 
-async function refuseMissing(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal): Promise<never> {
+/** Throws `not_found` for a topic, and names a similar one. */
+export async function refuseMissing(
+  runner: Runner,
+  log: SearchedLog,
+  asker: Asker,
+  signal: AbortSignal,
+): Promise<never> {
   const { source, store, broker } = log;
   const name = store === undefined ? { broker: broker! } : { store };
-  const all = await runner.topics.all(name, {}, asker.shard, signal).catch(() => []);
-  const others = all.filter(({ stream, topic }) => stream === source.stream && asker.mayList?.(topic) === true);
+  const all = asker.mayList?.() ? await runner.topics.all(name, {}, asker.shard, signal).catch(() => []) : [];
+  const others = all.filter(({ stream }) => stream === source.stream);
   const near = nearestWord(
     source.topic,
     others.map(({ topic }) => topic),

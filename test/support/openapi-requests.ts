@@ -380,10 +380,16 @@ export class RequestSource {
 
 /** A path of the document with the examples of its parameters, as a request writes it. */
 export function examplePath(template: string, { parameters = [] }: Pick<Operation, 'parameters'>): string {
-  return template.replaceAll(/\{(\w+)\}/g, (_, name: string) => {
-    const parameter = parameters.find((one) => one.in === 'path' && one.name === name);
-    return encodeURIComponent(parameter!.example ?? parameter!.schema!.example!);
+  const query = parameters.flatMap(({ in: place, name, example, schema }) => {
+    const value = example ?? schema?.example;
+    return place === 'query' && value !== undefined ? [`${name}=${value}`] : [];
   });
+  return [template, ...(query.length > 0 ? [query.join('&')] : [])]
+    .join('?')
+    .replaceAll(/\{(\w+)\}/g, (_, name: string) => {
+      const parameter = parameters.find((one) => one.in === 'path' && one.name === name);
+      return encodeURIComponent(parameter!.example ?? parameter!.schema!.example!);
+    });
 }
 
 /** An entry with another filter; what is not about the filter stays. */

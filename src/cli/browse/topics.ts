@@ -49,9 +49,10 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   const broker = brokerOf(source);
   if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true)
     refuse('not_found', `${source} is no folder. For a broker, write kafka://HOST:PORT.`);
-  const [{ cliAsker, withLocalEngine }, { measureTopics }, { timeOf }] = await Promise.all([
+  const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }, { timeOf }] = await Promise.all([
     import('../local-engine.js'),
     import('../../search/topics.js'),
+    import('../../search/ranges.js'),
     import('../../scan/describe/record-text.js'),
   ]);
   const log = broker === undefined ? { store: 'folder' } : { broker: broker.broker };
@@ -62,6 +63,8 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   await withLocalEngine(deps, async ({ runner, clock }) => {
     const [asker, { signal }] = [cliAsker(clock), new AbortController()];
     const found = await runner.topics.all(log, { topic: broker?.topic, withInternal: internal }, asker.shard, signal);
+    if (found.length === 0 && broker?.topic !== undefined)
+      await refuseMissing(runner, { ...log, source: { stream: broker.broker, topic: broker.topic } }, asker, signal);
     for await (const { stream, ...entry } of measureTopics(runner, log, found, asker, signal)) {
       const name = shown(hasStream ? `${stream}/${entry.topic}` : entry.topic);
       const { records, problem, newest_timestamp: newest = 0 } = entry;
@@ -87,5 +90,5 @@ function partitionsText({ partitions = [] }: Pick<TopicEntry, 'partitions'>): st
 function noTopicsText(name: string, isFolder: boolean): string {
   return isFolder
     ? `${name} has no topics. Give the folder that has TOPIC-PARTITION/, streams/ or STREAM/TOPIC/PARTITION/ in it.`
-    : `No topic was found at ${name}.`;
+    : `${name} has no topics, or none that your Kafka user may describe.`;
 }

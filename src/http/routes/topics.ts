@@ -31,7 +31,12 @@ export const TOPICS: Resource = {
       reply: {
         description: "Brokers first, then stores. The listener's broker has the name of its stream.",
         schema: SourceListSchema,
-        example: { sources: [{ name: 'data', kind: 'store' }] },
+        example: {
+          sources: [
+            { name: 'kafka', kind: 'broker' },
+            { name: 'data', kind: 'store' },
+          ],
+        },
       },
       handle: ({ config, trace }): SourceList => ({ sources: sourcesOf(config, trace.caller) }),
     }),

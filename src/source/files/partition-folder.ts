@@ -174,7 +174,8 @@ export function listStoreFolder(store: OpenStore, field: string): FoundTopic[] {
     const byTopic = new Map<string, number[]>();
     for (const name of foldersIn('.')) {
       const [, topic, id] = /^(.+)-(0|[1-9]\d{0,8})$/.exec(name) ?? [];
-      if (topic !== undefined)
+      // The controller's log is no topic.
+      if (topic !== undefined && topic !== '__cluster_metadata')
         byTopic
           .set(topic, byTopic.get(topic) ?? [])
           .get(topic)!

@@ -11,7 +11,7 @@ export const SourceListSchema = Type.Object({ sources: Type.Array(SourceSchema) 
 export type SourceList = Type.Static<typeof SourceListSchema>;
 
 export const TOPIC_QUERY = {
-  source: Type.String({ maxLength: 255, description: 'Required: a name from `GET /v1/sources`.' }),
+  source: Type.String({ maxLength: 255, description: 'A name from `GET /v1/sources`.', example: 'data' }),
   kind: Type.Optional(words(['broker', 'store'], 'Needed only for a store that has the name of a broker.')),
   topic: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Only the topic of this name.' })),
   offsets: Type.Optional(words(['true', 'false'], '`false` leaves out all figures, which is much quicker.')),

@@ -1,5 +1,5 @@
 /** The example replies in `/openapi.json` are what a new service really answers to the example requests. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -18,6 +18,7 @@ import {
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
 import { saveView, stickView } from '../../support/kafka/example-views.js';
 import { examplePath } from '../../support/openapi-requests.js';
+import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 
 interface Media {
   readonly schema: { readonly $ref: string };
@@ -53,6 +54,10 @@ beforeAll(async () => {
     { catalog, workerUrl: LATER_WORKER },
   );
   writeFileSync(join(folder, 'changes.ndjson'), SCAN_EXAMPLE.segments[0]!.bytes, 'base64');
+  const partition = join(folder, 'fleet/changes/0');
+  const records = [0, 1].map((offset) => ({ offset, timestamp: 1_790_000_000_000_000n, payload: Buffer.from('{}') }));
+  mkdirSync(partition, { recursive: true });
+  writeFileSync(join(partition, '00000000000000000000.log'), encodeIggySegment(records));
   document = (await send('GET', '/openapi.json')) as typeof document;
 });
 afterAll(async () => {
@@ -95,6 +100,7 @@ it('every route answers its first example request with its example reply', async
 
   await check('getLiveness', 'getReadiness', 'getCapabilities', 'listSchemas');
   await check('scan', 'validateFilter', 'testFilter', 'previewFilter', 'diffFilters');
+  await check('listSources', 'listTopics');
   await check('createFilter', 'getOperation', 'listFilters', 'getFilter', 'listRevisions', 'setRevisionState');
   await check('listGroups', 'createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
   await check('testGroupFilter', 'previewGroupFilter', 'acknowledge', 'getOffsets');
