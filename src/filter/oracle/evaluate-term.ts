@@ -54,12 +54,7 @@ export type ExpressionJudge = (inputs: readonly (TermValue | undefined)[]) => Ju
 
 /** Creates the judge for a leaf. Throws a `Refusal` if a pattern doesn't compile. */
 export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): ExpressionJudge {
-  const patterns: Patterns = new Map();
-  forEachTerm(leaf.term, (term) => {
-    if (term.term !== 'matches') return;
-    const bytesMax = engine.subjectBytesMax ?? subjectBytesMaxOf(term.pattern);
-    patterns.set(term.pattern, { regex: engine.compile(term.pattern, false), bytesMax });
-  });
+  const patterns = patternsOf(leaf, engine);
   return (inputs) => {
     try {
       const result = new Evaluation(inputs, patterns, leaf.workMax).condition(leaf.term);
@@ -69,6 +64,27 @@ export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): Expr
       throw thrown;
     }
   };
+}
+
+/** The value of any term for these elements of the loops around it. Gives undefined for an error, and throws a `Fault`. */
+export function valueOfTerm(
+  leaf: ExpressionLeaf,
+  engine: RegexEngine,
+  inputs: readonly (TermValue | undefined)[],
+  variables: readonly Value[],
+): TermValue | undefined {
+  const result = new Evaluation(inputs, patternsOf(leaf, engine), leaf.workMax).within(variables, leaf.term);
+  return isFailure(result) ? undefined : result;
+}
+
+function patternsOf(leaf: ExpressionLeaf, engine: RegexEngine): Patterns {
+  const patterns: Patterns = new Map();
+  forEachTerm(leaf.term, (term) => {
+    if (term.term !== 'matches') return;
+    const bytesMax = engine.subjectBytesMax ?? subjectBytesMaxOf(term.pattern);
+    patterns.set(term.pattern, { regex: engine.compile(term.pattern, false), bytesMax });
+  });
+  return patterns;
 }
 
 class Evaluation {
@@ -86,6 +102,11 @@ class Evaluation {
   condition(term: Term): boolean | Failure {
     const result = unwrapped(this.#evaluate(term));
     return typeof result === 'boolean' || isFailure(result) ? result : failureOf([result]);
+  }
+
+  within(variables: readonly Value[], term: Term): Result {
+    this.#variables.push(...variables);
+    return this.#evaluate(term);
   }
 
   /** The result may be a wrapper. */
