@@ -50,14 +50,6 @@ export function aligned(rows: readonly (readonly string[])[], leftColumns: reado
   );
 }
 
-/** The first few of these offsets. */
-export function offsetsText(offsets: readonly number[], total: number): string {
-  const few = offsets.slice(0, EXAMPLES_SHOWN);
-  return few.join(', ') + (total > few.length ? ', …' : '');
-}
-
-const EXAMPLES_SHOWN = 3;
-
 /** Adds a line with what a decoder found wrong, if anything. */
 export function withDetail(text: string, detail: string | undefined): string {
   return detail === undefined ? text : `${text}\n  ${shown(detail)}`;

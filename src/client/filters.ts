@@ -1,7 +1,8 @@
 /**
- * Manages saved filters (docs/contract/catalog.md §2), and validates and tests filters before they are saved.
+ * Manages saved filters (docs/contract/catalog.md §2), and tries filters out before they are saved.
  */
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
+import type { DiffReply, PreviewReply, PreviewRequest, RangeRequest } from '../wire/preview.js';
 import {
   change,
   type ChangeOptions,
@@ -46,6 +47,9 @@ export interface TestRecord {
   /** Microseconds since 1970. */
   readonly timestamp?: number | bigint | string;
 }
+
+/** The records to preview, and how many of them to show (docs/contract/scan-protocol.md §2). */
+export type PreviewRange = RangeRequest & Pick<PreviewRequest, 'max_records' | 'explain'>;
 
 export class SavedFilters {
   private readonly connection: Connection;
@@ -128,6 +132,16 @@ export class SavedFilters {
   /** Runs a filter on one record and explains every node. */
   test(definition: FilterDefinition, record: TestRecord, limits?: TestRequest['limits']): Promise<TestReply> {
     return this.post('/v1/filters/test', { ...definitionBody(definition), record, limits });
+  }
+
+  /** Shows what a filter does with segments or with the newest records of a topic, and which node rejects most. */
+  preview(definition: FilterDefinition, range: PreviewRange): Promise<PreviewReply> {
+    return this.post('/v1/filters/preview', { ...definitionBody(definition), ...range });
+  }
+
+  /** Finds the records that only one of two filters delivers. Their `schemas` go in `range`. */
+  diff(a: FilterDefinition, b: FilterDefinition, range: RangeRequest): Promise<DiffReply> {
+    return this.post('/v1/filters/diff', { a: definitionBody(a), b: definitionBody(b), ...range });
   }
 
   private get<T>(path: string): Promise<T> {

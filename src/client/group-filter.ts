@@ -4,7 +4,7 @@
  * A group that has used a filter takes a different one only with `replace`, so that no stored offset comes to cover two
  * selections of records by accident.
  */
-import type { PreviewReply, PreviewRequest } from '../wire/preview.js';
+import type { PreviewReply } from '../wire/preview.js';
 import type { TestReply, TestRequest } from '../wire/filter-request.js';
 import {
   change,
@@ -17,7 +17,7 @@ import {
   type Warned,
 } from './change.js';
 import type { Connection } from './connection.js';
-import { type ListOptions, SavedFilters, type TestRecord } from './filters.js';
+import { type ListOptions, SavedFilters, type PreviewRange, type TestRecord } from './filters.js';
 import { type GroupAddress, groupPath } from './group-address.js';
 
 /** A group's filter. Without a `binding`, the group has released its own filter and reads unfiltered. */
@@ -114,8 +114,8 @@ export class GroupFilter {
     return this.connection.askAgain({ method: 'POST', path: await this.path('/test'), body: { record, limits } });
   }
 
-  /** What the group's filter does with a range of records, with the funnel of its expression. */
-  async preview(range: GroupPreview): Promise<PreviewReply> {
+  /** What the group's filter does with a range or a sample of records, with the funnel of its expression. */
+  async preview(range: GroupPreview = {}): Promise<PreviewReply> {
     return this.connection.askAgain({ method: 'POST', path: await this.path('/preview'), body: range });
   }
 
@@ -139,8 +139,5 @@ export class GroupFilter {
   }
 }
 
-/** The stored or inline segments to preview, and the range in them (docs/contract/scan-protocol.md §2). */
-export type GroupPreview = Pick<
-  PreviewRequest,
-  'segments' | 'partition_id' | 'from_offset' | 'max_examined' | 'max_records' | 'explain'
->;
+/** The records to preview. Without `segments`, `store` and `broker`, they come from where the group reads. */
+export type GroupPreview = Omit<PreviewRange, 'source'>;

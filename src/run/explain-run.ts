@@ -6,37 +6,41 @@
  * results so far, and after its deadline with `stop: deadline`.
  */
 import { Refusal } from '../core/error-codes.js';
-import type { SliceCounters, SliceTask, ExplainReply, ExplainTask } from '../scan/task.js';
+import type { ExplainJob, ExplainReply, ExplainTask, ScanState, SliceCounters } from '../scan/task.js';
 import { refusePermit, refuseClientGone } from './acquire.js';
 import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
 
-/** Makes the task of one slice; `found` is what the slices before it found, `null` for the first. */
-export type ExplainTaskOf<Found> = (slice: SliceTask, found: Found | null) => ExplainTask;
+/** The answer, and what a run over further records would carry on from. */
+export interface Explained<Answer> {
+  readonly answer: Answer;
+  readonly found: ExplainJob['found'];
+}
 
-/** Runs all slices. Throws a `Refusal` if the request is bad, a turn or a schema doesn't come, or a worker is lost. */
-export function runExplain<Found, Answer>(
+/** Runs all slices. Throws a `Refusal` if the request is bad, a turn, chunk or schema doesn't come, or a worker is lost. */
+export function runExplain<Answer>(
   scan: PlannedScan,
   deps: ScanDeps,
   signals: ScanSignals,
-  taskOf: ExplainTaskOf<Found>,
-): Promise<Answer> {
+  job: ExplainJob,
+): Promise<Explained<Answer>> {
   const { metrics } = deps;
   return driveSlices(scan, deps, signals, async (driver) => {
-    // Only the first slice gives up waiting at the deadline. After it there are results to report.
-    let reply = await driver.run<ExplainReply<Found, Answer>>(taskOf(driver.first, null), scan.deadlineAtMs);
-    for (;;) {
+    for (let { found } = job, state: ScanState | null = null; ;) {
+      const task = { ...job, found, slice: { ...driver.first, state, chunk: driver.chunk } } as ExplainTask;
+      // Only the very first slice gives up waiting at the deadline. After it there are results to report.
+      const reply = await driver.run<ExplainReply<typeof found, Answer>>(task, found ? Infinity : scan.deadlineAtMs);
       if (reply === null) return refuseClientGone();
       if ('refusal' in reply) {
         metrics.recordRefusal(reply.refusal.reason);
         return refusePermit(reply.refusal);
       }
       if ('problem' in reply) throw new Refusal(reply.problem);
-      const { counters, state, found, answer } = reply.ok;
+      const { counters, answer, wanted } = reply.ok;
+      ({ state, found } = reply.ok);
       metrics.recordSlice(passOnly(counters), [scan.spec.filters[0]!.dialect]);
-      if (answer !== undefined) return answer;
-      const problem = await driver.fetchSchemas(reply.wanted);
+      if (answer !== undefined) return { answer, found };
+      const problem = (await driver.fetchSchemas(reply.wanted)) ?? (await driver.fetchChunk(wanted));
       if (problem !== undefined) throw new Refusal(problem);
-      reply = await driver.run(taskOf({ ...driver.first, state }, found));
     }
   });
 }

@@ -18,17 +18,16 @@ import { refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import type { TaskPool } from '../pool/scan-pool.js';
 import { type DefineRequest, followsRegistry, planDefine, planTest, planValidate } from '../scan/plan/plan-filter.js';
-import { planDiff, planPreview } from '../scan/plan/plan-preview.js';
+import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
 import { partitionName } from '../scan/plan/plan-partition.js';
 import { namesPartition, plannedStarts, planScan, type ScanPlan } from '../scan/plan/plan.js';
 import type { Budgets, FilterTextSpec } from '../scan/plan/spec.js';
 import type {
   DefinedFilter,
   DefineTask,
-  DiffFound,
+  ExplainJob,
   ListReply,
   ListTask,
-  PreviewFound,
   SliceBounds,
   TestTask,
   TopicTask,
@@ -37,7 +36,6 @@ import type {
   WorkerTask,
 } from '../scan/task.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
-import type { DiffReply, DiffRequest, PreviewReply, PreviewRequest } from '../wire/preview.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import { notChecked } from '../wire/warnings.js';
 import { openBrokerLog } from './broker-log.js';
@@ -55,7 +53,7 @@ import { SentIdentities } from './groups/sent-identities.js';
 import type { ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { TopicPartitions } from './topic-partitions.js';
-import { runExplain, type ExplainTaskOf } from './explain-run.js';
+import { type Explained, runExplain } from './explain-run.js';
 
 export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> {
   readonly pool: Pick<TaskPool, 'run'>;
@@ -245,21 +243,36 @@ export class Runner {
     return this.task(planTest(request), shard, arrivedAtMs, signal);
   }
 
-  /** `POST /v1/filters/preview` (docs/contract/scan-protocol.md §2). Throws the request's refusal. */
-  async preview(request: PreviewRequest, asker: Asker, gone: AbortSignal): Promise<PreviewReply> {
+  /** Plans a preview or diff of `segments`. The result must be passed to {@link explain}. Throws the request's refusal. */
+  prepareExplain(
+    plan: (input: RangeInput) => ExplainPlan,
+    asker: Asker,
+    gone: AbortSignal,
+  ): Promise<{ prepared: PreparedScan; job: ExplainJob }> {
     this.shed();
-    const { scan, maxRecords, explain } = planPreview(request, { ...asker, caps: this.options.caps });
-    return this.explain<PreviewFound, PreviewReply>(this.place(scan, asker.shard, gone), gone, (slice, found) => {
-      return { kind: 'preview', slice, maxRecords, explain, found };
-    });
+    const { scan, job } = plan({ ...asker, caps: this.options.caps });
+    // This function doesn't wait, because that would keep the request's body alive.
+    return this.place(scan, asker.shard, gone, ...('other' in job ? [job.other] : [])).then((prepared) => ({
+      prepared,
+      job,
+    }));
   }
 
-  /** `POST /v1/filters/diff` (docs/contract/scan-protocol.md §2). Throws the request's refusal. */
-  async diff(request: DiffRequest, asker: Asker, gone: AbortSignal): Promise<DiffReply> {
-    this.shed();
-    const { scan, other } = planDiff(request, { ...asker, caps: this.options.caps });
-    return this.explain<DiffFound, DiffReply>(this.place(scan, asker.shard, gone, other), gone, (slice, found) => {
-      return { kind: 'diff', slice, other, found };
+  /** Runs a preview or diff (docs/contract/scan-protocol.md §2). Draining cancels it like a scan. */
+  explain<Answer>(
+    { planned, inlinePermit }: PreparedScan,
+    job: ExplainJob,
+    gone: AbortSignal,
+  ): Promise<Explained<Answer>> {
+    const { admission, clock } = this.options;
+    const { shard, deadlineAtMs } = planned;
+    return this.cancellable(inlinePermit, gone, async (deps, signals) => {
+      const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, gone);
+      try {
+        return await runExplain<Answer>(planned, deps, signals, job);
+      } finally {
+        permit.release(clock.nowMs());
+      }
     });
   }
 
@@ -322,27 +335,6 @@ export class Runner {
       shard,
     };
     return { planned, inlinePermit };
-  }
-
-  /**
-   * Runs a preview or diff; draining cancels it like a scan. It isn't given the plan, which would keep the body alive.
-   */
-  private async explain<Found, Answer>(
-    placed: Promise<PreparedScan>,
-    gone: AbortSignal,
-    taskOf: ExplainTaskOf<Found>,
-  ): Promise<Answer> {
-    const { planned, inlinePermit } = await placed;
-    const { admission, clock } = this.options;
-    const { shard, deadlineAtMs } = planned;
-    return this.cancellable(inlinePermit, gone, async (deps, signals) => {
-      const permit = await this.takePermit(admission.tasks, { shard, units: 1, deadlineAtMs }, gone);
-      try {
-        return await runExplain<Found, Answer>(planned, deps, signals, taskOf);
-      } finally {
-        permit.release(clock.nowMs());
-      }
-    });
   }
 
   /** Starts a run that draining or a disconnect can cancel, and releases its inline bytes when it ends. */

@@ -20,7 +20,6 @@
 import { Refusal, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { isShared } from '../core/page-memory.js';
 import { ScanProgress } from '../scan/progress.js';
-import type { LogChunk } from '../source/log-chunk.js';
 import type { ScanState, SchemaName, SliceReply, WorkerReply } from '../scan/task.js';
 import { beginFrame, encodeFrame, endFrame, errorFrame, ProgressReport } from './frames.js';
 import type { ScanSink } from './sink.js';
@@ -46,8 +45,6 @@ class ScanRun {
   private readonly progress = new ProgressReport();
   /** The filters' progress as of the last successful slice. */
   private readonly filters: ScanProgress;
-  /** The chunk of a broker's log for the next slice. */
-  private chunk: LogChunk | undefined;
   private hasExamined = false;
   /** Why the scan can't go on. The next slice is its last. */
   private brokenOffBy: Problem | undefined;
@@ -110,7 +107,8 @@ class ScanRun {
 
   /** Runs one slice. Returns `null` if the receiver disconnected while it waited for its turn. */
   private async slice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
-    const { driver, chunk, pageHolder } = this;
+    const { driver, pageHolder } = this;
+    const { chunk } = driver;
     const isBrokenOff = this.brokenOffBy !== undefined;
     const reply = await driver.run<SliceReply>({ ...driver.first, state, chunk, pageHolder, isBrokenOff });
     if (reply !== null && 'ok' in reply) this.deps.onSlice?.(this.scan, driver.first, reply.ok.columns);
@@ -122,28 +120,10 @@ class ScanRun {
   /** Fetches what the next slice needs. Returns a problem if the scan ends here. */
   private async fetch(reply: SliceReply, names: readonly SchemaName[] | undefined): Promise<Problem | undefined> {
     const problem = await this.driver.fetchSchemas(names);
-    if (problem === undefined) return this.fetchChunk(reply);
+    if (problem === undefined) return this.driver.fetchChunk(reply.wanted);
     if (!this.hasExamined) return problem;
     // Past the deadline, the next slice closes the pages anyway.
     if (this.deps.clock.nowMs() < this.scan.deadlineAtMs) this.brokenOffBy = problem;
-    return undefined;
-  }
-
-  /**
-   * Fetches the chunk for the next slice, and returns a problem if the broker refuses. After a stop or the deadline
-   * there is no chunk, and the next slice only closes the pages.
-   */
-  private async fetchChunk({ wanted }: SliceReply): Promise<Problem | undefined> {
-    if (wanted === undefined) return undefined;
-    this.chunk = undefined;
-    const leftMs = Math.max(0, Math.ceil(this.scan.deadlineAtMs - this.deps.clock.nowMs()));
-    const ending = AbortSignal.any([this.signals.stop, AbortSignal.timeout(leftMs)]);
-    try {
-      this.chunk = await this.scan.log!.next(wanted, ending);
-    } catch (thrown) {
-      if (thrown instanceof Refusal) return thrown.problem;
-      if (!ending.aborted) throw thrown;
-    }
     return undefined;
   }
 

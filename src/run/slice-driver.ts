@@ -30,6 +30,7 @@ import {
   type ExplainTask,
   type WorkerReply,
 } from '../scan/task.js';
+import type { ChunkWanted, LogChunk } from '../source/log-chunk.js';
 import { packed } from '../wire/msgpack.js';
 import { compileMsOf } from './compile-time.js';
 import { acquire } from './acquire.js';
@@ -45,6 +46,8 @@ export interface PlannedScan {
   readonly inline: readonly InlineBytes[];
   /** Fetches chunks of the log, if the scan reads from a broker. */
   readonly log?: Pick<LogReading, 'next'> | undefined;
+  /** The log's first chunk, if it was fetched ahead. */
+  readonly chunk?: LogChunk | undefined;
   readonly deadlineAtMs: number;
   readonly bounds: SliceBounds;
   readonly shard: string;
@@ -81,6 +84,8 @@ export interface ScanSignals {
 export interface SliceDriver {
   /** The task of the first slice. Later slices differ from it only in `state` and `chunk`. */
   readonly first: SliceTask;
+  /** The chunk of a broker's log for the next slice. */
+  chunk: LogChunk | undefined;
   /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
   lostWorker?: Promise<void>;
   /**
@@ -96,6 +101,11 @@ export interface SliceDriver {
    * deadline. After a stop it returns none, because the next slice only closes the pages.
    */
   fetchSchemas(wanted: readonly SchemaName[] | undefined): Promise<Problem | undefined>;
+  /**
+   * Replaces `chunk` if a slice wants the next one, and returns a problem if the broker refuses. After a stop or the
+   * deadline there is no chunk, and the next slice only closes the pages.
+   */
+  fetchChunk(wanted: ChunkWanted | undefined): Promise<Problem | undefined>;
 }
 
 /** The caller lost permission, before the scan or during it (docs/contract/catalog.md §5). */
@@ -115,6 +125,7 @@ export async function driveSlices<Result>(
   const met = fetched?.metIn(scan.spec.topic);
   const driver: SliceDriver = {
     first: firstSliceTask(scan),
+    chunk: scan.chunk,
     async run<T>(task: SliceTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs };
       const turn = await acquire(turns, ask, clock, signals.gone);
@@ -136,6 +147,17 @@ export async function driveSlices<Result>(
       }
       return undefined;
     },
+    async fetchChunk(wanted) {
+      if (wanted === undefined) return undefined;
+      driver.chunk = undefined;
+      try {
+        driver.chunk = await nextChunk(scan.log!, wanted, scan.deadlineAtMs - clock.nowMs(), signals.stop);
+      } catch (thrown) {
+        if (!(thrown instanceof Refusal)) throw thrown;
+        return thrown.problem;
+      }
+      return undefined;
+    },
   };
   const cancel = (): void => {
     Atomics.store(new Int32Array(driver.first.control), CONTROL_CANCEL, 1);
@@ -146,6 +168,22 @@ export async function driveSlices<Result>(
     return await use(driver);
   } finally {
     signals.stop.removeEventListener('abort', cancel);
+  }
+}
+
+/** Returns undefined if the time runs out or `stop` aborts first. Throws the broker's refusal. */
+export async function nextChunk(
+  log: NonNullable<PlannedScan['log']>,
+  wanted: ChunkWanted,
+  leftMs: number,
+  stop: AbortSignal,
+): Promise<LogChunk | undefined> {
+  const ending = AbortSignal.any([stop, AbortSignal.timeout(Math.max(0, Math.ceil(leftMs)))]);
+  try {
+    return await log.next(wanted, ending);
+  } catch (thrown) {
+    if (thrown instanceof Refusal || !ending.aborted) throw thrown;
+    return undefined;
   }
 }
 

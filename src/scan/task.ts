@@ -26,7 +26,7 @@ import type { StopName } from '../core/stop-names.js';
 import type { LeftOut, PageFault } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
-import type { DiffPart, DiffReply, PreviewRecord, PreviewReply } from '../wire/preview.js';
+import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../wire/preview.js';
 import type { Warning } from '../wire/warnings.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { SchemaSpec, FilterTextSpec } from './plan/spec.js';
@@ -262,26 +262,34 @@ export interface TestTask {
  */
 export type ExplainTask = PreviewTask | DiffTask;
 
-export interface PreviewTask {
-  readonly kind: 'preview';
+/** What all slices of an {@link ExplainTask} have in common, with what was found before the first of them. */
+export type ExplainJob<Task = ExplainTask> = Task extends unknown ? Omit<Task, 'slice'> : never;
+
+interface Explaining<Found> {
   readonly slice: SliceTask;
-  readonly maxRecords: number;
-  readonly explain: boolean;
-  /** What earlier slices found; `null` on the first. */
-  readonly found: PreviewFound | null;
+  /** What earlier slices found, also in earlier parts of a sample; `null` on the first. */
+  readonly found: Found | null;
+  /** Set in a sample. Examples and shown records then name it. */
+  readonly origin?: Origin | undefined;
 }
 
-export interface DiffTask {
+export interface PreviewTask extends Explaining<PreviewFound> {
+  readonly kind: 'preview';
+  readonly maxRecords: number;
+  readonly explain: boolean;
+}
+
+export interface DiffTask extends Explaining<DiffFound> {
   readonly kind: 'diff';
-  readonly slice: SliceTask;
   readonly other: FilterTextSpec;
-  readonly found: DiffFound | null;
 }
 
 /** Carried from slice to slice of a preview. */
 export interface PreviewFound {
   readonly funnel: FunnelState;
-  /** Sample records by class, each class in offset order. At most `maxRecords` in total. */
+  /** The counts of the parts that are finished. */
+  readonly verdicts: Pick<PreviewReply, 'matched' | 'rejected' | 'unevaluated_count' | 'dropped' | 'left_out'>;
+  /** Sample records by class, each class in the order of reading. At most `maxRecords` in total. */
   readonly records: readonly (readonly PreviewRecord[])[];
   readonly unseen: UnseenField[];
 }
@@ -305,12 +313,10 @@ export interface DiffFound {
   faultOfB?: PageFault;
 }
 
-export interface ExplainReply<Found, Answer> {
-  readonly state: ScanState;
+export interface ExplainReply<Found, Answer> extends Pick<SliceReply, 'state' | 'wanted' | 'counters'> {
   readonly found: Found;
   /** The body of the reply, from the last slice. */
   readonly answer?: Answer;
-  readonly counters: SliceCounters;
 }
 
 export type PreviewSliceReply = ExplainReply<PreviewFound, PreviewReply>;

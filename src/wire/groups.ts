@@ -16,7 +16,7 @@ import {
   ReviseRequestSchema,
 } from './catalog.js';
 import { TestRequestSchema } from './filter-request.js';
-import { PreviewRequestSchema } from './preview.js';
+import { PreviewRequestSchema, RANGE_MEMBERS } from './preview.js';
 import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
 import { ISOLATIONS } from './scan-request.js';
 
@@ -101,10 +101,11 @@ export const ReviseGroupFilterRequestSchema = Type.Object(ReviseRequestSchema.pr
 
 export const GroupTestRequestSchema = Type.Object({ record, limits, schemas }, { ...CLOSED, $id: 'GroupTestRequest' });
 
-const { segments, partition_id, from_offset, max_examined, max_records, explain } = PreviewRequestSchema.properties;
+const { source: _source, ...RANGE } = RANGE_MEMBERS;
+const { max_records, explain } = PreviewRequestSchema.properties;
 
 export const GroupPreviewRequestSchema = Type.Object(
-  { segments, partition_id, schemas, from_offset, max_examined, max_records, explain },
+  { ...RANGE, max_records, explain },
   { ...CLOSED, $id: 'GroupPreviewRequest' },
 );
 

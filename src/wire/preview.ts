@@ -2,8 +2,8 @@
  * Schemas for `POST /v1/filters/preview` and `POST /v1/filters/diff` (docs/contract/scan-protocol.md §2).
  *
  * A preview has its filter's members at the top level of the body, like `validate` and `test`. A diff has two entries,
- * `a` and `b`. Both select a range with `segments`, `from_offset` and `max_examined`. The optional `partition_id` is
- * compared with the one inside an `iggy_polled` segment.
+ * `a` and `b`. Both read `segments`, or a topic in a `store` or on a `broker`. With `segments`, the optional
+ * `partition_id` is compared with the one inside an `iggy_polled` segment.
  */
 import Type from 'typebox';
 import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
@@ -16,6 +16,7 @@ import { CLOSED, Uint53, Uint64Input, words } from './primitives.js';
 import {
   FILTER_MEMBERS,
   CATALOG_MEMBERS,
+  ScanRequestSchema,
   SchemasSchema,
   SegmentSchema,
   SourceSchema,
@@ -31,12 +32,22 @@ const ENTRY_MEMBERS = {
   start: Type.Optional(StartSchema),
 } as const;
 
-const RANGE_MEMBERS = {
+const { store, broker, isolation } = ScanRequestSchema.properties;
+
+export const RANGE_MEMBERS = {
   source: Type.Optional(SourceSchema),
-  partition_id: Type.Optional(Type.Integer({ minimum: 0, maximum: 0xffffffff, description: 'Default 0.' })),
-  segments: Type.Array(SegmentSchema, { maxItems: SEGMENTS_PER_SCAN_MAX }),
+  partition_id: Type.Optional(
+    Type.Integer({ minimum: 0, maximum: 0xffffffff, description: 'Default: all of a topic, and 0 for `segments`.' }),
+  ),
+  segments: Type.Optional(Type.Array(SegmentSchema, { maxItems: SEGMENTS_PER_SCAN_MAX })),
+  store,
+  broker,
+  isolation,
   schemas: Type.Optional(SchemasSchema),
-  from_offset: Type.Optional(Uint64Input),
+  from_offset: Type.Optional({
+    ...Uint64Input,
+    description: 'Default: 0 in `segments`, and the newest records of a topic.',
+  }),
   max_examined: Type.Optional(
     Type.Integer({
       minimum: 1,
@@ -45,6 +56,8 @@ const RANGE_MEMBERS = {
     }),
   ),
 } as const;
+
+export type RangeRequest = Type.Static<Type.TObject<typeof RANGE_MEMBERS>>;
 
 export const PreviewRequestSchema = Type.Object(
   {
@@ -76,8 +89,30 @@ const Examples = Type.Array(Type.Integer({ minimum: 0, maximum: OFFSET_MAX }), {
   description: 'The offsets of the first 10 such records, at most.',
 });
 
+/** Where a record of a sample is from. Only the commands name an `input`, if they have several. */
+const ORIGIN_MEMBERS = { partition: Type.Optional(Uint53), input: Type.Optional(Type.String()) };
+export type Origin = Type.Static<Type.TObject<typeof ORIGIN_MEMBERS>>;
+
+const ExamplePlaces = Type.Array(Type.Object({ ...ORIGIN_MEMBERS, offset: Uint53 }), {
+  description: 'In a sample: the same records as `examples`, each with its partition.',
+});
+const EXAMPLE_MEMBERS = { examples: Examples, example_places: Type.Optional(ExamplePlaces) };
+
+const SampleSchema = Type.Object(
+  {
+    partitions: Uint53,
+    partitions_examined: Type.Integer({ minimum: 0, description: 'Those of which a record was examined.' }),
+    is_whole: Type.Boolean({ description: 'True if every record of every partition was examined.' }),
+    stopped_in: Type.Optional(Type.Object(ORIGIN_MEMBERS, { description: 'Where `fault` is.' })),
+    problems: Type.Array(Type.Object({ ...ORIGIN_MEMBERS, code: Type.String(), detail: Type.String() }), {
+      description: 'The partitions that could not be read.',
+    }),
+  },
+  { description: 'Present if the records come from a `store` or a `broker`.' },
+);
+
 /** How far reading got and why it stopped. These members mean the same as in a page. */
-const PROGRESS_MEMBERS = {
+export const PROGRESS_MEMBERS = {
   budgets: Type.Object(
     { max_examined: Uint53, max_examined_bytes: Uint53, deadline_ms: Uint53 },
     { description: 'The effective budgets, lowered to the configured caps.' },
@@ -88,7 +123,9 @@ const PROGRESS_MEMBERS = {
   budget: Type.Optional(words(['examined', 'examined_bytes'], 'Which budget ran out, if `stop` is `budget`.')),
   fault: Type.Optional(PageFaultSchema),
   next_scan_offset: Type.Optional(Uint53),
+  sample: Type.Optional(SampleSchema),
 } as const;
+export type RangeRead = Type.Static<Type.TObject<typeof PROGRESS_MEMBERS>>;
 
 /**
  * A node of the funnel, mirroring the expression. At every node `match + no_match + unknown + unjudged + not_reached`
@@ -105,6 +142,7 @@ export interface FunnelNodeReply {
   readonly not_reached: number;
   readonly rejected: number;
   readonly examples: readonly number[];
+  readonly example_places?: Type.Static<typeof ExamplePlaces>;
   readonly children?: readonly FunnelNodeReply[];
 }
 
@@ -114,7 +152,7 @@ const COUNT_NAMES = ['match', 'no_match', 'unknown', 'mismatch', 'unjudged', 'no
 const NODE_MEMBERS = ['label', ...COUNT_NAMES, 'examples'];
 
 export const FunnelSchema = Type.Object({
-  unjudged: Type.Array(Type.Object({ reason: Type.String(), records: Uint53, examples: Examples }), {
+  unjudged: Type.Array(Type.Object({ reason: Type.String(), records: Uint53, ...EXAMPLE_MEMBERS }), {
     description: 'Examined records that the filter could not judge, by reason.',
   }),
   root: Type.Unsafe<FunnelNodeReply>({
@@ -135,12 +173,14 @@ export const FunnelSchema = Type.Object({
           'first, in evaluation order, whose result alone ruled out a match.',
       ),
       examples: { ...Examples, description: 'Offsets of the first records it rejected, at most 10.' },
+      example_places: ExamplePlaces,
       children: { type: 'array', items: { type: 'object' } },
     },
   }),
 });
 
 export const PreviewRecordSchema = Type.Object({
+  ...ORIGIN_MEMBERS,
   offset: Uint53,
   timestamp: Type.Unsafe<number | bigint>({
     type: ['integer', 'string'],
@@ -171,7 +211,7 @@ export const PreviewReplySchema = Type.Object(
     left_out: Type.Optional(LeftOutSchema),
     records: Type.Array(PreviewRecordSchema, {
       description:
-        'Selected records first, then unevaluated, faulty and rejected ones, each sorted by offset. A ' +
+        'Selected records first, then unevaluated, faulty and rejected ones, each in the order of reading. A ' +
         'record that stopped the preview (`fault_policy: stop`) is listed as a fault but not counted.',
     }),
     funnel: FunnelSchema,
@@ -189,7 +229,7 @@ export type PreviewReply = Type.Static<typeof PreviewReplySchema>;
 const PartSchema = Type.Object({
   count: Uint53,
   bytes: Type.Integer({ minimum: 0, maximum: OFFSET_MAX, description: 'Stored frame bytes.' }),
-  examples: Examples,
+  ...EXAMPLE_MEMBERS,
 });
 export type DiffPart = Type.Static<typeof PartSchema>;
 

@@ -49,12 +49,12 @@ function run(
     shard: 'one',
   } as unknown as PlannedScan;
   const deps = { pool: pool as never, turns: admission.turns, metrics, clock };
-  const answer = runExplain<string, string>(
+  const answer = runExplain<string>(
     planned,
     deps,
     { gone: signals.gone.signal, stop: signals.stop.signal },
-    (one, found) => ({ kind: 'preview', slice: one, found }) as unknown as PreviewTask,
-  );
+    { kind: 'preview', maxRecords: 0, explain: false, found: null },
+  ).then((explained) => explained.answer);
   return { answer, tasks };
 }
 

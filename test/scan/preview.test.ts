@@ -366,8 +366,7 @@ describe('planning', () => {
 
   it('takes the defaults of the contract, and lowers to the configured caps', () => {
     expect(plan({})).toMatchObject({
-      maxRecords: 20,
-      explain: false,
+      job: { maxRecords: 20, explain: false },
       scan: { spec: { budgets: { max_examined: 1_000 }, filters: [{ start: { at: 'offset', offset: 0 } }] } },
     });
     const caps = { ...CAPS, max_examined: 10, max_examined_bytes: 20, deadline_ms: 30 };

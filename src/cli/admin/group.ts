@@ -149,7 +149,7 @@ export function register(program: Command): void {
         const range = { ...segmentSent(file, options), ...boundsOf(options), ...shownOf(options) };
         const asked = groupOf(winnow, [s, t, g]).filter().preview(range);
         const reply = await asked.catch((thrown: unknown) => rethrowWithFormatHint(thrown, options));
-        return printPreview(reply, options, output, GROUP_ADVISER);
+        return printPreview({ reply }, options, output, GROUP_ADVISER);
       }),
     );
   command('offsets', 'show the last acknowledged offset of each partition')

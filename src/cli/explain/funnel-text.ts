@@ -5,7 +5,8 @@
  * Columns that are zero for every node are left out.
  */
 import type { FunnelNodeReply, PreviewReply } from '../../wire/preview.js';
-import { aligned, cut, figure, offsetsText, percent, shown } from '../terminal-text.js';
+import { examplesText } from './range.js';
+import { aligned, cut, figure, percent, shown } from '../terminal-text.js';
 
 const LABEL_WIDTH = 56;
 const PERCENT_WIDTH = 5;
@@ -38,14 +39,14 @@ export function funnelLines({ root, unjudged }: PreviewReply['funnel'], examined
     hasRejected && node === most.node ? MARK : ' ',
     branch + cut(shown(node.label), LABEL_WIDTH),
     ...columns.map(([name]) => counted(node[name], examined)),
-    node.rejected === 0 ? '' : offsetsText(node.examples, node.rejected),
+    node.rejected === 0 ? '' : examplesText(node, node.rejected),
   ]);
   const heads = [' ', 'expression', ...columns.map(([, head]) => head), 'rejected offsets'];
   const table = aligned([heads, ...rows], [0, 1, heads.length - 1]);
   return [
     ...table,
-    ...unjudged.map(({ reason, records, examples }) => {
-      return `  not judged: ${reason} ${figure(records)}, at offsets ${offsetsText(examples, records)}`;
+    ...unjudged.map(({ reason, records, ...examples }) => {
+      return `  not judged: ${reason} ${figure(records)}, at offsets ${examplesText(examples, records)}`;
     }),
     ...(hasRejected ? ['', mostLine(most.node, examined)] : []),
   ];
@@ -56,10 +57,10 @@ function counted(count: number, examined: number): string {
   return figure(count) + (count === 0 ? '' : percent(count, examined)).padStart(PERCENT_WIDTH);
 }
 
-function mostLine({ label, rejected, examples }: FunnelNodeReply, examined: number): string {
+function mostLine({ label, rejected, ...examples }: FunnelNodeReply, examined: number): string {
   return (
     `${MARK} rejected most: ${cut(shown(label), LABEL_WIDTH)}, ${figure(rejected)} of ${figure(examined)} records ` +
-    `(${percent(rejected, examined)}), at offsets ${offsetsText(examples, rejected)}`
+    `(${percent(rejected, examined)}), at offsets ${examplesText(examples, rejected)}`
   );
 }
 

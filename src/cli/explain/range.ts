@@ -1,16 +1,14 @@
-/**
- * The range of records that `winnow preview` and `winnow diff` examine: its options, and the lines that report
- * progress.
- */
+/** The records that `winnow preview` and `winnow diff` examine: the options, and the lines that say how far they got. */
 import type { Command } from 'commander';
+import { refuse } from '../../core/error-codes.js';
 import { PREVIEW_EXAMINED_MAX } from '../../core/limits/service-limits.js';
-import type { PreviewReply } from '../../wire/preview.js';
-import type { SegmentInput } from '../../wire/scan-request.js';
+import type { DiffPart, Origin, RangeRead } from '../../wire/preview.js';
 import { countOf } from '../command-output.js';
 import { schemaText } from '../faults.js';
-import { type FilterArguments, filterOptions } from '../filter-options.js';
-import { type SegmentArguments, segmentCommand, segmentOf } from '../input/segment-argument.js';
-import { figure } from '../terminal-text.js';
+import { type InputArguments, prefixOption, segmentOptions } from '../input/segment-argument.js';
+import { figure, shown } from '../terminal-text.js';
+
+const EXAMPLES_SHOWN = 3;
 
 /** The parsed options. */
 export interface BoundsArguments {
@@ -19,17 +17,22 @@ export interface BoundsArguments {
 }
 
 /** The parsed options. */
-export interface RangeArguments extends SegmentArguments, FilterArguments, BoundsArguments {}
+export interface RangeArguments extends InputArguments, BoundsArguments {
+  readonly json?: boolean;
+}
 
-/** Creates a command that examines a range of a segment file. */
-export function rangeCommand(program: Command, name: string): Command {
-  return boundsOptions(filterOptions(segmentCommand(program, name)));
+/** Adds the inputs, and the options that say which of their records are examined. */
+export function rangeOptions(command: Command, byDefault = 'standard input'): Command {
+  const inputs = 'files (their first records), folders, kafka://HOST:PORT/TOPIC[/PARTITION] (the newest records)';
+  return boundsOptions(
+    prefixOption(segmentOptions(command.argument('[inputs...]', `${inputs}; default: ${byDefault}`))),
+  );
 }
 
 /** Adds `--from` and `--examine` to a command. */
 export function boundsOptions(command: Command): Command {
   return command
-    .option('--from <offset>', 'start at this offset')
+    .option('--from <offset>', 'start at this offset, in one file or partition')
     .option(
       '--examine <count>',
       `number of records to examine, at most ${PREVIEW_EXAMINED_MAX}`,
@@ -37,51 +40,76 @@ export function boundsOptions(command: Command): Command {
     );
 }
 
-/** Converts the file and range to request members. `--examine` is capped at the limit of a preview. */
-export function rangeOf(
-  file: string,
-  options: RangeArguments,
-): { partition_id: number; segments: SegmentInput[]; from_offset: number; max_examined: number } {
-  const { segment, partitionId } = segmentOf(file, options);
-  return { partition_id: partitionId, segments: [segment], ...boundsOf(options) };
+/** Refuses if standard input would have to bring both the records and one of these filter files. */
+export function checkStandardInput(names: readonly string[], ...files: (string | undefined)[]): void {
+  if (files.includes('-') && (names.length === 0 || names.includes('-')))
+    refuse('invalid_request', "Standard input can't bring both a filter and the records. Name a file for one of them.");
 }
 
 /** Where the range begins and how long it is, as members of a request. */
-export function boundsOf({ from, examine }: BoundsArguments): { from_offset: number; max_examined: number } {
+export function boundsOf({ from, examine }: BoundsArguments): { from_offset?: number; max_examined: number } {
   const wanted = countOf(examine ?? String(PREVIEW_EXAMINED_MAX), '--examine');
   return {
-    from_offset: countOf(from ?? '0', '--from'),
+    ...(from !== undefined && { from_offset: countOf(from, '--from') }),
     max_examined: Math.min(Math.max(wanted, 1), PREVIEW_EXAMINED_MAX),
   };
 }
 
-type Progress = Pick<PreviewReply, 'stop' | 'budget' | 'fault' | 'next_scan_offset' | 'examined_bytes' | 'budgets'>;
-
-/** Describes how far the command read, why it stopped, and the next offset. */
-export function rangeLine(reply: Progress): string {
-  const { stop, budget, next_scan_offset: next, budgets } = reply;
+/** Describes how far the command read, why it stopped, and the next offset. `unit` is what a sample is made of. */
+export function rangeLine(reply: RangeRead, unit = 'partition'): string {
+  const { stop, budget, next_scan_offset: next, budgets, sample } = reply;
   const limit =
     budget === 'examined_bytes'
       ? `${figure(budgets.max_examined_bytes)} bytes`
       : `${figure(budgets.max_examined)} records`;
   const reasons: Readonly<Record<string, string>> = {
-    end_of_visible: 'to the end of the segment',
+    end_of_visible: `to the end${sample === undefined ? ' of the segment' : ''}`,
     budget: `up to the limit of ${limit}`,
     deadline: `as far as ${budgets.deadline_ms / 1000} s allowed`,
   };
   const mib = (reply.examined_bytes / (1024 * 1024)).toFixed(1);
   const goOn = next === undefined ? '' : `; next offset ${next}`;
-  return `${reasons[stop] ?? `up to a stop (${stop})`}, ${mib} MiB${goOn}`;
+  const end = `${reasons[stop] ?? `up to a stop (${stop})`}, ${mib} MiB${goOn}`;
+  if (sample === undefined) return end;
+  const all = `${figure(sample.partitions)} ${unit}${sample.partitions === 1 ? '' : 's'}`;
+  return `in ${sample.is_whole ? all : `a sample from ${figure(sample.partitions_examined)} of ${all}`}, ${end}`;
+}
+
+/** For example `17`, or in a sample `2:17` for partition 2, or `17 in a.ndjson`. */
+export function placeText({ input, partition, offset }: Origin & { readonly offset: number }): string {
+  return `${partition === undefined ? '' : `${partition}:`}${offset}${input === undefined ? '' : ` in ${shown(input)}`}`;
+}
+
+/** The first few examples of `total` records. */
+export function examplesText(
+  { examples, example_places: places }: Pick<DiffPart, 'example_places'> & { readonly examples: readonly number[] },
+  total: number,
+): string {
+  const few = (places?.map(placeText) ?? examples).slice(0, EXAMPLES_SHOWN);
+  return few.join(', ') + (total > few.length ? ', …' : '');
 }
 
 /** Normal stops: the end of the segment, or a limit. */
 const NO_TROUBLE: readonly string[] = ['end_of_visible', 'budget', 'deadline'];
 
 /** Describes the fault or damage that stopped the command, if any. */
-export function troubleOf({ stop, fault }: Progress): string | undefined {
+export function troubleOf({ stop, fault, sample }: RangeRead): string | undefined {
   if (NO_TROUBLE.includes(stop)) return undefined;
   const { reason, offset, segment, position } = fault ?? {};
   const place =
     offset !== undefined ? ` at offset ${offset}` : segment !== undefined ? ` at byte ${position} of the segment` : '';
-  return `stopped: ${reason ?? stop}${place}${schemaText(fault ?? {})}`;
+  const origin = sample?.stopped_in === undefined ? '' : ` in ${originText(sample.stopped_in)}`;
+  return `stopped: ${reason ?? stop}${place}${origin}${schemaText(fault ?? {})}`;
+}
+
+/** Names what a sample couldn't read, with one line for each cause. */
+export function problemLines({ sample }: RangeRead): string[] {
+  const causes = new Map<string, string[]>();
+  for (const { detail, ...origin } of sample?.problems ?? [])
+    causes.set(detail, [...(causes.get(detail) ?? []), originText(origin)]);
+  return Array.from(causes, ([detail, origins]) => `not read: ${origins.join(', ')}: ${shown(detail)}`);
+}
+
+function originText({ input, partition }: Origin): string {
+  return [partition !== undefined && `partition ${partition}`, input && shown(input)].filter(Boolean).join(' of ');
 }

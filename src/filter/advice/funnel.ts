@@ -30,8 +30,16 @@ import { isUnjudged } from '../oracle/evaluate.js';
 import type { EvaluatedRecord, Evaluator } from '../oracle/evaluate.js';
 import { type Caption, captionOf } from './labels.js';
 
-/** Counts of one node. */
-export interface NodeCounts {
+/** The first few records of a kind. */
+export interface Examples {
+  /** Their offsets. */
+  readonly examples: number[];
+  /** The same records with their origin, if they have one. */
+  example_places?: { readonly offset: number }[];
+}
+
+/** Counts of one node. Its examples are records that it rejected. */
+export interface NodeCounts extends Examples {
   match: number;
   noMatch: number;
   unknown: number;
@@ -43,15 +51,12 @@ export interface NodeCounts {
   notReached: number;
   /** Records that this node rejected; see {@link Funnel.count}. */
   rejected: number;
-  /** Offsets of the first records that it rejected. */
-  readonly examples: number[];
 }
 
 /** Records that could not be judged for one reason. */
-export interface UnjudgedCounts {
+export interface UnjudgedCounts extends Examples {
   readonly reason: string;
   records: number;
-  readonly examples: number[];
 }
 
 /** A funnel as plain data, so that another worker can continue it. `nodes` is in written order, parents first. */
@@ -113,17 +118,17 @@ export class Funnel {
    * `any` it is the `any` itself, since every child had to fail. Below a `not` the two are swapped. A record that was
    * rejected without being evaluated (it has another codec, say) is counted under its reason instead.
    */
-  count(offset: number): void {
+  count(offset: number, origin?: object): void {
     const { state } = this;
     state.records += 1;
     state.nodes.forEach((counts, place) => this.#countNode(counts, place));
     const reason = reasonOf(this.#outcome);
     if (this.#results[0] === UNJUDGED) {
-      this.#countUnjudged(reason, offset);
+      addExample(this.#countUnjudged(reason), offset, origin);
     } else if (verdictOf(this.#outcome) === REJECTED && (reason === NO_REASON || reason === TYPE_MISMATCH)) {
       const counts = state.nodes[this.#places.get(this.#rejecter(this.#evaluator.filter.root, false))!]!;
       counts.rejected += 1;
-      addExample(counts.examples, offset);
+      addExample(counts, offset, origin);
     }
   }
 
@@ -161,12 +166,12 @@ export class Funnel {
     }
   }
 
-  #countUnjudged(reason: Reason, offset: number): void {
+  #countUnjudged(reason: Reason): UnjudgedCounts {
     const name = REASON_NAMES[reason];
     let counts = this.state.unjudged.find((known) => known.reason === name);
     if (counts === undefined) this.state.unjudged.push((counts = { reason: name, records: 0, examples: [] }));
     counts.records += 1;
-    addExample(counts.examples, offset);
+    return counts;
   }
 
   /** Finds the node that rejected the record, starting at one that kept the root from matching. See {@link count}. */
@@ -196,9 +201,11 @@ function noCounts(): NodeCounts {
   };
 }
 
-/** Adds an offset to the examples unless the list is full. */
-export function addExample(examples: number[], offset: number): void {
-  if (examples.length < EXAMPLE_OFFSETS_MAX) examples.push(offset);
+/** Adds a record unless the list is full. `origin` says where it is from, such as its partition. */
+export function addExample(to: Examples, offset: number, origin: object | undefined): void {
+  if (to.examples.length >= EXAMPLE_OFFSETS_MAX) return;
+  to.examples.push(offset);
+  if (origin !== undefined) (to.example_places ??= []).push({ ...origin, offset });
 }
 
 /** Calls `visit` on every node in written order, parents first. */

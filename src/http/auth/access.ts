@@ -28,7 +28,7 @@ export type Access = 'open' | 'known' | Scope | readonly (Scope | Action)[];
 /** The parts of a request that the access checks need. */
 export interface Wanted {
   readonly source?: { readonly stream: string; readonly topic: string };
-  readonly segments: readonly { readonly store?: string; readonly path?: string }[];
+  readonly segments?: readonly { readonly store?: string; readonly path?: string }[];
 }
 
 const REALM = 'Bearer realm="winnow"';
@@ -110,7 +110,7 @@ function has(caller: Caller, asked: Scope | Action): boolean {
 export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W): W {
   if (caller === undefined) return wanted;
   if (wanted.source !== undefined) checkSource(caller, wanted.source);
-  checkSegments(caller, wanted.segments);
+  checkSegments(caller, wanted.segments ?? []);
   return wanted;
 }
 
@@ -125,7 +125,7 @@ export function checkSource({ grant }: Caller, { stream, topic }: NonNullable<Wa
 }
 
 /** Refuses (403) a stored segment outside the caller's stores. */
-export function checkSegments({ grant: { stores } }: Caller, segments: Wanted['segments']): void {
+export function checkSegments({ grant: { stores } }: Caller, segments: NonNullable<Wanted['segments']>): void {
   for (const [place, { store, path }] of segments.entries()) {
     // The planner refuses a segment that has only one of `store` and `path`, with a better message.
     if (store === undefined || path === undefined || isGranted(stores, store, path)) continue;

@@ -8,10 +8,14 @@ import {
   ValidateReplySchema,
   ValidateRequestSchema,
 } from '../../wire/filter-request.js';
+import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../../scan/plan/plan-preview.js';
+import { explainRange } from '../../search/newest-records.js';
+import type { DiffReply, PreviewReply, RangeRead, RangeRequest } from '../../wire/preview.js';
 import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestSchema } from '../../wire/preview.js';
 import { SchemaListSchema } from '../../wire/schema-list.js';
 import { granted } from '../auth/access.js';
-import { route, type Resource } from '../route.js';
+import { topicAccess } from '../auth/scan-access.js';
+import { type Call, route, type Resource } from '../route.js';
 import * as example from './openapi-examples.js';
 import { validated, withWarnings, withWarningsOfBoth } from './warnings.js';
 
@@ -138,7 +142,7 @@ export const FILTERS: Resource = {
       url: '/v1/filters/preview',
       label: 'preview',
       access: 'scan',
-      summary: 'Preview a filter on a range of records',
+      summary: 'Preview a filter on segments, or on the newest records of a topic',
       description: 'Shows which records match, and which part of the expression rejects the others.',
       query: 'ignored',
       body: PreviewRequestSchema,
@@ -146,12 +150,8 @@ export const FILTERS: Resource = {
       reply: PREVIEW_REPLY,
       handle: ({ body, trace, runner }) => {
         const { segments: _segments, source, ...filter } = body;
-        return withWarnings(
-          { trace, runner },
-          runner().preview(granted(trace.caller, body), trace, trace.gone),
-          filter,
-          source,
-        );
+        const replying = explained<PreviewReply>({ trace, runner }, body, (input) => planPreview(body, input));
+        return withWarnings({ trace, runner }, replying, filter, source);
       },
     }),
     route({
@@ -160,7 +160,7 @@ export const FILTERS: Resource = {
       url: '/v1/filters/diff',
       label: 'diff',
       access: 'scan',
-      summary: 'Compare two filters on a range of records',
+      summary: 'Compare two filters on segments, or on the newest records of a topic',
       description: 'Counts the records delivered by only `a`, only `b`, both and neither.',
       query: 'ignored',
       body: DiffRequestSchema,
@@ -179,12 +179,22 @@ export const FILTERS: Resource = {
       },
       handle: ({ body, trace, runner }) => {
         const { segments: _segments, ...filters } = body;
-        return withWarningsOfBoth(
-          { trace, runner },
-          runner().diff(granted(trace.caller, body), trace, trace.gone),
-          filters,
-        );
+        const replying = explained<DiffReply>({ trace, runner }, body, (input) => planDiff(body, input));
+        return withWarningsOfBoth({ trace, runner }, replying, filters);
       },
     }),
   ],
 };
+
+/** Answers a preview or diff. It shows rejected records, so a topic needs the grants for reading it with any filter. */
+export function explained<Answer extends RangeRead>(
+  { trace, runner }: Pick<Call, 'trace' | 'runner'>,
+  request: RangeRequest,
+  plan: (input: RangeInput) => ExplainPlan,
+): Promise<Answer> {
+  const { source, segments, partition_id } = granted(trace.caller, request);
+  const partitions = partition_id === undefined ? undefined : [partition_id];
+  const mayRead = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
+  const { shard, arrivedAtMs, requestId, gone } = trace;
+  return explainRange(runner(), request, plan, { shard, arrivedAtMs, requestId, ...(mayRead && { mayRead }) }, gone);
+}

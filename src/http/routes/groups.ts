@@ -21,9 +21,11 @@ import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { type DefineRequest, entryOf } from '../../run/definition.js';
+import { planPreview } from '../../scan/plan/plan-preview.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus } from '../../wire/group-status.js';
 import * as wire from '../../wire/groups.js';
+import type { PreviewReply, PreviewRequest } from '../../wire/preview.js';
 import { granted } from '../auth/access.js';
 import { mayDo } from '../auth/permissions.js';
 import { scanAccess } from '../auth/scan-access.js';
@@ -32,8 +34,8 @@ import { appliedOutcome, applyChange, change, firstOutcome, ifThere, type Wanted
 import * as example from './catalog-examples.js';
 import { flagOf, GROUP, listQueryOf, numberOf, operationIdOf, topicOf } from './catalog-request.js';
 import { READ_HEADERS, unlessCached } from './etag.js';
-import { PREVIEW_REPLY, TEST_REPLY } from './filters.js';
-import { lagMeasurementOf } from './group-log.js';
+import { explained, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
+import { lagMeasurementOf, lastPlaceOf } from './group-log.js';
 import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
 import { withWarnings } from './warnings.js';
 
@@ -257,20 +259,27 @@ export const GROUPS: Resource = {
       url: `${GROUP}/filter/preview`,
       label: 'group_filter',
       access: ['filter:read'],
-      summary: "Preview a group's filter on a range of records",
+      summary: "Preview a group's filter, by default on the newest records of its topic",
       body: wire.GroupPreviewRequestSchema,
       examples: [{ segments: SEGMENTS, explain: true }],
       reply: PREVIEW_REPLY,
-      handle: async ({ group, body, trace, runner, catalog }) => {
-        const wanted = granted(trace.caller, body);
-        const { revision } = await groupFilter(catalog(), group);
-        const filter = { ...entryOf(revision), schemas: body.schemas ?? [] };
-        const request = { ...filter, ...wanted, source: { stream: group.stream, topic: group.topic } };
-        return withWarnings({ trace, runner }, runner().preview(request, trace, trace.gone), filter, group);
-      },
+      handle: ({ body, ...call }) => previewGroup(call, body),
     }),
   ],
 };
+
+async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<PreviewReply> {
+  const { group, trace, runner, catalog } = call;
+  const { segments, store, broker } = granted(trace.caller, body);
+  const { revision } = await groupFilter(catalog(), group);
+  const filter = { ...entryOf(revision), schemas: body.schemas ?? [] };
+  const place = (segments ?? store ?? broker) === undefined && (await lastPlaceOf(call, group));
+  const request = { ...filter, ...place, ...body, source: { stream: group.stream, topic: group.topic } };
+  // For segments, `filter:read` on the group stands in for a grant on its stream.
+  const range = segments === undefined ? request : body;
+  const replying = explained<PreviewReply>(call, range, (input) => planPreview(request, input));
+  return withWarnings({ trace, runner }, replying, filter, group);
+}
 
 /** Returns a page of the groups that the caller may read, with their lag and faults. */
 async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | keyof GroupKey>): Promise<GroupList> {

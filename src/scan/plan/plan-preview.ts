@@ -7,7 +7,8 @@
 import { refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT, MAX_EXAMINED_BYTES_DEFAULT, OFFSET_MAX } from '../../core/limits/limits.js';
 import { PREVIEW_EXAMINED_DEFAULT, PREVIEW_RECORDS_DEFAULT } from '../../core/limits/service-limits.js';
-import type { DiffRequest, PreviewEntry, PreviewRequest } from '../../wire/preview.js';
+import type { DiffRequest, PreviewEntry, PreviewRequest, RangeRequest } from '../../wire/preview.js';
+import type { DiffTask, ExplainJob, PreviewTask } from '../task.js';
 import { planFilterText } from './plan-filter.js';
 import { offsetOf } from './plan-offset.js';
 import { planSchemas } from './plan-schemas.js';
@@ -23,41 +24,34 @@ export interface RangeInput {
   readonly caps: Budgets;
 }
 
-export interface PreviewPlan {
+export interface ExplainPlan<Job = ExplainJob> {
+  /** It has one filter. For a diff, that is the entry `a`. */
   readonly scan: ScanPlan;
-  readonly maxRecords: number;
-  readonly explain: boolean;
-}
-
-export interface DiffPlan {
-  /** Its one filter is the entry `a`. */
-  readonly scan: ScanPlan;
-  readonly other: FilterTextSpec;
+  readonly job: Job;
 }
 
 /** Plans a preview, or throws a `Refusal` whose `field` points into the request. */
-export function planPreview(request: PreviewRequest, input: RangeInput): PreviewPlan {
+export function planPreview(request: PreviewRequest, input: RangeInput): ExplainPlan<ExplainJob<PreviewTask>> {
+  const { max_records: maxRecords = PREVIEW_RECORDS_DEFAULT, explain = false } = request;
   return {
     scan: planRange(request, planEntry(request, ''), input),
-    maxRecords: request.max_records ?? PREVIEW_RECORDS_DEFAULT,
-    explain: request.explain ?? false,
+    job: { kind: 'preview', maxRecords, explain, found: null },
   };
 }
 
 /** Plans a diff, or throws a `Refusal` whose `field` points into the request. */
-export function planDiff(request: DiffRequest, input: RangeInput): DiffPlan {
+export function planDiff(request: DiffRequest, input: RangeInput): ExplainPlan<ExplainJob<DiffTask>> {
   const a = planEntry(request.a, '/a');
-  return { other: planEntry(request.b, '/b'), scan: planRange(request, a, input) };
+  return { job: { kind: 'diff', other: planEntry(request.b, '/b'), found: null }, scan: planRange(request, a, input) };
 }
 
-type RangeRequest = Omit<DiffRequest, 'a' | 'b'>;
-
-function planRange(
+/** Plans the budgets and the request's `segments`. A sample brings the records of a store or a broker. */
+export function planRange(
   request: RangeRequest,
   filter: FilterTextSpec,
   { requestId, arrivedAtMs, caps }: RangeInput,
 ): ScanPlan {
-  const { segments, inline } = planSegments(request.segments);
+  const { segments, inline } = planSegments(request.segments ?? []);
   const budgets = {
     // Records are counted, never delivered: no page fills before the range ends.
     count: OFFSET_MAX,

@@ -139,7 +139,9 @@ function lowered(given: number | string | undefined, byDefault: number, cap: num
 }
 
 /** True if the request names a store. Refuses unless it has exactly one of `segments`, `store` and `broker`. */
-export function namesPartition(request: ScanRequest): request is ScanRequest & { readonly store: string } {
+export function namesPartition<Request extends Pick<ScanRequest, 'segments' | 'store' | 'broker'>>(
+  request: Request,
+): request is Request & { readonly store: string } {
   const { segments, store, broker } = request;
   if ([segments, store, broker].filter((place) => place !== undefined).length !== 1) {
     refuse('invalid_request', 'Say where the records are with exactly one of `segments`, `store` and `broker`.', {

@@ -26,25 +26,21 @@ import { addExample } from '../../filter/advice/funnel.js';
 import type { Program } from '../../filter/engine/program.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import type { PageFault } from '../../wire/page.js';
-import type { DiffReply } from '../../wire/preview.js';
+import type { DiffReply, Origin } from '../../wire/preview.js';
 import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import { addTo } from '../counters.js';
-import { isDelivered, progressMembers, stopsAt } from './preview.js';
-import type { SliceRunner, SliceExplainer } from '../slice.js';
+import { type Explainer, explainSlice, isDelivered, progressMembers, stopsAt } from './preview.js';
+import type { SliceRunner } from '../slice.js';
 import type { DiffFound, DiffSliceReply, DiffTask, ScanState, WorkerReply } from '../task.js';
 import { ExplainingProgram } from './explaining-program.js';
 
 /** Runs one slice of a diff. Never throws. */
 export function diffSlice(runner: SliceRunner, task: DiffTask): WorkerReply<DiffSliceReply> {
-  const explainer = new DiffExplainer(runner, task);
-  const reply = runner.run(task.slice, explainer);
-  if ('problem' in reply) return reply;
-  const { state, done, counters } = reply.ok;
-  return { ok: { state, counters, found: explainer.found, ...(done ? { answer: explainer.answer(state) } : {}) } };
+  return explainSlice(runner, task.slice, new DiffExplainer(runner, task));
 }
 
-class DiffExplainer implements SliceExplainer {
+class DiffExplainer implements Explainer<DiffFound, DiffReply> {
   readonly found: DiffFound;
   private readonly runner: SliceRunner;
   private readonly task: DiffTask;
@@ -74,7 +70,7 @@ class DiffExplainer implements SliceExplainer {
     const [ofA, ofB] = [scan.entries[0]!.lowered, lowered];
     const a = new Evaluator(ofA, decodersOf(ofA), compiler.regex);
     const b = new Evaluator(ofB, decodersOf(ofB), compiler.regex);
-    return new DiffProgram(a, b, cursor, this.found, compiler.limits);
+    return new DiffProgram(a, b, cursor, this.found, this.task.origin, compiler.limits);
   }
 
   answer(state: ScanState): DiffReply {
@@ -96,13 +92,22 @@ class DiffProgram extends ExplainingProgram {
   private readonly b: Evaluator;
   private readonly cursor: FrameCursor;
   private readonly found: DiffFound;
+  private readonly origin: Origin | undefined;
 
-  constructor(a: Evaluator, b: Evaluator, cursor: FrameCursor, found: DiffFound, limits: EvaluationLimits) {
+  constructor(
+    a: Evaluator,
+    b: Evaluator,
+    cursor: FrameCursor,
+    found: DiffFound,
+    origin: Origin | undefined,
+    limits: EvaluationLimits,
+  ) {
     super(limits);
     this.a = a;
     this.b = b;
     this.cursor = cursor;
     this.found = found;
+    this.origin = origin;
   }
 
   evaluate(): Outcome {
@@ -125,7 +130,7 @@ class DiffProgram extends ExplainingProgram {
     const { offset, frameStart, frameEnd } = this.cursor.frame;
     part.count += 1;
     part.bytes += frameEnd - frameStart;
-    addExample(part.examples, offset);
+    addExample(part, offset, this.origin);
     return outcome(inA || inB ? SELECTED : REJECTED, NO_REASON);
   }
 

@@ -14,7 +14,8 @@ import { Funnel, type FunnelNode } from '../../filter/advice/funnel.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import type { Program } from '../../filter/engine/program.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
-import type { FunnelNodeReply, PreviewRecord, PreviewReply } from '../../wire/preview.js';
+import type { FunnelNodeReply, PreviewRecord, PreviewReply, RangeRead } from '../../wire/preview.js';
+import { addTo } from '../counters.js';
 import { policyFor } from '../fault-policy.js';
 import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
 import { explanationOf, verdictMembers } from '../compile/filter-tasks.js';
@@ -24,11 +25,13 @@ import { ScanProgress } from '../progress.js';
 import type { SliceRunner, SliceExplainer } from '../slice.js';
 import type { ScanSpec } from '../plan/spec.js';
 import type {
+  ExplainReply,
   FilterProgress,
   PreviewFound,
   PreviewSliceReply,
   PreviewTask,
   ScanState,
+  SliceTask,
   UnseenField,
   WorkerReply,
 } from '../task.js';
@@ -37,22 +40,40 @@ import { copyOf } from './explained-record.js';
 
 /** Runs one slice of a preview. Never throws. */
 export function previewSlice(runner: SliceRunner, task: PreviewTask): WorkerReply<PreviewSliceReply> {
-  const explainer = new PreviewExplainer(runner, task);
-  const reply = runner.run(task.slice, explainer);
-  if ('problem' in reply) return reply;
-  const { state, done, counters } = reply.ok;
-  return { ok: { state, counters, found: explainer.found, ...(done ? { answer: explainer.answer(state) } : {}) } };
+  return explainSlice(runner, task.slice, new PreviewExplainer(runner, task));
 }
 
-class PreviewExplainer implements SliceExplainer {
+/** One kind of {@link ExplainTask}, for one slice. */
+export interface Explainer<Found, Answer> extends SliceExplainer {
+  /** Read after the slice, and after `answer`. */
+  readonly found: Found;
+  /** Called if the pass has ended. */
+  answer(state: ScanState): Answer;
+}
+
+export function explainSlice<Found, Answer>(
+  runner: SliceRunner,
+  slice: SliceTask,
+  explainer: Explainer<Found, Answer>,
+): WorkerReply<ExplainReply<Found, Answer>> {
+  const reply = runner.run(slice, explainer);
+  if ('problem' in reply) return reply;
+  const { state, done, counters, wanted } = reply.ok;
+  const answer = done && { answer: explainer.answer(state) };
+  return { ok: { state, counters, ...answer, found: explainer.found, ...(wanted && { wanted }) } };
+}
+
+class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
   private readonly runner: SliceRunner;
   private readonly task: PreviewTask;
+  private readonly verdicts: PreviewFound['verdicts'];
   private judge!: PreviewProgram;
   private scan!: CompiledScan;
 
   constructor(runner: SliceRunner, task: PreviewTask) {
     this.runner = runner;
     this.task = task;
+    this.verdicts = task.found?.verdicts ?? { matched: 0, rejected: 0, unevaluated_count: 0, dropped: 0 };
   }
 
   entry(entry: CompiledFilterEntry): CompiledFilterEntry {
@@ -68,22 +89,27 @@ class PreviewExplainer implements SliceExplainer {
   }
 
   get found(): PreviewFound {
-    return { funnel: this.judge.funnel.state, records: this.judge.records, unseen: this.judge.unseen };
+    return {
+      verdicts: this.verdicts,
+      funnel: this.judge.funnel.state,
+      records: this.judge.records,
+      unseen: this.judge.unseen,
+    };
   }
 
   answer(state: ScanState): PreviewReply {
     const { spec, entries } = this.scan;
     const { totals } = progressOf(state);
+    const { verdicts } = this;
+    for (const name of ['matched', 'rejected', 'unevaluated_count', 'dropped'] as const) verdicts[name] += totals[name];
+    for (const [reason, count] of Object.entries(totals.left_out ?? {}))
+      addTo((verdicts.left_out ??= {}), reason, count);
     const { funnel, records, unseen } = this.judge;
     const hints = hintsOf(unseen);
     return {
       policy: entries[0]!.policy.policy,
       ...progressMembers(spec, state),
-      matched: totals.matched,
-      rejected: totals.rejected,
-      unevaluated_count: totals.unevaluated_count,
-      dropped: totals.dropped,
-      ...(totals.left_out && { left_out: totals.left_out }),
+      ...verdicts,
       records: records.flat(),
       funnel: { unjudged: funnel.state.unjudged, root: wireNode(funnel.tree()) },
       ...(hints.length === 0 ? {} : { hints }),
@@ -92,10 +118,7 @@ class PreviewExplainer implements SliceExplainer {
 }
 
 /** Returns how far a finished pass got, as members of a `preview` or `diff` reply. */
-export function progressMembers(
-  { budgets }: ScanSpec,
-  state: ScanState,
-): Pick<PreviewReply, 'budgets' | 'examined' | 'examined_bytes' | 'stop' | 'budget' | 'fault' | 'next_scan_offset'> {
+export function progressMembers({ budgets }: ScanSpec, state: ScanState): RangeRead {
   const { totals, stop, budget, fault, next_scan_offset: nextScanOffset } = progressOf(state);
   const { max_examined, max_examined_bytes, deadline_ms } = budgets;
   return {
@@ -129,20 +152,14 @@ class PreviewProgram extends ExplainingProgram {
   unseen: UnseenField[];
   private readonly evaluator: Evaluator;
   private readonly cursor: FrameCursor;
-  private readonly maxRecords: number;
-  private readonly explain: boolean;
+  private readonly task: PreviewTask;
 
-  constructor(
-    evaluator: Evaluator,
-    cursor: FrameCursor,
-    { maxRecords, explain, found }: PreviewTask,
-    limits: EvaluationLimits,
-  ) {
+  constructor(evaluator: Evaluator, cursor: FrameCursor, task: PreviewTask, limits: EvaluationLimits) {
     super(limits);
     this.evaluator = evaluator;
     this.cursor = cursor;
-    this.maxRecords = maxRecords;
-    this.explain = explain;
+    this.task = task;
+    const { found } = task;
     this.funnel = new Funnel(evaluator, found?.funnel ?? null);
     this.unseen = found?.unseen ?? fieldsOf(evaluator.filter);
     this.records = Array.from({ length: CLASSES }, (_, kind) => [...(found?.records[kind] ?? [])]);
@@ -153,31 +170,32 @@ class PreviewProgram extends ExplainingProgram {
     if (reasonOf(outcome) === SCHEMA_PENDING) return outcome;
     const { filter } = this.evaluator;
     // A record that stops the pass isn't counted.
-    if (!stopsAt(outcome, filter)) this.funnel.count(this.cursor.frame.offset);
+    if (!stopsAt(outcome, filter)) this.funnel.count(this.cursor.frame.offset, this.task.origin);
     this.unseen = stillUnseen(this.unseen, this.evaluator, this.record, this.limits);
     this.keep(classOf(outcome, filter), outcome);
     return this.evaluator.counted(outcome, this.record, this.limits);
   }
 
-  /** Keeps the record as a sample if it fits. Earlier classes win over later ones, then lower offsets over higher. */
+  /** Keeps the record as a sample if it fits. Earlier classes win over later ones, then earlier records over later. */
   private keep(kind: number, outcome: Outcome): void {
     const ahead = this.records.slice(0, kind + 1).reduce((sum, { length }) => sum + length, 0);
-    if (ahead >= this.maxRecords) return;
+    if (ahead >= this.task.maxRecords) return;
     this.records[kind]!.push(this.shown(outcome));
     const kept = this.records.reduce((sum, { length }) => sum + length, 0);
-    if (kept > this.maxRecords) this.records.findLast(({ length }) => length > 0)!.pop();
+    if (kept > this.task.maxRecords) this.records.findLast(({ length }) => length > 0)!.pop();
   }
 
   private shown(outcome: Outcome): PreviewRecord {
     const { offset, timestampHigh, timestampLow } = this.cursor.frame;
     const { payload } = this.record;
     return {
+      ...this.task.origin,
       offset,
       timestamp: numberOrBigint((BigInt(timestampHigh) << 32n) | BigInt(timestampLow)),
       ...verdictMembers(outcome, () => this.evaluator.read(this.record, this.limits)),
       payload_text: payload === null ? null : lossyText(payload),
       payload_truncated: payload !== null && payload.length > PREVIEW_TEXT_BYTES,
-      ...(this.explain ? { explanation: explanationOf(this.evaluator, this.record, this.limits) } : {}),
+      ...(this.task.explain ? { explanation: explanationOf(this.evaluator, this.record, this.limits) } : {}),
     };
   }
 }
@@ -221,6 +239,7 @@ function wireNode({ counts, children, ...caption }: FunnelNode): FunnelNodeReply
     not_reached: counts.notReached,
     rejected: counts.rejected,
     examples: counts.examples,
+    ...(counts.example_places && { example_places: counts.example_places }),
     ...(children === undefined ? {} : { children: children.map(wireNode) }),
   };
 }

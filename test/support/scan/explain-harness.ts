@@ -76,13 +76,9 @@ function shared(bytes: Uint8Array): SharedArrayBuffer {
 
 /** The reply, checked against its schema, or the problem. */
 export function tryPreview(request: object, runs: Runs = {}) {
-  const {
-    scan: plan,
-    maxRecords,
-    explain,
-  } = planPreview(checked(PreviewRequestSchema, request) as PreviewRequest, RANGE_INPUT);
+  const { scan: plan, job } = planPreview(checked(PreviewRequestSchema, request) as PreviewRequest, RANGE_INPUT);
   return watched(plan, runs, (runner, slice, found: Parameters<typeof previewSlice>[1]['found']) =>
-    previewSlice(runner, { kind: 'preview', slice, maxRecords, explain, found }),
+    previewSlice(runner, { ...job, slice, found }),
   );
 }
 
@@ -101,9 +97,9 @@ export function expectSchema(schema: typeof PreviewReplySchema | typeof DiffRepl
 
 /** The reply or the problem. */
 export function tryDiff(request: object, runs: Runs = {}) {
-  const { scan: plan, other } = planDiff(checked(DiffRequestSchema, request) as DiffRequest, RANGE_INPUT);
+  const { scan: plan, job } = planDiff(checked(DiffRequestSchema, request) as DiffRequest, RANGE_INPUT);
   return watched(plan, runs, (runner, slice, found: Parameters<typeof diffSlice>[1]['found']) =>
-    diffSlice(runner, { kind: 'diff', slice, other, found }),
+    diffSlice(runner, { ...job, slice, found }),
   );
 }
 

@@ -1,0 +1,127 @@
+/**
+ * Samples the inputs of `preview`, `diff` and `fields`: the first records of files and pipes, and the newest of topics
+ * and partitions. The inputs share one budget.
+ */
+import { Refusal, refuse } from '../../core/error-codes.js';
+import type { ExplainPlan, RangeInput } from '../../scan/plan/plan-preview.js';
+import { readNewest, type Tail, tailsOf } from '../../search/newest-records.js';
+import { rangesOf } from '../../search/ranges.js';
+import { Sample } from '../../search/sample.js';
+import type { Origin, RangeRead } from '../../wire/preview.js';
+import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
+import { type Input, InputList, type Place, type TopicInput } from '../input/list.js';
+import { type InputReader, readInput } from '../input/open.js';
+import type { InputArguments } from '../input/segment-argument.js';
+import { topicOf } from '../input/topic.js';
+import { troubleText } from '../input/trouble.js';
+import { cliAsker, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
+import { type BoundsArguments, boundsOf } from './range.js';
+
+type Options = InputArguments & BoundsArguments;
+
+const NEVER = new AbortController().signal;
+
+export interface Sampled<Answer> {
+  readonly reply: Answer;
+  /** Advice for standard error. */
+  readonly notes?: readonly string[];
+  /** What the reply's `sample.partitions` counts, for `rangeLine`. */
+  readonly unit?: string;
+}
+
+/** Starts an engine and samples the named inputs. `warn` runs first, and gets their topic if they have one. */
+export function sampleInputs<Answer extends RangeRead>(
+  names: readonly string[],
+  options: Options,
+  deps: LocalDeps,
+  plan: (input: RangeInput) => ExplainPlan,
+  warn?: (engine: LocalEngine, topic: string | undefined) => Promise<void>,
+): Promise<Sampled<Answer>> {
+  const list = new InputList(names);
+  return withLocalEngine({ ...deps, stores: list.stores, brokers: list.brokers }, async (engine) => {
+    await warn?.(engine, topicOf(list.inputs.map(({ name }) => name)));
+    return sampleList(engine, list, options, plan);
+  });
+}
+
+async function sampleList<Answer extends RangeRead>(
+  { runner, clock }: LocalEngine,
+  { inputs, namesInputs }: InputList,
+  options: Options,
+  plan: (input: RangeInput) => ExplainPlan,
+): Promise<Sampled<Answer>> {
+  if (options.from !== undefined && (inputs.length !== 1 || inputs[0]!.kind === 'topic'))
+    refuse('invalid_request', '--from goes with one file or one partition, such as kafka://HOST:PORT/TOPIC/0.');
+  const sample = await Sample.begin<Answer>(runner, plan, cliAsker(clock), NEVER);
+  const notes: string[] = [];
+  const tails: Tail[] = [];
+  // Small files come first, so that the others get what they leave.
+  for (const [index, input] of inputs.toSorted((a, b) => sizeOf(a) - sizeOf(b)).entries()) {
+    const named = namesInputs ? { input: input.name } : undefined;
+    try {
+      if (input.kind === 'topic' || (input.kind === 'partition' && options.from === undefined)) {
+        const { log, partitions } = logOf(input);
+        const ranges = await rangesOf(runner, { ...log, partitions }, {}, cliAsker(clock), NEVER);
+        tails.push(...tailsOf(sample, log, ranges, named));
+        continue;
+      }
+      const origin = input.kind === 'partition' ? { ...named, partition: input.place.partition_id } : named;
+      if (origin !== undefined) sample.cover(origin);
+      const share = Math.ceil(sample.recordsLeft / (inputs.length - index + tails.length));
+      if (!sample.isOver) notes.push(...(await readFirst(sample, input, origin, share, options)));
+    } catch (thrown) {
+      const isExplained = thrown instanceof Refusal && input.kind !== 'unreadable';
+      const detail = `${named === undefined ? `${input.name}: ` : ''}${troubleText(thrown)}`;
+      sample.fail(named && sample.cover(named), isExplained ? thrown.problem : { code: 'not_found', detail });
+    }
+  }
+  await readNewest(sample, tails);
+  const isOfLogs = inputs.every(({ kind }) => kind === 'topic' || kind === 'partition');
+  return { reply: sample.answer(), notes, unit: isOfLogs ? 'partition' : 'input' };
+}
+
+function sizeOf(input: Input | TopicInput): number {
+  return input.kind === 'file' ? input.bytes : Number.MAX_SAFE_INTEGER;
+}
+
+function logOf(input: TopicInput | (Input & { kind: 'partition' })) {
+  if (input.kind === 'topic') return { log: input.log };
+  const { partition_id, ...log } = input.place;
+  return { log, partitions: [partition_id] };
+}
+
+/** Reads up to `share` records from `--from` on. Returns advice about damage. */
+async function readFirst(
+  sample: Sample<RangeRead>,
+  input: Input,
+  origin: Origin | undefined,
+  share: number,
+  options: Options,
+): Promise<string[]> {
+  const from = boundsOf(options).from_offset ?? 0;
+  const enough = new AbortController();
+  let left = share;
+  let notes: string[] = [];
+  const read = async (place: Place): Promise<RangeRead | undefined> => {
+    const [part] = left > 0 ? await sample.read([{ place, origin, from, recordsMax: left }]) : [];
+    if (part === undefined) sample.cut();
+    if (typeof part !== 'object') return undefined;
+    left -= part.examined;
+    return part;
+  };
+  const reader: InputReader = {
+    async lines(chunks) {
+      for await (const { place } of chunks) {
+        if ((await read(place))?.stop === 'end_of_visible') continue;
+        return enough.abort();
+      }
+    },
+    async log(place, { file, mayGrow }) {
+      if (file === undefined || !mayGrow) return void (await read(place));
+      const part = await read(place).catch((thrown: unknown) => rethrowWithHints(thrown, file, options));
+      notes = await unsealedHints(file, options, part?.fault?.position);
+    },
+  };
+  await readInput(input, options, reader, enough.signal).finally(() => enough.abort());
+  return notes;
+}

@@ -1,0 +1,228 @@
+/**
+ * Runs a preview, a diff or a list of fields over several parts: windows of partitions, files, or chunks of lines
+ * (docs/contract/scan-protocol.md §2 "Samples"). Each part is a scan of its own, and starts from what the one before it
+ * found.
+ *
+ * Invariants:
+ * - All parts share the request's budgets. Only the time spent on parts counts toward the deadline.
+ * - A part counts whole or not at all, so the counts always add up.
+ * - A part that can't be read is listed, and the others go on. A fault, damage or the deadline ends the sample.
+ */
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { type Problem, Refusal } from '../core/error-codes.js';
+import { asRefusal } from '../kafka/client/survey.js';
+import { refuseClientGone } from '../run/acquire.js';
+import type { Explained } from '../run/explain-run.js';
+import type { Asker, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
+import type { Runner } from '../run/runner.js';
+import { nextChunk, type PlannedScan } from '../run/slice-driver.js';
+import { UNFILTERED } from '../run/stored-range.js';
+import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
+import type { ScanSpec } from '../scan/plan/spec.js';
+import type { ExplainJob } from '../scan/task.js';
+import type { Origin, RangeRead } from '../wire/preview.js';
+import type { ScanRequest } from '../wire/scan-request.js';
+
+/** Parts of a broker's log are fetched this many ahead, which hides the round trips. Each holds one small chunk. */
+const PARTS_AHEAD = 16;
+
+export type SampleAsker = Asker & Pick<RunRequest, 'mayRead'>;
+
+export interface Part {
+  readonly place: Pick<
+    ScanRequest,
+    'source' | 'partition_id' | 'segments' | 'store' | 'broker' | 'isolation' | 'schemas'
+  >;
+  /** The same object for all parts of a partition. Undefined for the only file of a command. */
+  readonly origin: Origin | undefined;
+  readonly from: number;
+  /** With an end, the part doesn't count if it has more than `recordsMax` records, because its newest would be missing. */
+  readonly end?: number;
+  readonly recordsMax: number;
+}
+
+/** How a part ended. */
+export type PartRead = RangeRead | 'too_many' | 'failed';
+
+export class Sample<Answer extends RangeRead> {
+  private readonly runner: Runner;
+  private readonly asker: SampleAsker;
+  private readonly gone: AbortSignal;
+  private readonly origins = new Set<Origin>();
+  private readonly examinedIn = new Set<Origin | undefined>();
+  private readonly problems = new Map<Origin, Problem>();
+  /** These three are set by `begin`. The spec has the filter, its schemas and the budgets. */
+  private spec!: ScanSpec;
+  private job!: ExplainJob;
+  private last!: Answer;
+  private lastPart: Part | undefined;
+  private examined = 0;
+  private bytes = 0;
+  private spentMs = 0;
+  /** Set once a budget has left records unread. */
+  private cutBy: RangeRead['budget'];
+
+  private constructor(runner: Runner, asker: SampleAsker, gone: AbortSignal) {
+    this.runner = runner;
+    this.asker = asker;
+    this.gone = gone;
+  }
+
+  /** Runs a plan without segments, so that a bad request is refused before anything is read. */
+  static async begin<Answer extends RangeRead>(
+    runner: Runner,
+    plan: (input: RangeInput) => ExplainPlan,
+    asker: SampleAsker,
+    gone: AbortSignal,
+  ): Promise<Sample<Answer>> {
+    const sample = new Sample<Answer>(runner, asker, gone);
+    const { prepared, job } = await runner.prepareExplain(plan, asker, gone);
+    const { answer, found } = await runner.explain<Answer>(prepared, job, gone);
+    sample.spec = prepared.planned.spec;
+    sample.job = { ...job, found } as ExplainJob;
+    sample.last = answer;
+    return sample;
+  }
+
+  get recordsLeft(): number {
+    return this.bytes >= this.spec.budgets.max_examined_bytes ? 0 : this.spec.budgets.max_examined - this.examined;
+  }
+
+  /** True after a fault, damage, the deadline or a shutdown. */
+  get isOver(): boolean {
+    return this.last.stop !== 'end_of_visible' && this.last.stop !== 'budget';
+  }
+
+  /** Counts a partition or file that the sample is meant to cover. */
+  cover(origin: Origin): Origin {
+    this.origins.add(origin);
+    return origin;
+  }
+
+  /** Lists a partition or file that can't be read. */
+  fail(origin: Origin | undefined, problem: Problem): void {
+    if (origin === undefined || this.gone.aborted || problem.code === 'forbidden') throw new Refusal(problem);
+    this.problems.set(origin, problem);
+  }
+
+  /** Notes that there are records for which no budget is left. */
+  cut(): void {
+    this.cutBy ??= this.bytes >= this.spec.budgets.max_examined_bytes ? 'examined_bytes' : 'examined';
+  }
+
+  /** Reads the parts in order, and returns how each ended. The list is shorter if the sample ends first. */
+  async read(parts: readonly Part[]): Promise<PartRead[]> {
+    const { runner, asker, gone } = this;
+    const startedAtMs = PROCESS_CLOCK.nowMs();
+    const deadlineAtMs = startedAtMs + this.spec.budgets.deadline_ms - this.spentMs;
+    const slot = (await runner.admit(asker.shard, startedAtMs, gone)) ?? refuseClientGone();
+    const done = new AbortController();
+    const stop = AbortSignal.any([gone, runner.stopped, done.signal]);
+    const ahead: Promise<PreparedScan>[] = [];
+    const reads: PartRead[] = [];
+    try {
+      for (const [index, part] of parts.entries()) {
+        if (this.isOver || this.recordsLeft === 0) break;
+        for (const next of parts.slice(index + ahead.length, index + (part.place.broker ? PARTS_AHEAD : 1))) {
+          ahead.push(this.open(next, slot, deadlineAtMs, stop));
+          // Its failure is met when its turn comes.
+          ahead.at(-1)!.catch(() => undefined);
+        }
+        const explaining = ahead.shift()!.then((opened) => this.explain(part, opened, parts.length - index));
+        reads.push(this.take(part, await explaining.catch(asRefusal)));
+      }
+      return reads;
+    } finally {
+      done.abort();
+      slot.release();
+      this.spentMs += PROCESS_CLOCK.nowMs() - startedAtMs;
+    }
+  }
+
+  /** Throws the first problem if no partition could be read. */
+  answer(): Answer {
+    const { last, lastPart, origins, problems, cutBy, examined, isOver } = this;
+    if (examined === 0 && problems.size > 0 && problems.size === origins.size)
+      throw new Refusal([...problems.values()][0]!);
+    const { max_examined, max_examined_bytes, deadline_ms } = this.spec.budgets;
+    const budgets = { max_examined, max_examined_bytes, deadline_ms };
+    const { next_scan_offset: _next, ...unordered } = last;
+    // Only one partition that is read forwards has a next offset.
+    const goesOn = origins.size === 0 || (origins.size === 1 && lastPart !== undefined && lastPart.end === undefined);
+    const answer = { ...(goesOn ? last : unordered), budgets, examined, examined_bytes: this.bytes } as Answer;
+    if (!isOver && cutBy !== undefined) Object.assign(answer, { stop: 'budget', budget: cutBy });
+    if (origins.size === 0) return answer;
+    const sample = {
+      partitions: origins.size,
+      partitions_examined: this.examinedIn.size,
+      is_whole: answer.stop === 'end_of_visible' && problems.size === 0,
+      ...(last.fault && { stopped_in: lastPart!.origin! }),
+      problems: Array.from(problems, ([origin, { code, detail }]) => ({ ...origin, code, detail })),
+    };
+    return { ...answer, sample };
+  }
+
+  /** Finds the part's records as an unfiltered scan would, and fetches the first of them from a broker. */
+  private async open(part: Part, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
+    const { place, from: offset, end } = part;
+    const { requestId, mayRead } = this.asker;
+    const request: ScanRequest = { v: 1, ...place, filters: [{ id: 'part', group: 'part' }], start: { offset } };
+    const resolved = new Map([[0, UNFILTERED]]);
+    const { planned: whole, inlinePermit } = await this.runner.prepare(
+      { slot, request, requestId, resolved, encoding: 'json', framed: false },
+      this.gone,
+    );
+    const planned = end === undefined ? whole : endingAt(whole, end);
+    const leftMs = deadlineAtMs - PROCESS_CLOCK.nowMs();
+    const chunk = planned.log && (await nextChunk(planned.log, { offset, bytesMax: Infinity }, leftMs, stop));
+    return { planned: { ...planned, chunk, deadlineAtMs, mayRead }, inlinePermit };
+  }
+
+  /** The part gets an even share of the bytes, so that one with large records leaves some for the others. */
+  private explain(part: Part, opened: PreparedScan, partsLeft: number): Promise<Explained<Answer>> {
+    const { filters, reply } = this.spec;
+    const budgets = {
+      ...this.spec.budgets,
+      max_examined: part.recordsMax,
+      max_examined_bytes: Math.ceil((this.spec.budgets.max_examined_bytes - this.bytes) / partsLeft),
+    };
+    const { spec: own } = opened.planned;
+    const schemas = [...this.spec.schemas, ...own.schemas];
+    const spec = { ...own, filters: [{ ...filters[0]!, start: own.filters[0]!.start }], schemas, reply, budgets };
+    const prepared = { ...opened, planned: { ...opened.planned, spec } };
+    return this.runner.explain(prepared, { ...this.job, origin: part.origin }, this.gone);
+  }
+
+  private take(part: Part, explained: Explained<Answer> | Refusal): PartRead {
+    if (explained instanceof Refusal) {
+      this.fail(part.origin, explained.problem);
+      return 'failed';
+    }
+    const { answer, found } = explained;
+    if (answer.budget === 'examined' && (part.end ?? 0) - part.from > part.recordsMax) return 'too_many';
+    this.job = { ...this.job, found } as ExplainJob;
+    this.last = answer;
+    this.lastPart = part;
+    this.examined += answer.examined;
+    this.bytes += answer.examined_bytes;
+    this.cutBy ??= answer.budget;
+    if (answer.examined > 0) this.examinedIn.add(part.origin);
+    return answer;
+  }
+}
+
+/** Hides the records from offset `end` on. */
+function endingAt(planned: PlannedScan, end: number): PlannedScan {
+  const { spec, log } = planned;
+  if (log === undefined) {
+    const segments = spec.segments
+      .filter((_, index) => (spec.segments[index - 1]?.endsBefore ?? 0) < end)
+      .map((segment) => ({ ...segment, lastOffset: Math.min(segment.lastOffset ?? end, end - 1) }));
+    return { ...planned, spec: { ...spec, segments } };
+  }
+  const next: typeof log.next = async (wanted, signal) => {
+    const chunk = await log.next(wanted, signal);
+    return { ...chunk, end: Math.min(chunk.end, end) };
+  };
+  return { ...planned, log: { next } };
+}
