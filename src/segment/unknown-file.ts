@@ -14,11 +14,13 @@ const BEGINNINGS: readonly (readonly [hex: string, what: string])[] = [
   ['fd377a585a00', 'it is compressed with xz; unpack it first.'],
   ['504b0304', 'it is a zip archive; unpack it first.'],
   ['50415231', 'it is a Parquet file.'],
-  ['4f626a01', 'it is an Avro file with a schema of its own, not a log of records.'],
+  ['4f626a01', 'it is an Avro container file, which winnow grep reads.'],
+  ['1e7b', 'it is a JSON sequence (RFC 7464), which winnow grep reads.'],
   ['4f5243', 'it is an ORC file.'],
   ['53514c69746520666f726d6174203300', 'it is an SQLite database.'],
   ['53616c7465645f5f', 'it is encrypted with OpenSSL.'],
   ['6167652d656e6372797074696f6e2e6f7267', 'it is encrypted with age.'],
+  ['fffe0000', 'it is text in UTF-32; save it as UTF-8.'],
   ['fffe', 'it is text in UTF-16; save it as UTF-8.'],
   ['feff', 'it is text in UTF-16; save it as UTF-8.'],
 ];
@@ -42,6 +44,11 @@ export function describeUnknown(head: SegmentHead): string {
     return 'it is a tar archive; unpack it first.';
   if (bytes.every((byte) => byte === 0))
     return 'it begins with nothing but zeros, like a preallocated file that is still empty.';
+  // Every other byte of ASCII text is zero.
+  if (/^(00)?((0[9ad]|[2-7].)00){5}/.test(hex)) {
+    const encoding = hex.startsWith('00') ? 'UTF-16BE' : 'UTF-16LE';
+    return `it seems to be UTF-16 without a byte order mark; convert it with iconv -f ${encoding} -t UTF-8.`;
+  }
   const magic = laterKafkaMagic(head);
   if (magic !== undefined) return `it looks like Kafka's batches of magic ${magic}, which a newer version writes.`;
   if (new Set(bytes.subarray(0, RANDOM_SAMPLE_BYTES)).size >= RANDOM_VALUES_MIN) {

@@ -23,15 +23,20 @@ async function streamOf(path: string): Promise<Readable> {
 
 /** Reads until the first bytes are enough or the stream ends. Returns them, and the stream from its start. */
 export async function peek(source: Bytes, isEnough: (head: Buffer) => boolean): Promise<[head: Buffer, all: Bytes]> {
-  let head = Buffer.alloc(0);
+  const failures: unknown[] = [];
+  let room: Buffer = Buffer.alloc(0);
+  let head = room;
   while (!isEnough(head)) {
-    const { done, value } = await source.next();
-    if (done === true) break;
-    head = Buffer.concat([head, value]);
+    const value = (await source.next().catch((thrown: unknown) => void failures.push(thrown)))?.value;
+    if (value === undefined) break;
+    // Doubling keeps the copying linear, however small the parts are.
+    if (head.length + value.length > room.length) room = Buffer.concat([head], 2 * head.length + value.length);
+    head = room.subarray(0, head.length + value.copy(room, head.length));
   }
   async function* all(): Bytes {
     try {
-      yield head;
+      for (let at = 0; at < head.length; at += CHUNK_BYTES) yield head.subarray(at, at + CHUNK_BYTES);
+      if (failures.length > 0) throw failures[0];
       yield* source;
     } finally {
       await source.return();

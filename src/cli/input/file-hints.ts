@@ -10,7 +10,7 @@ import type { ScanRequest } from '../../wire/scan-request.js';
 import type { ScanReport } from '../search/scan-pages.js';
 import type { SegmentArguments } from './segment-argument.js';
 import { formatOf, headOfFile } from './segment-format.js';
-import { otherTextKind } from '../search/text-kind.js';
+import { textKindForScan } from '../search/text-kind.js';
 
 const TRANSACTIONS_NOTE =
   'note: This Kafka file has transactions, and a scan of one file includes aborted and uncommitted records. ' +
@@ -64,7 +64,7 @@ export async function hintsFor(
   if (segment === undefined) return [];
   const hints = await unsealedHints(file, options, report.damagePosition);
   if (segment.format === 'ndjson' && report.matched === 0 && report.rejected <= 1 && options.codec !== 'text') {
-    const kind = otherTextKind(headOfFile(file).bytes);
+    const kind = textKindForScan(headOfFile(file).bytes);
     if (kind !== undefined) hints.push(kind);
   }
   if (segment.format !== 'kafka') return hints;

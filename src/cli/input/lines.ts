@@ -82,7 +82,7 @@ export async function* lineChunks(source: Bytes, baseOffset: number, isSealed: b
     }
   }
   for await (const bytes of source) {
-    if (openBytes + lineEnd(bytes, 0) > FRAME_BYTES_MAX) refuseLong(line);
+    if (openBytes + lineEnd(bytes, 0) > FRAME_BYTES_MAX) refuse('too_large', tooLongText(line));
     const end = bytes.lastIndexOf(LINE_FEED) + 1;
     if (end > 0) {
       yield* chunksOf(Buffer.concat([...open, bytes.subarray(0, end)]));
@@ -95,8 +95,8 @@ export async function* lineChunks(source: Bytes, baseOffset: number, isSealed: b
   if (isSealed) yield* chunksOf(Buffer.concat(open));
 }
 
-export function refuseLong(line: number): never {
-  refuse('too_large', `Line ${line} begins a record of over ${FRAME_BYTES_MAX} bytes. The rest was not read.`);
+export function tooLongText(line: number): string {
+  return `Line ${line} begins a record of over ${FRAME_BYTES_MAX} bytes. The rest was not read.`;
 }
 
 export function lineEnd(bytes: Buffer, from: number): number {

@@ -1,25 +1,27 @@
-/** Opens an input as what it turns out to be: lines of text, or a log that the engine reads itself. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+/** Opens an input as what it turns out to be: records that the command cuts into chunks, or a log that the engine reads. */
+import { basename, dirname } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
-import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import { recogniseFormat } from '../../segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
 import { countOf } from '../command-output.js';
 import { type Bytes, bytesOf, gathered, peek } from './bytes.js';
 import { followed } from './follow.js';
-import { type LineChunk, lineChunks } from './lines.js';
+import { formOf, type Question } from './json-form.js';
+import { valueChunks } from './json-values.js';
+import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
 import { type Input, type Place, SPOOL_STORE } from './list.js';
 import { withoutPrefixes } from './prefix.js';
-import { unpacked } from './unpack.js';
 import { type InputArguments, segmentOf } from './segment-argument.js';
-import { compressionOf, headOfFile } from './segment-format.js';
+import { headOfFile, MAGIC_BYTES, refuseUnknown, wrappingOf } from './segment-format.js';
+import { withSpooled } from './spool.js';
+import { unpacked } from './unpack.js';
+import { fromUtf16 } from './utf16.js';
 
 export interface InputReader {
   /** What the records are judged by, which decides whether a lone array is split. Without it, objects are wanted. */
-  readonly question?: { readonly filter: LoweredFilter; readonly limits: EvaluationLimits } | undefined;
+  readonly question?: Question | undefined;
+  /** True if offsets must count lines, as in a store. Other layouts of JSON and Avro files are then not read. */
+  readonly keepsLines?: boolean;
   /** Is called again each time a followed file was rotated. */
   lines(chunks: AsyncIterable<LineChunk>): Promise<void>;
   /** `file` is the segment, if the log is a single one. */
@@ -37,69 +39,76 @@ export async function readInput(
 ): Promise<void> {
   if (input.kind === 'unreadable') return refuse('not_found', input.why);
   if (input.kind === 'partition') return reader.log(input.place, { mayGrow: true });
-  const baseOffset = countOf(options.baseOffset ?? '0', '--base-offset');
-  const isSealed = options.unsealed !== true;
-  const readLines = (bytes: Bytes): Promise<void> => {
-    const chunks = lineChunks(gathered(bytes), baseOffset, isSealed);
-    return reader.lines(
-      options.skipPrefix === true ? withoutPrefixes(chunks, options.codec !== 'text', isSealed) : chunks,
-    );
-  };
+  const readChunks = (bytes: Bytes): Promise<void> => reader.lines(chunksOf(bytes, options, reader));
   const { path } = input;
   const stored = input.kind === 'file' ? headOfFile(path) : undefined;
-  if (input.kind === 'file' && stored !== undefined && compressionOf(stored) === undefined) {
-    if (!isLines(stored, options)) {
+  if (input.kind === 'file' && stored !== undefined && !['gzip', 'zstd'].includes(wrappingOf(stored) ?? '')) {
+    if (isLog(stored, options, reader)) {
       const unsealed = options.unsealed === true || options.follow === true;
       return reader.log(placeOf(path, { ...options, unsealed }, { store: input.store }), { mayGrow: true, file: path });
     }
-    if (options.follow !== true) return readLines(bytesOf(path, signal));
+    if (options.follow !== true) return readChunks(bytesOf(path, signal));
     // By its name, because that may be a link that rotation moves.
-    while (!signal.aborted) await readLines(followed(input.name, signal));
+    while (!signal.aborted) await readChunks(followed(input.name, signal));
     return;
   }
-  const [head, all] = await peek(
+  const [bytes, all] = await peek(
     unpacked(bytesOf(path, signal)),
-    (bytes) => bytes.length >= HEAD_BYTES || hasTextLine(bytes),
+    (head) =>
+      head.length >= HEAD_BYTES || looksLikeText(head) || (head.length >= MAGIC_BYTES && !!wrappingOf(headOf(head))),
   );
-  if (isLines({ bytes: head.subarray(0, HEAD_BYTES), length: head.length }, options)) return readLines(all);
-  return withSpoolFolder(async (folder) => {
-    const file = join(folder, 'segment');
-    await writeFile(file, all);
-    const place = placeOf(file, options, { store: SPOOL_STORE, path: `${basename(folder)}/segment` });
-    await reader.log(place, { mayGrow: false, file });
+  const head = headOf(bytes);
+  if (!isLog(head, options, reader)) return readChunks(all);
+  // A shorter head is all there is, or the stream has failed, which the copying reports.
+  if (head.length >= HEAD_BYTES && (options.format ?? recogniseFormat(head)) === undefined) refuseUnknown(head);
+  return withSpooled(all, (file) => {
+    const place = placeOf(file, options, { store: SPOOL_STORE, path: `${basename(dirname(file))}/${basename(file)}` });
+    return reader.log(place, { mayGrow: false, file });
   });
 }
 
-/** Every log format has zeros in its first numbers. Lines may have other control characters, such as colours. */
-function hasTextLine(bytes: Uint8Array): boolean {
-  return bytes.includes(0x0a) && !bytes.includes(0);
+/** Cuts a stream that is no log into records. */
+export async function* chunksOf(
+  source: Bytes,
+  options: Options,
+  { question, keepsLines = false }: Pick<InputReader, 'question' | 'keepsLines'>,
+): LineChunks {
+  const baseOffset = countOf(options.baseOffset ?? '0', '--base-offset');
+  const isSealed = options.unsealed !== true;
+  const [head, all] = await peek(source, (bytes) => bytes.length >= MAGIC_BYTES || bytes.includes('\n'));
+  const encoding = wrappingOf(headOf(head));
+  if (encoding === 'avro' && !keepsLines)
+    return yield* (await import('./avro-file.js')).avroChunks(gathered(all), baseOffset, isSealed);
+  const text = gathered(encoding?.startsWith('utf-16') ? fromUtf16(all, encoding === 'utf-16be', isSealed) : all);
+  const isJson = [undefined, 'auto', 'json'].includes(options.codec);
+  if (options.skipPrefix === true)
+    return yield* withoutPrefixes(lineChunks(text, baseOffset, isSealed), isJson, isSealed);
+  if (!isJson || keepsLines || options.format !== undefined) return yield* lineChunks(text, baseOffset, isSealed);
+  const [form, json] = await formOf(text, question, options.follow === true);
+  yield* form === 'lines' ? lineChunks(json, baseOffset, isSealed) : valueChunks(json, form, baseOffset, isSealed);
 }
 
-function isLines(head: SegmentHead, { format }: Options): boolean {
-  if (format !== undefined || head.length === 0) return (format ?? 'ndjson') === 'ndjson';
+function headOf(bytes: Buffer): SegmentHead {
+  return { bytes: bytes.subarray(0, HEAD_BYTES), length: bytes.length };
+}
+
+/** Every log format has zeros in its first numbers. Lines may have other control characters, such as colours. */
+function looksLikeText(bytes: Uint8Array): boolean {
+  if (bytes.includes(0x0a) && !bytes.includes(0)) return true;
+  return /^[\s\x1e[]*\{\s*"[^\0-\x1f]{4}/.test(new TextDecoder().decode(bytes));
+}
+
+/** True also for what is of no known format, so that it is refused as such. */
+function isLog(head: SegmentHead, { format }: Options, { keepsLines }: InputReader): boolean {
+  if (format !== undefined || head.length === 0) return (format ?? 'ndjson') !== 'ndjson';
+  const wrapping = wrappingOf(head);
+  if (wrapping !== undefined) return wrapping === 'avro' ? keepsLines === true : !wrapping.startsWith('utf-16');
   const recognised = recogniseFormat(head);
-  if (recognised !== undefined) return recognised === 'ndjson';
-  return hasTextLine(head.bytes) || /^\{"[ -~]{4}/.test(new TextDecoder().decode(head.bytes));
+  if (recognised !== undefined) return recognised !== 'ndjson';
+  return !looksLikeText(head.bytes) && (head.bytes[0] !== 0x1e || head.bytes.includes(0));
 }
 
 function placeOf(file: string, options: Options, where: { readonly store: string; readonly path?: string }): Place {
   const { segment, partitionId } = segmentOf(file, options);
   return { source: { stream: 'file', topic: 'file' }, partition_id: partitionId, segments: [{ ...segment, ...where }] };
-}
-
-/** Readers of logs seek, so a log in a stream goes to a private folder first. It is removed on Ctrl-C too. */
-async function withSpoolFolder(use: (folder: string) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'winnow-'));
-  const remove = (): void => rmSync(folder, { recursive: true, force: true });
-  const die = (signal: NodeJS.Signals): void => {
-    remove();
-    process.kill(process.pid, signal);
-  };
-  process.once('exit', remove).once('SIGINT', die).once('SIGTERM', die);
-  try {
-    await use(folder);
-  } finally {
-    process.off('exit', remove).off('SIGINT', die).off('SIGTERM', die);
-    remove();
-  }
 }

@@ -1,7 +1,7 @@
 /** Skips the text that container runtimes and syslog put before each line, for `--skip-prefix`. */
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import { LineChunk, type LineChunks, refuseLong } from './lines.js';
+import { LineChunk, type LineChunks, tooLongText } from './lines.js';
 
 /** Names of pods, containers and hosts have at most 253 bytes each, and a prefix has three of them. */
 const PREFIX_BYTES_MAX = 1024;
@@ -74,7 +74,7 @@ export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSe
     offset ??= chunk.firstOffset;
     if (lines.length > 0) yield new LineChunk(Buffer.concat(parts), offset, lines, starts);
     offset += lines.length;
-    if (tooLong !== undefined) refuseLong(tooLong.line);
+    if (tooLong !== undefined) refuse('too_large', tooLongText(tooLong.line));
   }
   const [cut] = open.values();
   if (cut !== undefined && isSealed)

@@ -22,9 +22,11 @@ export function formatOf(file: string, source: SegmentSource, named: string | un
     );
   }
   const head = headOf(source);
-  const format = recogniseFormat(head);
-  if (format !== undefined) return format;
-  return refuse(
+  return recogniseFormat(head) ?? refuseUnknown(head);
+}
+
+export function refuseUnknown(head: SegmentHead): never {
+  refuse(
     'invalid_request',
     `This file is not a log in a known format: ${describeUnknown(head)} If it is a log, name its format with --format.`,
   );
@@ -44,13 +46,22 @@ export function headOfFile(file: string): SegmentHead {
   }
 }
 
-/** The bytes that tell a compression. */
+/** The bytes that tell a compression or an encoding. */
 export const MAGIC_BYTES = 4;
 
-/** Returns how a whole file is compressed, if it is. pzstd begins with a skippable frame. */
-export function compressionOf(head: SegmentHead): 'gzip' | 'zstd' | undefined {
+/** pzstd begins with a skippable frame. The mark of UTF-32 begins like that of UTF-16. */
+const WRAPPINGS = [
+  ['gzip', /^1f8b08/],
+  ['zstd', /^(28b52ffd|5.2a4d18)/],
+  ['avro', /^4f626a01/],
+  ['utf-16le', /^fffe(?!0000)/],
+  ['utf-16be', /^feff/],
+] as const;
+
+/** Returns the compression or encoding of a whole file, if it has one that only the commands read. */
+export function wrappingOf(head: SegmentHead): (typeof WRAPPINGS)[number][0] | undefined {
   const hex = Buffer.from(head.bytes.subarray(0, MAGIC_BYTES)).toString('hex');
+  const [name] = WRAPPINGS.find(([, pattern]) => pattern.test(hex)) ?? [];
   // An Iggy segment begins with a checksum, which may look like anything.
-  if (!/^(1f8b08|28b52ffd|5.2a4d18)/.test(hex) || recogniseFormat(head) === 'iggy') return undefined;
-  return hex.startsWith('1f8b') ? 'gzip' : 'zstd';
+  return name === undefined || recogniseFormat(head) === 'iggy' ? undefined : name;
 }

@@ -3,7 +3,7 @@ import { createGunzip } from 'node:zlib';
 import { refuse } from '../../core/error-codes.js';
 import { STEP_BYTES } from './limits.js';
 import { type Bytes, peek } from './bytes.js';
-import { compressionOf, MAGIC_BYTES } from './segment-format.js';
+import { MAGIC_BYTES, wrappingOf } from './segment-format.js';
 
 /** Deflate unpacks to at most 1,032 times its size, so one step gives at most 33 MiB. */
 const GZIP_STEP_BYTES = STEP_BYTES / 8;
@@ -11,7 +11,7 @@ const GZIP_STEP_BYTES = STEP_BYTES / 8;
 /** Bytes that aren't compressed pass through. */
 export async function* unpacked(source: Bytes): Bytes {
   const [head, all] = await peek(source, (bytes) => bytes.length >= MAGIC_BYTES || bytes.includes('\n'));
-  const compression = compressionOf({ bytes: head, length: head.length });
+  const compression = wrappingOf({ bytes: head, length: head.length });
   if (compression === 'zstd') yield* (await import('./zstd.js')).unzstd(all);
   else yield* compression === 'gzip' ? gunzip(all) : all;
 }

@@ -17,7 +17,7 @@ import { respond } from './responses.js';
 import { schemaDepsOf } from '../schemas-option.js';
 import type { SegmentArguments } from '../input/segment-argument.js';
 import { shown } from '../terminal-text.js';
-import { otherTextKind } from './text-kind.js';
+import { textKindForScan } from './text-kind.js';
 import { warnOf } from '../warnings.js';
 
 export interface InputsScan {
@@ -71,6 +71,7 @@ async function scanInput(
 ): Promise<string[]> {
   const hints: string[] = [];
   const reader: InputReader = {
+    keepsLines: true,
     async lines(chunks) {
       for await (const chunk of chunks) {
         await readToTheEnd(engine, { request: requestAt(chunk.place) }, sink);
@@ -78,7 +79,7 @@ async function scanInput(
         if (offset !== undefined) {
           const line = chunk.lines[offset - chunk.firstOffset];
           hints.push(
-            (line === 1 && options.codec !== 'text' ? otherTextKind(chunk.bytes) : undefined) ?? `  in line ${line}`,
+            (line === 1 && options.codec !== 'text' ? textKindForScan(chunk.bytes) : undefined) ?? `  in line ${line}`,
           );
         }
         if (sink.left === 0 || sink.report.trouble !== undefined) return;

@@ -31,7 +31,7 @@ import { BUDGETS, EVERYTHING } from './responses.js';
 import { readSpans } from './scan-spans.js';
 import { schemaDepsOf } from '../schemas-option.js';
 import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../input/segment-argument.js';
-import { compressionOf, headOfFile } from '../input/segment-format.js';
+import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { type UntilArgument, untilOf, untilOption } from './until-option.js';
 
 const EXIT_MATCHED = 0;
@@ -116,7 +116,7 @@ export async function runScanCommand(
 function isOneLog(file: string): boolean {
   const broker = brokerOf(file);
   if (file === '-' || broker !== undefined) return broker?.partition !== undefined;
-  return !existsSync(file) || (statSync(file).isFile() && compressionOf(headOfFile(file)) === undefined);
+  return !existsSync(file) || (statSync(file).isFile() && wrappingOf(headOfFile(file)) === undefined);
 }
 
 function partitionRequest({ broker, topic, partition }: BrokerArgument): Place {

@@ -1,15 +1,26 @@
-/** Names a text that isn't one JSON value per line. It is a guess, so it never decides which records are read. */
+/** Names a text whose lines aren't JSON records. It is a guess, so it never decides which records are read. */
+import { isJson } from '../../core/json/is-json.js';
 import { HEAD_BYTES } from '../../segment/head.js';
+import { hasPrefix } from '../input/prefix.js';
 
 const NOT_LINES = 'not one JSON record per line';
 const AS_TEXT = `To search its lines, give --codec text and an expression such as 'payload.contains("error")'.`;
+const PREFIXED = "These lines have a prefix before their JSON, such as a time or a container's name.";
+
+const LAYOUTS: readonly (readonly [RegExp, string])[] = [
+  [/^\[\s*\{/, 'a JSON array'],
+  [/^[[{]\r?\n[ \t"]/, 'indented JSON'],
+  [/^\x1e/, 'a JSON sequence (RFC 7464)'],
+  [/^\{[^\n]*\}[ \t]*\{"/, 'JSON without newlines between its values'],
+];
 
 /** Returns a message about the text that begins with `head`, or undefined if it is of no known kind. */
 export function otherTextKind(head: Uint8Array): string | undefined {
-  const text = new TextDecoder().decode(head.subarray(0, HEAD_BYTES)).trimStart();
-  if (/^\[\s*\{/.test(text)) return `This is a JSON array, ${NOT_LINES}. Pipe it through jq -c '.[]'.`;
-  if (/^\{\r?\n\s*"/.test(text)) return `This is indented JSON, ${NOT_LINES}. Pipe it through jq -c.`;
-  if (/^\{/m.test(text)) return undefined;
+  const text = startOf(head);
+  const lines = text.split(/\r?\n/);
+  const hasObjects = lines.some((line) => line.startsWith('{'));
+  if (lines.slice(0, hasObjects ? 1 : undefined).some(hasPrefix)) return `${PREFIXED} Give --skip-prefix.`;
+  if (hasObjects || /^\[\s*\{/.test(text)) return undefined;
   if (/^<(\?xml|!doctype|html)/i.test(text)) return `This is HTML or XML, ${NOT_LINES}.`;
   const [names = '', values = ''] = text.replaceAll(/"[^"]*"/g, 'x').split(/\r?\n/);
   const isTable = [',', ';', '\t'].some(
@@ -17,16 +28,18 @@ export function otherTextKind(head: Uint8Array): string | undefined {
   );
   if (isTable && !/[[:]/.test(names)) return `This looks like CSV, ${NOT_LINES}. ${AS_TEXT}`;
   // A first line that is cut off here may still be JSON.
-  const [first] = /^.+(?=\r?\n)/.exec(text) ?? [];
-  return first === undefined || isJson(first) ? undefined : `This is plain text, ${NOT_LINES}. ${AS_TEXT}`;
+  return lines.length < 2 || isJson(lines[0]!) ? undefined : `This is plain text, ${NOT_LINES}. ${AS_TEXT}`;
 }
 
-export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch (thrown) {
-    if (thrown instanceof SyntaxError) return false;
-    throw thrown;
-  }
+/** The same for `winnow scan`, whose offsets count lines. It leaves the other forms to `winnow grep`. */
+export function textKindForScan(head: Uint8Array): string | undefined {
+  const text = startOf(head);
+  const layout = LAYOUTS.find(([pattern]) => pattern.test(text))?.[1];
+  if (layout !== undefined) return `This is ${layout}, ${NOT_LINES}. Read it with winnow grep.`;
+  const kind = otherTextKind(head);
+  return kind?.startsWith(PREFIXED) === true ? `${PREFIXED} Read them with winnow grep --skip-prefix.` : kind;
+}
+
+function startOf(head: Uint8Array): string {
+  return new TextDecoder().decode(head.subarray(0, HEAD_BYTES)).trimStart();
 }

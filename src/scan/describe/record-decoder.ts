@@ -16,12 +16,17 @@ import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filt
 import { Reading } from '../../filter/oracle/evaluate.js';
 import { readableJson } from '../../filter/typed-values.js';
 import type { PageRecord } from '../../wire/page.js';
+import type { SchemaInput } from '../../wire/scan-request.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
+import { planSchemas } from '../plan/plan-schemas.js';
 import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
 
-/** A line of a text, or a record of a JSON page, with its payload as bytes. A null payload is a tombstone. */
-export type Undecoded = { readonly payload: Buffer | null } & (
+/**
+ * A line of a text, or a record of a JSON page, with its payload as bytes. A null payload is a tombstone. A record of an
+ * Avro container file is a line with the `schemas` of its file.
+ */
+export type Undecoded = { readonly payload: Buffer | null; readonly schemas?: readonly SchemaInput[] } & (
   { readonly line: number } | { readonly record: Omit<PageRecord, 'payload'> }
 );
 
@@ -41,12 +46,15 @@ export class RecordDecoder {
   readonly filter: LoweredFilter;
   readonly limits: EvaluationLimits;
   private readonly decoders: PayloadDecoders;
+  private readonly decodersWith: (more: readonly SchemaSpec[]) => PayloadDecoders;
+  private readonly ofFiles = new WeakMap<readonly SchemaInput[], PayloadDecoders>();
 
   /** Refuses a filter that doesn't compile. */
   constructor(compiler: ScanCompiler, filter: FilterTextSpec, schemas: readonly SchemaSpec[]) {
     const seen = compiler.schemaCache.seenBy(schemas);
     this.filter = compiler.compileText(filter, seen).lowered;
     this.decoders = sharedDecoders(seen)(this.filter);
+    this.decodersWith = (more) => sharedDecoders(compiler.schemaCache.seenBy([...schemas, ...more]))(this.filter);
     this.limits = compiler.limits;
   }
 
@@ -69,7 +77,7 @@ export class RecordDecoder {
     const names = {
       schema: writer?.typeName,
       ...schemaMembers(name),
-      ...(writer?.id !== undefined && { schema_id: writer.id }),
+      ...(writer?.id !== undefined && found.schemas === undefined && { schema_id: writer.id }),
     };
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
     const isReadAsJson = mayBeJson && writer === undefined;
@@ -108,9 +116,13 @@ export class RecordDecoder {
     const { headers: stored = [], key } = 'record' in found ? found.record : {};
     const named = stored.filter(({ key_kind: kind }) => kind === TEXT_KEY_KIND);
     const headers = new Map(named.map(({ key: name, value }) => [name, headerValueOf(value, bytesOf)]));
-    const payload = 'line' in found && found.payload?.at(-1) === 0x0d ? found.payload.subarray(0, -1) : found.payload;
+    const { schemas } = found;
+    if (schemas && !this.ofFiles.has(schemas)) this.ofFiles.set(schemas, this.decodersWith(planSchemas(schemas)));
+    const decoders = schemas ? this.ofFiles.get(schemas)! : this.decoders;
+    const hasReturn = 'line' in found && schemas === undefined && found.payload?.at(-1) === 0x0d;
+    const payload = hasReturn ? found.payload!.subarray(0, -1) : found.payload;
     const record = { payload, key: typeof key === 'string' ? bytesOf(key) : key, headers: () => headers };
-    return new Reading(this.filter, this.decoders, limitsFor(this.filter, this.limits), headers, record);
+    return new Reading(this.filter, decoders, limitsFor(this.filter, this.limits), headers, record);
   }
 }
 

@@ -1,0 +1,124 @@
+/**
+ * Chooses from the start of a text whether its records are its lines or its JSON values (docs/inputs.md).
+ *
+ * Lines are the default, because a broken line costs only itself. A first line that is cut off can look like the start
+ * of a document, but the third line gives it away: it begins a value where a comma would have to be.
+ *
+ * Invariant: the choice doesn't depend on how the bytes arrive.
+ */
+import { isJson } from '../../core/json/is-json.js';
+import { FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { type EvaluationLimits, forEachLeaf, type LoweredFilter, readsPayload, sourcesOf } from '../../filter/ir.js';
+import { HEAD_BYTES } from '../../segment/head.js';
+import { type Bytes, peek } from './bytes.js';
+import { ValueSplitter, type ValuesForm } from './json-values.js';
+import { LINE_FEED, lineEnd } from './lines.js';
+
+export interface Question {
+  readonly filter: LoweredFilter;
+  readonly limits: EvaluationLimits;
+}
+
+/** Room for a byte order mark and a line end around the longest payload. */
+const AROUND_BYTES = 5;
+
+/** `follows` means that the text has no end to wait for. Returns the form, and the stream from its start. */
+export async function formOf(
+  source: Bytes,
+  question: Question | undefined,
+  follows: boolean,
+): Promise<['lines' | ValuesForm, Bytes]> {
+  const wanted = question === undefined ? 'objects' : rootWantedBy(question.filter);
+  const isPayloadRead = question === undefined || readsPayload(question.filter.root);
+  const bytesMax = isPayloadRead ? (question?.limits.maxPayloadBytes ?? PAYLOAD_BYTES_MAX) : FRAME_BYTES_MAX;
+  const probe = new Probe(wanted === 'objects', bytesMax + AROUND_BYTES);
+  let isValues: boolean | undefined;
+  const [, all] = await peek(source, (head) => {
+    isValues = probe.read(head) ?? (follows && probe.isLoneArray ? true : undefined);
+    return isValues !== undefined;
+  });
+  if (!(isValues ?? probe.end())) return ['lines', all];
+  if (probe.opening.startsWith('\x1e')) return ['sequence', all];
+  return [probe.opening.startsWith('[') && wanted !== 'lists' ? 'elements' : 'values', all];
+}
+
+/** `a == 1` wants objects. `payload[0] == 1` and `payload.exists(…)` want lists. */
+function rootWantedBy({ root }: LoweredFilter): 'objects' | 'lists' | undefined {
+  let wanted: 'objects' | 'lists' | undefined;
+  forEachLeaf(root, (leaf) => {
+    const walks = leaf.node === 'expression' && /\bpayload\.(exists|exists_one|all|filter|map)\(/.test(leaf.text);
+    for (const source of sourcesOf(leaf)) {
+      if (source.from !== 'payload') continue;
+      if (typeof source.path[0] === 'string') wanted = 'objects';
+      else if (source.path.length > 0 || walks || leaf.node === 'some') wanted ??= 'lists';
+    }
+  });
+  return wanted;
+}
+
+/** Its methods return true for values, false for lines, and undefined if they need more. */
+class Probe {
+  /** The first characters that aren't blank. */
+  opening = '';
+  private readonly splitter = new ValueSplitter('values');
+  private readonly wantsObjects: boolean;
+  private readonly bytesMax: number;
+  private at = 0;
+  /** The last character so far that isn't blank, if the current line has one. */
+  private last: string | undefined;
+  /** The finished lines that aren't blank, and the values that ended in the first. */
+  private rows = 0;
+  private firstValues = 0;
+
+  constructor(wantsObjects: boolean, bytesMax: number) {
+    this.wantsObjects = wantsObjects;
+    this.bytesMax = bytesMax;
+  }
+
+  /** True if all so far is one array of objects on one line, which has no field that the expression could find. */
+  get isLoneArray(): boolean {
+    const { lines, isOpen } = this.splitter;
+    return this.wantsObjects && lines.length === 1 && !isOpen && /^\[\s*\{/.test(this.opening);
+  }
+
+  /** `head` is all of the text so far. */
+  read(head: Buffer): boolean | undefined {
+    const { splitter } = this;
+    this.opening = head.toString('latin1', 0, HEAD_BYTES).replace(/^(\xef\xbb\xbf)?\s*/, '');
+    if (/^(\x1e|[[{]+ *\r?\n[ \t"])/.test(this.opening)) return true;
+    while (this.at < Math.min(head.length, this.bytesMax)) {
+      const part = head.subarray(this.at, Math.min(lineEnd(head, this.at) + 1, this.bytesMax));
+      const wasClosed = this.rows > 0 && !splitter.isOpen;
+      this.at += part.length;
+      this.last = part.toString().trimEnd().at(-1) ?? this.last;
+      if (wasClosed && this.last !== undefined) return false;
+      splitter.push(part);
+      // A value has spanned lines, or two objects share one.
+      if (this.rows > 0 ? splitter.lines.length > this.firstValues : splitter.beginsWithObjects) return true;
+      if (splitter.failure !== undefined) return false;
+      const isValues = part.at(-1) === LINE_FEED && this.last !== undefined ? this.endLine() : undefined;
+      if (isValues !== undefined) return isValues;
+    }
+    return this.at < this.bytesMax ? undefined : this.opening.startsWith('[') || splitter.lines.length > 1;
+  }
+
+  /** A document that is cut off counts as one if records come before the cut. */
+  end(): boolean {
+    const { splitter } = this;
+    splitter.end();
+    if (splitter.isOpen && /^\[\s*\{/.test(this.opening)) return true;
+    const values = splitter.lines.length + Number(splitter.isOpen);
+    return this.isLoneArray || (this.rows === 0 && values > 1 && splitter.texts.every(isJson));
+  }
+
+  private endLine(): boolean | undefined {
+    const { splitter, last } = this;
+    this.last = undefined;
+    this.rows += 1;
+    // No line of JSON lines ends with a comma.
+    if (this.rows > 1) return last === ',' || this.rows === 3 ? true : undefined;
+    this.firstValues = splitter.lines.length;
+    if (splitter.isOpen) return splitter.texts.every(isJson) ? undefined : false;
+    return this.isLoneArray ? undefined : this.firstValues > 1 && splitter.texts.every(isJson);
+  }
+}

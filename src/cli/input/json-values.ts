@@ -1,0 +1,213 @@
+/**
+ * Cuts JSON text of any layout into records, and writes each on one line without its white space.
+ *
+ * It checks the grammar of objects and arrays, because that decides where a record ends. Strings and numbers are copied
+ * as they are, and the engine validates them. After a mistake nothing tells a nested value from a record, so the reading
+ * ends there. Only RFC 7464 marks where the next record begins.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
+import type { Bytes } from './bytes.js';
+import { LINE_FEED, LineChunk, type LineChunks, tooLongText } from './lines.js';
+
+/** `elements` are the values with each top-level array split. In a `sequence`, a record separator precedes each. */
+export type ValuesForm = 'values' | 'elements' | 'sequence';
+
+/** Bounds the stack. The engine refuses far shallower records, one by one. */
+const NESTING_MAX = 10_000;
+
+const [SEPARATOR, SPACE, QUOTE, COMMA, COLON, BACKSLASH] = [0x1e, 0x20, 0x22, 0x2c, 0x3a, 0x5c];
+const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
+
+const tableOf = (pattern: RegExp): boolean[] =>
+  Array.from({ length: 256 }, (_, byte) => pattern.test(String.fromCodePoint(byte)));
+/** The bytes of numbers, `true`, `NaN` and the like. */
+const IS_WORD = tableOf(/[\w.+-]/);
+const IS_BLANK = tableOf(/[ \t\r\n]/);
+/** The bytes of a byte order mark, which `cat` leaves between files. */
+const IS_MARK = tableOf(/[\xef\xbb\xbf]/);
+
+export class ValueSplitter {
+  /** The line of each finished record that has not been taken. */
+  lines: number[] = [];
+  /** The mistake that ended the reading. */
+  failure: string | undefined;
+  private readonly form: ValuesForm;
+  private line = 1;
+  private starts: number[] = [];
+  /** The finished records, and from `start` to `length` the unfinished one, which began in `startLine`. */
+  private out = Buffer.alloc(0);
+  private start = 0;
+  private length = 0;
+  private startLine = 1;
+  /** The closing bracket of each open value. Those of a split array belong to no record. */
+  private readonly closers: number[] = [];
+  private outerLevels = 0;
+  private inside: 'nothing' | 'string' | 'escape' | 'word' | 'damage' = 'nothing';
+  private expected: 'a value' | 'a key' | 'a colon' | 'a comma' = 'a value';
+  private mayClose = false;
+
+  constructor(form: ValuesForm) {
+    this.form = form;
+  }
+
+  get isOpen(): boolean {
+    return this.length > this.start || this.closers.length > 0;
+  }
+
+  /** The finished records. */
+  get texts(): string[] {
+    return this.out.toString('utf8', 0, this.start).split('\n').slice(0, -1);
+  }
+
+  /** True if the first two finished records are objects. */
+  get beginsWithObjects(): boolean {
+    return this.starts.length > 1 && this.out[0] === OPEN_OBJECT && this.out[this.starts[1]!] === OPEN_OBJECT;
+  }
+
+  push(bytes: Buffer): void {
+    // At worst a line feed follows each byte, and one the word that was open.
+    const room = this.length + 2 * bytes.length + 1;
+    if (room > this.out.length) this.out = Buffer.concat([this.out.subarray(0, this.length)], room + this.length);
+    for (let at = 0; at < bytes.length && this.failure === undefined; at++) {
+      if (this.inside === 'string') at = this.copyText(bytes, at);
+      if (at === bytes.length) break;
+      this.step(bytes[at]!);
+      if (bytes[at] === LINE_FEED) this.line += 1;
+    }
+  }
+
+  /** Ends the text. A number in an array that is never closed may have lost digits, so it is no record. */
+  end(): void {
+    if (this.inside === 'word' && this.closers.length === 0) this.endValue();
+    if (this.isOpen) this.failure ??= `The JSON is cut off in line ${this.line}.`;
+  }
+
+  /** Yields the finished records, and then throws if the text can't be read further. */
+  *take(firstOffset: number): Generator<LineChunk> {
+    const { out, start, lines, starts } = this;
+    if (lines.length > 0) {
+      const chunk = new LineChunk(Buffer.from(out.subarray(0, start)), firstOffset, lines, starts);
+      out.copyWithin(0, start, this.length);
+      [this.length, this.start, this.lines, this.starts] = [this.length - start, 0, [], []];
+      yield chunk;
+    }
+    if (this.failure !== undefined || this.isTooLong()) refuse('source_corrupt', this.failure!);
+  }
+
+  private isTooLong(): boolean {
+    if (this.length - this.start > FRAME_BYTES_MAX) this.failure = tooLongText(this.startLine);
+    return this.failure !== undefined;
+  }
+
+  /** Copies up to the next byte that means something in a string, and returns its position. */
+  private copyText(bytes: Buffer, from: number): number {
+    const { out } = this;
+    let [at, to] = [from, this.length];
+    for (; at < bytes.length && bytes[at]! >= SPACE && bytes[at] !== QUOTE && bytes[at] !== BACKSLASH; at++)
+      out[to++] = bytes[at]!;
+    this.length = to;
+    return at;
+  }
+
+  private step(byte: number): void {
+    const { inside } = this;
+    const isSeparator = byte === SEPARATOR && this.form === 'sequence';
+    if (inside === 'damage') {
+      if (isSeparator) this.inside = 'nothing';
+    } else if (inside === 'string' || inside === 'escape') {
+      if (byte === LINE_FEED || isSeparator) return this.fail(byte, 'a closing quote');
+      this.write(byte);
+      if (inside === 'string' && byte === QUOTE) this.endValue();
+      else this.inside = inside === 'string' && byte === BACKSLASH ? 'escape' : 'string';
+    } else if (inside === 'word' && IS_WORD[byte]) this.write(byte);
+    else {
+      // Before a separator, a number without white space after it may have been cut off.
+      if (inside === 'word' && !isSeparator) this.endValue();
+      if (!IS_BLANK[byte] && (this.isOpen || !(isSeparator || IS_MARK[byte]))) this.token(byte);
+    }
+  }
+
+  private token(byte: number): void {
+    const { expected, closers, mayClose } = this;
+    const closer = closers.at(-1);
+    this.mayClose = false;
+    if (byte === closer && mayClose) {
+      this.write(byte);
+      closers.pop();
+      this.expected = 'a value';
+      if (closers.length < this.outerLevels) this.outerLevels = 0;
+      else this.endValue();
+    } else if (expected === 'a comma' ? byte === COMMA : expected === 'a colon' && byte === COLON) {
+      this.write(byte);
+      this.expected = byte === COMMA && closer === CLOSE_OBJECT ? 'a key' : 'a value';
+    } else if (expected === 'a key' ? byte === QUOTE : expected === 'a value') this.beginValue(byte);
+    else this.fail(byte, mayClose ? `${expected} or ${String.fromCodePoint(closer!)}` : expected);
+  }
+
+  /** Also begins a key. */
+  private beginValue(byte: number): void {
+    const { closers } = this;
+    const isBracket = byte === OPEN_ARRAY || byte === OPEN_OBJECT;
+    if (!isBracket && byte !== QUOTE && !IS_WORD[byte]) return this.fail(byte, 'a value');
+    if (closers.length === NESTING_MAX) return this.fail(byte, `at most ${NESTING_MAX} levels`);
+    if (byte === OPEN_ARRAY && closers.length === 0 && this.form === 'elements') this.outerLevels = 1;
+    else this.write(byte, true);
+    if (!isBracket) this.inside = byte === QUOTE ? 'string' : 'word';
+    else {
+      closers.push(byte === OPEN_ARRAY ? CLOSE_ARRAY : CLOSE_OBJECT);
+      this.expected = byte === OPEN_ARRAY ? 'a value' : 'a key';
+      this.mayClose = true;
+    }
+  }
+
+  /** Also ends a key. */
+  private endValue(): void {
+    const levels = this.closers.length;
+    this.inside = 'nothing';
+    this.expected = this.expected === 'a key' ? 'a colon' : levels > 0 ? 'a comma' : 'a value';
+    this.mayClose = this.expected === 'a comma';
+    if (levels > this.outerLevels) return;
+    if (this.isTooLong()) return;
+    this.starts.push(this.start);
+    this.lines.push(this.startLine);
+    this.out[this.length++] = LINE_FEED;
+    this.start = this.length;
+  }
+
+  /** The commas and the closing bracket of a split array come when no record is open, and are left out. */
+  private write(byte: number, mayBegin = false): void {
+    if (this.length === this.start) {
+      if (!mayBegin) return;
+      this.startLine = this.line;
+    }
+    this.out[this.length++] = byte;
+  }
+
+  /** A sequence hands on the broken record up to the wrong byte, so that it is reported and counted like a bad line. */
+  private fail(byte: number, expected: string): void {
+    if (this.form !== 'sequence') {
+      this.failure = `The JSON is broken in line ${this.line}: expected ${expected}. The rest was not read.`;
+      return;
+    }
+    this.write(byte === LINE_FEED ? SEPARATOR : byte, true);
+    this.closers.length = 0;
+    this.expected = 'a value';
+    this.endValue();
+    if (byte !== SEPARATOR) this.inside = 'damage';
+  }
+}
+
+/** An unfinished record waits for its end. If a sealed stream ends first, that is reported. */
+export async function* valueChunks(source: Bytes, form: ValuesForm, baseOffset: number, isSealed: boolean): LineChunks {
+  const splitter = new ValueSplitter(form);
+  let offset = baseOffset;
+  for await (const bytes of source) {
+    splitter.push(bytes);
+    const count = splitter.lines.length;
+    yield* splitter.take(offset);
+    offset += count;
+  }
+  if (isSealed) splitter.end();
+  yield* splitter.take(offset);
+}

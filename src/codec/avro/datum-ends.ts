@@ -1,0 +1,65 @@
+/**
+ * Finds where the datums end that a block of a container file holds back to back. It reads only what tells a length.
+ * The walkers validate each datum afterwards.
+ */
+import { AVRO_FREE_VALUES_MAX } from '../../core/limits/limits.js';
+import type { AvroType } from './schema.js';
+
+/** Bounds the recursion. The walkers refuse far shallower datums, one by one. */
+const DEPTH_MAX = 1000;
+/** Values can take no bytes, so the block's length doesn't bound the work. This many take a few seconds. */
+const VALUES_MAX = 2 ** 28;
+
+const FIXED_BYTES: Partial<Record<AvroType['kind'], number>> = { null: 0, boolean: 1, float: 4, double: 8 };
+
+/** Returns undefined unless exactly `count` datums of `root` fill `bytes`. */
+export function datumEnds(root: AvroType, bytes: Uint8Array, count: number): number[] | undefined {
+  let at = 0;
+  let values = 0;
+  /** Inexact beyond 2^53, where no length is valid. */
+  const long = (): number => {
+    let zigzag = 0;
+    for (let scale = 1; scale < 2 ** 70; scale *= 128) {
+      const byte = bytes[at++] ?? 0;
+      zigzag += (byte & 0x7f) * scale;
+      if (byte < 0x80) break;
+    }
+    return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2;
+  };
+  const pass = (length: number): boolean => length >= 0 && (at += length) <= bytes.length;
+  const skip = (type: AvroType | undefined, depth: number): boolean => {
+    if (type === undefined || depth > DEPTH_MAX || ++values > VALUES_MAX) return false;
+    switch (type.kind) {
+      case 'int':
+      case 'long':
+      case 'enum':
+        long();
+        return at <= bytes.length;
+      case 'bytes':
+      case 'string':
+        return pass(long());
+      case 'union':
+        return skip(type.branches[long()], depth + 1);
+      case 'record':
+        for (const field of type.fields) if (!skip(field.type, depth + 1)) return false;
+        return true;
+      case 'array':
+      case 'map':
+        for (let items = long(); items !== 0; items = long()) {
+          // A negative count is followed by the length of its items.
+          if (items < 0 && !pass(long())) return false;
+          for (; items > 0; items--) {
+            if (type.kind === 'map' && !pass(long())) return false;
+            if (!skip(type.kind === 'map' ? type.values : type.items, depth + 1)) return false;
+          }
+        }
+        return at <= bytes.length;
+      default:
+        return pass(type.kind === 'fixed' ? type.size : FIXED_BYTES[type.kind]!);
+    }
+  };
+  if (count < 0 || count > bytes.length + AVRO_FREE_VALUES_MAX) return undefined;
+  const ends: number[] = [];
+  while (ends.length < count && skip(root, 0)) ends.push(at);
+  return ends.length === count && at === bytes.length ? ends : undefined;
+}
