@@ -12,6 +12,7 @@ import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/filter/text/rust-regex.js';
 import { columnDepsOf, type ColumnSetup } from '../src/column-cache/worker-view.js';
 import { diffSlice } from '../src/scan/preview/diff.js';
+import { describeRecords } from '../src/scan/describe/search-frames.js';
 import { listPartition } from '../src/scan/list-partition.js';
 import { defineFilter, testFilter, validateFilter } from '../src/scan/compile/filter-tasks.js';
 import { openPlace } from '../src/scan/segment-place.js';
@@ -74,6 +75,8 @@ function replyTo(task: WorkerTask): WorkerReply<unknown> {
       return previewSlice(runner, task);
     case 'diff':
       return diffSlice(runner, task);
+    case 'describe':
+      return describeRecords(runner.compiler, task, PROCESS_CLOCK);
     case 'list':
       return { ok: listPartition(stores, task, setup.continuationKeys, PROCESS_CLOCK, runner.cursor) };
     case 'topic':

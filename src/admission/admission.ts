@@ -1,5 +1,5 @@
 /**
- * The four semaphores of admission (docs/contract/scan-protocol.md §4).
+ * The semaphores of admission (docs/contract/scan-protocol.md §4).
  *
  * A scan takes a slot when its headers arrive, inline bytes once its body is read, and a turn before every slice.
  * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
@@ -22,6 +22,8 @@ export interface AdmissionCaps {
 export interface Admission {
   /** Units: scans. A full shard is refused at once unless `queue_per_shard` lets it wait. */
   readonly slots: FairSemaphore;
+  /** Units: open searches over HTTP, each of which takes slots for its scans. When it is full, it refuses at once. */
+  readonly searches: FairSemaphore;
   /** Units: bytes of inline segments. */
   readonly inlineBytes: FairSemaphore;
   /** Units: worker tasks other than scans, running or waiting for a turn. When it is full, it refuses at once. */
@@ -39,6 +41,12 @@ export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: 
       holdersPerShard: caps.scans_per_shard,
       queuePerShard: caps.queue_per_shard,
       queue: ADMISSION_QUEUE_MAX,
+    }),
+    searches: new FairSemaphore({
+      ...anyShard,
+      units: caps.scans_total,
+      holdersPerShard: caps.scans_per_shard,
+      queue: 0,
     }),
     inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inline_bytes_max, queue: ADMISSION_QUEUE_MAX }),
     tasks: new FairSemaphore({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),

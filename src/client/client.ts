@@ -37,6 +37,15 @@ export type { LocalGuard, PageJudge } from './local-guard.js';
 export type { PagePolicy, ScanPage } from './page.js';
 export { ScanBrokenError, type ScanEnd } from './scan.js';
 export {
+  Search,
+  SearchIncompleteError,
+  type SearchOptions,
+  type SearchProblem,
+  type SearchProgress,
+  type SearchRecord,
+  type SearchSummary,
+} from './search.js';
+export {
   ClosedError,
   ConnectionError,
   FilterExecutionError,

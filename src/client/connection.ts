@@ -99,14 +99,18 @@ export class Connection {
   }
 
   /** Like {@link ask}, but retries temporary failures with doubling waits. The request must be safe to repeat. */
-  async askAgain<T>(ask: Ask): Promise<T> {
+  askAgain<T>(ask: Ask): Promise<T> {
+    return this.retried(() => this.ask<T>(ask), ask.signal);
+  }
+
+  async retried<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.ask<T>(ask);
+        return await call();
       } catch (error) {
-        if (attempt === ATTEMPTS_MAX || !isRetryable(error) || ask.signal?.aborted === true) throw error;
+        if (attempt === ATTEMPTS_MAX || !isRetryable(error) || signal?.aborted === true) throw error;
         this.noteRetry(error);
-        await this.timer.sleep(backOffMs(attempt, error), ask.signal);
+        await this.timer.sleep(backOffMs(attempt, error), signal);
       }
     }
   }

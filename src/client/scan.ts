@@ -40,22 +40,26 @@ export async function* scanPages(
   const ask = { method: 'POST', path: '/v1/scan', body: request, signal } as const;
   const exchange = await connection.open(ask, 'application/x-ndjson');
   const warnings = new Map<string, ScanPage['warnings']>();
-  try {
-    for await (const line of linesOf(exchange)) {
-      const frame = frameOf(line);
-      if (frame.frame === 'begin') for (const filter of frame.filters) warnings.set(filter.id, filter.warnings);
-      else if (frame.frame === 'page') {
-        yield { ...pageOf(frame, wanted), warnings: warnings.get(frame.id) };
-        warnings.delete(frame.id);
-      } else if (frame.frame === 'error') throw new ScanBrokenError(frame);
-      else if (frame.frame === 'end') return frame.filters;
-    }
-  } finally {
-    exchange.end();
+  for await (const frame of framesOf<Frame>(exchange)) {
+    if (frame.frame === 'begin') for (const filter of frame.filters) warnings.set(filter.id, filter.warnings);
+    else if (frame.frame === 'page') {
+      yield { ...pageOf(frame, wanted), warnings: warnings.get(frame.id) };
+      warnings.delete(frame.id);
+    } else if (frame.frame === 'error') throw new ScanBrokenError(frame);
+    else if (frame.frame === 'end') return frame.filters;
   }
   throw new ConnectionError(
     "The scan's reply was cut off before its last frame. Continue from the last page's continuation.",
   );
+}
+
+/** Yields the frames of a reply, which aren't checked against `F`, and then ends the exchange. */
+export async function* framesOf<F>(exchange: Exchange): AsyncGenerator<F, void, void> {
+  try {
+    for await (const line of linesOf(exchange)) yield frameOf(line) as F;
+  } finally {
+    exchange.end();
+  }
 }
 
 /** Yields the complete lines of a reply. */
@@ -77,10 +81,10 @@ async function* linesOf(exchange: Exchange): AsyncGenerator<string, void, void> 
   }
 }
 
-function frameOf(line: string): Frame {
+function frameOf(line: string): unknown {
   try {
-    return JSON.parse(line) as Frame;
+    return JSON.parse(line);
   } catch (cause) {
-    throw new ReplyError("The scan's reply has a frame that is not JSON. Check any proxy in between.", { cause });
+    throw new ReplyError('The reply has a frame that is not JSON. Check any proxy in between.', { cause });
   }
 }

@@ -15,6 +15,7 @@ import { ConsumerGroup } from './group.js';
 import type { ScanPage } from './page.js';
 import { integer } from './reader-builder.js';
 import { type ScanEnd, scanPages } from './scan.js';
+import { Search, type SearchOptions } from './search.js';
 import { View } from './view.js';
 
 export class Winnow {
@@ -60,6 +61,11 @@ export class Winnow {
       yield* page.topics;
       after = page.next_after;
     } while (after !== undefined);
+  }
+
+  /** Searches all partitions of a topic (docs/contract/search.md). Nothing is sent until you iterate the result. */
+  search(options: SearchOptions): Search {
+    return new Search(this.connection, options);
   }
 
   /** Returns the outcome of a change that this caller made, even long ago. */

@@ -58,14 +58,17 @@ export class FrameStream implements ScanSink {
     return !this.reply.writableNeedDrain && !this.reply.destroyed;
   }
 
-  drained(): Promise<void> {
-    if (this.isDrained || this.reply.destroyed) return Promise.resolve();
+  /** Also resolves when `stop` aborts. */
+  drained(stop?: AbortSignal): Promise<void> {
+    if (this.isDrained || this.reply.destroyed || stop?.aborted === true) return Promise.resolve();
     return new Promise((resolve) => {
       const done = (): void => {
         this.reply.off('drain', done).off('close', done);
+        stop?.removeEventListener('abort', done);
         resolve();
       };
       this.reply.on('drain', done).on('close', done);
+      stop?.addEventListener('abort', done);
     });
   }
 }

@@ -25,6 +25,7 @@ import type { Budgets, FilterTextSpec } from '../scan/plan/spec.js';
 import type {
   DefinedFilter,
   DefineTask,
+  DescribeTask,
   ExplainJob,
   ListReply,
   ListTask,
@@ -46,6 +47,7 @@ import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './a
 import type { ScanSlot, RunRequest, Asker, PreparedScan, UnadmittedRequest } from './run-request.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
 import { type ResolvedEntries, type Policies, resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
+import { type RecordForm, RecordFrames } from './record-frames.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
@@ -75,7 +77,7 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
 }
 
 /** The tasks that take a single turn. */
-type OneTask = WorkerTask & (ValidateTask | DefineTask | TestTask | ListTask | TopicTask);
+type OneTask = WorkerTask & (ValidateTask | DefineTask | DescribeTask | TestTask | ListTask | TopicTask);
 
 /** Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share. */
 const TESTED_RECORDS = '';
@@ -158,6 +160,35 @@ export class Runner {
         if (entry.permit.release(clock.nowMs())) ended();
       },
     };
+  }
+
+  /** Counts a search as open until its slot is released. Throws `capacity_exhausted` if too many are. */
+  openSearch({ shard, arrivedAtMs }: Asker): ScanSlot {
+    const { admission, clock, metrics } = this.options;
+    this.shed();
+    const nowMs = clock.nowMs();
+    const entry = admission.searches.take({ shard, units: 1, nowMs, deadlineAtMs: nowMs }, () => undefined);
+    if (entry.state !== 'refused')
+      return { shard, arrivedAtMs, release: () => void entry.permit.release(clock.nowMs()) };
+    const { reason, retryAfterS } = entry.refusal;
+    metrics.recordRefusal(reason);
+    const who = reason === 'shard_full' ? 'This shard' : 'The service';
+    return refuse(
+      'capacity_exhausted',
+      `${who} has reached its limit of open searches. Try again when one has ended.`,
+      {
+        retry_after_s: retryAfterS,
+      },
+    );
+  }
+
+  /** Returns what writes the frames of one search's records. */
+  recordFrames(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordFrames {
+    const { fetched, clock, bounds } = this.options;
+    // Binary keys can look like prefixes. Their misses must not use up the requests that the topic's scans need.
+    const met = fetched?.metIn(`records of ${topic}`);
+    const deps = { met, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
+    return new RecordFrames(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
   }
 
   /**

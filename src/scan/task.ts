@@ -23,7 +23,7 @@ import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
 import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { StopName } from '../core/stop-names.js';
-import type { LeftOut, PageFault } from '../wire/page.js';
+import type { LeftOut, PageFault, PageRecord } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../wire/preview.js';
@@ -376,6 +376,28 @@ export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly jobs: readonly FetchJob[];
 }
 
+/** A record of a JSON page. With `fault`, the filter couldn't judge it for that reason. */
+export type DescribedRecord = PageRecord & { readonly partition: number; readonly fault?: string };
+
+/** Decodes what a search has found, and writes its frames for at most `timeMaxMs` (docs/contract/search.md §3). */
+export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
+  readonly kind: 'describe';
+  readonly records: readonly DescribedRecord[];
+  /** The request's `max_value_bytes`, `raw` and `json_as_text`. */
+  readonly valueBytesMax: number;
+  readonly hasRaw: boolean;
+  readonly isText: boolean;
+  /** If true, a record whose schema the worker lacks stays undecoded. */
+  readonly isRegistryDown: boolean;
+  readonly timeMaxMs: number;
+}
+
+/** The frames of the first `count` records. */
+export interface DescribeReply {
+  readonly text: string;
+  readonly count: number;
+}
+
 export type WorkerTask = (
   | SliceTask
   | ValidateTask
@@ -387,6 +409,7 @@ export type WorkerTask = (
   | TopicTask
   | BlockTask
   | FetchTask
+  | DescribeTask
 ) & {
   /** What the schema registry said about the names that earlier tasks wanted. */
   readonly answers?: SchemaAnswers | undefined;

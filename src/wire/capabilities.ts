@@ -43,6 +43,8 @@ export const CapabilitiesSchema = Type.Object(
         inline_bytes_max: Uint53,
         scans_per_shard: Uint53,
         scans_total: Uint53,
+        searches_per_shard: Type.Optional(Uint53),
+        searches_total: Type.Optional(Uint53),
       }),
     ]),
     caps: BudgetsSchema,

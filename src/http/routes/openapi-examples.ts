@@ -215,6 +215,8 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
     inline_bytes_max: 268_435_456,
     scans_per_shard: 16,
     scans_total: 64,
+    searches_per_shard: 16,
+    searches_total: 64,
   },
   caps: {
     count: 1000,

@@ -28,6 +28,7 @@ import { cutWhenNotTaken, FrameStream, PageSink } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { route, type Call, type Resource } from '../route.js';
 import { DELETIONS, OTHER_LANGUAGES, RECORD, REQUEST_ID, SATELLITES_POLICY, SCAN_EXAMPLE } from './openapi-examples.js';
+import { SEARCH } from './search.js';
 
 const FRAMES = [BeginFrameSchema, PageFrameSchema, ProgressFrameSchema, EndFrameSchema, ErrorFrameSchema];
 
@@ -68,7 +69,7 @@ const PAGE = {
 
 export const SCANS: Resource = {
   name: 'Scans',
-  description: 'Read a partition through one or more filters.',
+  description: 'Read a partition through one or more filters, or search a whole topic.',
   routes: [
     route({
       id: 'scan',
@@ -118,6 +119,7 @@ export const SCANS: Resource = {
           .finally(() => held.slot.release());
       },
     }),
+    SEARCH,
   ],
 };
 

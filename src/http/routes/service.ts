@@ -203,6 +203,8 @@ function capabilitiesOf({ config, engine, dialects }: Call): Capabilities {
       inline_bytes_max: config.admission.inline_bytes_max,
       scans_per_shard: config.admission.scans_per_shard,
       scans_total: config.admission.scans_total,
+      searches_per_shard: config.admission.scans_per_shard,
+      searches_total: config.admission.scans_total,
     },
     caps: budgetCaps(config),
   };

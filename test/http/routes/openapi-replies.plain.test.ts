@@ -120,8 +120,8 @@ it('every route answers its first example request with its example reply', async
   await saveView(service, PAST_VIEW);
   await check('skipViewRecord', 'deleteView');
 
-  // These replies are too long to show, so their examples are excerpts.
-  expect([...unchecked.keys()]).toEqual(['getMetrics', 'getStats', 'getOpenApi']);
+  // These replies are too long to show, so their examples are excerpts. A search has only frames.
+  expect([...unchecked.keys()]).toEqual(['search', 'getMetrics', 'getStats', 'getOpenApi']);
 });
 
 it('the example scan streams the example frames', async () => {

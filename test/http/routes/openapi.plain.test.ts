@@ -49,6 +49,7 @@ beforeAll(async () => {
   remove = opened.remove;
   const store = newFolder();
   writeUnder(store, 'changes.ndjson', '{}\n');
+  writeUnder(store, `fleet/changes/0/${'0'.repeat(20)}.ndjson`, '{"table":"satellites"}\nbroken\n');
   broker = await AdminBroker.start();
   broker.add(VIEW.topic);
   service = await serviceWith({ WINNOW_STORES_DATA: store, ...broker.env }, { catalog: opened.catalog });
@@ -215,7 +216,7 @@ describe('Accept: application/cbor', () => {
   const get = (path: string, accept: string, more: object = {}): Promise<Reply> =>
     ask(service, { method: 'GET', path, headers: { accept, ...more } });
 
-  it('gets the same value as JSON from every route but scans and the metrics as text', async () => {
+  it('gets the same value as JSON from every route but scans, searches and the metrics as text', async () => {
     const without: string[] = [];
     for (const { path, method, operation, bodies } of operations()) {
       if (operation.responses['200']!.content![CBOR] === undefined) without.push(path);
@@ -228,7 +229,7 @@ describe('Accept: application/cbor', () => {
       expect([cbor.status, cbor.headers['content-type'], cbor.headers.vary], path).toEqual([200, CBOR, 'Accept']);
       expect(cborValue(cbor), path).toStrictEqual(JSON.parse(json.text));
     }
-    expect(without).toEqual(['/v1/scan', '/metrics']);
+    expect(without).toEqual(['/v1/scan', '/v1/search', '/metrics']);
   });
 
   it('gets an integer beyond 2^53 as an integer, where JSON has text', async () => {

@@ -1,0 +1,66 @@
+/**
+ * Turns the events of a search into the frames of `POST /v1/search` (docs/contract/search.md §3). Workers write those of
+ * records.
+ *
+ * Invariant: an `end` frame never stops with `end_of_range` if a partition couldn't be read. That is an `error`.
+ */
+import type { Problem } from '../../core/error-codes.js';
+import { problemDocument } from '../../wire/problem.js';
+import type { SearchFrame } from '../../wire/browse/search.js';
+import type { PartitionReport, SearchEnd, SearchStatus } from '../../search/query.js';
+
+/** The most partitions that a message names. The frame lists them all. */
+const NAMED_PARTITIONS_MAX = 20;
+
+export function progressFrame(status: SearchStatus, continuation: string): SearchFrame<'progress'> {
+  const { totals, shareRead, reachedUs, histogram } = status;
+  const { examined, examinedBytes, matched, broken, deleted, leftOut } = totals;
+  return {
+    frame: 'progress',
+    totals: { examined, examined_bytes: examinedBytes, matched, broken, deleted, left_out: leftOut },
+    ...(shareRead !== undefined && { share_read: shareRead }),
+    ...(reachedUs !== undefined && { reached_timestamp: reachedUs }),
+    ...(histogram && {
+      histogram: {
+        width_us: histogram.widthUs,
+        buckets: histogram.buckets.map(({ startUs, ...counts }) => ({ timestamp: startUs, ...counts })),
+      },
+    }),
+    continuation,
+  };
+}
+
+export function lastFrame(end: SearchEnd, requestId: string): SearchFrame<'end' | 'error'> {
+  const { frame: _frame, ...status } = progressFrame(end, end.continuation);
+  const members = { is_complete: end.isComplete, ...status, partitions: partitionsOf(end.partitions, requestId) };
+  const problem = end.problem ?? (end.stop === 'end_of_range' ? problemOfPartitions(end.partitions) : undefined);
+  return problem === undefined
+    ? { frame: 'end', stop: end.stop as Exclude<SearchEnd['stop'], 'failed'>, ...members }
+    : { frame: 'error', problem: problemDocument(inRequest(problem), requestId), ...members };
+}
+
+export function partitionsOf(reports: readonly PartitionReport[], requestId: string): SearchFrame<'end'>['partitions'] {
+  return reports.map(({ problem, ...report }) =>
+    problem === undefined ? report : { ...report, problem: problemDocument(inRequest(problem), requestId) },
+  );
+}
+
+/** Points a scan's problem at the request of the search, whose filter isn't in a list. */
+export function inRequest(problem: Problem): Problem {
+  const { field, errors } = problem;
+  return {
+    ...problem,
+    ...(field !== undefined && { field: field.replace(/^\/filters\/0/, '') }),
+    ...(errors && { errors: errors.map(inRequest) }),
+  };
+}
+
+function problemOfPartitions(reports: readonly PartitionReport[]): Problem | undefined {
+  const failed = reports.filter(({ problem }) => problem !== undefined);
+  if (failed.length === 0) return undefined;
+  const ids = failed.slice(0, NAMED_PARTITIONS_MAX).map(({ partition }) => partition);
+  const more = failed.length > ids.length ? ` and ${failed.length - ids.length} more` : '';
+  const first = failed[0]!.problem!;
+  const which = `${failed.length === 1 ? 'Partition' : 'Partitions'} ${ids.join(', ')}${more}`;
+  return { ...first, detail: `${which} could not be read to the end. ${first.detail}` };
+}

@@ -1,0 +1,73 @@
+/**
+ * The worker's side of `POST /v1/search`: writes its `record` frames, and the `problem` frames of bad records
+ * (docs/contract/search.md §3).
+ *
+ * Invariant: a member is whole or is in `cut`, so the start of a value is never taken for the value.
+ */
+import type { Clock } from '../../core/clock.js';
+import type { ScanCompiler } from '../compile/compile.js';
+import { planFilterText } from '../plan/plan-filter.js';
+import type { DescribedRecord, DescribeReply, DescribeTask, WorkerReply } from '../task.js';
+import { RecordDecoder, type Undecoded } from './record-decoder.js';
+import { describe, objectText, type WrittenMembers } from './record-text.js';
+
+/** Says how to read the records of a group without a filter, or of a filter that has no codec for payloads. */
+const ANY_CODEC = { dialect: 'cel', filter_text: 'true' };
+
+/** The members whose length a record's producer chooses. */
+const LONG_MEMBERS = ['key', 'key_text', 'headers', 'headers_text', 'header_block'];
+
+/** Writes frames until the time is up, or until a record names a schema that must be fetched first. */
+export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): WorkerReply<DescribeReply> {
+  const own = task.filter.dialect === '' ? undefined : new RecordDecoder(compiler, task.filter, task.schemas);
+  const decoder =
+    own === undefined || own.filter.codec === 'headers_only'
+      ? new RecordDecoder(compiler, planFilterText(ANY_CODEC, ''), task.schemas)
+      : own;
+  const endsAtMs = clock.nowMs() + task.timeMaxMs;
+  const ok = { text: '', count: 0 };
+  for (const record of task.records) {
+    const frame = frameOf(record, decoder, task);
+    const wanted = compiler.schemaCache.takeWanted();
+    if (wanted.length > 0 && !task.isRegistryDown) return { ok, wanted };
+    ok.text += `${frame}\n`;
+    ok.count += 1;
+    if (clock.nowMs() >= endsAtMs) break;
+  }
+  return { ok };
+}
+
+function frameOf({ payload, fault, ...record }: DescribedRecord, decoder: RecordDecoder, task: DescribeTask): string {
+  const found: Undecoded = { record, payload: typeof payload === 'string' ? Buffer.from(payload, 'base64') : null };
+  if (fault !== undefined) {
+    const { partition, offset } = record;
+    return JSON.stringify({
+      frame: 'problem',
+      partition,
+      offset,
+      ...decoder.faultOf(found, fault, task.isRegistryDown),
+    });
+  }
+  const { members, written } = describe(found, decoder.readable(found), decoder.readableKey(found));
+  const short: Record<string, unknown> = { frame: 'record', ...members, payload_bytes: found.payload?.length };
+  const long: WrittenMembers = {};
+  for (const name of LONG_MEMBERS) [long[name], short[name]] = [JSON.stringify(short[name]), undefined];
+  Object.assign(long, written);
+  if (task.hasRaw && payload !== null) long['payload_base64'] = JSON.stringify(payload);
+  if (task.hasRaw && typeof record.key === 'string') long['key'] = JSON.stringify(record.key);
+  const cut: Record<string, string> = {};
+  for (const [name, json] of Object.entries(long)) {
+    if (json === undefined || Buffer.byteLength(json) <= task.valueBytesMax) continue;
+    cut[name] = startOf(json, task.valueBytesMax);
+    long[name] = undefined;
+  }
+  if (Object.keys(cut).length > 0) short['cut'] = cut;
+  if (!task.isText) return objectText(short, long);
+  const { payload: payload_json, key_value: key_json, ...others } = long;
+  return objectText({ ...short, key_json, payload_json }, others);
+}
+
+/** Returns the whole characters that fit in `bytes` of UTF-8. */
+function startOf(text: string, bytes: number): string {
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
+}

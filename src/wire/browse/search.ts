@@ -1,0 +1,153 @@
+/**
+ * The request and the frames of `POST /v1/search` (docs/contract/search.md).
+ *
+ * A complete stream ends with exactly one `end` or `error` frame. A stream without one was cut off.
+ */
+import Type from 'typebox';
+import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema, LeftOutSchema, RecordSchema } from '../page.js';
+import { PagePolicySchema } from '../policy.js';
+import { Budget, CLOSED, Uint53, words } from '../primitives.js';
+import { ProblemSchema } from '../problem.js';
+import { CATALOG_MEMBERS, FILTER_MEMBERS, ScanRequestSchema } from '../scan-request.js';
+import { WARNINGS_MEMBER } from '../warnings.js';
+
+/** Few records have more, and a thousand values of this size don't freeze a browser. */
+export const VALUE_BYTES_DEFAULT = 64 * 1024;
+
+/** The most that a request may list. In a store, the grant for each is checked again before every slice. */
+const PARTITIONS_MAX = 4096;
+
+const { source, store, broker, isolation, schemas, partition_id: PartitionId } = ScanRequestSchema.properties;
+const flag = (description: string) => Type.Optional(Type.Boolean({ description }));
+const text = (description: string) => Type.Optional(Type.String({ description }));
+const time = (description: string) => Type.Optional(Type.Object({ timestamp: Uint53 }, { ...CLOSED, description }));
+
+export const SearchRequestSchema = Type.Object(
+  {
+    source,
+    store,
+    broker,
+    isolation,
+    partitions: Type.Optional(
+      Type.Array(PartitionId, { minItems: 1, maxItems: PARTITIONS_MAX, description: 'Default: all.' }),
+    ),
+    ...FILTER_MEMBERS,
+    ...CATALOG_MEMBERS,
+    schemas,
+    order: Type.Optional(words(['oldest', 'newest'], 'Which records come first. Default `oldest`.')),
+    since: time('Each partition starts at its first record at or after this time, in microseconds.'),
+    until: time('Each partition ends before its first record at or after this time, in microseconds.'),
+    offsets: Type.Optional(
+      Type.Object(
+        { start: Type.Optional(Uint53), end: Type.Optional(Uint53) },
+        { ...CLOSED, description: 'Only the offsets from `start` up to, but not including, `end`.' },
+      ),
+    ),
+    follow: flag('Keep the stream open, and send new records as they arrive.'),
+    limit: Type.Optional(Type.Integer({ ...Uint53, minimum: 1, description: 'The most matches in this reply.' })),
+    max_examined: Type.Optional(Budget(1)),
+    max_examined_bytes: Type.Optional(Budget(1)),
+    deadline_ms: Type.Optional(Budget(1)),
+    continuation: Type.Optional(Type.String({ minLength: 1, description: 'Go on where an earlier reply ended.' })),
+    histogram: flag('Count the examined and matched records by time. It needs the grants of a preview.'),
+    max_value_bytes: Type.Optional(
+      Type.Integer({ ...Uint53, description: `Longer members of a record are cut. Default ${VALUE_BYTES_DEFAULT}.` }),
+    ),
+    raw: flag('Also send the stored bytes, in `payload_base64` and `key`.'),
+    json_as_text: flag('Send `payload` and `key_value` as text, for parsers that round large numbers.'),
+  },
+  { ...CLOSED, $id: 'SearchRequest' },
+);
+export type SearchRequest = Type.Static<typeof SearchRequestSchema>;
+
+const PartitionsSchema = Type.Array(
+  Type.Object({
+    partition: PartitionId,
+    range: Type.Optional(Type.Object({ start: Uint53, end: Type.Optional(Uint53) }, { description: 'Half-open.' })),
+    read: Type.Optional(
+      Type.Object({ start: Uint53, end: Uint53 }, { description: 'The part of `range` that is done so far.' }),
+    ),
+    deleted: Type.Optional(Uint53),
+    problem: Type.Optional(ProblemSchema),
+  }),
+);
+
+const STATUS_MEMBERS = {
+  totals: Type.Object({
+    examined: Uint53,
+    examined_bytes: Uint53,
+    matched: Uint53,
+    broken: Uint53,
+    deleted: Uint53,
+    left_out: LeftOutSchema,
+  }),
+  share_read: Type.Optional(Type.Number({ minimum: 0, maximum: 1, description: 'By offsets, over all replies.' })),
+  reached_timestamp: Type.Optional(Type.Number({ description: 'The time that the search has come to.' })),
+  histogram: Type.Optional(
+    Type.Object({
+      width_us: Type.Number(),
+      buckets: Type.Array(Type.Object({ timestamp: Type.Number(), examined: Uint53, matched: Uint53 })),
+    }),
+  ),
+  continuation: Type.String(),
+};
+const LAST_MEMBERS = {
+  is_complete: Type.Boolean({ description: 'True if the whole range was read. Only then can nothing have matched.' }),
+  ...STATUS_MEMBERS,
+  partitions: PartitionsSchema,
+};
+
+function frame<const Name extends string, Members extends Type.TProperties>(name: Name, members: Members) {
+  const $id = `Search${name[0]!.toUpperCase()}${name.slice(1)}Frame`;
+  return Type.Object({ frame: Type.Literal(name), ...members }, { $id });
+}
+
+const { payload: _stored, ...STORED_MEMBERS } = RecordSchema.properties;
+
+export const SEARCH_FRAMES = [
+  frame('begin', {
+    request_id: Type.String(),
+    budgets: Type.Object({ max_examined: Uint53, max_examined_bytes: Uint53, deadline_ms: Type.Optional(Uint53) }),
+    policy: PagePolicySchema,
+    ...WARNINGS_MEMBER,
+    partitions: PartitionsSchema,
+  }),
+  frame('record', {
+    partition: PartitionId,
+    ...STORED_MEMBERS,
+    time: text('The timestamp in RFC 3339.'),
+    key_text: text('The key, if it is UTF-8.'),
+    key_value: Type.Optional(Type.Unknown({ description: 'The key, if it is a JSON object or names its schema.' })),
+    key_json: text('With `json_as_text`: the JSON text of `key_value`.'),
+    headers_text: Type.Optional(Type.Record(Type.String(), Type.Unknown(), { description: 'The headers by name.' })),
+    schema: text("The full name of the payload's Avro or Protobuf type."),
+    ...FAULT_SCHEMA_MEMBERS,
+    payload: Type.Optional(Type.Unknown({ description: 'The decoded payload. Null for a tombstone.' })),
+    payload_json: text('With `json_as_text`: the JSON text of `payload`.'),
+    payload_base64: text("The stored payload, with `raw` or if it doesn't decode."),
+    payload_bytes: Type.Optional(Uint53),
+    cut: Type.Optional(
+      Type.Record(Type.String(), Type.String(), {
+        description: 'The members that are missing because of `max_value_bytes`, each with the start of its JSON text.',
+      }),
+    ),
+  }),
+  frame('problem', {
+    partition: Type.Optional(PartitionId),
+    offset: Type.Optional(Uint53),
+    reason: text("Why the filter can't judge the record at `offset`."),
+    detail: Type.Optional(FaultDetailSchema),
+    ...FAULT_SCHEMA_MEMBERS,
+    deleted: Type.Optional(Uint53),
+    problem: Type.Optional(ProblemSchema),
+  }),
+  frame('progress', STATUS_MEMBERS),
+  frame('end', {
+    stop: words(['end_of_range', 'limit', 'budget', 'deadline', 'cancelled'], 'Why the reply ends.'),
+    ...LAST_MEMBERS,
+  }),
+  frame('error', { problem: ProblemSchema, ...LAST_MEMBERS }),
+] as const;
+
+type AnyFrame = Type.Static<(typeof SEARCH_FRAMES)[number]>;
+export type SearchFrame<Name extends AnyFrame['frame'] = AnyFrame['frame']> = Extract<AnyFrame, { frame: Name }>;
