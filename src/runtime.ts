@@ -117,6 +117,8 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     brokers,
     pageMemory,
     inlineBytesMax: config.admission.inline_bytes_max,
+    scansPerShard: config.admission.scans_per_shard,
+    continuationKeys,
   });
   return { runner, fetchFilter: new FetchFilter(deps), admission, pool, registry, fetched, schemaOptions, close };
 }

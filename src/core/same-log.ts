@@ -67,7 +67,7 @@ export function checkContinued(log: LogState, place: ReaderPlace, field: string)
 }
 
 /** Says what has changed, as a part of a sentence. Undefined if nothing has. */
-function changeOf(log: LogState, { offset, log_identity: known }: ReaderPlace): string | undefined {
+export function changeOf(log: LogState, { offset, log_identity: known }: ReaderPlace): string | undefined {
   const stamp = stampOfIdentity(known);
   const current = identityAt(log, stamp?.offset ?? offset);
   if (known !== null && current !== undefined && areOfTwoLogs(known, current)) {

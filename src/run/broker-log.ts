@@ -9,7 +9,7 @@ import type { LogState } from '../core/same-log.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 export interface BrokerLog {
-  readonly reading: LogReading;
+  readonly reading: Pick<LogReading, 'next'>;
   readonly state: LogState;
 }
 

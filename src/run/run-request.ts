@@ -1,8 +1,10 @@
 /** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
 import type { Permit } from '../admission/fair-semaphore.js';
 import type { Problem } from '../core/error-codes.js';
+import type { ReaderPlace } from '../core/same-log.js';
 import type { ReplyEncoding } from '../scan/plan/spec.js';
 import type { ScanRequest } from '../wire/scan-request.js';
+import type { BrokerLog } from './broker-log.js';
 import type { CheckOwner, ResolvedEntries } from './groups/policies.js';
 import type { PlannedScan } from './slice-driver.js';
 
@@ -34,6 +36,10 @@ export interface RunRequest {
   readonly checkOwner?: CheckOwner;
   /** Policies to use instead of looking up groups and revisions in the catalog. */
   readonly resolved?: ResolvedEntries;
+  /** The broker's log, if the caller has opened it. */
+  readonly log?: BrokerLog | undefined;
+  /** A record that identifies a store's log to the caller. The scan's `spec.log` then has its current stamp. */
+  readonly known?: ReaderPlace | undefined;
   /** If false, the scan's records and pages stay out of the metrics. */
   readonly isCounted?: boolean;
   /**

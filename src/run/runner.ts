@@ -37,7 +37,6 @@ import type {
   WorkerTask,
 } from '../scan/task.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
-import type { ScanRequest } from '../wire/scan-request.js';
 import { notChecked } from '../wire/warnings.js';
 import { openBrokerLog } from './broker-log.js';
 import { taskCompileMs } from './compile-time.js';
@@ -66,6 +65,9 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
   /** Caps of the request's budgets. */
   readonly caps: Budgets;
   readonly inlineBytesMax: number;
+  readonly scansPerShard: number;
+  /** Newest first. The first key signs, all of them verify. */
+  readonly continuationKeys: readonly Uint8Array[];
   /** Kafka clusters by their configured names; default none. */
   readonly brokers?: ReadonlyMap<string, Cluster>;
   /** Resolves groups and revisions. Absent without a catalog; they are then refused. */
@@ -105,6 +107,11 @@ export class Runner {
     });
     // Every request body that is still arriving adds a listener.
     setMaxListeners(0, this.stopping.signal);
+  }
+
+  /** The settings that a search needs. */
+  get settings(): Pick<RunnerOptions, 'scansPerShard' | 'continuationKeys'> {
+    return this.options;
   }
 
   /** Aborts when draining begins: bodies that are still arriving give up their slot. */
@@ -204,9 +211,7 @@ export class Runner {
     const resolved =
       run.resolved ??
       (policies === undefined ? resolveWithoutCatalog(request) : await policies.resolve(request, run.checkOwner));
-    const partition = namesPartition(request)
-      ? await this.list(request, request.store, resolved, slot, gone)
-      : undefined;
+    const partition = namesPartition(request) ? await this.list(run, request.store, resolved, gone) : undefined;
     const plan = planScan({
       request,
       requestId: run.requestId,
@@ -220,7 +225,10 @@ export class Runner {
     });
     const needsEnd = storedOffsets(resolved).length > 0;
     const log =
-      request.broker === undefined ? undefined : await openBrokerLog(brokers, request.broker, request, needsEnd, gone);
+      run.log ??
+      (request.broker === undefined
+        ? undefined
+        : await openBrokerLog(brokers, request.broker, request, needsEnd, gone));
     const segments = plan.spec.segments.map((segment) =>
       span ? { ...segment, startsAt: span.start, listed: { length: span.end, identity: span.identity } } : segment,
     );
@@ -322,17 +330,16 @@ export class Runner {
 
   /** Lists as much of the partition as the request needs. */
   private async list(
-    request: ScanRequest,
+    { request, slot, known }: RunRequest,
     store: string,
     resolved: ResolvedEntries,
-    slot: ScanSlot,
     gone: AbortSignal,
   ): Promise<ListedPartition> {
     const wanted = {
       store,
       partition: partitionName(request),
       starts: plannedStarts(request, resolved),
-      stored: storedOffsets(resolved),
+      stored: storedOffsets(resolved).concat(known ?? []),
       isolation: request.isolation ?? 'committed',
       timeMaxMs: this.options.bounds.timeMaxMs,
     };

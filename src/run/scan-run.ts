@@ -95,6 +95,7 @@ class ScanRun {
       if (early !== undefined) return this.fail(early, state);
       this.filters.apply(reply.state);
       this.count(reply);
+      if (reply.times !== undefined) this.scan.onTimes?.(reply.times);
       this.send(reply, isFirst);
       state = reply.state;
       if (reply.done) return this.finish(reply);

@@ -21,6 +21,7 @@ import {
   type BlockTask,
   CONTROL_CANCEL,
   CONTROL_CELLS,
+  type ExaminedTimes,
   type InlineBytes,
   type PageOut,
   type SchemaName,
@@ -55,6 +56,8 @@ export interface PlannedScan {
   readonly mayRead?: (() => boolean) | undefined;
   /** Called for each page before it is sent. */
   readonly onPage?: (page: PageOut) => void;
+  /** Called after each slice of a search's scan. */
+  readonly onTimes?: (times: ExaminedTimes) => void;
   /** If false, the scan's records and pages stay out of the metrics. */
   readonly isCounted?: boolean | undefined;
 }
@@ -109,7 +112,7 @@ export interface SliceDriver {
 }
 
 /** The caller lost permission, before the scan or during it (docs/contract/catalog.md §5). */
-const REVOKED: Problem = {
+export const REVOKED: Problem = {
   code: 'forbidden',
   detail: 'Your API key or token no longer allows reading this source. It may have expired or been revoked.',
 };

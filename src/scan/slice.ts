@@ -39,6 +39,7 @@ import { pageBatches } from './pages/page.js';
 import { ActiveFilters } from './active-filters.js';
 import { type RowStart, ProgressTable } from './progress-table.js';
 import { isInChunks, ScanPass } from './scan-loop.js';
+import { SearchProgram } from './search-program.js';
 import { checkTimestamps } from './plan/plan-times.js';
 import { SliceColumns } from './columns/segment-blocks.js';
 import type { ScanSpec, SegmentSpec } from './plan/spec.js';
@@ -219,14 +220,17 @@ export class SliceRunner {
       proofOf: this.prover(sources, scan, state.cursor.opened),
       nowMs: () => clock.nowMs(),
     };
-    const program = explainer?.program(scan, this.cursor) ?? scan.program;
-    program.partition = spec.partitionId;
-    const entries = explainer === undefined ? scan.entries : scan.entries.map((entry) => explainer.entry(entry));
+    const inner = explainer?.program(scan, this.cursor) ?? scan.program;
+    inner.partition = spec.partitionId;
+    const searching = spec.search && new SearchProgram(inner, spec.search);
+    const program = searching ?? inner;
+    const treatment = searching ?? explainer;
+    const entries = treatment === undefined ? scan.entries : scan.entries.map((entry) => treatment.entry(entry));
     const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
     // Pages left open by earlier slices count toward the memory limit too.
     bufferedBytes = activeFilters.bufferedBytes;
-    // An explainer has to see the rejected records too, and `until` their times, which columns don't have.
-    const mayJump = explainer === undefined && spec.until === undefined;
+    // An explainer has to see the rejected records too, and a search and `until` their times, which columns don't have.
+    const mayJump = treatment === undefined && spec.until === undefined;
     const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
     const pass = new ScanPass(
       {
@@ -258,6 +262,7 @@ export class SliceRunner {
       ...(task.state === null
         ? { begin: scan.entries.map(({ policy }, filter) => ({ ...policy, ...context.warningsOf(filter) })) }
         : {}),
+      ...(searching && { times: searching.timesBelow(table.wantsFrom(0)) }),
       pages: context.pages,
       state: {
         changes:

@@ -14,6 +14,7 @@ import type {
 } from '../codec/schema-source.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
+import type { TimeCounts } from '../core/histogram.js';
 import type { Path } from '../core/record/path.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
@@ -200,7 +201,17 @@ export interface FilterPolicy {
   readonly warnings?: Warning[];
 }
 
+/** The times of the records that a slice examined. */
+export interface ExaminedTimes {
+  readonly records: number;
+  readonly lowestUs: number;
+  readonly highestUs: number;
+  readonly histogram: TimeCounts | undefined;
+}
+
 export interface SliceReply {
+  /** Only for the scans of a search. */
+  readonly times?: ExaminedTimes;
   /** The policy of each filter, for the `begin` frame. Set only by the first slice. */
   readonly begin?: readonly FilterPolicy[];
   /** Finished pages in the order they closed. */

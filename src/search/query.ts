@@ -13,8 +13,7 @@ type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 export type SearchQuery = TimeRange &
   Pick<RunRequest, 'mayRead' | 'checkOwner'> &
   Pick<ScanRequest, 'schemas'> & {
-    /** `segments` count as one partition: the first of `partitions`, or 0. */
-    readonly log: SearchedLog & Pick<ScanRequest, 'segments'>;
+    readonly log: SearchedLog;
     /** The fault policy `stop` acts as `pass`: the record becomes a `problem` event. */
     readonly filter: Omit<FilterEntryInput, 'id' | 'start'>;
   } & Optional<SearchOptions>;

@@ -1,13 +1,240 @@
-import { refuse } from '../core/error-codes.js';
+/**
+ * Searches all partitions of a topic with ordinary scans (docs/contract/search.md).
+ *
+ * Invariants:
+ * - While its reader doesn't read, a search starts no scan and holds no slot.
+ * - Cursors change only between two events, so a continuation covers exactly the events before it.
+ * - Whatever the budgets and the deadline, a search moves before it stops. Failing at a partition is no move, or a
+ *   continuation might never get to the others.
+ */
+import { setMaxListeners } from 'node:events';
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
-import type { SearchEvent, SearchQuery } from './query.js';
+import { REVOKED } from '../run/slice-driver.js';
+import { BROKER_FIELD } from './broker-topic.js';
+import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
+import type { Cursor } from './cursor.js';
+import { BUSY_START_MS_MAX, EVENT_BYTES, POLL_MS, PROGRESS_MS, WINDOWS_AT_ONCE } from './limits.js';
+import { Merge } from './merge.js';
+import { isOpen, Partitions } from './partitions.js';
+import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery } from './query.js';
+import { isOfPartition, whenFree, type Window, type WindowRead, WindowScans } from './window-scans.js';
 
-export function search(
-  _runner: Runner,
-  _query: SearchQuery,
-  _asker: Asker,
-  _signal: AbortSignal,
+/**
+ * Throws a `Refusal` only before `begin`. After that the last event is `end`, also if `signal` aborts or the runner
+ * drains.
+ */
+export async function* search(
+  runner: Runner,
+  given: SearchQuery,
+  asker: Asker,
+  signal: AbortSignal,
 ): AsyncGenerator<SearchEvent, void, void> {
-  return refuse('unsupported', 'Searching is not built yet.');
+  if (given.follow === true && (given.order === 'newest' || given.offsets?.end !== undefined))
+    refuse('invalid_request', 'A live search goes from old to new, and has no last offset.', { field: '/follow' });
+  const { continuationKeys: keys, scansPerShard } = runner.settings;
+  const earlier = given.continuation === undefined ? undefined : readPlace(keys, given, given.continuation);
+  const { sinceUs, untilUs } = earlier ?? given;
+  const query = { ...given, sinceUs, untilUs };
+  const stop = new AbortController();
+  const cancel = (): void => stop.abort();
+  setMaxListeners(0, stop.signal);
+  for (const cause of [signal, runner.stopped]) cause.addEventListener('abort', cancel);
+  if (signal.aborted) cancel();
+  try {
+    const scans = new WindowScans(runner, query, asker);
+    const partitions = new Partitions(runner, query, asker, stop.signal, earlier?.cursors ?? []);
+    const { begin, token } = await whenFree(PROCESS_CLOCK.nowMs() + BUSY_START_MS_MAX, stop.signal, async () => {
+      const checked = await scans.check(earlier?.scanToken, stop.signal).catch(pointAtContinuation);
+      await partitions.measure();
+      return checked;
+    });
+    yield { kind: 'begin', ...begin, ranges: partitions.all.map((cursor) => cursor.report()) };
+    yield* new Search({
+      query,
+      scans,
+      partitions,
+      stop,
+      // Half of the shard's slots stay free for its other work.
+      windowsMax: Math.min(WINDOWS_AT_ONCE, Math.ceil(scansPerShard / 2)),
+      deadlineAtMs: asker.arrivedAtMs + (query.budgets?.deadlineMs ?? Infinity),
+      continuation: () => writePlace(keys, query, { sinceUs, untilUs, scanToken: token, cursors: partitions.all }),
+    }).events();
+  } finally {
+    for (const cause of [signal, runner.stopped]) cause.removeEventListener('abort', cancel);
+  }
+}
+
+function pointAtContinuation(thrown: unknown): never {
+  const isOfToken = thrown instanceof Refusal && thrown.problem.field === '/start/continue';
+  throw isOfToken ? new Refusal({ ...thrown.problem, field: CONTINUATION_FIELD }) : thrown;
+}
+
+interface SearchParts {
+  readonly query: SearchQuery;
+  readonly scans: WindowScans;
+  readonly partitions: Partitions;
+  readonly stop: AbortController;
+  readonly windowsMax: number;
+  readonly deadlineAtMs: number;
+  continuation(): string;
+}
+
+type Outcome = WindowRead | { readonly thrown: unknown };
+
+class Search {
+  readonly #parts: SearchParts;
+  readonly #merge: Merge;
+  readonly #running = new Map<Window, Promise<void>>();
+  readonly #finished: [Window, Outcome][] = [];
+  /** The partitions whose problem was delivered. */
+  readonly #told = new Set<Cursor>();
+  #hasMoved = false;
+  #progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
+  #pollAtMs = 0;
+  #wake = (): void => undefined;
+
+  constructor(parts: SearchParts) {
+    this.#parts = parts;
+    this.#merge = new Merge(parts.query);
+    this.#merge.gather(parts.partitions.all, this.#told);
+    parts.stop.signal.addEventListener('abort', () => this.#wake());
+  }
+
+  async *events(): AsyncGenerator<SearchEvent, void, void> {
+    const { stop, partitions, continuation } = this.#parts;
+    let ending: Pick<SearchEnd, 'stop' | 'problem'>;
+    try {
+      ending = { stop: yield* this.#untilStop() };
+    } catch (thrown) {
+      if (stop.signal.aborted) ending = { stop: 'cancelled' };
+      else if (thrown instanceof Refusal) ending = { stop: 'failed', problem: thrown.problem };
+      else throw thrown;
+    } finally {
+      stop.abort();
+      await Promise.all(this.#running.values());
+    }
+    const { all } = partitions;
+    const isWhole = (cursor: Cursor): boolean =>
+      cursor.held.length === 0 && !cursor.hasUnread && cursor.problem === undefined && cursor.deleted === 0;
+    yield {
+      kind: 'end',
+      ...ending,
+      ...this.#merge.status(all),
+      isComplete: ending.stop !== 'failed' && all.every(isWhole),
+      partitions: all.map((cursor) => cursor.report()),
+      continuation: continuation(),
+    };
+  }
+
+  async *#untilStop(): AsyncGenerator<SearchEvent, SearchEnd['stop'], void> {
+    const { query, partitions, stop, deadlineAtMs, continuation } = this.#parts;
+    const merge = this.#merge;
+    for (;;) {
+      while (this.#finished.length > 0 && !stop.signal.aborted) await this.#apply(...this.#finished.shift()!);
+      if (stop.signal.aborted) return 'cancelled';
+      if (query.mayRead?.() === false) throw new Refusal(REVOKED);
+      yield* this.#deliver();
+
+      const { next } = merge;
+      const nowMs = PROCESS_CLOCK.nowMs();
+      if (next === undefined && (query.follow !== true || !partitions.all.some(isOpen))) return 'end_of_range';
+      if (merge.totals.matched >= (query.limit ?? Infinity)) return 'limit';
+      if (nowMs >= deadlineAtMs && this.#hasMoved) return 'deadline';
+      if (nowMs >= this.#progressAtMs) {
+        yield { kind: 'progress', ...merge.status(partitions.all), continuation };
+        this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
+      }
+      this.#launch();
+      if (next === undefined) await this.#poll();
+      else if (next.held.length > 0 || next.problem !== undefined) continue;
+      else if (this.#running.size === 0) return 'budget';
+      else await this.#sleep(this.#hasMoved ? deadlineAtMs : Infinity);
+    }
+  }
+
+  /** Delivers the matches whose turn has come, up to one event's worth, or up to a problem. */
+  *#deliver(): Generator<SearchEvent, void, void> {
+    const merge = this.#merge;
+    const { limit = Infinity } = this.#parts.query;
+    const records: FoundRecord[] = [];
+    for (let bytes = 0; bytes < EVENT_BYTES && merge.totals.matched < limit;) {
+      const cursor = merge.next;
+      if (cursor === undefined || (cursor.held.length === 0 && cursor.problem === undefined)) break;
+      const { partition, problem } = cursor;
+      const finding = merge.take();
+      if (finding === undefined) this.#told.add(cursor);
+      else this.#hasMoved = true;
+      const event =
+        finding === undefined ? ({ kind: 'problem', partition, problem: problem! } as const) : finding.problem;
+      if (finding?.record !== undefined) records.push(finding.record);
+      bytes += finding?.bytes ?? 0;
+      if (event === undefined) continue;
+      if (records.length > 0) yield { kind: 'records', records };
+      return yield event;
+    }
+    if (records.length > 0) yield { kind: 'records', records };
+  }
+
+  #launch(): void {
+    const { scans, stop, windowsMax, deadlineAtMs } = this.#parts;
+    while (this.#running.size < windowsMax) {
+      const window = this.#merge.plan([...this.#running.keys()], this.#hasMoved);
+      if (window === undefined) return;
+      const finish = (outcome: Outcome): void => {
+        this.#finished.push([window, outcome]);
+        this.#wake();
+      };
+      const reading = scans.read(window, this.#hasMoved ? Infinity : deadlineAtMs, stop.signal);
+      this.#running.set(
+        window,
+        reading.then(finish, (thrown: unknown) => finish({ thrown })),
+      );
+    }
+  }
+
+  async #apply(window: Window, outcome: Outcome): Promise<void> {
+    const { cursor, from, to } = window;
+    const { scans, partitions } = this.#parts;
+    this.#running.delete(window);
+    if (cursor.problem !== undefined) return;
+    if (!('thrown' in outcome)) {
+      if (this.#merge.apply(window, outcome)) this.#hasMoved = true;
+      return scans.broker?.keepOnly(cursor.partition, cursor.isNewest ? cursor.read - 1 : cursor.read);
+    }
+    if (!(outcome.thrown instanceof Refusal) || !isOfPartition(outcome.thrown.problem)) throw outcome.thrown;
+    const problem: Problem = outcome.thrown.problem;
+    if (problem.code === 'source_corrupt' && cursor.isNewest && to - from > 1) {
+      // The records above the damage may still be readable.
+      cursor.width = (to - from) >> 1;
+      return;
+    }
+    cursor.problem = problem;
+    if (scans.broker !== undefined && problem.field === BROKER_FIELD)
+      await partitions.survey(({ hasUnread }) => hasUnread);
+    this.#merge.gather(partitions.all, this.#told);
+  }
+
+  async #poll(): Promise<void> {
+    const { scans, partitions, deadlineAtMs } = this.#parts;
+    if (PROCESS_CLOCK.nowMs() < this.#pollAtMs) return this.#sleep(Math.min(this.#pollAtMs, deadlineAtMs));
+    this.#pollAtMs = PROCESS_CLOCK.nowMs() + POLL_MS;
+    await partitions.grow(scans.broker);
+    for (const cursor of this.#told) if (cursor.problem === undefined) this.#told.delete(cursor);
+    this.#merge.gather(partitions.all, this.#told);
+    this.#hasMoved ||= this.#merge.next === undefined;
+  }
+
+  /** Ends early if a window is done, progress is due or the search is cancelled. */
+  async #sleep(untilMs: number): Promise<void> {
+    if (this.#finished.length > 0 || this.#parts.stop.signal.aborted) return;
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((wake) => {
+      this.#wake = wake;
+      timer = setTimeout(wake, Math.max(1, Math.min(untilMs, this.#progressAtMs) - PROCESS_CLOCK.nowMs()));
+    });
+    clearTimeout(timer);
+  }
 }

@@ -314,6 +314,28 @@ function checkResolved(bytes: Buffer, resolved: ResolvedPolicy | undefined, fiel
     });
 }
 
+/** The longest continuation of a search. It has a place for each partition (`search/continuation.ts`). */
+export const SEARCH_CONTINUATION_CHARACTERS_MAX = 2 * 1024 * 1024;
+
+/** Signs the continuation of a search. Its key is derived from `key`, so that no scan takes it for one of its own. */
+export function writeSearchToken(key: Uint8Array, bytes: Uint8Array): string {
+  return Buffer.concat([bytes, macOf(searchKeyOf(key), bytes)]).toString('base64url');
+}
+
+/** Returns what was signed. Throws `invalid_request` unless one of `keys` did that. */
+export function readSearchToken(keys: readonly Uint8Array[], token: string, field: string): Uint8Array {
+  const detail =
+    "The continuation was changed, isn't from a search, or was signed with a key that is not in continuation.keys. " +
+    'Send it unchanged, or start a new search.';
+  const bytes = signedBytes(keys.map(searchKeyOf), token) ?? refuse('invalid_request', detail, { field });
+  return bytes.subarray(0, -MAC_BYTES);
+}
+
+/** Another layout of the signed bytes needs another label. */
+function searchKeyOf(key: Uint8Array): Uint8Array {
+  return macOf(key, Buffer.from('winnow.search 1'));
+}
+
 /** Returns the token's bytes if one of the keys signed them and the text is canonical base64url. */
 function signedBytes(keys: readonly Uint8Array[], token: string): Buffer | undefined {
   const bytes = Buffer.from(token, 'base64url');

@@ -111,6 +111,8 @@ export interface ScanSpec {
   readonly schemas: readonly SchemaSpec[];
   /** Filters stop before their first record of this time or later. Microseconds as decimal text. */
   readonly until?: string;
+  /** Set if the scan belongs to a search (`scan/search-program.ts`). With `bucketUs`, it also makes a histogram. */
+  readonly search?: { readonly isInverted: boolean; readonly bucketUs?: number };
   readonly reply: ReplyForm;
   readonly encoding: ReplyEncoding;
   /** True: frames with a `frame` member (NDJSON lines or MessagePack back to back); false: one bare page object. */

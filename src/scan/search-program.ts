@@ -1,0 +1,90 @@
+/**
+ * Wraps the program of a scan that belongs to a search (`search/`). It inverts verdicts if asked to, and notes the
+ * times of the examined records. Other scans don't run through it, so they pay nothing for either.
+ */
+import { Histogram } from '../core/histogram.js';
+import type { FrameTable } from '../core/kernel.js';
+import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../core/record/verdict.js';
+import type { Program } from '../filter/engine/program.js';
+import type { CompiledFilterEntry } from './compile/compile.js';
+import type { ScanSpec } from './plan/spec.js';
+import type { ExaminedTimes } from './task.js';
+
+export class SearchProgram implements Program {
+  readonly count = 1;
+  /** The one filter. */
+  readonly candidates = new Int32Array(1);
+  readonly #program: Program;
+  readonly #isInverted: boolean;
+  readonly #histogram: Histogram | undefined;
+  readonly #times = { records: 0, lowestUs: Infinity, highestUs: -Infinity };
+  /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
+  readonly #record = { offset: Infinity, timeUs: 0, matched: 0, isCandidate: false };
+
+  constructor(program: Program, { isInverted, bucketUs }: NonNullable<ScanSpec['search']>) {
+    this.#program = program;
+    this.#isInverted = isInverted;
+    this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
+  }
+
+  /** Returns the filter with policies that stop at no record. */
+  entry(entry: CompiledFilterEntry): CompiledFilterEntry {
+    const faultPolicy = entry.lowered.faultPolicy === 'drop' ? 'drop' : 'pass';
+    return { ...entry, lowered: { ...entry.lowered, faultPolicy, usesRegistry: false } };
+  }
+
+  get work(): number {
+    return this.#program.work;
+  }
+
+  get evaluatedInSkipping(): number {
+    return this.#program.evaluatedInSkipping;
+  }
+
+  setActive(filter: number, isActive: boolean): void {
+    this.#program.setActive(filter, isActive);
+  }
+
+  begin: Program['begin'] = (bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry) => {
+    const record = this.#record;
+    if (record.offset < entry!.offset) this.#note(record.timeUs, record.matched);
+    record.offset = entry!.offset;
+    record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
+    record.matched = 0;
+    this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
+  };
+
+  select(): number {
+    this.#record.isCandidate = this.#program.select() > 0;
+    return this.#record.isCandidate || this.#isInverted ? 1 : 0;
+  }
+
+  evaluate(): Outcome {
+    let outcome = this.#record.isCandidate ? this.#program.evaluate(0) : REJECTED;
+    if (this.#isInverted && verdictOf(outcome) !== FAULT)
+      outcome = verdictOf(outcome) === SELECTED ? REJECTED : SELECTED;
+    if (verdictOf(outcome) === SELECTED) this.#record.matched = 1;
+    return outcome;
+  }
+
+  skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
+    const count = this.#isInverted ? 0 : this.#program.skipRejected(frames, bytes, from, end);
+    const { timestampHigh, timestampLow } = frames;
+    for (let row = from; row < from + count; row++) this.#note(timestampHigh[row]! * 2 ** 32 + timestampLow[row]!, 0);
+    return count;
+  }
+
+  /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
+  timesBelow(nextOffset: number): ExaminedTimes {
+    if (this.#record.offset < nextOffset) this.#note(this.#record.timeUs, this.#record.matched);
+    return { ...this.#times, histogram: this.#histogram?.counts() };
+  }
+
+  #note(timeUs: number, matched: number): void {
+    const times = this.#times;
+    times.records += 1;
+    if (timeUs < times.lowestUs) times.lowestUs = timeUs;
+    if (timeUs > times.highestUs) times.highestUs = timeUs;
+    this.#histogram?.add(timeUs, 1, matched);
+  }
+}

@@ -1,0 +1,114 @@
+/** A broker's topic as one search reads it: the chunks for its windows, and the ends of its partitions as they grow. */
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { Refusal, refuse } from '../core/error-codes.js';
+import { BROKER_CHUNK_BYTES } from '../core/limits/broker-limits.js';
+import { RecentlyUsed } from '../core/recently-used.js';
+import { BrokerFault } from '../kafka/client/broker-fault.js';
+import { type Cluster, unlessAborted } from '../kafka/client/cluster.js';
+import { FetchedBatches } from '../kafka/client/fetched-batches.js';
+import { PartitionLog } from '../kafka/client/partition-log.js';
+import { LOG_END, offsetsAt, type PartitionName, type TopicOutline } from '../kafka/client/questions.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import type { BrokerLog } from '../run/broker-log.js';
+import type { LogChunk } from '../source/log-chunk.js';
+import { KEPT_CHUNKS_BYTES_MAX, LEADERS_AGE_MS_MAX, PARTITIONS_MAX, RECORD_BYTES_GUESS } from './limits.js';
+import type { Window } from './window-scans.js';
+
+/** A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. */
+const FETCH_MARGIN = 1.1;
+
+/** Marks the problems that come from the broker. */
+export const BROKER_FIELD = '/broker';
+
+export class BrokerTopic {
+  readonly #cluster: Cluster;
+  readonly #name: Omit<PartitionName, 'partition'>;
+  readonly #partitions = new Map<number, { readonly log: PartitionLog; bytesPerOffset: number }>();
+  /** By partition. A chunk has the offsets from `first` on. */
+  readonly #kept = new RecentlyUsed<LogChunk & { readonly first: number }>(PARTITIONS_MAX, KEPT_CHUNKS_BYTES_MAX);
+  #outline: (TopicOutline & { readonly staleAtMs: number }) | undefined;
+
+  constructor(cluster: Cluster, name: Omit<PartitionName, 'partition'>) {
+    this.#cluster = cluster;
+    this.#name = name;
+  }
+
+  /** Returns the log as the scan of a window sees it. Forwards it ends with the first chunk, so no chunk is cut up. */
+  async logOf({ cursor, from, to, offsets }: Window, signal: AbortSignal): Promise<BrokerLog> {
+    const { partition, isNewest } = cursor;
+    const key = String(partition);
+    const known = this.#partitions.get(partition) ?? {
+      log: await PartitionLog.open(this.#cluster, { ...this.#name, partition }, signal).catch(marked),
+      bytesPerOffset: RECORD_BYTES_GUESS,
+    };
+    this.#partitions.set(partition, known);
+    const kept = this.#kept.get(key);
+    this.#kept.delete(key);
+
+    const fetch = async (offset: number, ending: AbortSignal) => {
+      const upTo = Math.min(to, from + offsets, kept !== undefined && kept.first > offset ? kept.first : to);
+      const bytesMax = Math.min(Math.ceil((upTo - offset) * known.bytesPerOffset * FETCH_MARGIN), BROKER_CHUNK_BYTES);
+      const chunk = await known.log.read(offset, bytesMax, ending).catch(marked);
+      const { bytes, nextOffset, logStart } = chunk;
+      // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
+      if (offset > from && logStart > offset)
+        refuse('source_changed', 'The broker deletes records while they are read.');
+      if (bytes.length === 0 && nextOffset < to) {
+        const detail = `The partition now ends at offset ${chunk.end}, before the end of the search. Try again.`;
+        refuse('unavailable', detail, { field: BROKER_FIELD });
+      }
+      if (bytes.length === 0) return { ...chunk, first: nextOffset };
+      const first = new FetchedBatches(bytes, []).firstOffsetOf(0);
+      known.bytesPerOffset = bytes.length / Math.max(nextOffset - first, 1);
+      return { ...chunk, first: Math.min(first, offset) };
+    };
+    const next: BrokerLog['reading']['next'] = async ({ offset }, ending) => {
+      const chunk = kept && kept.first <= offset && offset < kept.nextOffset ? kept : await fetch(offset, ending);
+      if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);
+      return { ...chunk, end: isNewest ? to : Math.min(to, chunk.nextOffset) };
+    };
+    return { reading: { next }, state: known.log.topicId === '' ? {} : { topicId: known.log.topicId } };
+  }
+
+  /** Lets go of a partition's chunk unless it has `offset`. */
+  keepOnly(partition: number, offset: number): void {
+    const kept = this.#kept.get(String(partition));
+    if (kept && (offset < kept.first || offset >= kept.nextOffset)) this.#kept.delete(String(partition));
+  }
+
+  /**
+   * Asks each leader once where its partitions end. An end that isn't told at once is undefined, and so are all if the
+   * topic is no longer the same.
+   */
+  async ends(signal: AbortSignal): Promise<(number | undefined)[]> {
+    const known = this.#outline;
+    if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
+      const topic = await briefly(this.#cluster.topic(this.#name.topic));
+      if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
+      this.#outline = { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX };
+      if (topic.id !== known?.id) return [];
+    }
+    const { leaders } = this.#outline!;
+    const ends = leaders.map((): number | undefined => undefined);
+    const asked = [...new Set(leaders)].map(async (leader) => {
+      const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
+      const endOf = leader && (await briefly(this.#cluster.ask(leader, offsetsAt(this.#name, ids, LOG_END))));
+      for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
+    });
+    await unlessAborted(signal, Promise.all(asked));
+    return ends;
+  }
+}
+
+/** Returns undefined if the broker fails or is slow. */
+function briefly<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  const late = AbortSignal.timeout(LEADERS_AGE_MS_MAX);
+  return unlessAborted(late, asked).catch((thrown: unknown) => {
+    if (thrown instanceof BrokerFault || late.aborted) return undefined;
+    throw thrown;
+  });
+}
+
+function marked(thrown: unknown): never {
+  throw thrown instanceof Refusal ? new Refusal({ ...thrown.problem, field: BROKER_FIELD }) : thrown;
+}

@@ -1,0 +1,85 @@
+/**
+ * The continuation of a search: where it stands in every partition.
+ *
+ * It is JSON, deflated and signed. It holds the token of a scan, which binds it to the filter and the source just as a
+ * scan is bound. Offsets are stored as distances, which are short and repeat.
+ */
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { domainDigest } from '../core/digest.js';
+import { refuse } from '../core/error-codes.js';
+import { readSearchToken, writeSearchToken } from '../wire/continuation.js';
+import { AT_ONCE, Cursor } from './cursor.js';
+import type { SearchQuery } from './query.js';
+import type { TimeRange } from './ranges.js';
+import { replyOf } from './window-scans.js';
+
+export const CONTINUATION_FIELD = '/continuation';
+
+export interface SearchPlace extends TimeRange {
+  readonly scanToken: string;
+  readonly cursors: readonly Cursor[];
+}
+
+/** JSON has null for an infinite number. A partition that wasn't measured has only its id. */
+type Row =
+  | [partition: number]
+  | [
+      partition: number,
+      start: number,
+      length: number | null,
+      next: number,
+      counted: number,
+      rank: number | null,
+      deleted: number,
+      identity: string,
+    ];
+
+type Saved = Omit<SearchPlace, 'cursors'> & { readonly binding: string; readonly rows: Row[] };
+
+export function writePlace(
+  keys: readonly Uint8Array[],
+  query: SearchQuery,
+  { cursors, ...place }: SearchPlace,
+): string {
+  const rows = cursors.map(({ partition, isMeasured, start, end, next, counted, rank, deleted, identity = '' }): Row =>
+    isMeasured ? [partition, start, end - start, next - start, counted - next, rank, deleted, identity] : [partition],
+  );
+  const saved: Saved = { ...place, binding: bindingOf(query), rows };
+  return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));
+}
+
+/** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */
+export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token: string): SearchPlace {
+  const bytes = readSearchToken(keys, token, CONTINUATION_FIELD);
+  const { binding, rows, ...place } = JSON.parse(inflateRawSync(bytes).toString()) as Saved;
+  const { sinceUs = place.sinceUs, untilUs = place.untilUs } = query;
+  if (binding !== bindingOf(query) || sinceUs !== place.sinceUs || untilUs !== place.untilUs) {
+    refuse(
+      'conflict',
+      'The continuation belongs to a search with another log, order, range or kind of result. Repeat the original request, or start a new search.',
+      { field: CONTINUATION_FIELD },
+    );
+  }
+  const cursors = rows.map((row) => {
+    const cursor = new Cursor(row[0], query.order === 'newest');
+    if (row.length === 1) return cursor;
+    const [, start, length, next, counted, rank, deleted, identity] = row;
+    cursor.measure(start, start + (length ?? Infinity));
+    const read = start + next;
+    return Object.assign(cursor, {
+      read,
+      counted: read + counted,
+      bound: rank ?? AT_ONCE,
+      deleted,
+      identity: identity || undefined,
+    });
+  });
+  return { ...place, cursors };
+}
+
+function bindingOf(query: SearchQuery): string {
+  const { log, order = 'oldest', offsets, isInverted = false } = query;
+  const partitions = log.partitions?.toSorted((a, b) => a - b);
+  const place = [log.store, log.broker, log.isolation ?? 'committed', partitions, offsets?.start, offsets?.end];
+  return domainDigest('winnow.search', JSON.stringify([place, order, isInverted, replyOf(query) === 'count']));
+}

@@ -1,0 +1,131 @@
+/**
+ * How far a search has come in one partition, and what it has found there and not yet delivered.
+ *
+ * Three offsets move through the range, upwards or downwards. Up to `next` everything is delivered. Up to `read` it is
+ * delivered or held. Up to `counted` it is in the totals. If matches find no room, or the search ends before their turn,
+ * `read` falls back behind `counted`. Those records are then read again, but not counted again.
+ */
+import type { Problem } from '../core/error-codes.js';
+import type { ExaminedTimes } from '../scan/task.js';
+import { FIRST_WINDOW_OFFSETS, RECORD_BYTES_GUESS, STRETCH_RECORDS } from './limits.js';
+import type { FoundRecord, PartitionReport, SearchProblem } from './query.js';
+
+/** A match or a problem, and the offsets that it stands for. */
+export interface Finding {
+  readonly from: number;
+  readonly to: number;
+  /** The lowest rank goes first. It is a match's time, negated for `newest`. Whatever has no time waits for nothing. */
+  readonly rank: number;
+  readonly bytes: number;
+  readonly record?: FoundRecord | undefined;
+  readonly problem?: SearchProblem;
+}
+
+export const AT_ONCE = -Infinity;
+
+export class Cursor {
+  readonly partition: number;
+  readonly isNewest: boolean;
+  /** False while the range is unknown. */
+  isMeasured = false;
+  start = 0;
+  /** Infinity if the log is read to wherever it ends. */
+  end = 0;
+  read = 0;
+  counted = 0;
+  deleted = 0;
+  identity: string | undefined;
+  problem: Problem | undefined;
+  /** True once a record has reached `until`. */
+  isClosed = false;
+  /** The rank that the first unread match is known or taken to have at least. */
+  bound = AT_ONCE;
+  /** The offsets to read at a time. It follows from the sizes below, which are those of the last window. */
+  width = FIRST_WINDOW_OFFSETS;
+  bytesPerOffset = RECORD_BYTES_GUESS;
+  bytesPerFinding = RECORD_BYTES_GUESS;
+  /** A scan's token that goes on at `offset` without looking for its place in the file. */
+  resume: { readonly offset: number; readonly token: string } | undefined;
+  /** The next finding is the last. */
+  held: Finding[] = [];
+  heldBytes = 0;
+  /** The lowest rank in the last whole stretch of examined records, and in the one that has begun since. */
+  #stretches = { whole: AT_ONCE, begun: Infinity, records: 0 };
+
+  constructor(partition: number, isNewest: boolean) {
+    this.partition = partition;
+    this.isNewest = isNewest;
+  }
+
+  measure(start: number, end: number): void {
+    [this.isMeasured, this.start, this.end, this.problem] = [true, start, end, undefined];
+    this.read = this.counted = this.isNewest ? end : start;
+  }
+
+  get next(): number {
+    const finding = this.held.at(-1);
+    return finding === undefined ? this.read : this.#before(finding);
+  }
+
+  get hasUnread(): boolean {
+    return this.isNewest ? this.read > this.start : this.read < this.end;
+  }
+
+  /** Its place in the merge. */
+  get rank(): number {
+    return this.held.at(-1)?.rank ?? (this.problem === undefined ? this.bound : AT_ONCE);
+  }
+
+  /**
+   * Moves on to `reached`, and holds the findings on the way as far as they fit into `room`. With `keepsOne`, the first
+   * fits in any case.
+   */
+  advance(reached: number, findings: readonly Finding[], room: number, keepsOne: boolean): void {
+    this.read = reached;
+    this.counted = (this.isNewest ? Math.min : Math.max)(this.counted, reached);
+    let kept = 0;
+    for (const { bytes } of findings) {
+      if (this.heldBytes + bytes > room && !(keepsOne && kept === 0)) break;
+      this.heldBytes += bytes;
+      kept += 1;
+    }
+    this.held = findings.slice(0, kept).toReversed().concat(this.held);
+    const dropped = findings[kept];
+    if (dropped === undefined) return;
+    this.read = this.#before(dropped);
+    this.bound = dropped.rank;
+    this.#stretches = { whole: AT_ONCE, begun: Infinity, records: 0 };
+  }
+
+  noteTimes(slices: readonly ExaminedTimes[]): void {
+    const stretches = this.#stretches;
+    for (const { records, lowestUs, highestUs } of slices) {
+      stretches.begun = Math.min(stretches.begun, this.isNewest ? -highestUs : lowestUs);
+      stretches.records += records;
+    }
+    if (stretches.records >= STRETCH_RECORDS) this.#stretches = { whole: stretches.begun, begun: Infinity, records: 0 };
+    this.bound = Math.min(this.#stretches.whole, this.#stretches.begun);
+  }
+
+  take(): Finding {
+    const finding = this.held.pop()!;
+    this.heldBytes -= finding.bytes;
+    return finding;
+  }
+
+  report(): PartitionReport {
+    const { partition, start, end, next, deleted, problem } = this;
+    const range = end === Infinity ? { start } : { start, end };
+    const read = this.isNewest ? { start: next, end } : { start, end: next };
+    return {
+      partition,
+      ...(this.isMeasured && { range, read }),
+      ...(deleted > 0 && { deleted }),
+      ...(problem && { problem }),
+    };
+  }
+
+  #before({ from, to }: Finding): number {
+    return this.isNewest ? to : from;
+  }
+}

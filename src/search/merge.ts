@@ -1,0 +1,203 @@
+/**
+ * Decides which partition of a search is next, plans the windows to read, and counts what they bring.
+ *
+ * The cursor with the lowest rank is next. If it holds a finding, that is delivered. Otherwise it has to be read first.
+ *
+ * Invariants:
+ * - The held findings take at most twice HELD_BYTES_MAX, and the one that is next.
+ * - A window that is read backwards counts only if it was read whole.
+ */
+import { Histogram } from '../core/histogram.js';
+import type { Cursor, Finding } from './cursor.js';
+import { HELD_BYTES_MAX, WINDOW_BYTES_MAX, WINDOW_GROWTH, WINDOW_RECORDS_MAX, WINDOWS_AT_ONCE } from './limits.js';
+import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
+import { replyOf, sumOf, type Window, type WindowRead } from './window-scans.js';
+
+/** A window looks for at least so many findings, whatever the limit. Broken records are among them. */
+const FINDINGS_MIN = 16;
+
+/** How many cursors after the next one may be read ahead. */
+const LOOK_AHEAD = 64;
+
+export class Merge {
+  readonly totals: SearchTotals = { examined: 0, examinedBytes: 0, matched: 0, broken: 0, deleted: 0, leftOut: {} };
+  readonly #query: SearchQuery;
+  readonly #histogram: Histogram | undefined;
+  /** The cursors that have something left to read or tell. The next one is the last. */
+  #queue: Cursor[] = [];
+  #partitions = 0;
+  #heldBytes = 0;
+  #reachedUs: number | undefined;
+  /** What is left of the budgets. Windows that are thrown away or read again use them up too. */
+  readonly #left: { examined: number; bytes: number };
+
+  constructor(query: SearchQuery) {
+    this.#query = query;
+    this.#histogram = query.wantsHistogram === true ? new Histogram() : undefined;
+    this.#left = { examined: query.budgets?.examined ?? Infinity, bytes: query.budgets?.bytes ?? Infinity };
+  }
+
+  get next(): Cursor | undefined {
+    return this.#queue.at(-1);
+  }
+
+  /** Call it whenever cursors were changed from outside. `told` are those whose problem was delivered. */
+  gather(cursors: readonly Cursor[], told: ReadonlySet<Cursor>): void {
+    this.#partitions = cursors.length;
+    this.#queue = cursors.filter((cursor) => hasMore(cursor) && !told.has(cursor)).toSorted((a, b) => compare(b, a));
+  }
+
+  /** Takes the next cursor's finding. If it holds none, it leaves the merge. */
+  take(): Finding | undefined {
+    const cursor = this.#queue.pop()!;
+    if (cursor.held.length === 0) return undefined;
+    const finding = cursor.take();
+    const { problem, rank, bytes } = finding;
+    this.#heldBytes -= bytes;
+    if (Number.isFinite(rank)) this.#reachedUs = Math.abs(rank);
+    if (problem === undefined) this.totals.matched += 1;
+    else if ('deleted' in problem) {
+      cursor.deleted += problem.deleted;
+      this.totals.deleted += problem.deleted;
+    } else this.totals.broken += 1;
+    this.#insert(cursor);
+    return finding;
+  }
+
+  /**
+   * Returns a window to read beside the `running` ones, if one is useful and the budgets allow it. Until the search has
+   * moved, that is only the next cursor's, whatever the budgets.
+   */
+  plan(running: readonly Window[], hasMoved: boolean): Window | undefined {
+    const least = hasMoved ? 0 : 1;
+    const left = (name: 'examined' | 'bytes'): number => Math.max(this.#left[name] - sumOf(running, name), least);
+    const [examined, bytes] = [
+      Math.min(left('examined'), WINDOW_RECORDS_MAX),
+      Math.min(left('bytes'), WINDOW_BYTES_MAX),
+    ];
+    const mayReadAhead = hasMoved && this.#heldBytes < HELD_BYTES_MAX;
+    const cursor = this.#queue
+      .slice(mayReadAhead ? -LOOK_AHEAD : -1)
+      .findLast((one) => this.#wantsMore(one) && !running.some((window) => window.cursor === one));
+    if (cursor === undefined || examined === 0 || bytes === 0) return undefined;
+
+    const { read, counted, start, end, bytesPerOffset } = cursor;
+    // Where the last window had no record, the budgets say nothing about offsets.
+    const affordable = bytesPerOffset === 0 ? Infinity : Math.min(examined, Math.ceil(bytes / 2 / bytesPerOffset));
+    const offsets = Math.min(cursor.width, affordable);
+    const window = { cursor, offsets, bytes, bucketUs: this.#histogram?.widthUs, findings: Infinity };
+    if (cursor.isNewest) {
+      const from = Math.max(read - offsets, counted < read ? counted : start);
+      return { ...window, from, to: read, examined: Math.min(examined, read - from) };
+    }
+    return {
+      ...window,
+      from: read,
+      to: counted > read ? counted : end,
+      // A broker's chunk may have more records than were expected.
+      examined: Math.min(examined, offsets * WINDOW_GROWTH),
+      ...(replyOf(this.#query) !== 'count' && { findings: this.#findingsWanted(cursor) }),
+    };
+  }
+
+  /** Takes in a window that was read. Returns false if that was in vain, and a narrower one has to be read. */
+  apply({ cursor, from, to, offsets }: Window, { reached, stop, pages, findings, times }: WindowRead): boolean {
+    const [examined, bytes] = [sumOf(pages, 'examined'), sumOf(pages, 'examined_bytes')];
+    const { isNewest } = cursor;
+    this.#left.examined -= examined;
+    this.#left.bytes -= bytes;
+    if (isNewest && reached < to) {
+      cursor.width =
+        stop === 'oversized_record' ? to - reached : Math.max(1, Math.min(reached - from, (to - from) >> 1));
+      return false;
+    }
+    if (cursor.read === cursor.counted) {
+      const { leftOut } = this.totals;
+      this.totals.examined += examined;
+      this.totals.examinedBytes += bytes;
+      if (replyOf(this.#query) === 'count') this.totals.matched += sumOf(pages, 'matched');
+      for (const [reason, count] of pages.flatMap((page) => Object.entries(page.left_out ?? {})))
+        leftOut[reason] = (leftOut[reason] ?? 0) + count;
+      for (const { histogram } of times) if (histogram) this.#histogram!.merge(histogram);
+    }
+    const span = Math.max(reached - from, 1);
+    cursor.bytesPerOffset = bytes / span;
+    if (findings.length > 0) cursor.bytesPerFinding = sumOf(findings, 'bytes') / findings.length;
+    const filling = Math.ceil((span * this.#findingsWanted(cursor)) / findings.length);
+    cursor.width = Math.min(Math.max(offsets, Math.min(cursor.width, span)) * WINDOW_GROWTH, filling, WIDTH_MAX);
+    const last = pages.at(-1);
+    if (!isNewest || cursor.identity === undefined) cursor.identity = last?.log_identity ?? cursor.identity;
+    if (this.#query.log.segments !== undefined && last?.next_scan_offset !== undefined)
+      cursor.resume = { offset: last.next_scan_offset, token: last.continuation };
+    cursor.isClosed ||= stop === 'until';
+    if (stop === 'until' || (stop === 'end_of_visible' && to === Infinity)) cursor.end = reached;
+
+    const keepsOne = cursor.held.length === 0 && (cursor === this.next || this.#heldBytes < HELD_BYTES_MAX);
+    const [room, heldBefore] = [this.#roomOf(cursor), cursor.heldBytes];
+    this.#queue.splice(this.#queue.lastIndexOf(cursor), 1);
+    cursor.noteTimes(times);
+    cursor.advance(isNewest ? Math.min(from, findings.at(-1)?.from ?? from) : reached, findings, room, keepsOne);
+    this.#heldBytes += cursor.heldBytes - heldBefore;
+    this.#insert(cursor);
+    return true;
+  }
+
+  status(cursors: readonly Cursor[]): SearchStatus {
+    const rank = this.next?.rank ?? Infinity;
+    if (Number.isFinite(rank) && this.next!.held.length === 0) this.#reachedUs = Math.abs(rank);
+    let [read, all] = [0, 0];
+    for (const { start, end, next, isNewest } of cursors) {
+      read += isNewest ? end - next : next - start;
+      all += end - start;
+    }
+    const isKnown = all < Infinity && cursors.every(({ isMeasured }) => isMeasured);
+    return {
+      totals: structuredClone(this.totals),
+      shareRead: !isKnown ? undefined : all === 0 ? 1 : read / all,
+      reachedUs: this.#reachedUs,
+      histogram: this.#histogram?.counts(),
+    };
+  }
+
+  /** With a limit, what is held may already be enough. Without one, reading ahead keeps the workers busy. */
+  #wantsMore(cursor: Cursor): boolean {
+    if (!cursor.hasUnread || cursor.problem !== undefined) return false;
+    if (this.#query.limit === undefined) return cursor.heldBytes < this.#roomOf(cursor) / 2;
+    return cursor.held.length === 0 && this.next!.held.length === 0;
+  }
+
+  /** Every partition has an equal share. Often only a few are busy, so they may also take a part of what is free. */
+  #roomOf({ heldBytes }: Cursor): number {
+    const free = HELD_BYTES_MAX - this.#heldBytes + heldBytes;
+    return Math.max(HELD_BYTES_MAX / this.#partitions, free / (2 * WINDOWS_AT_ONCE));
+  }
+
+  /** It leaves some room free, because windows differ. */
+  #findingsWanted(cursor: Cursor): number {
+    const missing = Math.max((this.#query.limit ?? Infinity) - this.totals.matched, FINDINGS_MIN);
+    return Math.min(missing, Math.ceil(this.#roomOf(cursor) / 2 / cursor.bytesPerFinding));
+  }
+
+  #insert(cursor: Cursor): void {
+    if (!hasMore(cursor)) return;
+    const queue = this.#queue;
+    let [low, high] = [0, queue.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (compare(queue[middle]!, cursor) > 0) low = middle + 1;
+      else high = middle;
+    }
+    queue.splice(low, 0, cursor);
+  }
+}
+
+/** Keeps a window across a large gap within 32-bit arithmetic. */
+const WIDTH_MAX = 2 ** 30;
+
+function hasMore({ held, hasUnread, problem }: Cursor): boolean {
+  return held.length > 0 || hasUnread || problem !== undefined;
+}
+
+function compare(a: Cursor, b: Cursor): number {
+  return a.rank === b.rank ? a.partition - b.partition : a.rank - b.rank;
+}

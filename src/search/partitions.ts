@@ -1,0 +1,120 @@
+/**
+ * The partitions of a search and their ranges: measured at the start, and again whenever a live search has caught up.
+ *
+ * Invariant: a partition that can't be measured gets a problem, and never an empty range.
+ */
+import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { asRefusal } from '../kafka/client/survey.js';
+import type { Asker } from '../run/run-request.js';
+import type { Runner } from '../run/runner.js';
+import type { BrokerTopic } from './broker-topic.js';
+import { Cursor } from './cursor.js';
+import { PARTITIONS_MAX } from './limits.js';
+import type { SearchQuery } from './query.js';
+import { rangesOf, type TimeRange } from './ranges.js';
+import { isOfPartition } from './window-scans.js';
+
+export class Partitions {
+  readonly #runner: Runner;
+  readonly #query: SearchQuery;
+  readonly #asker: Asker;
+  readonly #signal: AbortSignal;
+  readonly #cursors: Map<number, Cursor>;
+
+  /** `cursors` are those of a continuation. */
+  constructor(runner: Runner, query: SearchQuery, asker: Asker, signal: AbortSignal, cursors: readonly Cursor[]) {
+    [this.#runner, this.#query, this.#asker, this.#signal] = [runner, query, asker, signal];
+    this.#cursors = new Map(cursors.map((cursor) => [cursor.partition, cursor]));
+  }
+
+  /** Ascending. */
+  get all(): Cursor[] {
+    return [...this.#cursors.values()].toSorted((a, b) => a.partition - b.partition);
+  }
+
+  /** Finds the ranges that aren't known yet. Throws what concerns the whole search. */
+  async measure(): Promise<void> {
+    const { log, order, sinceUs, offsets } = this.#query;
+    // Then a file can be read without being measured, which would take a pass, and would fail at damage.
+    const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
+    const unknown = this.all.filter(({ isMeasured }) => !isMeasured).map(({ partition }) => partition);
+    if (this.#cursors.size > 0 && unknown.length === 0) return;
+    if (log.segments !== undefined && isFromStart) return this.#cursor(log.partitions?.[0] ?? 0).measure(0, Infinity);
+    const { identity, partitions } = await this.#ranges(unknown.length > 0 ? unknown : log.partitions, this.#query);
+    for (const range of partitions) {
+      if ('problem' in range && !isOfPartition(range.problem) && log.broker === undefined)
+        throw new Refusal(range.problem);
+      const cursor = this.#cursor(range.partition);
+      cursor.identity = identity;
+      if (!('problem' in range)) {
+        const end = Math.min(range.end, offsets?.end ?? Infinity);
+        cursor.measure(Math.min(Math.max(range.start, offsets?.start ?? 0), end), end);
+      } else if (range.problem.code === 'source_corrupt' && isFromStart) cursor.measure(0, Infinity);
+      else cursor.problem = range.problem;
+    }
+  }
+
+  /** Moves the ends to where the logs end now, adds new partitions, and takes up those that can be reached again. */
+  async grow(broker: BrokerTopic | undefined): Promise<void> {
+    const { source, store, partitions } = this.#query.log;
+    if (broker === undefined) {
+      const isWhole = store !== undefined && partitions === undefined;
+      const ids = isWhole ? await this.#runner.topics.list({ ...source, log: { store } }, this.#asker.shard) : [];
+      for (const id of ids) if (!this.#cursors.has(id)) this.#cursor(id).measure(0, 0);
+      for (const cursor of this.#cursors.values()) if (isOpen(cursor)) cursor.end = Infinity;
+      return;
+    }
+    const ends = await broker.ends(this.#signal);
+    const known = this.all;
+    if (known.some((cursor) => isOpen(cursor) && ends[cursor.partition] === undefined)) await this.survey(isOpen);
+    ends.forEach((end, id) => {
+      if (end === undefined || partitions?.includes(id) === false) return;
+      if (!this.#cursors.has(id)) this.#cursor(id).measure(0, 0);
+      const cursor = this.#cursor(id);
+      if (cursor.isMeasured && cursor.problem?.code === 'unavailable') cursor.problem = undefined;
+      if (isOpen(cursor)) cursor.end = Math.max(cursor.end, end);
+    });
+    if (known.some(({ isMeasured, partition }) => !isMeasured && ends[partition] !== undefined)) await this.measure();
+  }
+
+  /**
+   * Asks the broker about all partitions at once, and gives a problem to those that `areNeeded` and can't be reached. So
+   * a dead broker costs one wait, and not one for each partition.
+   */
+  async survey(areNeeded: (cursor: Cursor) => boolean): Promise<void> {
+    const needed = this.all.filter((cursor) => cursor.problem === undefined && areNeeded(cursor));
+    if (needed.length === 0) return;
+    const found = await this.#ranges(
+      needed.map(({ partition }) => partition),
+      {},
+    ).catch(asRefusal);
+    if (this.#signal.aborted) return;
+    needed.forEach((cursor, at) => {
+      const range = found instanceof Refusal ? found : found.partitions[at]!;
+      if ('problem' in range) cursor.problem = range.problem;
+      else if ('identity' in found && (cursor.identity ??= found.identity) !== found.identity)
+        cursor.problem = RECREATED;
+    });
+  }
+
+  #ranges(partitions: readonly number[] | undefined, times: TimeRange) {
+    return rangesOf(this.#runner, { ...this.#query.log, partitions }, times, this.#asker, this.#signal);
+  }
+
+  #cursor(partition: number): Cursor {
+    const cursor = this.#cursors.get(partition) ?? new Cursor(partition, this.#query.order === 'newest');
+    if (this.#cursors.set(partition, cursor).size <= PARTITIONS_MAX) return cursor;
+    const detail = `A search reads at most ${PARTITIONS_MAX} partitions. Name some of them.`;
+    return refuse('too_large', detail, { limit: PARTITIONS_MAX });
+  }
+}
+
+const RECREATED: Problem = {
+  code: 'source_changed',
+  detail: 'The topic was deleted and recreated during the search. Start a new one.',
+};
+
+/** True if a live search still waits for its records. */
+export function isOpen({ problem, isClosed }: Cursor): boolean {
+  return problem === undefined && !isClosed;
+}

@@ -1,0 +1,260 @@
+/**
+ * Runs the scans of a search. Each reads one window of one partition forwards, and takes a slot like any other scan.
+ *
+ * Invariant: a scan changes no cursor. Its result can be thrown away.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { PROCESS_CLOCK } from '../core/clock.js';
+import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { COUNT_MAX, DEADLINE_MS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
+import { stampOfIdentity } from '../core/log-identity.js';
+import { changeOf } from '../core/same-log.js';
+import { refuseClientGone } from '../run/acquire.js';
+import type { Asker, UnadmittedRequest } from '../run/run-request.js';
+import type { Runner } from '../run/runner.js';
+import type { PlannedScan } from '../run/slice-driver.js';
+import type { SegmentSpec } from '../scan/plan/spec.js';
+import type { ExaminedTimes } from '../scan/task.js';
+import type { BeginFrame, EndFrame, ErrorFrame } from '../wire/frames.js';
+import type { PageFrame } from '../wire/page.js';
+import type { ScanRequest, StartInput } from '../wire/scan-request.js';
+import { BROKER_FIELD, BrokerTopic } from './broker-topic.js';
+import { AT_ONCE, type Cursor, type Finding } from './cursor.js';
+import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
+import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
+
+/** The offsets from `from` to `to`. The scan may stop earlier, after about `offsets` or at one of the other limits. */
+export interface Window {
+  readonly cursor: Cursor;
+  readonly from: number;
+  readonly to: number;
+  readonly offsets: number;
+  readonly examined: number;
+  readonly bytes: number;
+  readonly findings: number;
+  readonly bucketUs: number | undefined;
+}
+
+export interface WindowRead {
+  /** Everything below this offset was read. */
+  readonly reached: number;
+  /** How the scan ended. Undefined if it broke off after its pages. */
+  readonly stop: PageFrame['stop'] | undefined;
+  readonly pages: readonly PageFrame[];
+  /** In the order of the search. */
+  readonly findings: readonly Finding[];
+  readonly times: readonly ExaminedTimes[];
+}
+
+interface Frames {
+  begin?: BeginFrame;
+  readonly pages: PageFrame[];
+  last?: EndFrame | ErrorFrame;
+}
+
+export class WindowScans {
+  readonly broker: BrokerTopic | undefined;
+  readonly #runner: Runner;
+  readonly #query: SearchQuery;
+  readonly #asker: Asker;
+  /** The filter's policy at the start, as JSON. */
+  #policy = '';
+
+  constructor(runner: Runner, query: SearchQuery, asker: Asker) {
+    [this.#runner, this.#query, this.#asker] = [runner, query, asker];
+    const { broker, source, isolation } = query.log;
+    const name = { topic: source.topic, isCommitted: isolation !== 'uncommitted' };
+    if (broker !== undefined) this.broker = new BrokerTopic(runner.topics.clusterOf(broker, source.stream), name);
+  }
+
+  /**
+   * Scans nothing, so that a bad filter is refused before any partition is blamed. Returns that scan's token, which is
+   * bound to the filter and the source. If an `earlier` one is given, it has to fit.
+   */
+  async check(earlier: string | undefined, signal: AbortSignal) {
+    const start = earlier === undefined ? 'first' : { continue: earlier };
+    const request = this.#requestOf(0, start, { segments: [] });
+    let spec!: SearchBegin['spec'];
+    const frames = await this.#scan({ request, wantsWarnings: true, isCounted: false }, signal, (planned) => {
+      spec = { filters: planned.spec.filters, schemas: planned.spec.schemas };
+      return planned;
+    });
+    const { id: _id, ...policy } = frames.begin!.filters[0]!;
+    this.#policy = JSON.stringify(policy.policy);
+    return { begin: { ...policy, spec }, token: frames.last!.filters[0]!.continuation };
+  }
+
+  /** Throws a `Refusal` if nothing was read. It waits for a busy service until `busyUntilMs`. */
+  async read(window: Window, busyUntilMs: number, signal: AbortSignal): Promise<WindowRead> {
+    for (let retries = 0; ; retries++) {
+      try {
+        return await whenFree(busyUntilMs, signal, () => this.#read(window, signal));
+      } catch (thrown) {
+        if (retries === FILE_RETRIES || !(thrown instanceof Refusal) || !mayPass(thrown.problem)) throw thrown;
+        if (thrown.code === 'unavailable') await pause(RETRY_MS, undefined, { signal });
+      }
+    }
+  }
+
+  async #read(window: Window, signal: AbortSignal): Promise<WindowRead> {
+    const { cursor, from, to, findings, bucketUs } = window;
+    const { log: searched, untilUs, follow, isInverted = false } = this.#query;
+    const { partitions: _partitions, ...place } = searched;
+    const count = Math.min(findings, COUNT_MAX);
+    const request = this.#requestOf(cursor.partition, startOf(window), {
+      ...place,
+      ...(untilUs !== undefined && (follow === true || to === Infinity) && { until: { timestamp: untilUs } }),
+      reply: replyOf(this.#query),
+      count,
+      pages: findings === Infinity ? 0 : Math.floor(findings / count),
+      max_examined: window.examined,
+      max_examined_bytes: window.bytes,
+    });
+    const log_identity = cursor.identity ?? null;
+    const stamp = stampOfIdentity(log_identity);
+    const known = stamp && { offset: stamp.offset, log_identity };
+    const log = await this.broker?.logOf(window, signal);
+    const times: ExaminedTimes[] = [];
+    const { pages, last } = await this.#scan({ request, log, known }, signal, ({ spec, ...planned }) => {
+      const change = spec.log && changeOf(spec.log, { offset: to === Infinity ? from - 1 : to - 1, log_identity });
+      if (change !== undefined) refuse('source_changed', `The log has changed: ${change}. Start a new search.`);
+      const search = { isInverted, ...(bucketUs !== undefined && { bucketUs }) };
+      const segments = log === undefined ? endingAt(to, spec.segments) : spec.segments;
+      return { ...planned, spec: { ...spec, segments, search }, onTimes: (more) => void times.push(more) };
+    });
+    if (pages.some(({ policy }) => JSON.stringify(policy) !== this.#policy))
+      refuse('conflict', "The group's filter changed during the search. Start a new one.");
+
+    const { stop, next_scan_offset: next = from } = { stop: undefined, ...last!.filters[0]! };
+    const isAtEnd = stop === 'end_of_visible' && log === undefined && to < Infinity;
+    const reached = isAtEnd ? to : Math.min(to, stop === 'oversized_record' ? next + 1 : next);
+    // After a failure, the pages may lack records whose times were noted.
+    const isWhole = sumOf(pages, 'examined') === sumOf(times, 'records');
+    if (last!.frame === 'error' && (cursor.isNewest || reached === from || !isWhole)) throw new Refusal(last!.problem);
+    if (stop === 'deadline' && reached === from)
+      refuse('unavailable', 'The partition was not read within the time limit of a scan.', { field: BROKER_FIELD });
+    return { reached, stop, pages, times, findings: findingsOf(window, pages) };
+  }
+
+  #requestOf(partition: number, start: StartInput, members: Partial<ScanRequest>): ScanRequest {
+    const { log, filter, schemas } = this.#query;
+    return {
+      v: 1,
+      source: log.source,
+      partition_id: partition,
+      filters: [{ ...filter, id: 'search' }],
+      ...(schemas && { schemas }),
+      start,
+      max_reply_bytes: OFFSET_MAX,
+      large_records: true,
+      deadline_ms: DEADLINE_MS_MAX,
+      ...members,
+    };
+  }
+
+  async #scan(
+    wanted: Pick<UnadmittedRequest, 'request' | 'log' | 'known' | 'wantsWarnings' | 'isCounted'>,
+    signal: AbortSignal,
+    adapt: (planned: PlannedScan) => PlannedScan,
+  ): Promise<Frames> {
+    const { mayRead, checkOwner } = this.#query;
+    const form = { encoding: 'json', framed: true, wantsWholePages: true } as const;
+    const request = { ...wanted, ...form, ...(mayRead && { mayRead }), ...(checkOwner && { checkOwner }) };
+    const frames: Frames = { pages: [] };
+    const take = (bytes: Uint8Array): void => {
+      const frame = JSON.parse(new TextDecoder().decode(bytes)) as BeginFrame | PageFrame | EndFrame | ErrorFrame;
+      if (frame.frame === 'page') frames.pages.push(frame);
+      else if (frame.frame === 'begin') frames.begin = frame;
+      else frames.last = frame;
+    };
+    const sink = { begin: take, page: take, end: take, error: take };
+    const asker = { ...this.#asker, arrivedAtMs: PROCESS_CLOCK.nowMs() };
+    await this.#runner.withPrepared(request, asker, signal, (prepared) =>
+      this.#runner.scan({ ...prepared, planned: adapt(prepared.planned) }, sink, signal),
+    );
+    return frames.last === undefined ? refuseClientGone() : frames;
+  }
+}
+
+/** Counting up to a limit needs the offsets of the matches, to know where to go on. */
+export function replyOf({ countsOnly, limit }: SearchQuery): 'records' | 'offsets' | 'count' {
+  return countsOnly !== true ? 'records' : limit === undefined ? 'count' : 'offsets';
+}
+
+/** Repeats `attempt` while the service has no capacity for it, but not past `untilMs`. */
+export async function whenFree<T>(untilMs: number, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (thrown) {
+      const isBusy = thrown instanceof Refusal && thrown.code === 'capacity_exhausted';
+      if (!isBusy || PROCESS_CLOCK.nowMs() + RETRY_MS >= untilMs) throw thrown;
+    }
+    await pause(RETRY_MS, undefined, { signal }).catch(refuseClientGone);
+  }
+}
+
+/** False for what every other partition would meet too, such as a registry that is down, or a lost grant. */
+export function isOfPartition({ code, field }: Problem): boolean {
+  if (code === 'unavailable') return field !== undefined;
+  return ['source_corrupt', 'source_changed', 'not_found', 'too_large', 'unsupported', 'backend'].includes(code);
+}
+
+/** True for what retention and compaction cause for a moment. A broker's own faults were retried already. */
+function mayPass(problem: Problem): boolean {
+  const isOfFiles = isOfPartition(problem) && problem.field !== BROKER_FIELD;
+  return isOfFiles && ['source_changed', 'not_found', 'unavailable'].includes(problem.code);
+}
+
+export function sumOf<Name extends string>(all: readonly Partial<Record<NoInfer<Name>, number>>[], name: Name): number {
+  return all.reduce((sum, one) => sum + (one[name] ?? 0), 0);
+}
+
+function startOf({ cursor: { resume, end }, from }: Window): StartInput {
+  if (resume?.offset === from) return { continue: resume.token };
+  // The log wasn't measured, so it may begin later without having lost anything.
+  return from === 0 && end === Infinity ? 'first' : { offset: from };
+}
+
+/** Hides the records from `end` on, and leaves out the listed files that begin there or later. */
+function endingAt(end: number, segments: readonly SegmentSpec[]): SegmentSpec[] {
+  return segments
+    .filter((_, at) => (segments[at - 1]?.endsBefore ?? -1) < end)
+    .map((segment) => ({ ...segment, lastOffset: Math.min(segment.lastOffset ?? OFFSET_MAX, end - 1) }));
+}
+
+function findingsOf({ cursor, from, to }: Window, pages: readonly PageFrame[]): Finding[] {
+  const { partition, isNewest } = cursor;
+  const findings: Finding[] = [];
+  const skipped = sumOf(pages, 'skipped_offsets');
+  if (skipped > 0) {
+    // Retention takes the oldest records, so a search that goes backwards has lost all that is left.
+    const gone = { from: isNewest ? cursor.start : from, to: Math.min(from + skipped, to) };
+    const problem = { kind: 'problem', partition, offset: gone.from, deleted: gone.to - gone.from } as const;
+    findings.push({ ...gone, rank: AT_ONCE, bytes: RECORD_BYTES_GUESS, problem });
+  }
+  const add = (offset: number, reason: string | undefined, record?: FoundRecord): void => {
+    const bytes = record === undefined ? RECORD_BYTES_GUESS : bytesOf(record);
+    const finding = { from: offset, to: offset + 1, rank: AT_ONCE, bytes };
+    if (reason !== undefined)
+      findings.push({ ...finding, problem: { kind: 'problem', partition, offset, reason, record } });
+    else if (record === undefined) findings.push(finding);
+    else findings.push({ ...finding, rank: Number(record.timestamp) * (isNewest ? -1 : 1), record });
+  };
+  for (const { records, offsets, unevaluated, stop, fault } of pages) {
+    const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));
+    if (Array.isArray(records))
+      for (const one of records) add(one.offset, reasons.get(one.offset), { partition, ...one });
+    else for (const offset of offsets ?? reasons.keys()) add(offset, reasons.get(offset));
+    if (stop === 'oversized_record') add(fault!.offset!, 'too_large');
+  }
+  return isNewest ? findings.toReversed() : findings;
+}
+
+function bytesOf({ payload, key, headers = [], header_block: block }: FoundRecord): number {
+  const ofHeaders = headers.reduce(
+    (sum, one) => sum + RECORD_BYTES_GUESS / 2 + one.key.length + String(one.value?.value).length,
+    0,
+  );
+  return RECORD_BYTES_GUESS + ofHeaders + (payload?.length ?? 0) + (key?.length ?? 0) + (block?.length ?? 0);
+}

@@ -1,0 +1,161 @@
+/** Searches of random topics, in random steps, give what a plain read of each partition gives. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Histogram } from '../../src/core/histogram.js';
+import type { SearchQuery } from '../../src/search/query.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { Seeded } from '../support/random/seeded.js';
+import { ModelPartition, type ModelRecord } from '../support/search/model-partition.js';
+import { cel, placeOf, type Searched, SearchStage } from '../support/search/search-stage.js';
+
+type Placed = ModelRecord & { readonly partition: number };
+
+const BROKEN = '{"n":';
+/** A few of these fill a partition's room, so that matches are dropped and read again. */
+const PADDING = 'x'.repeat(400_000);
+
+let stage: SearchStage;
+beforeAll(async () => void (stage = await SearchStage.start({ WINNOW_SLICE_RECORDS_MAX: '100' })));
+afterAll(() => stage.close());
+
+function randomPartition(random: Seeded, largeShare: number): ModelPartition {
+  const partition = new ModelPartition();
+  let timeMs = 2000 + random.below(300);
+  for (let batches = random.pick(largeShare > 0 ? [4] : [0, 1, 5, 40]); batches > 0; batches--) {
+    const records = Array.from({ length: 1 + random.below(random.pick([3, 30])) }, () => ({
+      timeMs: (timeMs += random.below(4)) - (random.chance(0.1) ? random.below(200) : 0),
+      value: random.chance(0.02)
+        ? BROKEN
+        : `{"n":${random.below(100)},"p":"${random.chance(largeShare) ? PADDING : ''}"}`,
+      gap: random.chance(0.05) ? random.pick([1, 7, 5000]) : 0,
+    }));
+    partition.append(records, random.pick([undefined, undefined, 'commit', 'abort'] as const));
+  }
+  return partition;
+}
+
+/** The records between the offsets that the times give, in the order of the search. */
+function plainRead(log: ModelPartition, partition: number, { sinceUs, untilUs, order }: SearchQuery): Placed[] {
+  const start = sinceUs === undefined ? 0 : (log.offsetAt(sinceUs / 1000) ?? log.end);
+  const end = untilUs === undefined ? log.end : (log.offsetAt(untilUs / 1000) ?? log.end);
+  const records = log.records
+    .filter(({ offset }) => offset >= start && offset < end)
+    .map((one) => ({ ...one, partition }));
+  return order === 'newest' ? records.toReversed() : records;
+}
+
+function merged(lists: readonly Placed[][], sign: number): Placed[] {
+  const [left, all] = [lists.map((list) => [...list]), [] as Placed[]];
+  for (;;) {
+    const [first] = left.filter((list) => list.length > 0).toSorted((a, b) => sign * (a[0]!.timeMs - b[0]!.timeMs));
+    if (first === undefined) return all;
+    all.push(first.shift()!);
+  }
+}
+
+/** Goes from one continuation to the next, each with other limits. `between` runs after each event. */
+async function inSteps(random: Seeded, query: SearchQuery, between: () => void): Promise<Searched[]> {
+  const steps: Searched[] = [];
+  const isLimited = query.countsOnly === true && random.chance(0.5);
+  while (steps.at(-1)?.end.stop !== 'end_of_range') {
+    const limit = random.pick([1, 7, 100, 5000]);
+    const examined = random.pick([1, 10, 300, undefined]);
+    const budgets = {
+      examined,
+      bytes: random.pick([1, 3000, undefined, undefined]),
+      deadlineMs: random.chance(0.1) ? 0 : undefined,
+    };
+    const continuation = steps.at(-1)?.end.continuation;
+    const hasLimit = query.countsOnly === true ? isLimited : random.chance(0.5);
+    const mayCancel = random.chance(0.1);
+    const step = await stage.search({ ...query, budgets, continuation, limit: hasLimit ? limit : undefined }, () => {
+      between();
+      return mayCancel && random.chance(0.3);
+    });
+    expect(step.end.problem).toBeUndefined();
+    expect(step.end.totals.examined).toBeLessThanOrEqual(examined ?? Infinity);
+    expect(step.end.totals.matched).toBeLessThanOrEqual(hasLimit ? limit : Infinity);
+    if (!['cancelled', 'end_of_range'].includes(step.end.stop)) expect(step.end.continuation).not.toBe(continuation);
+    steps.push(step);
+  }
+  return steps;
+}
+
+async function trial(random: Seeded, place: 'broker' | 'kafka' | 'iggy'): Promise<void> {
+  const largeShare = random.chance(0.05) ? 0.5 : 0;
+  const partitions = Array.from({ length: 1 + random.below(5) }, () => randomPartition(random, largeShare));
+  const below = random.pick([0, 2, 30, 100]);
+  const time = () => (random.chance(0.4) ? (1950 + random.below(700)) * 1000 - random.pick([0, 1]) : undefined);
+  const query: SearchQuery = {
+    log: stage.topic(partitions, place, 1 + random.below(12)),
+    filter: cel(`n < ${below}`),
+    order: random.pick(['oldest', 'newest'] as const),
+    sinceUs: time(),
+    untilUs: time(),
+    isInverted: random.chance(0.2),
+    countsOnly: random.chance(0.2),
+    wantsHistogram: true,
+  };
+  const isMatch = ({ value }: Placed) =>
+    value !== BROKEN && (JSON.parse(value) as { n: number }).n < below !== query.isInverted;
+  const plain = partitions.map((log, partition) => plainRead(log, partition, query));
+  const deletes = random.chance(0.3);
+  const steps = await inSteps(random, query, () => {
+    const log = random.pick(partitions);
+    if (deletes && random.chance(0.3)) log.retain(random.below(log.end + 1));
+  });
+
+  const problems = steps.flatMap((step) => step.problems);
+  expect(problems.filter((one) => 'problem' in one)).toEqual([]);
+  const gaps = problems.filter((one) => 'deleted' in one);
+  for (const { partition, offset, deleted } of gaps)
+    expect(offset + deleted).toBeLessThanOrEqual(partitions[partition]!.start);
+  const isKept = ({ partition, offset }: Placed) =>
+    !gaps.some((gap) => gap.partition === partition && offset >= gap.offset && offset < gap.offset + gap.deleted);
+  const kept = plain.map((records) => records.filter(isKept));
+  const matches = merged(
+    kept.map((records) => records.filter(isMatch)),
+    query.order === 'newest' ? -1 : 1,
+  );
+  const found = steps.flatMap(({ records }) => records);
+  const total = (name: 'examined' | 'matched' | 'deleted') => steps.reduce((sum, { end }) => sum + end.totals[name], 0);
+  const { end } = steps.at(-1)!;
+
+  const broken = problems.filter((one) => 'reason' in one).map(placeOf);
+  expect(broken.toSorted()).toEqual(
+    kept
+      .flat()
+      .filter(({ value }) => value === BROKEN)
+      .map(placeOf)
+      .toSorted(),
+  );
+  expect(end.isComplete).toBe(gaps.length === 0);
+  expect(end.partitions.reduce((sum, { deleted = 0 }) => sum + deleted, 0)).toBe(total('deleted'));
+  if (query.countsOnly === true) expect(found).toEqual([]);
+  if (gaps.length > 0) {
+    // A match that was waited for may be gone, so only the order within a partition is certain.
+    const byPartition = (all: { partition: number; offset: number }[]) =>
+      all.toSorted((a, b) => a.partition - b.partition).map(placeOf);
+    if (query.countsOnly !== true) expect(byPartition(found)).toEqual(byPartition(matches));
+    return;
+  }
+  if (query.countsOnly !== true) expect(found.map(placeOf)).toEqual(matches.map(placeOf));
+  expect([total('examined'), total('matched')]).toEqual([plain.flat().length, matches.length]);
+  const [histogram, expected] = [new Histogram(), new Histogram()];
+  for (const step of steps) histogram.merge(step.end.histogram!);
+  for (const record of plain.flat()) expected.add(record.timeMs * 1000, 1, Number(isMatch(record)));
+  expect(histogram.counts()).toEqual(expected.counts());
+}
+
+describe('a search of a random topic', FUZZ_SUITE, () => {
+  it.each(['broker', 'kafka', 'iggy'] as const)(
+    'equals a plain read, and loses and repeats nothing: %s',
+    async (place) => {
+      for (let round = 0; round < fuzzScale(place === 'broker' ? 200 : 80, 3000); round++) {
+        const seed = fuzzSeed(1) + round;
+        await trial(new Seeded(seed), place).catch((thrown: Error) => {
+          throw Object.assign(thrown, { message: `seed ${seed}: ${thrown.message}` });
+        });
+      }
+    },
+  );
+});

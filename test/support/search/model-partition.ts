@@ -1,0 +1,114 @@
+/** A partition as a plain list of records, and the same records as Kafka's batches and as files. */
+import { appendFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileNameOf, offsetsNamed } from '../../../src/source/files/segment-name.js';
+import { kafkaBatch, sealBatch } from '../kafka/kafka-writer.js';
+import { encodeIggySegment } from '../segment/iggy-frames.js';
+
+const TRANSACTIONAL = 1 << 4;
+const CONTROL = 1 << 5;
+
+export interface ModelRecord {
+  readonly offset: number;
+  readonly timeMs: number;
+  readonly value: string;
+}
+
+interface Batch {
+  readonly first: number;
+  readonly last: number;
+  readonly bytes: Uint8Array;
+  /** Those that a reader sees. */
+  readonly records: readonly ModelRecord[];
+}
+
+export class ModelPartition {
+  readonly batches: Batch[] = [];
+  readonly aborted: { producerId: bigint; firstOffset: number; lastOffset: number }[] = [];
+  start = 0;
+  end = 0;
+  private folder: string | undefined;
+
+  get records(): ModelRecord[] {
+    return this.batches.flatMap(({ records }) => records).filter(({ offset }) => offset >= this.start);
+  }
+
+  /** Appends one batch. `gap` offsets before a record were compacted away. */
+  append(given: readonly { timeMs: number; value: string; gap?: number }[], ending?: 'commit' | 'abort'): this {
+    const records = given.map(({ timeMs, value, gap = 0 }) => ({ offset: (this.end += gap + 1) - 1, timeMs, value }));
+    const [first, producerId] = [records[0]!.offset, ending === undefined ? -1n : 7n];
+    const inputs = records.map(({ offset, timeMs, value }) => ({ offset, timestamp: timeMs, value }));
+    const bytes = kafkaBatch({
+      baseOffset: first,
+      records: inputs,
+      producerId,
+      attributes: ending ? TRANSACTIONAL : 0,
+    });
+    new DataView(bytes.buffer, bytes.byteOffset).setBigInt64(
+      35,
+      BigInt(Math.max(...given.map(({ timeMs }) => timeMs))),
+    );
+    this.batches.push({
+      first,
+      last: this.end - 1,
+      bytes: sealBatch(bytes),
+      records: ending === 'abort' ? [] : records,
+    });
+    if (ending === undefined) return this;
+    const last = this.end++;
+    const marker = { key: Uint8Array.of(0, 0, 0, ending === 'commit' ? 1 : 0), value: new Uint8Array(6) };
+    const control = kafkaBatch({
+      baseOffset: last,
+      records: [marker],
+      producerId,
+      attributes: TRANSACTIONAL | CONTROL,
+    });
+    this.batches.push({ first: last, last, bytes: control, records: [] });
+    if (ending === 'abort') this.aborted.push({ producerId, firstOffset: first, lastOffset: last });
+    return this;
+  }
+
+  /** Appends `count` records in batches of 100. */
+  fill(count: number, recordOf: (index: number) => { timeMs: number; value: string }): this {
+    for (let from = 0; from < count; from += 100)
+      this.append(Array.from({ length: Math.min(100, count - from) }, (_, at) => recordOf(from + at)));
+    return this;
+  }
+
+  offsetAt(timeMs: number): number | undefined {
+    return this.records.find((record) => record.timeMs >= timeMs)?.offset;
+  }
+
+  /** Writes files of `batchesEach` batches. */
+  write(folder: string, format: 'kafka' | 'iggy', batchesEach: number): void {
+    this.folder = folder;
+    mkdirSync(folder, { recursive: true });
+    let base = 0;
+    this.batches.forEach(({ first, last, bytes, records }, at) => {
+      if (at % batchesEach === 0 && (format === 'kafka' || records.length > 0)) base = at === 0 ? 0 : first;
+      const frames = records.map(({ offset, timeMs, value }) => {
+        return { offset, timestamp: BigInt(timeMs * 1000), payload: Buffer.from(value) };
+      });
+      appendFileSync(join(folder, fileNameOf(base)), format === 'kafka' ? bytes : encodeIggySegment(frames));
+      const aborted = this.aborted.find(({ lastOffset }) => lastOffset === last);
+      if (aborted === undefined || format !== 'kafka') return;
+      const entry = Buffer.alloc(34);
+      [aborted.producerId, aborted.firstOffset, last, last + 1].forEach((n, i) =>
+        entry.writeBigInt64BE(BigInt(n), 2 + 8 * i),
+      );
+      appendFileSync(join(folder, fileNameOf(base, 'txnindex')), entry);
+    });
+    if (this.batches.length === 0) writeFileSync(join(folder, fileNameOf(0)), '');
+  }
+
+  /** Deletes the records below `offset`. In a folder, only whole files go, and never the last one. */
+  retain(offset: number): void {
+    const { folder } = this;
+    if (folder === undefined) return void (this.start = Math.max(this.start, offset));
+    const bases = offsetsNamed(readdirSync(folder), 'log');
+    for (; bases.length > 1 && bases[1]! <= offset; this.start = bases[0]!) {
+      const base = bases.shift()!;
+      for (const kind of ['log', 'txnindex']) rmSync(join(folder, fileNameOf(base, kind)), { force: true });
+    }
+  }
+}

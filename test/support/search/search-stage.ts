@@ -1,0 +1,155 @@
+/** A runner with one worker, a store, and a mock cluster of two brokers that has one topic. Nothing is connected. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { loadConfig } from '../../../src/config/load.js';
+import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import { BrokerFault } from '../../../src/kafka/client/broker-fault.js';
+import { LOG_END, LOG_START } from '../../../src/kafka/client/questions.js';
+import { FETCH, LIST_OFFSETS, METADATA } from '../../../src/kafka/protocol/messages.js';
+import { loadModules } from '../../../src/pool/modules.js';
+import { ScanPool } from '../../../src/pool/scan-pool.js';
+import { NO_METRICS } from '../../../src/run/run-metrics.js';
+import { type Runtime, startRuntime } from '../../../src/runtime.js';
+import type { FoundRecord, SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../../../src/search/query.js';
+import { search } from '../../../src/search/search.js';
+import { TEST_SETTINGS } from '../test-settings.js';
+import type { ModelPartition } from './model-partition.js';
+
+export interface Searched {
+  readonly records: FoundRecord[];
+  readonly problems: SearchProblem[];
+  readonly end: SearchEnd;
+}
+
+export function cel(text: string): SearchQuery['filter'] {
+  return { dialect: 'cel', filter_text: text };
+}
+
+/** Such as `2:17`. */
+export function placeOf({ partition, offset }: { partition: number; offset: number }): string {
+  return `${partition}:${offset}`;
+}
+
+export class SearchStage {
+  readonly folder = mkdtempSync(join(tmpdir(), 'winnow-search-'));
+  runtime!: Runtime;
+  /** Even partitions are on node 1, and odd ones on node 2. */
+  partitions: ModelPartition[] = [];
+  topicId = '';
+  /** The nodes that can't be reached. */
+  down: number[] = [];
+  /** Such as `Fetch 2`. */
+  asked: string[] = [];
+  fetchedBytes = 0;
+  onFetch = (): void => {};
+  private topics = 0;
+
+  static async start(settings: Record<string, string> = {}): Promise<SearchStage> {
+    const stage = new SearchStage();
+    const places = { WINNOW_BROKERS_MAIN: 'kafka://broker.invalid:1', WINNOW_STORES_DATA: stage.folder };
+    const config = loadConfig('', { ...TEST_SETTINGS, ...places, ...settings });
+    stage.runtime = await startRuntime({
+      config,
+      workers: 1,
+      modules: await loadModules(config.pool.engine),
+      schemas: [],
+      continuationKeys: [new Uint8Array(32)],
+      metrics: NO_METRICS,
+      startPool: (options, warmUp) => ScanPool.start({ ...options, onRestart() {}, onFault() {} }, warmUp),
+    });
+    stage.runtime.runner.topics.clusterOf('main', 'main').ask = async (address, { api, write, read }) => {
+      const node = address?.port ?? [1, 2].find((one) => !stage.down.includes(one)) ?? 1;
+      stage.asked.push(`${api.name} ${node}`);
+      if (stage.down.includes(node)) throw new BrokerFault("can't be reached", true);
+      const reply = stage.answer(api.name, Buffer.from(write(api.newest)), api.newest);
+      const shared = Buffer.from(new SharedArrayBuffer(reply.length));
+      shared.set(reply);
+      return read(shared, api.newest);
+    };
+    return stage;
+  }
+
+  async close(): Promise<void> {
+    await this.runtime.close();
+    rmSync(this.folder, { recursive: true });
+  }
+
+  /** Makes a new topic, and forgets all about the last one. */
+  topic(
+    partitions: ModelPartition[],
+    place: 'broker' | 'kafka' | 'iggy' = 'broker',
+    batchesEach = 5,
+  ): SearchQuery['log'] {
+    const topic = `t${(this.topics += 1)}`;
+    const topicId = String(this.topics).padStart(32, '0');
+    Object.assign(this, { partitions, topicId, down: [], asked: [], fetchedBytes: 0, onFetch() {} });
+    if (place === 'broker') return { broker: 'main', source: { stream: 'main', topic } };
+    partitions.forEach((partition, id) => {
+      const folder = place === 'kafka' ? `${topic}-${id}` : `data/${topic}/${id}`;
+      partition.write(join(this.folder, folder), place, batchesEach);
+    });
+    return { store: 'data', source: { stream: 'data', topic } };
+  }
+
+  events(query: SearchQuery, signal = new AbortController().signal): AsyncGenerator<SearchEvent, void, void> {
+    const asker = { shard: 'default', arrivedAtMs: PROCESS_CLOCK.nowMs(), requestId: 'test' };
+    return search(this.runtime.runner, query, asker, signal);
+  }
+
+  /** Runs a search to its end. It is cancelled once `onEvent` returns true. */
+  async search(query: SearchQuery, onEvent?: (event: SearchEvent) => boolean | void): Promise<Searched> {
+    const [records, problems, stop] = [[] as FoundRecord[], [] as SearchProblem[], new AbortController()];
+    for await (const event of this.events(query, stop.signal)) {
+      if (event.kind === 'end') return { records, problems, end: event };
+      if (event.kind === 'records') records.push(...event.records);
+      if (event.kind === 'problem') problems.push(event);
+      if (onEvent?.(event) === true) stop.abort();
+    }
+    throw new Error('the search has no end');
+  }
+
+  private answer(name: string, body: Buffer, version: number): Uint8Array {
+    if (name === 'Metadata') {
+      const partitions = { decode: () => this.partitions.map((_, index) => ({ index, leaderId: 1 + (index % 2) })) };
+      const asked = METADATA.request.read(body, version).topics!;
+      const topics = asked.map((topic) => ({ name: topic.name, id: this.topicId, partitions }));
+      const brokers = [1, 2].map((nodeId) => ({ nodeId, host: 'broker.invalid', port: nodeId }));
+      return METADATA.reply.write({ brokers, topics }, version);
+    }
+    if (name === 'ListOffsets') {
+      const partitions = LIST_OFFSETS.request.read(body, version).topics[0]!.partitions.map(({ index, timeMs }) => {
+        const [log, time] = [this.partitions[index]!, Number(timeMs)];
+        return {
+          index,
+          offset: time === LOG_START ? log.start : time === LOG_END ? log.end : (log.offsetAt(time) ?? -1),
+        };
+      });
+      return LIST_OFFSETS.reply.write({ topics: [{ partitions }] }, version);
+    }
+    this.onFetch();
+    const { index, offset, bytesMax } = FETCH.request.read(body, version).topics[0]!.partitions[0]!;
+    const partitions = [{ index, ...this.fetch(this.partitions[index]!, Number(offset), bytesMax) }];
+    return FETCH.reply.write({ topics: [{ id: this.topicId, partitions }] }, version);
+  }
+
+  /** Like Kafka, it sends the first batch whole, and cuts the last one. */
+  private fetch({ batches, aborted, start, end }: ModelPartition, from: number, bytesMax: number) {
+    if (from < start || from > end) return { error: 1 };
+    const parts: Uint8Array[] = [];
+    let length = 0;
+    for (const { last, bytes } of batches) {
+      if (last < from || (length > 0 && length >= bytesMax)) continue;
+      parts.push(length === 0 ? bytes : bytes.subarray(0, bytesMax - length));
+      length += parts.at(-1)!.length;
+    }
+    this.fetchedBytes += length;
+    return {
+      highWatermark: BigInt(end),
+      lastStableOffset: BigInt(end),
+      logStart: BigInt(start),
+      aborted: aborted.filter(({ lastOffset }) => lastOffset >= from),
+      records: Buffer.concat(parts),
+    };
+  }
+}
