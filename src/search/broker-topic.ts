@@ -2,12 +2,13 @@
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { BROKER_CHUNK_BYTES } from '../core/limits/broker-limits.js';
+import { identityOfTopic } from '../core/log-identity.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { BrokerFault } from '../kafka/client/broker-fault.js';
 import { type Cluster, unlessAborted } from '../kafka/client/cluster.js';
 import { FetchedBatches } from '../kafka/client/fetched-batches.js';
 import { PartitionLog } from '../kafka/client/partition-log.js';
-import { LOG_END, offsetsAt, type PartitionName, type TopicOutline } from '../kafka/client/questions.js';
+import { LOG_END, offsetsAt, type PartitionName, printedId, type TopicOutline } from '../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { BrokerLog } from '../run/broker-log.js';
 import type { LogChunk } from '../source/log-chunk.js';
@@ -78,17 +79,17 @@ export class BrokerTopic {
 
   /**
    * Asks each leader once where its partitions end. An end that isn't told at once is undefined, and so are all if the
-   * topic is no longer the same.
+   * topic no longer has that `identity`.
    */
-  async ends(signal: AbortSignal): Promise<(number | undefined)[]> {
+  async ends(identity: string | undefined, signal: AbortSignal): Promise<(number | undefined)[]> {
     const known = this.#outline;
     if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
       const topic = await briefly(this.#cluster.topic(this.#name.topic));
       if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
       this.#outline = { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX };
-      if (topic.id !== known?.id) return [];
     }
-    const { leaders } = this.#outline!;
+    const { leaders, id: topicId } = this.#outline!;
+    if (identity !== undefined && identity !== identityOfTopic(printedId(topicId))) return [];
     const ends = leaders.map((): number | undefined => undefined);
     const asked = [...new Set(leaders)].map(async (leader) => {
       const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);

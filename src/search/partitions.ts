@@ -64,8 +64,8 @@ export class Partitions {
       for (const cursor of this.#cursors.values()) if (isOpen(cursor)) cursor.end = Infinity;
       return;
     }
-    const ends = await broker.ends(this.#signal);
     const known = this.all;
+    const ends = await broker.ends(known[0]?.identity, this.#signal);
     if (known.some((cursor) => isOpen(cursor) && ends[cursor.partition] === undefined)) await this.survey(isOpen);
     ends.forEach((end, id) => {
       if (end === undefined || partitions?.includes(id) === false) return;
