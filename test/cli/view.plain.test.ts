@@ -150,8 +150,8 @@ it('show says how to find out why nothing matched, and blames no codec for one b
     const listener = { records_examined: 9, records_matched, last_offsets: [{ partition_id: 2, offset: 8 }] };
     return viewLines({ ...plain, listener, left_out: { malformed: 1 } } as ViewStatus).join('\n');
   };
-  expect(lines(0)).toContain(": winnow grep 'a == 1' kafka://BROKER/orders/2 --codec auto");
-  expect(lines(1)).not.toMatch(/winnow grep|Check that/);
+  expect(lines(0)).toContain(`: winnow view preview ${name}`);
+  expect(lines(1)).not.toMatch(/view preview|Check that/);
 });
 
 it('delete keeps the topic, and gives the command that removes it', async () => {

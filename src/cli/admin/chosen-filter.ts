@@ -48,7 +48,7 @@ export async function chosenFilter(
   if (saved === undefined) {
     if (revision !== undefined)
       refuse('invalid_request', '--revision goes with --saved. Leave it out when you give --where or a file.');
-    return present === undefined ? definitionOf(file, options) : changed(present, file, options);
+    return present === undefined ? definitionOf(file, options) : changedFilter(present, file, options);
   }
   refuseWithoutFilter(options);
   const number = revision === undefined ? undefined : countOf(revision, '--revision');
@@ -56,7 +56,8 @@ export async function chosenFilter(
   return { filter_id, revision: number ?? (await filters.one(filter_id)).revision };
 }
 
-function changed(present: Revision, file: string | undefined, options: ChoiceArguments): FilterDefinition {
+/** Returns `present` with the text and the options that were given. */
+export function changedFilter(present: Revision, file: string | undefined, options: ChoiceArguments): FilterDefinition {
   const given = definitionOf(file, options, present);
   if (options.resetOptions === true) return given;
   if ((given.dialect ?? present.dialect) !== present.dialect) {

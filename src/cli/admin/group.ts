@@ -5,25 +5,19 @@
  * Exit codes: 0 success, 2 the service refused or was unreachable. `test` and `preview` have the exit codes of `winnow
  * test` and `winnow preview`.
  */
-import { statSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import type { GroupObject, Warned } from '../../client/change.js';
-import { WinnowError } from '../../client/errors.js';
 import { pathNamed } from '../../client/group-address.js';
-import type { GroupPreview } from '../../client/group-filter.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
 import { refuse } from '../../core/error-codes.js';
-import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
-import { checkSegmentFormat } from '../../segment/formats.js';
-import { countOf, readWhole } from '../command-output.js';
+import { countOf } from '../command-output.js';
 import { GROUP_ADVISER } from '../faults.js';
 import { type FilterArguments, filterOptions, hasFilter, refuseWithoutFilter } from '../filter-options.js';
-import { printPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
-import { type BoundsArguments, boundsOf, boundsOptions } from '../explain/range.js';
 import { type RecordArguments, recordOf, recordOptions } from '../explain/record-options.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
 import { definitionOf } from './saved-filter.js';
-import { type SegmentArguments, segmentOf, segmentOptions } from '../input/segment-argument.js';
+import { type PreviewArguments, previewGroup, previewOptions } from './preview-commands.js';
+import { schemasOption } from '../schemas-option.js';
 import {
   EXIT_DONE,
   type Member,
@@ -34,13 +28,10 @@ import {
   timeText,
   withService,
 } from './service-command.js';
-import { aligned, shown } from '../terminal-text.js';
+import { aligned } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
 import { printWarnings } from '../warnings.js';
 import { commitsOf, groupSubject, lagText, LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
-
-/** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
-const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
 
 interface GenerationArguments extends ServiceArguments {
   readonly generation?: string;
@@ -48,10 +39,6 @@ interface GenerationArguments extends ServiceArguments {
 
 interface ConfigureArguments extends ServiceArguments, ChoiceArguments {
   readonly replace?: true;
-}
-
-interface PreviewArguments extends ServiceArguments, SegmentArguments, BoundsArguments, ShownArguments {
-  readonly store?: string;
 }
 
 interface AckArguments extends GenerationArguments {
@@ -136,21 +123,15 @@ export function register(program: Command): void {
         printTest(await groupOf(winnow, [s, t, g]).filter().test(recordOf(options)), options, output, GROUP_ADVISER),
       ),
   );
-  shownOptions(
-    boundsOptions(segmentOptions(command('preview', "show what a group's filter does with a range of records"))),
-  )
-    .argument('<file>', 'segment file; it is sent to the service')
+  previewOptions(schemasOption(command('preview', "show what a group's filter does with a sample of records")))
     .option(
       '--store <name>',
-      "read the file from this store of the service instead of sending it; its format isn't detected then, so give --format unless it is iggy",
+      "read from this store of the service: the topic, or one file, whose format isn't detected then, so give --format unless it is iggy",
     )
-    .action((...[s, t, g, file, options]: [...Names, string, PreviewArguments]) =>
-      withService('group preview', options, async ({ winnow, output }) => {
-        const range = { ...segmentSent(file, options), ...boundsOf(options), ...shownOf(options) };
-        const asked = groupOf(winnow, [s, t, g]).filter().preview(range);
-        const reply = await asked.catch((thrown: unknown) => rethrowWithFormatHint(thrown, options));
-        return printPreview({ reply }, options, output, GROUP_ADVISER);
-      }),
+    .action((...[s, t, g, names, options]: [...Names, string[], PreviewArguments]) =>
+      withService('group preview', options, ({ winnow, output }) =>
+        previewGroup(groupOf(winnow, [s, t, g]).filter(), names, options, output),
+      ),
     );
   command('offsets', 'show the last acknowledged offset of each partition')
     .addHelpText('after', OFFSETS_HELP)
@@ -266,40 +247,6 @@ async function configure(
   return 'filter' in filter
     ? group.filter().configure(filter, how)
     : group.filter().configureWith(filter.filter_id, filter.revision, how);
-}
-
-/** Returns the segment to preview: a path in one of the service's stores, or the bytes of a local file. */
-function segmentSent(file: string, options: PreviewArguments): Pick<GroupPreview, 'segments' | 'partition_id'> {
-  if (options.store !== undefined) {
-    const format = checkSegmentFormat(options.format ?? 'iggy', '--format');
-    const base = format === 'ndjson' ? { base_offset: countOf(options.baseOffset ?? '0', '--base-offset') } : {};
-    const read = { sealed: options.unsealed !== true, verify_checksums: options.verify === true };
-    return { segments: [{ format, store: options.store, path: file, ...read, ...base }] };
-  }
-  const { partitionId, segment } = segmentOf(file, options);
-  const { store: _store, path: _path, ...read } = segment;
-  const { size } = statSync(file);
-  if (size > SENT_BYTES_MAX) {
-    refuse(
-      'too_large',
-      `${file} is too large to be sent. Put it in a store of the service and name that with --store.`,
-      {
-        limit: SENT_BYTES_MAX,
-        given: size,
-      },
-    );
-  }
-  return { partition_id: partitionId, segments: [{ ...read, bytes: readWhole(file) }] };
-}
-
-/** A file in a store is out of the command's reach, so its format can't be detected. The wrong one looks like damage. */
-function rethrowWithFormatHint(thrown: unknown, { store, format }: PreviewArguments): never {
-  const isDamage = thrown instanceof WinnowError && thrown.code === 'source_corrupt';
-  if (!isDamage || store === undefined || format !== undefined) throw thrown;
-  return refuse(
-    thrown.code,
-    `${shown(thrown.message)}\nA file in a store is read as iggy. For a Kafka segment, give --format kafka.`,
-  );
 }
 
 async function offsets(access: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {

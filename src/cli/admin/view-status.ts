@@ -1,7 +1,6 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
 import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
-import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { cut, shown } from '../terminal-text.js';
 import { knownLag, lagText, readerProblems, statusMembers, type Subject } from './group-status.js';
 import { type Member, memberLines } from './service-command.js';
@@ -70,17 +69,10 @@ export function viewLines(status: ViewStatus): string[] {
   ]);
 }
 
-/** A misspelt field matches nothing, and is no fault. `winnow grep` finds it. */
-function noMatchHint({ topic, revision, listener }: ViewStatus): string | undefined {
-  if (!listener?.records_examined || listener.records_matched > 0 || revision?.dialect !== EXPRESSION_DIALECT)
-    return undefined;
-  const log = `kafka://BROKER/${topic}/${listener.last_offsets[0]?.partition_id ?? 0}`;
-  const command = commandText(
-    'winnow grep',
-    [revision.filter_text, log],
-    `--codec ${String(revision.beside['codec'])}`,
-  );
-  return `To see why, run this with your broker's HOST:PORT: ${command}`;
+/** A misspelt field matches nothing, and is no fault. A preview finds it. */
+function noMatchHint({ name, revision, listener }: ViewStatus): string | undefined {
+  if (!listener?.records_examined || listener.records_matched > 0 || revision === undefined) return undefined;
+  return `To see why: ${commandText('winnow view preview', [name])}`;
 }
 
 /** Whole sentences, each with its advice. */

@@ -1,7 +1,7 @@
 /**
  * `winnow view …` manages the views of a running service (docs/views.md).
  *
- * Exit codes: 0 success, 2 the service refused or was unreachable.
+ * Exit codes: 0 success, 2 the service refused or was unreachable. `preview` has its own (`preview-commands.ts`).
  */
 import type { Command } from 'commander';
 import type { Warned } from '../../client/change.js';
@@ -10,9 +10,11 @@ import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { countOf } from '../command-output.js';
-import { aligned } from '../terminal-text.js';
+import { filterOptions } from '../filter-options.js';
+import { aligned, shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
+import { presentOf, type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
 import {
   EXIT_DONE,
   type ServiceAccess,
@@ -27,6 +29,8 @@ const EXAMPLES = `
 Examples:
   winnow view create eu-orders --topic orders --where 'region == "eu"'
   kcat -C -b 127.0.0.1:9192 -t eu-orders
+  winnow view preview eu-orders
+  winnow view preview eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --where 'region in ["eu", "uk"]'
   winnow view change eu-orders --fault-policy drop
   winnow view skip eu-orders --partition 0 --offset 41`;
@@ -82,6 +86,13 @@ export function register(program: Command): void {
   choiceOptions(command('change', "replace a view's filter, or only some of its options", change)).addOption(
     resetOption(),
   );
+  const about = "try a view's filter on the newest records; with a new filter, show which records would come and go";
+  previewOptions(filterOptions(serviceCommand(parent, 'preview', about).argument('<name>', 'name of the view')))
+    .option('--filter <file>', 'file with the new filter, - for standard input')
+    .addOption(resetOption())
+    .action((name: string, names: string[], options: PreviewArguments) =>
+      withService('view preview', options, (access) => previewView(access, name, names, options)),
+    );
   serviceCommand(parent, 'list', 'list views with their filters and what stops them').action(list);
   command('show', 'show a view with its filter, counts, problems, and the lag of its groups', async ({ view }) => {
     const status = await view.status();
@@ -142,12 +153,17 @@ async function change(call: ViewCall): Promise<Result> {
 
 /** The change has been made, so the command succeeds even if the caller may not read the status. */
 async function described(
-  { view, output, options }: ViewCall,
+  { winnow, view, output, options }: ViewCall,
   reply: Warned<ViewObject>,
   lastLine: (status: ViewObject & Partial<ViewStatus>) => string,
 ): Promise<Result> {
   printWarnings(output, reply.warnings, options.where);
   const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? reply;
+  // A misspelt field matches nothing, and is no fault. Only the topic's records show it.
+  const { stream, topic, revision } = status;
+  const range = { source: { stream, topic }, broker: stream, max_records: 0 };
+  const preview = revision && (await unless(winnow.filters.preview(presentOf(revision), range)));
+  for (const hint of preview?.hints ?? []) output.error(`warning   ${shown(hint)}`);
   return [{ ...reply, address: status.address }, [...definitionLines(status), '', lastLine(status)]];
 }
 

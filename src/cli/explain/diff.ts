@@ -35,6 +35,7 @@ type Side = (typeof SIDES)[number];
 /** What the output calls the two filters. */
 type Titles = Readonly<Record<Side, string>>;
 const TITLES: Titles = { a: 'A', b: 'B' };
+export const CHANGE_TITLES: Titles = { a: 'old', b: 'new' };
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
@@ -133,6 +134,9 @@ function replyLines(reply: DiffReply, unit: string | undefined, titles: Titles):
     different === 0
       ? `the filters deliver the same records${reply.sample?.is_whole === false ? ' in this sample' : ''}`
       : `the filters differ on ${figure(different)} of ${figure(examined)} records (${percent(different, examined)})`,
+    ...(titles === CHANGE_TITLES && different > 0
+      ? [`with the new filter, ${figure(reply.only_b.count)} would come and ${figure(reply.only_a.count)} would go`]
+      : []),
   ];
 }
 

@@ -17,7 +17,7 @@ export interface NamedFault {
 }
 
 /** How to find the field behind a `type_mismatch`. */
-export const PREVIEW_HINT = '"winnow preview" shows which one differs, in a segment such as a partition\'s .log file.';
+export const PREVIEW_HINT = '"winnow preview" shows which one differs.';
 
 /** A group or a view. Without `names`, its commands have placeholders. */
 export interface Advised {

@@ -1,0 +1,140 @@
+/**
+ * `winnow group preview` and `winnow view preview` try the filter of a group or view, with the exit codes of `winnow
+ * preview`, or of `winnow diff` if a new filter is given.
+ *
+ * The service reads their own topic, with its schemas. It can't reach the command's inputs, so those are read here with
+ * a copy of the filter. Only a group's single small segment is sent to it.
+ */
+import { statSync } from 'node:fs';
+import type { Command } from 'commander';
+import type { FilterDefinition, Revision } from '../../client/change.js';
+import { WinnowError } from '../../client/errors.js';
+import type { GroupFilter, GroupPreview } from '../../client/group-filter.js';
+import { refuse } from '../../core/error-codes.js';
+import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
+import { checkSegmentFormat, recogniseFormat } from '../../segment/formats.js';
+import { type CommandOutput, countOf, readWhole } from '../command-output.js';
+import { CHANGE_TITLES, printDiff, runDiff } from '../explain/diff.js';
+import { printPreview, runPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
+import { boundsOf, checkStandardInput, type RangeArguments, rangeOptions } from '../explain/range.js';
+import { GROUP_ADVISER, SERVICE_ADVISER } from '../faults.js';
+import { type GivenFilter, hasFilter, hasOptions } from '../filter-options.js';
+import { segmentOf } from '../input/segment-argument.js';
+import { headOfFile } from '../input/segment-format.js';
+import { shown } from '../terminal-text.js';
+import { changedFilter, type ChoiceArguments } from './chosen-filter.js';
+import { sentSchemasOf } from './saved-filter.js';
+import type { ServiceAccess, ServiceArguments } from './service-command.js';
+
+/** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
+const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
+
+export interface PreviewArguments extends ServiceArguments, RangeArguments, ShownArguments, ChoiceArguments {
+  readonly partition?: string;
+  /** Only for a group. */
+  readonly store?: string;
+  /** Only for a view. */
+  readonly filter?: string;
+}
+
+/** Adds the inputs and options that both commands have. */
+export function previewOptions(command: Command): Command {
+  return shownOptions(rangeOptions(command, 'its own topic')).option(
+    '--partition <id>',
+    'only this partition of its own topic',
+  );
+}
+
+export async function previewGroup(
+  filter: GroupFilter,
+  names: readonly string[],
+  options: PreviewArguments,
+  output: CommandOutput,
+): Promise<number> {
+  const range = rangeOf(names, options);
+  const place =
+    names.length === 0 ? options.store !== undefined && { store: options.store } : segmentSent(names, options);
+  if (place === undefined) return runPreview(names, givenOf(presentOf((await filter.get()).revision)), options, output);
+  const asked = filter.preview({ ...place, ...range, ...shownOf(options), schemas: sentSchemasOf(options) });
+  const reply = await asked.catch((thrown: unknown) => rethrowWithFormatHint(thrown, names, options));
+  return printPreview({ reply }, options, output, GROUP_ADVISER);
+}
+
+export async function previewView(
+  { winnow, output }: ServiceAccess,
+  name: string,
+  names: readonly string[],
+  options: PreviewArguments,
+): Promise<number> {
+  checkStandardInput(names.length === 0 ? [name] : names, options.filter);
+  const { stream, topic, state, revision } = await winnow.view(name).status();
+  if (state === 'deleted') refuse('not_found', `View ${name} is deleted.`);
+  if (revision === undefined) refuse('forbidden', "Previewing a view's filter requires filter:read.");
+  // The options about schemas say how to read the records, and don't change the filter.
+  const { schemas: _folder, schemaRegistry: _registry, schemaIdBytes: _bytes, ...change } = options;
+  const isChanged = hasFilter(options.filter, change) || hasOptions(change) || change.resetOptions === true;
+  const [a, b] = [presentOf(revision), isChanged && changedFilter(revision, options.filter, change)];
+  if (b && shownOf(options).max_records > 0)
+    refuse('invalid_request', 'A comparison shows offsets, not records. Leave out --records, or the new filter.');
+  const range = { source: { stream, topic }, broker: stream, ...rangeOf(names, options) };
+  if (names.length > 0) {
+    if (b) return runDiff(names, { a: givenOf(a), b: givenOf(b) }, options, output, CHANGE_TITLES);
+    return runPreview(names, givenOf(a), options, output);
+  }
+  const asked = { ...range, schemas: sentSchemasOf(options) };
+  if (b)
+    return printDiff(
+      { reply: await winnow.filters.diff(a, b, asked) },
+      options,
+      output,
+      () => SERVICE_ADVISER,
+      CHANGE_TITLES,
+    );
+  const reply = await winnow.filters.preview(a, { ...asked, ...shownOf(options) });
+  return printPreview({ reply }, options, output, GROUP_ADVISER);
+}
+
+function rangeOf(names: readonly string[], options: PreviewArguments): GroupPreview {
+  const { partition, from } = options;
+  if (partition !== undefined && names.length > 0)
+    refuse('invalid_request', 'Give either --partition or an input, such as kafka://HOST:PORT/TOPIC/PARTITION.');
+  if (partition === undefined && from !== undefined && names.length === 0)
+    refuse('invalid_request', '--from goes with one partition. Add --partition.');
+  return { ...boundsOf(options), ...(partition !== undefined && { partition_id: countOf(partition, '--partition') }) };
+}
+
+export function presentOf({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
+  return { ...beside, dialect, filter };
+}
+
+function givenOf({ filter, ...options }: FilterDefinition): GivenFilter {
+  return { ...options, filter_text: filter as string };
+}
+
+/** Returns a path in one of the service's stores, or the bytes of a local segment. Undefined for other inputs. */
+function segmentSent([file, ...others]: readonly string[], options: PreviewArguments): GroupPreview | undefined {
+  if (options.store !== undefined) {
+    if (others.length > 0) refuse('invalid_request', '--store goes with one file, or with none for the whole topic.');
+    const format = checkSegmentFormat(options.format ?? 'iggy', '--format');
+    const base = format === 'ndjson' ? { base_offset: countOf(options.baseOffset ?? '0', '--base-offset') } : {};
+    const read = { sealed: options.unsealed !== true, verify_checksums: options.verify === true };
+    return { segments: [{ format, store: options.store, path: file!, ...read, ...base }] };
+  }
+  const stats =
+    others.length === 0 && options.schemaRegistry === undefined && statSync(file!, { throwIfNoEntry: false });
+  if (!stats || !stats.isFile() || stats.size > SENT_BYTES_MAX) return undefined;
+  if ((options.format ?? recogniseFormat(headOfFile(file!)) ?? 'ndjson') === 'ndjson') return undefined;
+  const { partitionId, segment } = segmentOf(file!, options);
+  const { store: _store, path: _path, ...read } = segment;
+  return { partition_id: partitionId, segments: [{ ...read, bytes: readWhole(file!) }] };
+}
+
+/** A file in a store is out of the command's reach, so its format can't be detected. The wrong one looks like damage. */
+function rethrowWithFormatHint(thrown: unknown, names: readonly string[], { store, format }: PreviewArguments): never {
+  const isDamage = thrown instanceof WinnowError && thrown.code === 'source_corrupt';
+  if (!isDamage || names.length === 0 || store === undefined || format !== undefined) throw thrown;
+  return refuse(
+    thrown.code,
+    `${shown(thrown.message)}\nA file in a store is read as iggy. For a Kafka segment, give --format kafka.`,
+  );
+}
