@@ -26,6 +26,10 @@ import type { ScanRequest } from '../wire/scan-request.js';
 /** Parts of a broker's log are fetched this many ahead, which hides the round trips. Each holds one small chunk. */
 const PARTS_AHEAD = 16;
 
+/** A partition takes a few ms, so each adds this much to the deadline, up to a time that clients still wait for. */
+const PARTITION_MS = 10;
+const DEADLINE_MS_MAX = 20_000;
+
 export type SampleAsker = Asker & Pick<RunRequest, 'mayRead'>;
 
 export interface Part {
@@ -59,6 +63,7 @@ export class Sample<Answer extends RangeRead> {
   private examined = 0;
   private bytes = 0;
   private spentMs = 0;
+  private deadlineMsMax = DEADLINE_MS_MAX;
   /** Set once a budget has left records unread. */
   private cutBy: RangeRead['budget'];
 
@@ -76,7 +81,11 @@ export class Sample<Answer extends RangeRead> {
     gone: AbortSignal,
   ): Promise<Sample<Answer>> {
     const sample = new Sample<Answer>(runner, asker, gone);
-    const { prepared, job } = await runner.prepareExplain(plan, asker, gone);
+    const capped: typeof plan = (input) => {
+      sample.deadlineMsMax = Math.min(DEADLINE_MS_MAX, input.caps.deadline_ms);
+      return plan(input);
+    };
+    const { prepared, job } = await runner.prepareExplain(capped, asker, gone);
     const { answer, found } = await runner.explain<Answer>(prepared, job, gone);
     sample.spec = prepared.planned.spec;
     sample.job = { ...job, found } as ExplainJob;
@@ -91,6 +100,10 @@ export class Sample<Answer extends RangeRead> {
   /** True after a fault, damage, the deadline or a shutdown. */
   get isOver(): boolean {
     return this.last.stop !== 'end_of_visible' && this.last.stop !== 'budget';
+  }
+
+  private get deadlineMs(): number {
+    return Math.min(this.spec.budgets.deadline_ms + this.origins.size * PARTITION_MS, this.deadlineMsMax);
   }
 
   /** Counts a partition or file that the sample is meant to cover. */
@@ -114,7 +127,7 @@ export class Sample<Answer extends RangeRead> {
   async read(parts: readonly Part[]): Promise<PartRead[]> {
     const { runner, asker, gone } = this;
     const startedAtMs = PROCESS_CLOCK.nowMs();
-    const deadlineAtMs = startedAtMs + this.spec.budgets.deadline_ms - this.spentMs;
+    const deadlineAtMs = startedAtMs + this.deadlineMs - this.spentMs;
     const slot = (await runner.admit(asker.shard, startedAtMs, gone)) ?? refuseClientGone();
     const done = new AbortController();
     const stop = AbortSignal.any([gone, runner.stopped, done.signal]);
@@ -144,8 +157,8 @@ export class Sample<Answer extends RangeRead> {
     const { last, lastPart, origins, problems, cutBy, examined, isOver } = this;
     if (examined === 0 && problems.size > 0 && problems.size === origins.size)
       throw new Refusal([...problems.values()][0]!);
-    const { max_examined, max_examined_bytes, deadline_ms } = this.spec.budgets;
-    const budgets = { max_examined, max_examined_bytes, deadline_ms };
+    const { max_examined, max_examined_bytes } = this.spec.budgets;
+    const budgets = { max_examined, max_examined_bytes, deadline_ms: this.deadlineMs };
     const { next_scan_offset: _next, ...unordered } = last;
     // Only one partition that is read forwards has a next offset.
     const goesOn = origins.size === 0 || (origins.size === 1 && lastPart !== undefined && lastPart.end === undefined);

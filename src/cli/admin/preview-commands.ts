@@ -12,12 +12,13 @@ import { WinnowError } from '../../client/errors.js';
 import type { GroupFilter, GroupPreview } from '../../client/group-filter.js';
 import { refuse } from '../../core/error-codes.js';
 import { JSON_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
+import { groupAdvice } from '../../core/record/fault-advice.js';
 import { checkSegmentFormat, recogniseFormat } from '../../segment/formats.js';
 import { type CommandOutput, countOf, readWhole } from '../command-output.js';
 import { CHANGE_TITLES, printDiff, runDiff } from '../explain/diff.js';
 import { printPreview, runPreview, shownOf, type ShownArguments, shownOptions } from '../explain/preview.js';
 import { boundsOf, checkStandardInput, type RangeArguments, rangeOptions } from '../explain/range.js';
-import { GROUP_ADVISER, SERVICE_ADVISER } from '../faults.js';
+import { type Adviser, GROUP_ADVISER } from '../faults.js';
 import { type GivenFilter, hasFilter, hasOptions } from '../filter-options.js';
 import { segmentOf } from '../input/segment-argument.js';
 import { headOfFile } from '../input/segment-format.js';
@@ -81,17 +82,12 @@ export async function previewView(
     if (b) return runDiff(names, { a: givenOf(a), b: givenOf(b) }, options, output, CHANGE_TITLES);
     return runPreview(names, givenOf(a), options, output);
   }
+  const advise: Adviser = (fault) => groupAdvice([fault], undefined, { kind: 'view', names: [name] }).join(' ');
   const asked = { ...range, schemas: sentSchemasOf(options) };
   if (b)
-    return printDiff(
-      { reply: await winnow.filters.diff(a, b, asked) },
-      options,
-      output,
-      () => SERVICE_ADVISER,
-      CHANGE_TITLES,
-    );
+    return printDiff({ reply: await winnow.filters.diff(a, b, asked) }, options, output, () => advise, CHANGE_TITLES);
   const reply = await winnow.filters.preview(a, { ...asked, ...shownOf(options) });
-  return printPreview({ reply }, options, output, GROUP_ADVISER);
+  return printPreview({ reply }, options, output, advise);
 }
 
 function rangeOf(names: readonly string[], options: PreviewArguments): GroupPreview {

@@ -72,7 +72,8 @@ export function rangeLine(reply: RangeRead, unit = 'partition'): string {
   const end = `${reasons[stop] ?? `up to a stop (${stop})`}, ${mib} MiB${goOn}`;
   if (sample === undefined) return end;
   const all = `${figure(sample.partitions)} ${unit}${sample.partitions === 1 ? '' : 's'}`;
-  return `in ${sample.is_whole ? all : `a sample from ${figure(sample.partitions_examined)} of ${all}`}, ${end}`;
+  const part = unit === 'partition' && next === undefined ? 'the newest records of' : 'a sample from';
+  return `in ${sample.is_whole ? all : `${part} ${figure(sample.partitions_examined)} of ${all}`}, ${end}`;
 }
 
 /** For example `17`, or in a sample `2:17` for partition 2, or `17 in a.ndjson`. */
