@@ -15,7 +15,6 @@ import type {
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
-import type { Path } from '../core/record/path.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
@@ -23,6 +22,7 @@ import type { Isolation, PartitionListing, PartitionName, PartitionSeen } from '
 import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
 import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
+import type { HintState } from '../filter/advice/hints.js';
 import type { StopName } from '../core/stop-names.js';
 import type { LeftOut, PageFault, PageRecord } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
@@ -302,17 +302,7 @@ export interface PreviewFound {
   readonly verdicts: Pick<PreviewReply, 'matched' | 'rejected' | 'unevaluated_count' | 'dropped' | 'left_out'>;
   /** Sample records by class, each class in the order of reading. At most `maxRecords` in total. */
   readonly records: readonly (readonly PreviewRecord[])[];
-  readonly unseen: UnseenField[];
-}
-
-/** A field that no record has had so far. */
-export interface UnseenField {
-  readonly written: string;
-  readonly path: Path;
-  /** The most steps of the path that a record had, or −1 before the first payload. */
-  depth: number;
-  /** The keys that were found after those steps. */
-  keys: readonly string[];
+  readonly hints: HintState;
 }
 
 /** Carried from slice to slice of a diff. */

@@ -10,7 +10,7 @@ it.each([
   [['login == "a"'], 'no record has the field `login`; did you mean `sender.login`?'],
   [
     ['labels.name == "bug"'],
-    'no record has the field `labels.name`; to look into the list, write `labels.exists(x, x.name …)`',
+    'no record has the field `labels.name`; to look into the list, write `labels.exists(x, x.name == "bug")`',
   ],
   [['login.id == 1'], 'no record has the field `login.id`'],
   [['a = 1'], '  ^'],

@@ -10,7 +10,8 @@ import { Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, sourcesOf } from '../../filter/ir.js';
-import type { Datum } from '../../filter/oracle/decode-by-schema.js';
+import type { Reading } from '../../filter/oracle/evaluate.js';
+import type { RegexEngine } from '../../filter/text/regex.js';
 import { rustRegexEngine } from '../../filter/text/rust-regex.js';
 import { ScanCompiler } from '../../scan/compile/compile.js';
 import type { SchemaCache } from '../../scan/compile/schema-cache.js';
@@ -23,6 +24,8 @@ import type { CompilingEngine, LocalDeps } from '../local-engine.js';
 
 export class Payloads {
   readonly filter: LoweredFilter;
+  readonly dialect: string;
+  readonly regex: RegexEngine;
   readonly limits: EvaluationLimits;
   /** Set once the registry has failed. It isn't asked again, because every record would wait for all the retries. */
   trouble: string | undefined;
@@ -47,6 +50,8 @@ export class Payloads {
     const compiler = new ScanCompiler(engine, clock, false, undefined, inFolder, payloadBytesMax, schemaOptions);
     this.decoder = new RecordDecoder(compiler, filter, listed);
     this.filter = this.decoder.filter;
+    this.dialect = filter.dialect;
+    this.regex = compiler.regex;
     this.limits = compiler.limits;
     this.schemaCache = compiler.schemaCache;
     this.registry = registry;
@@ -61,9 +66,11 @@ export class Payloads {
     return found;
   }
 
-  /** Returns null for a tombstone. */
-  decode(found: Undecoded): Promise<Datum | null> {
-    return this.read('payloads', () => this.decoder.readingOf(found).datum);
+  /** Returns the record with its payload decoded. */
+  async readingOf(found: Undecoded): Promise<Reading> {
+    let reading!: Reading;
+    await this.read('payloads', () => (reading = this.decoder.readingOf(found)).datum);
+    return reading;
   }
 
   isPlain(found: Undecoded): boolean {

@@ -3,6 +3,7 @@
  * compiling a filter returns (docs/contract/scan-protocol.md §2).
  */
 import type { CodecName } from '../../core/codecs.js';
+import type { Suspect } from '../advice/hints.js';
 import type { FilterSummary } from '../advice/summary.js';
 import type { WarningReason } from '../advice/warning-reasons.js';
 import type { FaultPolicy, LoweredFilter, RecordPolicy } from '../ir.js';
@@ -70,6 +71,8 @@ export interface Dialect {
   readonly compile: CompileFilter;
   /** Converters to other languages, by the name of the target language. */
   readonly conversions?: Readonly<Record<string, ConvertFilter>>;
+  /** The parts of a compiled filter that hints may blame. Without it, the language gets no hints. */
+  readonly suspectsOf?: (filter: LoweredFilter, regex: RegexEngine) => readonly Suspect[];
 }
 
 export interface CompileOptions {

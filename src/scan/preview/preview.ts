@@ -11,6 +11,8 @@ import { PREVIEW_TEXT_BYTES } from '../../core/limits/service-limits.js';
 import { FAULT, type Outcome, reasonOf, SCHEMA_PENDING, SELECTED, verdictOf } from '../../core/record/verdict.js';
 import { Evaluator } from '../../filter/oracle/evaluate.js';
 import { Funnel, type FunnelNode } from '../../filter/advice/funnel.js';
+import { Hints } from '../../filter/advice/hints.js';
+import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
 import type { Program } from '../../filter/engine/program.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
@@ -20,7 +22,6 @@ import { policyFor } from '../fault-policy.js';
 import type { CompiledFilterEntry, CompiledScan } from '../compile/compile.js';
 import { explanationOf, verdictMembers } from '../compile/filter-tasks.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
-import { fieldsOf, hintsOf, stillUnseen } from './preview-fields.js';
 import { ScanProgress } from '../progress.js';
 import type { SliceRunner, SliceExplainer } from '../slice.js';
 import type { ScanSpec } from '../plan/spec.js';
@@ -32,7 +33,6 @@ import type {
   PreviewTask,
   ScanState,
   SliceTask,
-  UnseenField,
   WorkerReply,
 } from '../task.js';
 import { ExplainingProgram } from './explaining-program.js';
@@ -82,9 +82,12 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
 
   program(scan: CompiledScan, cursor: FrameCursor): Program {
     this.scan = scan;
-    const { lowered } = scan.entries[0]!;
-    const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), this.runner.compiler.regex);
-    this.judge = new PreviewProgram(evaluator, cursor, this.task, this.runner.compiler.limits);
+    const { lowered, policy } = scan.entries[0]!;
+    const { regex, limits } = this.runner.compiler;
+    const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
+    const dialect = 'dialect' in policy.policy ? dialectNamed(policy.policy.dialect) : undefined;
+    const hints = new Hints(dialect?.suspectsOf?.(lowered, regex) ?? [], regex, this.task.found?.hints);
+    this.judge = new PreviewProgram(evaluator, hints, cursor, this.task, limits);
     return this.judge;
   }
 
@@ -93,7 +96,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       verdicts: this.verdicts,
       funnel: this.judge.funnel.state,
       records: this.judge.records,
-      unseen: this.judge.unseen,
+      hints: this.judge.hints.state,
     };
   }
 
@@ -104,8 +107,8 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     for (const name of ['matched', 'rejected', 'unevaluated_count', 'dropped'] as const) verdicts[name] += totals[name];
     for (const [reason, count] of Object.entries(totals.left_out ?? {}))
       addTo((verdicts.left_out ??= {}), reason, count);
-    const { funnel, records, unseen } = this.judge;
-    const hints = hintsOf(unseen);
+    const { funnel, records } = this.judge;
+    const hints = this.judge.hints.sentences();
     return {
       policy: entries[0]!.policy.policy,
       ...progressMembers(spec, state),
@@ -149,19 +152,19 @@ const CLASS_REJECTED = 3;
 class PreviewProgram extends ExplainingProgram {
   readonly funnel: Funnel;
   readonly records: PreviewRecord[][];
-  unseen: UnseenField[];
+  readonly hints: Hints;
   private readonly evaluator: Evaluator;
   private readonly cursor: FrameCursor;
   private readonly task: PreviewTask;
 
-  constructor(evaluator: Evaluator, cursor: FrameCursor, task: PreviewTask, limits: EvaluationLimits) {
+  constructor(evaluator: Evaluator, hints: Hints, cursor: FrameCursor, task: PreviewTask, limits: EvaluationLimits) {
     super(limits);
     this.evaluator = evaluator;
     this.cursor = cursor;
     this.task = task;
     const { found } = task;
     this.funnel = new Funnel(evaluator, found?.funnel ?? null);
-    this.unseen = found?.unseen ?? fieldsOf(evaluator.filter);
+    this.hints = hints;
     this.records = Array.from({ length: CLASSES }, (_, kind) => [...(found?.records[kind] ?? [])]);
   }
 
@@ -171,9 +174,17 @@ class PreviewProgram extends ExplainingProgram {
     const { filter } = this.evaluator;
     // A record that stops the pass isn't counted.
     if (!stopsAt(outcome, filter)) this.funnel.count(this.cursor.frame.offset, this.task.origin);
-    this.unseen = stillUnseen(this.unseen, this.evaluator, this.record, this.limits);
+    if (!this.hints.isCleared) this.addToHints();
     this.keep(classOf(outcome, filter), outcome);
     return this.evaluator.counted(outcome, this.record, this.limits);
+  }
+
+  /** A fix may name a header that the filter doesn't read. */
+  private addToHints(): void {
+    const { record } = this;
+    const headers: typeof record.headers = (need) => record.headers('all') ?? record.headers(need);
+    const reading = this.evaluator.read({ ...record, headers }, this.limits);
+    if (reading !== undefined) this.hints.add(reading);
   }
 
   /** Keeps the record as a sample if it fits. Earlier classes win over later ones, then earlier records over later. */

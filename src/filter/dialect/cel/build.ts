@@ -15,7 +15,7 @@ export interface Expression {
 }
 
 /** The texts and comments of CEL, closed or not. Raw texts have no escapes. */
-const QUOTED = /\/\/[^\n]*|[rR]("""|'''|"|')[\s\S]*?(?:\1|$)|("""|'''|"|')(?:\\[\s\S]|[^\\])*?(?:\2|$)/g;
+export const QUOTED = /\/\/[^\n]*|[rR]("""|'''|"|')[\s\S]*?(?:\1|$)|("""|'''|"|')(?:\\[\s\S]|[^\\])*?(?:\2|$)/g;
 
 /**
  * Writes each value as a literal: `` cel`tenant == ${name} && level in ${[2, 3]}` ``. The rest is taken as it is typed,

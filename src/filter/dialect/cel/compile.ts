@@ -15,6 +15,7 @@ import { canonicalText } from './canonical.js';
 import { checkCel } from './check.js';
 import { checkSchemas } from './check-schemas.js';
 import { entryListsOf } from './entry-lists.js';
+import { withHabitsAdvice } from './hints/habits.js';
 import { lowerCel } from './lower.js';
 import { parseCel } from './parse.js';
 import { Patterns } from './patterns.js';
@@ -40,8 +41,10 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
   const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy } =
     options.filterOptions ?? optionDefaults(CEL_OPTIONS);
   const refuseAt: RefuseAt = (index, detail, more) => refuseIn(text)(index, detail, { field: '', ...more });
-  const tree = parseCel(text, refuseAt);
-  checkCel(tree, codec, refuseAt);
+  const refuseWithAdvice: RefuseAt = (index, detail, more) =>
+    refuseAt(index, withHabitsAdvice(detail, text, codec), more);
+  const tree = parseCel(text, refuseWithAdvice);
+  checkCel(tree, codec, refuseWithAdvice);
   const canonical = canonicalText(tree);
   refuseOver(refuseAt, 0, Buffer.byteLength(canonical), CEL_LIMITS.canonical_bytes_max, 'bytes in its canonical text');
   const digest = domainDigest(DIGEST_DOMAIN, canonical);

@@ -9,6 +9,7 @@ import {
 import type { Dialect } from '../compiled-filter.js';
 import { CEL_OPTIONS, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';
+import { suspectsOf } from './hints/suspects.js';
 
 export const cel: Dialect = {
   name: 'cel',
@@ -25,4 +26,5 @@ export const cel: Dialect = {
   isPlainText: true,
   compile: compileCel,
   conversions: FROM_CEL,
+  suspectsOf,
 };

@@ -1,0 +1,240 @@
+/**
+ * Says why an expression doesn't select what its author meant, for `winnow grep` and previews
+ * (docs/why-nothing-matched.md). The language names the suspects and offers fixes, and the oracle tries them.
+ *
+ * Invariants:
+ * - A suspect is cleared by the first record in which it works, or that leaves doubt. It then costs nothing.
+ * - A hint speaks only of the records that were added. The state is plain data, under 400K characters.
+ */
+import { decodeJson } from '../../codec/json/decode.js';
+import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
+import { EXPRESSION_WORK_MAX } from '../../core/limits/expression-limits.js';
+import type { Truth } from '../../core/record/truth.js';
+import { Fault, TOO_LARGE } from '../../core/record/verdict.js';
+import type { LoweredFilter } from '../ir.js';
+import { Evaluator, type Reading } from '../oracle/evaluate.js';
+import { valueOfTerm } from '../oracle/evaluate-term.js';
+import type { ExpressionLeaf } from '../term.js';
+import type { RegexEngine } from '../text/regex.js';
+import type { TermValue } from '../typed-values.js';
+
+/** A field or a conversion in an expression. */
+export interface Suspect {
+  /** What its condition has to give for a match. */
+  readonly wanted: Truth;
+  /** True for a field that may as well be missing, as in `!has(a)`. */
+  readonly isOptional: boolean;
+  /** The name that it starts with, if that is the language's own and so hides a field, as `headers` does. */
+  readonly root: string | undefined;
+  /** A hint about that suspect stands for this one too. */
+  readonly within: Suspect | undefined;
+  /** Returns undefined if it works in this record. */
+  symptomIn(record: Specimen): { symptom: Symptom; fixes?: Iterable<Fix> } | undefined;
+  /** Compiles the condition of a fix. Returns undefined if that is refused. */
+  compile(condition: string): LoweredFilter | undefined;
+}
+
+/** What is wrong in one record. Its sentence is `start`, then none or all of the records, then `end`. */
+export interface Symptom {
+  /** How far the record got, such as the steps of a path that it has. A later stage replaces an earlier one. */
+  readonly stage: number;
+  readonly start?: string;
+  readonly records?: 'none' | 'all';
+  readonly end?: string;
+  /** For previews: which step is missing, and the fields that are there. */
+  readonly detail?: readonly [missing: string, others: string];
+  /** True if it is only worth telling with a fix. */
+  readonly needsFix?: boolean;
+}
+
+export interface Fix {
+  /** What to write, and the words that advise it. */
+  readonly text: string;
+  readonly advice: string;
+  /** The condition with the fix. Undefined if it is too long to try. */
+  readonly condition: string | undefined;
+  readonly isOfHiddenField?: boolean;
+}
+
+/** For each suspect, what the records so far have shown, or null if it is cleared. */
+export interface HintState {
+  records: number;
+  readonly cases: (Case | null)[];
+}
+
+interface Case {
+  readonly symptom: Symptom;
+  count: number;
+  readonly fixes: Fix[];
+  /** True once a fix has made the condition hold. It is then the only one. */
+  readonly isProven: boolean;
+}
+
+/** They bound the work on one record, and the state. The work is that of four conditions, as for a filter. */
+export const SUSPECTS_MAX = 32;
+export const FIXES_MAX = 8;
+export const HINT_WORK_MAX = (4 * EXPRESSION_WORK_MAX) / (SUSPECTS_MAX * FIXES_MAX);
+const ELEMENTS_MAX = 256;
+/** The keys of one record that are searched for a better name. Comparing them takes at most 0.2 s. */
+const KEYS_MAX = 4_000;
+/** Later records only try the fixes that are there, because looking for new ones costs more than decoding. */
+const SEARCHED_RECORDS_MAX = 1_000;
+
+export class Hints {
+  readonly state: HintState;
+  private readonly suspects: readonly Suspect[];
+  private readonly regex: RegexEngine;
+
+  constructor(suspects: readonly Suspect[], regex: RegexEngine, state?: HintState) {
+    this.suspects = suspects;
+    this.regex = regex;
+    this.state = state ?? { records: 0, cases: suspects.map(() => caseOf({ stage: -1 })) };
+  }
+
+  /** True if no record can lead to a hint any more. */
+  get isCleared(): boolean {
+    return this.state.cases.every((one) => one === null);
+  }
+
+  /** `reading` must have all the record's headers. */
+  add(reading: Reading): void {
+    const record = new Specimen(reading, this.regex);
+    this.state.records += 1;
+    for (const [at, suspect] of this.suspects.entries()) {
+      try {
+        if (this.state.cases[at] !== null) this.examine(at, suspect, record);
+      } catch (thrown) {
+        if (!(thrown instanceof Fault)) throw thrown;
+        // A record that can't be decoded is reported as such, and has no fields.
+        const { decoded } = reading;
+        if (decoded?.ok !== false || decoded.reason !== thrown.reason) this.state.cases[at] = null;
+      }
+    }
+  }
+
+  private examine(at: number, suspect: Suspect, record: Specimen): void {
+    const { cases, records } = this.state;
+    const known = cases[at]!;
+    const { symptom, fixes = [] } = suspect.symptomIn(record) ?? {};
+    const isSame = (symptom?.start ?? symptom?.end) === (known.symptom.start ?? known.symptom.end);
+    // A field that is text here and a number there has no plain fault.
+    if (symptom === undefined || (!isSame && symptom.stage === known.symptom.stage)) {
+      cases[at] = null;
+      return;
+    }
+    if (symptom.stage > known.symptom.stage) Object.assign(known, isSame ? { symptom } : caseOf(symptom));
+    else if (!isSame) return;
+    known.count += 1;
+    if (known.isProven) return;
+    for (const fix of records <= SEARCHED_RECORDS_MAX ? fixes : []) {
+      if (known.fixes.length === FIXES_MAX) break;
+      const isNew = known.fixes.every(({ text }) => text !== fix.text);
+      if (isNew && (fix.condition === undefined || suspect.compile(fix.condition))) known.fixes.push(fix);
+    }
+    const proven = known.fixes.find(({ condition }) => {
+      const filter = condition === undefined ? undefined : suspect.compile(condition);
+      return filter !== undefined && record.truthOf(filter) === suspect.wanted;
+    });
+    if (proven !== undefined) cases[at] = { ...known, fixes: [proven], isProven: true };
+  }
+
+  /** One sentence for each hint, about the examined records of a preview. */
+  sentences(): string[] {
+    return this.hints('no examined record', 'examined ').map(({ fact, fixes: [fix], symptom: { detail } }) => {
+      const rest = [detail?.[0], fix?.advice ?? detail?.[1]].filter(Boolean).join('; ');
+      return `${capital(fact)}. ${capital(rest)}`.trim().replace(/(?<![.?])$/, '.');
+    });
+  }
+
+  /**
+   * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that has
+   * selected something is only told of hidden fields.
+   */
+  lines(sampled: number | 'all', hasSelected: boolean): string[] {
+    const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
+    return this.hints(first === undefined ? 'no record' : `none of ${first}`, '', first)
+      .filter(({ suspect, fixes: [fix] }) => (hasSelected ? fix?.isOfHiddenField === true : !suspect.isOptional))
+      .map(({ fact, fixes: [fix], isProven }) => {
+        if (fix === undefined) return fact;
+        const isInVain = !isProven && !hasSelected && first === undefined && fix.condition !== undefined;
+        return `${fact}; ${isInVain ? `with \`${fix.text}\` the test fails too` : fix.advice}`;
+      });
+  }
+
+  private hints(none: string, adjective: string, first?: string): (Case & { suspect: Suspect; fact: string })[] {
+    const hints = new Map<string, Case & { suspect: Suspect; fact: string }>();
+    const told = new Set<Suspect | undefined>();
+    for (const [at, suspect] of this.suspects.entries()) {
+      const known = this.state.cases[at];
+      if (!known || known.symptom.stage < 0 || told.has(suspect.within)) continue;
+      const { symptom, count, fixes, isProven } = known;
+      if (symptom.needsFix === true && fixes.length === 0) continue;
+      const every =
+        count === 1 ? `the only ${adjective}record` : `all ${count.toLocaleString('en')} ${adjective}records`;
+      const all = (first ?? every) + (count < this.state.records ? ' with such a value' : '');
+      const fact =
+        (symptom.start ?? '') + (symptom.records ? { none, all }[symptom.records] : '') + (symptom.end ?? '');
+      if (isProven || !hints.has(fact)) hints.set(fact, { ...known, suspect, fact });
+      told.add(suspect);
+    }
+    return [...hints.values()];
+  }
+}
+
+function caseOf(symptom: Symptom): Case {
+  return { symptom, count: 0, fixes: [], isProven: false };
+}
+
+/** One record, as suspects see it. */
+export class Specimen {
+  keysLeft = KEYS_MAX;
+  private readonly reading: Reading;
+  private readonly regex: RegexEngine;
+
+  constructor(reading: Reading, regex: RegexEngine) {
+    this.reading = reading;
+    this.regex = regex;
+  }
+
+  get headers(): Value | undefined {
+    const found = this.reading.find({ from: 'metadata', steps: [], written: '' });
+    return 'subject' in found ? childOf(found.subject as Value, 'headers') : undefined;
+  }
+
+  /**
+   * The values of a term, which has one for each element of the loops around it. `lists` are what those go over.
+   * Throws a `Fault` if it can't tell.
+   */
+  valuesOf(leaf: ExpressionLeaf, lists: readonly ExpressionLeaf[] = []): TermValue[] {
+    let rounds: Value[][] = [[]];
+    for (const list of lists) {
+      rounds = rounds.flatMap((variables) => {
+        const range = plainOf(unwrapped(this.valueOf(list, variables, rounds.length)));
+        const elements = range instanceof Map ? [...range.keys()] : Array.isArray(range) ? range : [];
+        if (rounds.length * elements.length > ELEMENTS_MAX) throw new Fault(TOO_LARGE);
+        return elements.map((element) => [...variables, element]);
+      });
+    }
+    return rounds.map((variables) => this.valueOf(leaf, variables, rounds.length)).filter((one) => one !== undefined);
+  }
+
+  /** The filter must have one condition. */
+  truthOf(filter: LoweredFilter): unknown {
+    return new Evaluator(filter, decodeJson, this.regex).truthOfLeaf(filter.root as ExpressionLeaf, this.reading);
+  }
+
+  private valueOf(leaf: ExpressionLeaf, variables: Value[], rounds: number): TermValue | undefined {
+    const inputs = leaf.inputs.map((input) => {
+      const found = this.reading.findInput(input);
+      if ('unjudged' in found) throw new Fault(found.unjudged);
+      const key = input.from === 'key' ? this.reading.keyDatum : null;
+      if (key?.name && !key.decoded.ok) throw new Fault(key.decoded.reason);
+      return found.subject;
+    });
+    return valueOfTerm({ ...leaf, workMax: HINT_WORK_MAX / rounds }, this.regex, inputs, variables);
+  }
+}
+
+function capital(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

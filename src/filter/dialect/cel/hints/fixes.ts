@@ -1,0 +1,232 @@
+/** Offers what to write instead of a field or a conversion, given the values of one record. The likeliest comes first. */
+import { decodeJson } from '../../../../codec/json/decode.js';
+import { plainOf, unwrapped } from '../../../../codec/value.js';
+import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
+import type { Path } from '../../../../core/record/path.js';
+import type { Fix, Specimen } from '../../../advice/hints.js';
+import { parseTime, secondsOf, timeOfCount } from '../../../term-times.js';
+import { convert, isNanos, isNumber } from '../../../term-values.js';
+import type { TermValue } from '../../../typed-values.js';
+import { nearestWord } from '../../nearest-word.js';
+import { canonicalText, fieldText } from '../canonical.js';
+import { type CelNode, type NodeOf, type Place, RELATIONS, textOf } from '../tree.js';
+import { FIX_LENGTH_MAX } from './habits.js';
+
+/** A node in the `text` of one condition of the filter. */
+export interface Site {
+  readonly text: string;
+  readonly node: CelNode;
+  readonly parent: CelNode | undefined;
+  /** The innermost condition around the node, and the variables of the loops around it. */
+  readonly condition: CelNode;
+  readonly variables: readonly string[];
+  /** Takes a node in the same loops, or the text of what the record has of its own, such as `payload`. */
+  readonly valuesOf: (record: Specimen, node: CelNode | string) => TermValue[];
+}
+
+/** A value that is written as `field`, and the steps still to find in it. `loops` are like `items.exists(x, `. */
+interface Spot {
+  readonly value: TermValue | undefined;
+  readonly field: string;
+  readonly rest: Path;
+  readonly loops?: readonly string[];
+  /** True below a key that wasn't typed. A misspelling on top of that would be a wild guess. */
+  readonly isDeeper?: boolean;
+}
+
+/** Decoding this many characters of JSON in a text costs as much as looking at one key. */
+const JSON_PER_KEY = 64;
+
+/** Looks for a missing field: under a like name, deeper down, in lists, in JSON texts, and under the other roots. */
+export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: Path): Generator<Fix> {
+  const { text, node, parent, valuesOf, variables } = site;
+  const top = canonicalText(owner, variables);
+  const written = text.slice(node.start, node.end);
+  const own = (field: string, rest: Path, from = field): Spot[] =>
+    (field === 'headers' ? [record.headers] : valuesOf(record, from)).map((value) => ({ value, field, rest }));
+  const [first, ...others] = path;
+  const queue =
+    owner.kind === 'root' ? [] : valuesOf(record, owner).map((value): Spot => ({ value, field: top, rest: path }));
+  // A hidden field comes first: `headers.host` may be `payload.headers.host`.
+  if (owner.kind === 'root' && text.slice(owner.start, owner.end) === top)
+    queue.push(...own('payload', [top, ...path]));
+  if (top === 'payload' || top === 'headers')
+    queue.push(...own(top, path), ...own(top === 'payload' ? 'headers' : 'payload', path));
+  if (top === 'payload' && first === 'value' && others.length > 0) queue.push(...own('payload', others));
+  if ((top === 'payload' || top === 'record') && first === 'key') {
+    const keys = own('record.key', others, others.length > 0 ? 'decoded(record.key)' : 'record.key');
+    queue.push(...keys.filter(({ value }) => value !== null), ...(top === 'record' ? own('payload', path) : []));
+  }
+  for (const spot of queue) {
+    const { value, field, rest, loops = [] } = spot;
+    if (rest.length > 0) queue.push(...spotsIn(spot, site, record));
+    else if (value !== undefined && loops.length > 0) yield* inList(site, field, loops);
+    else if (value !== undefined) {
+      const isOfHiddenField = field.startsWith(`payload.${top}`);
+      yield* fix(field, `did you mean \`${field}\`?`, edited(site, [node, field]), { isOfHiddenField });
+    }
+  }
+  // In `mode == safe`, the missing field is likely text that has lost its quotes, often to the shell.
+  const other =
+    parent?.kind === 'call' && parent.name in RELATIONS ? parent.args.find((arg) => arg !== node) : undefined;
+  if (top === 'payload' && other !== undefined && valuesOf(record, other).some((one) => typeof one === 'string')) {
+    const quoted = JSON.stringify(written);
+    yield* fix(quoted, `if it is text, write ${quoted}`, edited(site, [node, quoted]));
+  }
+}
+
+function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
+  const { field, rest, loops = [] } = spot;
+  const value = plainOf(unwrapped(spot.value));
+  const [step] = rest;
+  const spend = (keys: number): boolean => record.keysLeft >= keys && (record.keysLeft -= keys) >= 0;
+  if (typeof value === 'string') {
+    const mayBeJson = /^\s*[{[]/.test(value) && spend(value.length / JSON_PER_KEY);
+    return mayBeJson ? [{ ...spot, value: jsonIn(value), field: `json(${field})` }] : [];
+  }
+  if (Array.isArray(value) && typeof step === 'number')
+    return [{ ...spot, value: value[step], field: fieldText([step], field), rest: rest.slice(1) }];
+  if (Array.isArray(value) && spend(value.length)) {
+    const variable = freeName(site, loops.length);
+    const inner = [...loops, `${field}.exists(${variable}, `];
+    return value.map((element) => ({ ...spot, value: element, field: variable, loops: inner }));
+  }
+  if (!(value instanceof Map) || !spend(value.size)) return [];
+  const near = spot.isDeeper === true ? undefined : nearestWord(String(step), [...value.keys()]);
+  // One key may hold several steps, as "log.level" does.
+  const names = rest.map((_, at) => loosely(rest.slice(0, at + 1).join('')));
+  const alike: Spot[] = [];
+  const deeper: Spot[] = [];
+  for (const [key, child] of value) {
+    const taken = names.indexOf(loosely(key)) + 1 || Number(key === near);
+    const inner = (): Spot => ({ ...spot, value: child, field: fieldText([key], field, site.variables) });
+    if (taken > 0) alike.push({ ...inner(), rest: rest.slice(taken) });
+    if (typeof child === 'object' || typeof child === 'string') deeper.push({ ...inner(), isDeeper: true });
+  }
+  return [...alike.toSorted((a, b) => a.rest.length - b.rest.length), ...deeper];
+}
+
+/** Fixes a field whose value is of another kind than the `wanted` one. */
+export function* kindFixes(site: Site, value: TermValue, wanted: string, literals: readonly CelNode[]): Generator<Fix> {
+  const { text, node, parent } = site;
+  const field = text.slice(node.start, node.end);
+  const [literal = node] = literals;
+  const quoted = (parent?.kind === 'call' && parent.name in RELATIONS && textOf(literal)) || '';
+  const write = (...edits: Edit[]): Fix[] => whole(edited(site, ...edits));
+  if (Array.isArray(value)) {
+    const variable = freeName(site, 0);
+    yield* inList(site, variable, [`${field}.exists(${variable}, `]);
+  } else if (wanted === 'a time') {
+    for (const form of timeForms(field, value)) yield* write([node, form]);
+  } else if (typeof value === 'string') {
+    // A double would round a long id.
+    const to = /^[+-]?\d{16,}$/.test(value) ? 'int' : 'double';
+    if (wanted === 'a number' && convert(to, value) !== undefined) yield* write([node, `${to}(${field})`]);
+    else if (jsonIn(value) !== undefined) yield* write([node, `json(${field})`]);
+  } else if (
+    value instanceof Map &&
+    literal.kind === 'literal' &&
+    parent?.kind === 'call' &&
+    parent.name in RELATIONS
+  ) {
+    for (const [key, member] of value) if (member === literal.value) yield* write([node, fieldText([key], field)]);
+  } else if (wanted === 'text' && parseTime(quoted) !== undefined) {
+    for (const form of timeForms(field, value)) yield* write([node, form], [literal, `timestamp("${quoted}")`]);
+  } else if (wanted === 'text' && value !== null) {
+    yield* write(/^(?:-?\d+(?:\.\d+)?|true|false)$/.test(quoted) ? [literal, quoted] : [node, `string(${field})`]);
+  }
+}
+
+export function* caseFixes(
+  site: Site,
+  values: readonly TermValue[],
+  literal: CelNode,
+  isPart: boolean,
+): Generator<Fix> {
+  const { text, node } = site;
+  const lower = convert('lowerAscii', textOf(literal)!) as string;
+  for (const value of values.filter((one) => typeof one === 'string')) {
+    if (!isPart && value.toLowerCase() === lower.toLowerCase())
+      yield* whole(edited(site, [literal, JSON.stringify(value)]));
+    if (!isPart || !value.toLowerCase().includes(lower)) continue;
+    yield* whole(
+      edited(site, [node, `${text.slice(node.start, node.end)}.lowerAscii()`], [literal, JSON.stringify(lower)]),
+    );
+  }
+}
+
+/** Fixes a conversion that fails for this operand, or that reads it in the wrong unit. */
+export function* conversionFixes(site: Site, value: TermValue): Generator<Fix> {
+  const { name, args } = site.node as NodeOf<'call'>;
+  const operand = canonicalText(args[0]!, site.variables);
+  const forms = name === 'timestamp' ? timeForms(operand, value) : [];
+  if (name === 'json' && typeof value !== 'string') forms.push(operand);
+  if (name === 'size' && isNumber(value)) forms.push(`size(string(${operand}))`);
+  if (name === 'lowerAscii' && !Array.isArray(value)) forms.push(`string(${operand}).lowerAscii()`);
+  const isNumeric = isNumber(value) || (typeof value === 'string' && convert('double', value) !== undefined);
+  if (/^(?:u?int|bigEndian)$/.test(name) && isNumeric) forms.push(`double(${operand})`);
+  for (const form of forms) yield* fix(form, `write \`${form}\``, edited(site, [site.node, form]));
+  if (!Array.isArray(value)) return;
+  const variable = freeName(site, 0);
+  yield* inList({ ...site, node: args[0]! }, variable, [`${operand}.exists(${variable}, `]);
+}
+
+/** The conversions that make a likely time of this value. */
+function timeForms(field: string, value: TermValue | undefined): string[] {
+  if (isNumber(value)) {
+    const unit = ['s', 'ms', 'us', 'ns'].find((one) => isLikelyTime(timeOfCount(value, one)));
+    return unit === undefined ? [] : [`timestamp(${field}, "${unit}")`];
+  }
+  if (typeof value !== 'string') return [];
+  if (parseTime(value) !== undefined) return [`timestamp(${field})`];
+  if (parseTime(`${value}Z`) !== undefined) return [`timestamp(${field}, "UTC")`];
+  if (parseTime(`${value}T00:00:00Z`) !== undefined) return [`timestamp(${field} + "T00:00:00Z")`];
+  const to = value.includes('.') ? 'double' : 'int';
+  return timeForms(`${to}(${field})`, convert(to, value));
+}
+
+/** True from 1980 to 2200. The units are a thousand apart, so a count is such a time in at most one of them. */
+export function isLikelyTime(value: TermValue | undefined): boolean {
+  return isNanos(value) && secondsOf(value.nanos) >= 315_532_800n && secondsOf(value.nanos) < 7_258_118_400n;
+}
+
+/** Puts the node's condition into loops, in which the node is `field`. */
+function inList(site: Site, field: string, loops: readonly string[]): Fix[] {
+  const { start, end } = site.condition;
+  const opening: Edit = [{ start, end: start }, loops.join('')];
+  const condition = edited(site, opening, [site.node, field], [{ start: end, end }, ')'.repeat(loops.length)]);
+  return whole(condition, 'to look into the list, write');
+}
+
+type Edit = readonly [Pick<Place, 'start' | 'end'>, string];
+
+function edited({ text }: Site, ...edits: Edit[]): string {
+  const inOrder = edits.toSorted(([a], [b]) => a.start - b.start);
+  return inOrder.reduceRight((rest, [{ start, end }, part]) => rest.slice(0, start) + part + rest.slice(end), text);
+}
+
+export function whole(condition: string, verb = 'write'): Fix[] {
+  return fix(condition, `${verb} \`${condition}\``, condition);
+}
+
+function fix(text: string, advice: string, condition: string, more: Partial<Fix> = {}): Fix[] {
+  if (text.length > FIX_LENGTH_MAX) return [];
+  return [{ text, advice, condition: condition.length > FIX_LENGTH_MAX ? undefined : condition, ...more }];
+}
+
+/** A name for the element of a new loop, which hides nothing in the condition. */
+function freeName({ text }: Site, depth: number): string {
+  const words: readonly string[] = text.match(/\w+/g) ?? [];
+  return ['x', 'y', 'z'].filter((name) => !words.includes(name))[depth] ?? `element${depth}`;
+}
+
+/** A name without letter case and punctuation, so that `userId` is like `user_id`. */
+function loosely(name: string): string {
+  return name.replaceAll(/[\s._@$-]/g, '').toLowerCase();
+}
+
+function jsonIn(text: string): TermValue | undefined {
+  const bytes = Buffer.from(text);
+  const decoded = decodeJson(bytes, { maxPayloadBytes: bytes.length, maxDepth: EMBEDDED_JSON_DEPTH_MAX });
+  return decoded.ok ? decoded.value : undefined;
+}

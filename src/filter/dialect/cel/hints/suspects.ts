@@ -1,0 +1,266 @@
+/** Finds the fields and conversions of an expression, and says what is wrong with each in a record. */
+import { childOf, plainOf, Typed, type Value } from '../../../../codec/value.js';
+import type { Path } from '../../../../core/record/path.js';
+import { MATCH, negate, type Truth } from '../../../../core/record/truth.js';
+import { refuseIn } from '../../../../core/text-place.js';
+import { FIXES_MAX, HINT_WORK_MAX, type Specimen, type Suspect, SUSPECTS_MAX } from '../../../advice/hints.js';
+import type { LoweredFilter, Predicate } from '../../../ir.js';
+import { nanosText } from '../../../term-times.js';
+import { isNanos, isNumber } from '../../../term-values.js';
+import type { ExpressionLeaf } from '../../../term.js';
+import type { RegexEngine } from '../../../text/regex.js';
+import { readableJson, type TermValue } from '../../../typed-values.js';
+import { shown } from '../../filter-reader.js';
+import { canonicalText, fieldText } from '../canonical.js';
+import { expressionLeaf } from '../lower-term.js';
+import { lowerCel } from '../lower.js';
+import { parseCel } from '../parse.js';
+import { Patterns } from '../patterns.js';
+import {
+  type CelNode,
+  childrenOf,
+  isRecordKey,
+  isRoot,
+  type NodeOf,
+  pathOf,
+  RELATIONS,
+  TEXT_TESTS,
+  textOf,
+} from '../tree.js';
+import { caseFixes, conversionFixes, isLikelyTime, kindFixes, nameFixes, type Site, whole } from './fixes.js';
+import { validTree } from './habits.js';
+
+type Sighting = ReturnType<Suspect['symptomIn']>;
+
+const CONVERSIONS = new Set('int uint double timestamp duration json hex bigEndian lowerAscii size'.split(' '));
+/** The stages of a value that is there come after those of the longest path. */
+const [STAGE_NULL, STAGE_VALUE] = [100, 101];
+const NOTHING: Sighting = { symptom: { stage: -1 } };
+const KEYS_SHOWN = 8;
+
+/** A preview asks in every slice, and parsing a long filter takes longer than a slice. */
+const known = new WeakMap<LoweredFilter, readonly Suspect[]>();
+
+export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly Suspect[] {
+  if (known.has(filter)) return known.get(filter)!;
+  const suspects: Suspect[] = [];
+  const visit = (predicate: Predicate, wanted: Truth): void => {
+    if ('children' in predicate) for (const child of predicate.children) visit(child, wanted);
+    else if (predicate.node === 'not') visit(predicate.child, negate(wanted));
+    else if (suspects.length < SUSPECTS_MAX)
+      suspects.push(...suspectsIn(filter.spans!.get(predicate)!.text, wanted, filter, regex));
+  };
+  visit(filter.root, MATCH);
+  return known.set(filter, suspects.slice(0, SUSPECTS_MAX)).get(filter)!;
+}
+
+function suspectsIn(written: string, wanted: Truth, filter: LoweredFilter, regex: RegexEngine): Suspect[] {
+  // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
+  const oneLine = /[\t\n\f\r]/.test(written) ? canonicalText(parsed(written)) : written;
+  const text = oneLine.replace(/^("[^"\\]*"|'[^'\\]*')\s*in\s+headers$/, 'has(headers[$1])');
+  const suspects: Suspect[] = [];
+  const visit = (node: CelNode, above: readonly CelNode[], within: Suspect | undefined): void => {
+    const parent = above.at(-1);
+    const loops = above.filter((one, at) => one.kind === 'loop' && one.where === (above[at + 1] ?? node));
+    const lists = loops as NodeOf<'loop'>[];
+    const lower = cached((one: CelNode) => expressionLeaf(one, new Patterns(text, regex, refuseIn(text))));
+    const site: Site = {
+      text,
+      node,
+      parent,
+      condition: [...above, node].findLast((one, at) => at === 0 || takesAsCondition(above[at - 1]!, one))!,
+      variables: lists.map(({ variable }) => variable),
+      valuesOf: (record, one) =>
+        typeof one === 'string'
+          ? record.valuesOf(ownData(one))
+          : record.valuesOf(
+              lower(one),
+              lists.map(({ of }) => lower(of)),
+            ),
+    };
+    const ownData = cached((one: string): ExpressionLeaf => lower(parsed(one)));
+    const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
+    const isConversion = node.kind === 'call' && CONVERSIONS.has(node.name) && node.args[0]!.kind !== 'literal';
+    const isField = (isStep(node) || isRoot(node, 'payload')) && !(parent !== undefined && isStep(parent));
+    const isSearch = node.kind === 'call' && node.name === 'search' && parent === undefined && wanted === MATCH;
+    const symptomIn =
+      (isHyphenated && ofSubtraction) ||
+      (isConversion && ofConversion) ||
+      (isField && ofField) ||
+      (isSearch && ofSearch) ||
+      undefined;
+    const suspect: Suspect | undefined = symptomIn && {
+      wanted,
+      within,
+      isOptional: wanted !== MATCH && parent?.kind === 'call' && parent.name === 'has',
+      root: /^(?:headers\b|(?:record|payload)(?=\.))/.exec(text.slice(node.start, node.end))?.[0],
+      symptomIn: (record) => symptomIn(record, site, wanted),
+      compile: cached((condition: string) => compiled(condition, filter, regex)),
+    };
+    if (suspect !== undefined && !(isHyphenated && within !== undefined)) suspects.push(suspect);
+    for (const child of childrenOf(node))
+      visit(child, [...above, node], within ?? (isHyphenated ? suspect : undefined));
+  };
+  visit(parsed(text), [], undefined);
+  return suspects;
+}
+
+/** In `request-id`, the name goes on where the first field ends. */
+function ofSubtraction(record: Specimen, site: Site): Sighting {
+  const { text, node, valuesOf } = site;
+  let first = node;
+  while (first.kind === 'call') first = first.args[0]!;
+  const { owner, path } = partsOf(first);
+  if (path.length === 0 || valuesOf(record, node).length > 0) return undefined;
+  const name = [...path.slice(0, -1), ...`${path.at(-1)}${text.slice(first.end, node.end)}`.split('.')];
+  const start = `\`${shown(text.slice(node.start, node.end))}\` is read as a subtraction`;
+  return { symptom: { stage: 0, start, needsFix: true }, fixes: nameFixes(record, site, owner, name) };
+}
+
+function ofSearch(record: Specimen, { node, text, valuesOf }: Site): Sighting {
+  if (valuesOf(record, node).includes(true)) return undefined;
+  const anyCase = `search(${canonicalText(childrenOf(node)[0]!)}, "i")`;
+  const fixes = valuesOf(record, anyCase).includes(true) ? whole(anyCase) : [];
+  return { symptom: { stage: 0, records: 'none', end: ` matches \`${shown(text)}\``, needsFix: true }, fixes };
+}
+
+function ofConversion(record: Specimen, site: Site): Sighting {
+  const { node, valuesOf, variables } = site;
+  const call = node as NodeOf<'call'>;
+  const operands = valuesOf(record, call.args[0]!).filter((one) => one !== null);
+  const [operand] = operands;
+  if (operand === undefined) return NOTHING;
+  const results = valuesOf(record, node);
+  const [result] = results;
+  const isOfCount = call.name === 'timestamp' && operands.every(isNumber);
+  if (result !== undefined && (!isOfCount || results.some(isLikelyTime))) return undefined;
+  const value = shown(isNanos(operand) ? nanosText(operand) : readableJson(operand as Value));
+  const name = `\`${shown(canonicalText(node, variables))}\``;
+  const symptom = isNanos(result)
+    ? {
+        start: `${name} gives an unlikely time in `,
+        end: `, such as ${nanosText(result)} for ${value}`,
+        needsFix: true,
+      }
+    : { start: `${name} fails in `, end: `, as for ${value}` };
+  return { symptom: { stage: STAGE_VALUE, records: 'all', ...symptom }, fixes: conversionFixes(site, operand) };
+}
+
+function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
+  const { node, valuesOf, variables } = site;
+  const name = `\`${shown(canonicalText(node, variables))}\``;
+  const { owner, path } = partsOf(node);
+  const fixes = nameFixes(record, site, owner, path);
+  if (isRoot(owner, 'record') && path[0] !== 'key')
+    return { symptom: { stage: 0, start: `${name} doesn't read the payload`, needsFix: true }, fixes };
+  const values = valuesOf(record, node).filter((one) => one !== null || !isRecordKey(node));
+  if (values.length > 0) return ofValues(values, site, name, wanted);
+  if (isRoot(owner, 'headers') || isRoot(owner, 'record')) {
+    const what = isRoot(owner, 'headers') ? `the header \`${shown(String(path[0]))}\`` : name;
+    return { symptom: { stage: 0, records: 'none', end: ` has ${what}` }, fixes };
+  }
+  let holder = valuesOf(record, owner)[0] as Value | undefined;
+  if (holder === undefined) return NOTHING;
+  let stage = 0;
+  for (; childOf(holder, path[stage]!) !== undefined; stage += 1) holder = childOf(holder, path[stage]!);
+  const plain = plainOf(holder);
+  const keys = plain instanceof Map ? [...plain.keys()] : [];
+  const top = canonicalText(owner, variables);
+  const some = keys.slice(0, KEYS_SHOWN).map((key) => fieldText([...path.slice(0, stage), key], top, variables));
+  const others = some.map((one) => `\`${shown(one)}\``).join(', ');
+  const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
+  const lacking = `${stage === 0 && top === 'payload' ? 'the payload' : 'its object'} has no \`${shown(String(path[stage]))}\``;
+  const detail = [lacking, `it has ${others}${more}`] as const;
+  return {
+    symptom: { stage, records: 'none', end: ` has the field ${name}`, ...(keys.length > 0 && { detail }) },
+    fixes,
+  };
+}
+
+/** Looks at a field that is there: its kind, and then its letter case. */
+function ofValues(values: readonly TermValue[], site: Site, name: string, wanted: Truth): Sighting {
+  const { kinds, literals } = useOf(site);
+  const value = values.find((one) => one !== null) ?? null;
+  const kind = kindOf(value);
+  // A decimal, a time or an enum compares with more than one kind.
+  if (kinds.length === 0 || values.some((one) => one instanceof Typed || (one !== null && kindOf(one) !== kind)))
+    return undefined;
+  if (!kinds.includes(kind)) {
+    const end = `, but is ${literals.length > 0 ? 'compared with' : 'used as'} ${kinds[0]}`;
+    const stage = value === null ? STAGE_NULL : STAGE_VALUE;
+    const symptom = { stage, start: `${name} is ${kind} in `, records: 'all', end } as const;
+    return { symptom, fixes: kindFixes(site, value, kinds[0]!, literals) };
+  }
+  const operator = site.parent?.kind === 'call' ? site.parent.name : '';
+  const [literal] = literals;
+  const text = literal && textOf(literal);
+  const isPart = operator in TEXT_TESTS;
+  if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return undefined;
+  if (values.some((one) => typeof one === 'string' && (isPart ? one.includes(text) : one === text))) return undefined;
+  const end = ` has ${shown(JSON.stringify(text))} in ${name}`;
+  const fixes = caseFixes(site, values, literal, isPart);
+  return { symptom: { stage: STAGE_VALUE, records: 'none', end, needsFix: true }, fixes };
+}
+
+/** The kinds of value that a field must have where it stands, and the literals that it is compared with. */
+function useOf({ node, parent, condition }: Site): { kinds: string[]; literals: readonly CelNode[] } {
+  if (node === condition) return { kinds: ['a boolean'], literals: [] };
+  if (parent?.kind === 'loop' || (parent?.kind === 'call' && parent.name === 'in' && parent.args[1] === node))
+    return { kinds: ['a list', 'an object'], literals: [] };
+  if (parent?.kind !== 'call') return { kinds: [], literals: [] };
+  const { name, args } = parent;
+  const other = args.find((arg) => arg !== node);
+  if (/^[*/%]$/.test(name)) return { kinds: ['a number'], literals: [] };
+  if (other === undefined || !(name in RELATIONS || name in TEXT_TESTS || name === 'matches' || name === 'in'))
+    return { kinds: [], literals: [] };
+  if (other.kind === 'call' && other.name === 'timestamp') return { kinds: ['a time'], literals: [other] };
+  const literals = other.kind === 'list' ? other.items : [other];
+  const kinds = literals.map((one) => (one.kind === 'literal' ? kindOf(one.value) : ''));
+  return { kinds: kinds.every((kind) => /text|number|boolean/.test(kind)) ? kinds : [], literals };
+}
+
+function kindOf(value: TermValue): string {
+  if (value === null) return 'null';
+  if (value instanceof Uint8Array) return 'binary';
+  if (typeof value === 'object') return Array.isArray(value) ? 'a list' : 'an object';
+  if (typeof value === 'string') return 'text';
+  return typeof value === 'boolean' ? 'a boolean' : 'a number';
+}
+
+/** True for `a.b` and `a[0]`, but not for `a[b]`. */
+function isStep(node: CelNode): node is NodeOf<'member'> {
+  return node.kind === 'member' && pathOf(node, (one) => one === node.of) !== undefined;
+}
+
+function partsOf(field: CelNode): { owner: CelNode; path: Path } {
+  let owner = field;
+  while (isStep(owner)) owner = owner.of;
+  return { owner, path: pathOf(field, (one) => one === owner)! };
+}
+
+function takesAsCondition(parent: CelNode, child: CelNode): boolean {
+  return parent.kind === 'loop'
+    ? parent.where === child
+    : parent.kind === 'call' && /^(?:&&|\|\||!)$/.test(parent.name);
+}
+
+function parsed(text: string): CelNode {
+  return parseCel(text, refuseIn(text));
+}
+
+function compiled(text: string, filter: LoweredFilter, regex: RegexEngine): LoweredFilter | undefined {
+  const tree = validTree(text, filter.codec);
+  if (tree === undefined) return undefined;
+  const { root } = lowerCel(tree, new Patterns(text, regex, refuseIn(text)));
+  return { ...filter, root: root.node === 'expression' ? { ...root, workMax: HINT_WORK_MAX } : root };
+}
+
+/** Keeps the results of a function, but no more than the fixes of a few previews need. */
+function cached<Key, Result>(make: (key: Key) => Result): (key: Key) => Result {
+  const results = new Map<Key, Result>();
+  return (key) => {
+    if (results.size > 4 * FIXES_MAX) results.clear();
+    if (!results.has(key)) results.set(key, make(key));
+    return results.get(key)!;
+  };
+}
