@@ -12,8 +12,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { orbitDataset } from './datasets/orbit.js';
 import { writeSegmentFile } from './datasets/write.js';
-import { spreadOf } from './harness.js';
-import { timeCommand, type TimedCommand } from './time-command.js';
+import { printTimes, timeCommand, type TimedCommand } from './time-command.js';
 
 const FILTER = {
   v: 1,
@@ -84,11 +83,6 @@ function sidesOf(file: string): Side[] {
   ];
 }
 
-function cell(figures: readonly number[]): string {
-  const { median, min, max } = spreadOf(figures);
-  return `${median.toFixed(2)} (${min.toFixed(2)}–${max.toFixed(2)})`;
-}
-
 const [records, rounds] = [countOf('records'), countOf('rounds')];
 const folder = mkdtempSync(join(tmpdir(), 'winnow-cli-'));
 try {
@@ -108,16 +102,7 @@ try {
       runs.push(run);
     }
   }
-  console.log(`${statSync(file).size} bytes, ${count} matches, ${rounds} rounds: median (min–max)\n`);
-  console.log('| Command | CPU seconds | CPU time ÷ Winnow | Wall seconds |\n|---|---|---|---|');
-  for (const { name, runs } of sides) {
-    const columns = [
-      runs.map(({ processorMs }) => processorMs / 1000),
-      runs.map(({ processorMs }, round) => processorMs / sides[0]!.runs[round]!.processorMs),
-      runs.map(({ wallMs }) => wallMs / 1000),
-    ];
-    console.log(`| ${name} | ${columns.map(cell).join(' | ')} |`);
-  }
+  printTimes(`${statSync(file).size} bytes, ${count} matches`, sides);
 } finally {
   rmSync(folder, { recursive: true });
 }

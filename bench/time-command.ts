@@ -1,6 +1,7 @@
 /** Times a command with the `time` of bash, which counts all threads from start to exit. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { spreadOf } from './harness.js';
 
 export interface TimedCommand {
   readonly out: string;
@@ -19,4 +20,25 @@ export function timeCommand(command: readonly string[], folder: string): TimedCo
   if (status !== 0) throw new Error(`${command.join(' ')} failed:\n${stdout}${stderr}`);
   const [, wall, user, system] = /([\d.]+) ([\d.]+) ([\d.]+)\n$/.exec(stderr)!;
   return { out: stdout, processorMs: Math.round((Number(user) + Number(system)) * 1000), wallMs: Number(wall) * 1000 };
+}
+
+/** Prints a table of commands that took turns. The first is Winnow's. */
+export function printTimes(title: string, sides: readonly { name: string; runs: readonly TimedCommand[] }[]): void {
+  const own = sides[0]!.runs;
+  console.log(`${title}, ${own.length} rounds: median (min–max)\n`);
+  console.log(
+    '| Command | CPU seconds | CPU time ÷ Winnow | Wall seconds | Wall time ÷ Winnow |\n|---|---|---|---|---|',
+  );
+  for (const { name, runs } of sides) {
+    const columns = (['processorMs', 'wallMs'] as const).flatMap((time) => [
+      runs.map((run) => run[time] / 1000),
+      runs.map((run, round) => run[time] / own[round]![time]),
+    ]);
+    console.log(`| ${name} | ${columns.map(cell).join(' | ')} |`);
+  }
+}
+
+function cell(figures: readonly number[]): string {
+  const { median, min, max } = spreadOf(figures);
+  return `${median.toFixed(2)} (${min.toFixed(2)}–${max.toFixed(2)})`;
 }
