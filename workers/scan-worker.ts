@@ -16,6 +16,7 @@ import { describeRecords } from '../src/scan/describe/search-frames.js';
 import { listPartition } from '../src/scan/list-partition.js';
 import { defineFilter, testFilter, validateFilter } from '../src/scan/compile/filter-tasks.js';
 import { openPlace } from '../src/scan/segment-place.js';
+import { fieldsSlice } from '../src/scan/preview/fields.js';
 import { previewSlice } from '../src/scan/preview/preview.js';
 import { problemFrom, SliceRunner } from '../src/scan/slice.js';
 import { TURNS_AWAITED, type WorkerReply, type WorkerSetup, type WorkerTask } from '../src/scan/task.js';
@@ -77,6 +78,8 @@ function replyTo(task: WorkerTask): WorkerReply<unknown> {
       return diffSlice(runner, task);
     case 'describe':
       return describeRecords(runner.compiler, task, PROCESS_CLOCK);
+    case 'fields':
+      return fieldsSlice(runner, task);
     case 'list':
       return { ok: listPartition(stores, task, setup.continuationKeys, PROCESS_CLOCK, runner.cursor) };
     case 'topic':

@@ -11,6 +11,7 @@ import { register as registerIndex } from './admin/column-index.js';
 import { register as registerCompletion } from './completion.js';
 import { register as registerConvert } from './explain/convert.js';
 import { register as registerDiff } from './explain/diff.js';
+import { register as registerFields } from './browse/fields.js';
 import { register as registerFilter } from './admin/filter.js';
 import { register as registerGrep } from './search/grep.js';
 import { register as registerGroup } from './admin/group.js';
@@ -36,6 +37,7 @@ export async function runProgram(): Promise<void> {
   for (const register of [
     registerGrep,
     registerTopics,
+    registerFields,
     registerServe,
     registerScan,
     registerPreview,

@@ -2,6 +2,7 @@
  * The client's entry point: one service with its streams, topics and groups (docs/contract/catalog.md §7). Only
  * asynchronous methods call the service.
  */
+import type { FieldsReply, FieldsRequest } from '../wire/browse/fields.js';
 import type { Source, SourceList, TopicEntry, TopicList } from '../wire/browse/topics.js';
 import type { Capabilities } from '../wire/capabilities.js';
 import type { OutcomeReply } from '../wire/catalog.js';
@@ -66,6 +67,11 @@ export class Winnow {
   /** Searches all partitions of a topic (docs/contract/search.md). Nothing is sent until you iterate the result. */
   search(options: SearchOptions): Search {
     return new Search(this.connection, options);
+  }
+
+  /** Returns the paths, types and top values in a sample of records. */
+  fields(request: FieldsRequest): Promise<FieldsReply> {
+    return this.connection.askAgain({ method: 'POST', path: '/v1/fields', body: request });
   }
 
   /** Returns the outcome of a change that this caller made, even long ago. */

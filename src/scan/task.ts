@@ -24,6 +24,7 @@ import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { HintState } from '../filter/advice/hints.js';
 import type { StopName } from '../core/stop-names.js';
+import type { FieldsReply } from '../wire/browse/fields.js';
 import type { LeftOut, PageFault, PageRecord } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
@@ -271,7 +272,7 @@ export interface TestTask {
  * A slice of a `preview` or `diff` (docs/contract/scan-protocol.md §2): a one-filter scan in which the oracle evaluates
  * the records. The filter is in the slice's spec; for a diff that is entry `a`.
  */
-export type ExplainTask = PreviewTask | DiffTask;
+export type ExplainTask = PreviewTask | DiffTask | FieldsTask;
 
 /** What all slices of an {@link ExplainTask} have in common, with what was found before the first of them. */
 export type ExplainJob<Task = ExplainTask> = Task extends unknown ? Omit<Task, 'slice'> : never;
@@ -293,6 +294,28 @@ export interface PreviewTask extends Explaining<PreviewFound> {
 export interface DiffTask extends Explaining<DiffFound> {
   readonly kind: 'diff';
   readonly other: FilterTextSpec;
+}
+
+export interface FieldsTask extends Explaining<FieldsFound> {
+  readonly kind: 'fields';
+}
+
+export interface FieldsFound {
+  /** By what their paths start at in CEL, such as `payload` or `headers`. */
+  readonly roots: FieldNode['children'];
+  paths: number;
+  withMore: number;
+  readonly undecoded: Record<string, FieldsReply['undecoded'][number]>;
+  /** The schemas that were looked up for keys. */
+  readonly keySchemas: Set<unknown>;
+}
+
+/** The records that have a path, by type and by CEL literal. */
+export interface FieldNode {
+  readonly types: Record<string, number>;
+  readonly values: Map<string, number>;
+  isApproximate: boolean;
+  readonly children: Map<Path[number], FieldNode>;
 }
 
 /** Carried from slice to slice of a preview. */

@@ -22,6 +22,8 @@ class FakeCluster {
   /** The node of each partition. */
   leaders = [1, 2, 1, 2];
   end = 10;
+  /** The offset at each time, in every partition. */
+  times = new Map<number, number>();
   down: number | undefined;
   /** The errors of the next replies to FindCoordinator. */
   errors: number[] = [];
@@ -46,7 +48,7 @@ class FakeCluster {
       const partitions = LIST_OFFSETS.request.read(body, version).topics[0]!.partitions.map(({ index, timeMs }) => ({
         index,
         error: this.leaders[index] === node ? 0 : 6,
-        offset: Number(timeMs) === LOG_START ? index : this.end,
+        offset: timeMs >= 0n ? (this.times.get(Number(timeMs)) ?? -1) : Number(timeMs) === LOG_START ? index : this.end,
       }));
       return LIST_OFFSETS.reply.write({ topics: [{ partitions: partitions.toReversed() }] }, version);
     }
@@ -97,6 +99,34 @@ describe('the ranges of a topic', () => {
       ]);
     }
     expect(fake.asked.filter((one) => one === 'ListOffsets 2')).toHaveLength(2);
+  });
+});
+
+describe('a part of a topic', () => {
+  it('takes one request for each leader and time, and asks only the leaders of the wanted partitions', async () => {
+    const { survey, asked, times } = new FakeCluster();
+    times.set(100, 4).set(200, 7);
+    const { partitions } = await survey.between('orders', true, { sinceMs: 100, untilMs: 200, indexes: [1, 3] });
+    expect([partitions[1], partitions[3]]).toEqual(Array(2).fill({ start: 4, end: 7 }));
+    expect(asked).toEqual(['Metadata 1', ...Array<string>(4).fill('ListOffsets 2')]);
+  });
+
+  it.each([
+    ['a time after all records is the end', { sinceMs: 999 }, { start: 10, end: 10 }],
+    ['a record that arrived after the end was found is not in it', { untilMs: 300 }, { start: 0, end: 10 }],
+    ['an end before the start leaves it empty', { sinceMs: 200, untilMs: 100 }, { start: 7, end: 7 }],
+  ])('stays within the log: %s', async (_, wanted, range) => {
+    const { survey, times } = new FakeCluster();
+    times.set(100, 4).set(200, 7).set(300, 11);
+    expect((await survey.between('orders', true, wanted)).partitions[0]).toEqual(range);
+  });
+
+  it('is asked for again while a leader is being elected', async () => {
+    const fake = Object.assign(new FakeCluster(), { leaders: [-1] });
+    const found = fake.survey.between('orders', true, {});
+    await vi.waitUntil(() => fake.asked.length > 0, { interval: 1 });
+    fake.leaders = [2];
+    expect((await found).partitions).toEqual([{ start: 0, end: 10 }]);
   });
 });
 

@@ -4,18 +4,29 @@ import { type Config, readableBrokers } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { pathOf } from '../../run/topic-partitions.js';
+import { planFields } from '../../scan/plan/plan-fields.js';
 import { entryOf, measureTopics } from '../../search/topics.js';
+import { FieldsReplySchema, FieldsRequestSchema } from '../../wire/browse/fields.js';
 import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/browse/topics.js';
 import { SourceListSchema, TOPIC_QUERY, TopicListSchema, TopicQuerySchema } from '../../wire/browse/topics.js';
 import { checked } from '../../wire/check.js';
 import { isAllowed, topicAccess } from '../auth/scan-access.js';
 import { type Call, type Query, type Resource, route } from '../route.js';
+import { explained } from './filters.js';
+import { RANGE_READ, SEGMENTS } from './openapi-examples.js';
 
 /** A page ends at either number. Topics take under 600 bytes each and partitions about 120, so it has about 1 MB. */
 const TOPICS_PER_PAGE = 1000;
 const PARTITIONS_PER_PAGE = 5000;
 
 const FIGURES = { records: 2, newest_timestamp: 1_790_000_000_000_000 };
+
+const exampleField = (path: string, ...values: string[]): object => ({
+  path,
+  records: values.length,
+  types: { string: values.length },
+  top_values: values.map((value) => ({ value, records: 1, filter: `${path} == ${value}` })),
+});
 
 export const TOPICS: Resource = {
   name: 'Topics',
@@ -64,6 +75,27 @@ export const TOPICS: Resource = {
         },
       },
       handle: ({ query, ...call }) => topicPage(call, query),
+    }),
+    route({
+      id: 'listFields',
+      method: 'POST',
+      url: '/v1/fields',
+      label: 'fields',
+      access: 'scan',
+      summary: 'List the fields in a sample of records',
+      body: FieldsRequestSchema,
+      examples: [{ segments: SEGMENTS }],
+      reply: {
+        description: 'Each path as CEL, with its types and top values.',
+        schema: FieldsReplySchema,
+        example: {
+          ...RANGE_READ,
+          fields: [exampleField('table', '"satellites"', '"stations"'), exampleField('op', '"u"', '"d"')],
+          undecoded: [],
+          records_with_more: 0,
+        },
+      },
+      handle: ({ body, ...call }) => explained(call, body, (input) => planFields(body, input)),
     }),
   ],
 };

@@ -100,7 +100,7 @@ it('every route answers its first example request with its example reply', async
 
   await check('getLiveness', 'getReadiness', 'getCapabilities', 'listSchemas');
   await check('scan', 'validateFilter', 'testFilter', 'previewFilter', 'diffFilters');
-  await check('listSources', 'listTopics');
+  await check('listSources', 'listTopics', 'listFields');
   await check('createFilter', 'getOperation', 'listFilters', 'getFilter', 'listRevisions', 'setRevisionState');
   await check('listGroups', 'createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
   await check('testGroupFilter', 'previewGroupFilter', 'acknowledge', 'getOffsets');

@@ -1,0 +1,89 @@
+/**
+ * `winnow fields INPUT…` lists the fields of a sample of records, as a filter names them.
+ *
+ * Exit codes: 0 success, 1 there are no records, 2 no payload decoded, or something can't be read.
+ */
+import type { Command } from 'commander';
+import type { Field, FieldsReply } from '../../wire/browse/fields.js';
+import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { boundsOf, problemLines, type RangeArguments, rangeLine, rangeOptions, troubleOf } from '../explain/range.js';
+import { localAdviser, schemaText, withAdvice } from '../faults.js';
+import { codecOptions, type FilterArguments, filterOf } from '../filter-options.js';
+import { schemaDepsOf } from '../schemas-option.js';
+import { aligned, figure, percent, shown } from '../terminal-text.js';
+
+const EXIT_NO_RECORDS = 1;
+
+/** No further value is shown if it would make the column wider. `--json` has all. */
+const VALUES_WIDTH = 72;
+
+const LIST_HINT =
+  'A path like items[0].sku is one element of a list. To test all, write items.exists(i, i.sku == VALUE).';
+
+const HELP = `
+Each path and value is CEL, so PATH == VALUE is a filter. A count with ≥ may be too low.
+For a text that ends in …, write PATH.startsWith(VALUE).
+${LIST_HINT}
+
+Examples:
+  winnow fields logs/
+  winnow fields kafka://localhost:9092/orders
+  winnow fields kafka://localhost:9092/orders --schema-registry http://localhost:8081
+
+Then search, with the same --schema-registry:
+  winnow grep 'customer.id == 42' kafka://localhost:9092/orders --newest -m 1
+  winnow grep true kafka://localhost:9092/orders --count-by status`;
+
+export function register(program: Command): void {
+  rangeOptions(codecOptions(program.command('fields')))
+    .description('list the fields that records have, with their types and top values')
+    .option('--json', 'print the reply as one JSON object, with a filter for each top value')
+    .addHelpText('after', HELP)
+    .action(async (names: string[], options: RangeArguments & FilterArguments) => {
+      process.exitCode = await guarded('fields', STANDARD_OUTPUT, () => runFields(names, options));
+    });
+}
+
+async function runFields(names: readonly string[], options: RangeArguments & FilterArguments): Promise<number> {
+  const { out, error } = STANDARD_OUTPUT;
+  const filter = filterOf(undefined, { ...options, where: 'true' });
+  const request = { ...filter, ...boundsOf(options) };
+  const deps = schemaDepsOf(options);
+  const { planFields } = await import('../../scan/plan/plan-fields.js');
+  const { sampleInputs } = await import('../explain/sample-inputs.js');
+  const sampled = await sampleInputs<FieldsReply>(names, options, deps, (input) => planFields(request, input));
+  const { reply, notes = [], unit } = sampled;
+  const { examined, fields, undecoded, records_with_more: withMore } = reply;
+  if (options.json === true) out(JSON.stringify(reply));
+  else {
+    out(`examined ${recordsText(examined)}, ${rangeLine(reply, unit)}`);
+    const rows = [['PATH', 'TYPES', 'IN', 'TOP VALUES'], ...fields.map((field) => rowOf(field, examined))];
+    if (fields.length > 0) for (const line of ['', ...aligned(rows, [0, 1, 3])]) out(line);
+    if (fields.some(({ path }) => /\[\d\]/.test(path))) out(`\n${LIST_HINT}`);
+  }
+  const advise = localAdviser(filter, deps);
+  for (const one of undecoded)
+    error(withAdvice(`${recordsText(one.records)} didn't decode: ${one.reason}${schemaText(one)}`, one, advise));
+  if (withMore > 0)
+    error(`Some fields of ${recordsText(withMore)} aren't listed: they are too many, too deep or too long.`);
+  const troubles = [...problemLines(reply), ...[troubleOf(reply) ?? []].flat()];
+  for (const line of [...troubles, ...notes]) error(line);
+  const decoded = undecoded.reduce((left, { records }) => left - records, examined);
+  if (troubles.length > 0 || (examined > 0 && decoded === 0)) return EXIT_TROUBLE;
+  return examined === 0 ? EXIT_NO_RECORDS : 0;
+}
+
+function rowOf({ path, types, records, top_values: top, is_approximate }: Field, examined: number): string[] {
+  const names = Object.keys(types).toSorted((a, b) => types[b]! - types[a]!);
+  let values = '';
+  for (const { value, is_cut, records: count } of top) {
+    const text = `${shown(value)}${is_cut ? '…' : ''} (${is_approximate ? '≥' : ''}${figure(count)})`;
+    if (values !== '' && values.length + text.length > VALUES_WIDTH) break;
+    values += `${text}  `;
+  }
+  return [shown(path), names.join(', '), percent(records, examined), values];
+}
+
+function recordsText(count: number): string {
+  return `${figure(count)} ${count === 1 ? 'record' : 'records'}`;
+}

@@ -1,0 +1,104 @@
+/**
+ * Runs one slice of `fields` (docs/contract/topics.md "Fields"): a pass that reads each record as a CEL filter would,
+ * and counts what it has. No record stops it. The key and the headers count even if the payload doesn't decode.
+ */
+import type { RecordDecoders } from '../../codec/schema-decoders.js';
+import type { Value } from '../../codec/value.js';
+import { schemaMembers } from '../../core/record/fault-advice.js';
+import { FAULT, MALFORMED, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
+import { type Reason, SCHEMA_PENDING, SELECTED } from '../../core/record/verdict.js';
+import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
+import type { Datum } from '../../filter/oracle/decode-by-schema.js';
+import { Reading } from '../../filter/oracle/evaluate.js';
+import { RECORD_KEY_HEADER } from '../../segment/kafka/stored-record.js';
+import type { FieldsReply } from '../../wire/browse/fields.js';
+import type { CompiledScan } from '../compile/compile.js';
+import { sharedDecoders } from '../compile/payload-decoders.js';
+import type { SliceRunner } from '../slice.js';
+import type { ExplainReply, FieldsFound, FieldsTask, WorkerReply } from '../task.js';
+import { ExplainingProgram } from './explaining-program.js';
+import { countValue, listFields } from './field-counts.js';
+import { explainSlice, progressMembers } from './preview.js';
+
+/** Binary keys can look like prefixes. After this many schemas they stay undecoded, to spare the registry. */
+const KEY_SCHEMAS_MAX = 16;
+
+/** Runs one slice. Never throws. */
+export function fieldsSlice(
+  runner: SliceRunner,
+  task: FieldsTask,
+): WorkerReply<ExplainReply<FieldsFound, FieldsReply>> {
+  const found = task.found ?? { roots: new Map(), paths: 0, undecoded: {}, withMore: 0, keySchemas: new Set() };
+  let compiled: CompiledScan;
+  return explainSlice(runner, task.slice, {
+    found,
+    entry: (entry) => entry,
+    program(scan) {
+      compiled = scan;
+      const { lowered } = scan.entries[0]!;
+      return new FieldsProgram(lowered, sharedDecoders(scan.schemas)(lowered), found, runner.compiler.limits);
+    },
+    answer: (state) => ({
+      ...progressMembers(compiled.spec, state),
+      fields: listFields(found),
+      undecoded: Object.values(found.undecoded),
+      records_with_more: found.withMore,
+    }),
+  });
+}
+
+class FieldsProgram extends ExplainingProgram {
+  private readonly filter: LoweredFilter;
+  private readonly decoders: RecordDecoders;
+  private readonly found: FieldsFound;
+
+  constructor(filter: LoweredFilter, decoders: RecordDecoders, found: FieldsFound, limits: EvaluationLimits) {
+    super(limits);
+    this.filter = filter;
+    this.decoders = decoders;
+    this.found = found;
+  }
+
+  evaluate(): Outcome {
+    const { filter, record, found } = this;
+    const headers = record.headers('all');
+    if (headers === undefined) {
+      this.noteUndecoded(MALFORMED, 'the headers are malformed');
+      return outcome(SELECTED, NO_REASON);
+    }
+    const reading = new Reading(filter, this.decoders, limitsFor(filter, this.limits), headers, record);
+    const { datum } = reading;
+    const key = found.keySchemas.size < KEY_SCHEMAS_MAX ? reading.keyDatum : null;
+    if (isPending(key)) found.keySchemas.add(key!.name);
+    if (isPending(datum) || isPending(key)) return outcome(FAULT, SCHEMA_PENDING);
+    const values = new Map<string, Value | Uint8Array | undefined>();
+    if (datum?.decoded.ok === false) this.noteUndecoded(datum.decoded.reason, reading.faultDetail, datum.name);
+    else values.set('payload', datum && datum.decoded.value).set('record.schema', datum?.writer?.typeName);
+    const header = (name: string) => (reading.find({ from: 'header', key: name }) as { subject: Value }).subject;
+    const names = [...headers.keys()].filter((name) => name !== RECORD_KEY_HEADER || !record.key);
+    if (record.key) values.set(...keyField(record.key, key, header(RECORD_KEY_HEADER)));
+    values.set('headers', new Map(names.map((name) => [name, header(name)])));
+    const counted = [...values].map(([owner, value]) => value === undefined || countValue(found, owner, value));
+    if (counted.includes(false)) found.withMore += 1;
+    return outcome(SELECTED, NO_REASON);
+  }
+
+  private noteUndecoded(code: Reason, detail: string | undefined, schema?: Datum['name']): void {
+    const reason = REASON_NAMES[code];
+    this.found.undecoded[reason] ??= { reason, records: 0, ...(detail && { detail }), ...schemaMembers(schema) };
+    this.found.undecoded[reason].records += 1;
+  }
+}
+
+function isPending(datum: Datum | null): boolean {
+  return datum?.decoded.ok === false && datum.decoded.reason === SCHEMA_PENDING;
+}
+
+/** Returns the most readable way to test a key, and what that gives. `stored` is its text, or else its bytes. */
+function keyField(bytes: Uint8Array, datum: Datum | null, stored: Value): [string, Value] {
+  if (datum?.decoded.ok && (datum.name !== undefined || datum.decoded.value instanceof Map))
+    return ['decoded(record.key)', datum.decoded.value];
+  // No text begins with a zero byte, but most of Kafka's integers do.
+  if (bytes[0] !== 0 || (bytes.length !== 4 && bytes.length !== 8)) return ['record.key', stored];
+  return ['bigEndian(record.key)', bytes.reduce((sum, byte) => sum * 256n + BigInt(byte), 0n)];
+}

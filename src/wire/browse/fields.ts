@@ -1,0 +1,49 @@
+/** The request and the reply of `POST /v1/fields` (docs/contract/topics.md). */
+import Type from 'typebox';
+import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from '../page.js';
+import { PROGRESS_MEMBERS, RANGE_MEMBERS } from '../preview.js';
+import { CLOSED, Uint53 } from '../primitives.js';
+import { FILTER_MEMBERS } from '../scan-request.js';
+
+const { codec, schema_refs, reader_schema } = FILTER_MEMBERS;
+
+export const FieldsRequestSchema = Type.Object(
+  { codec, schema_refs, reader_schema, ...RANGE_MEMBERS },
+  { ...CLOSED, $id: 'FieldsRequest' },
+);
+export type FieldsRequest = Type.Static<typeof FieldsRequestSchema>;
+
+const TopValueSchema = Type.Object({
+  value: Type.String({ description: 'A CEL literal, so that no digit is lost.' }),
+  is_cut: Type.Optional(Type.Literal(true, { description: 'Stands for all texts that begin with `value`.' })),
+  records: Uint53,
+  filter: Type.String({ description: 'The CEL condition that selects these records.' }),
+});
+export type TopValue = Type.Static<typeof TopValueSchema>;
+
+const FieldSchema = Type.Object({
+  path: Type.String({ description: 'As CEL.' }),
+  records: Type.Integer({ minimum: 1, description: 'The examined records that have it.' }),
+  types: Type.Record(Type.String(), Uint53, { description: 'Those records by the type of their value.' }),
+  top_values: Type.Array(TopValueSchema),
+  is_approximate: Type.Optional(
+    Type.Literal(true, { description: 'It has too many values to count all. Their `records` may be too low.' }),
+  ),
+});
+export type Field = Type.Static<typeof FieldSchema>;
+
+const UndecodedSchema = Type.Object(
+  { reason: Type.String(), records: Uint53, detail: Type.Optional(FaultDetailSchema), ...FAULT_SCHEMA_MEMBERS },
+  { description: 'Records whose payload did not decode. The detail and the schema are those of the first.' },
+);
+
+export const FieldsReplySchema = Type.Object(
+  {
+    ...PROGRESS_MEMBERS,
+    fields: Type.Array(FieldSchema),
+    undecoded: Type.Array(UndecodedSchema),
+    records_with_more: Type.Integer({ minimum: 0, description: 'Records with a field that is beyond the limits.' }),
+  },
+  { $id: 'FieldsReply' },
+);
+export type FieldsReply = Type.Static<typeof FieldsReplySchema>;
