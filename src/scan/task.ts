@@ -315,7 +315,7 @@ export interface FieldNode {
   readonly types: Record<string, number>;
   readonly values: Map<string, number>;
   isApproximate: boolean;
-  readonly children: Map<Path[number], FieldNode>;
+  readonly children: Map<string | number, FieldNode>;
 }
 
 /** Carried from slice to slice of a preview. */
