@@ -8,7 +8,7 @@ import { followed } from '../../src/cli/input/follow.js';
 import { lineChunks } from '../../src/cli/input/lines.js';
 import { troubleText } from '../../src/cli/input/trouble.js';
 import { unpacked } from '../../src/cli/input/unpack.js';
-import { otherTextKind } from '../../src/cli/search/text-kind.js';
+import { textKindForScan } from '../../src/cli/search/text-kind.js';
 import { newFolder, removeFolders } from '../support/scan/column-store.js';
 
 afterAll(removeFolders);
@@ -102,7 +102,7 @@ it('follows a renamed file to its end, and notices one that was emptied and has 
 
 it('names other kinds of text, but not lines after a banner', () => {
   const texts = ['[\n {"a":1}]', '{\n "a":1}', 'a,b\n1,"2,3"\n', '<html>', 'up, ready\nok, go\n{"a":1}'];
-  expect(texts.map((text) => otherTextKind(Buffer.from(text))?.split(',')[0])).toEqual([
+  expect(texts.map((text) => textKindForScan(Buffer.from(text))?.split(',')[0])).toEqual([
     'This is a JSON array',
     'This is indented JSON',
     'This looks like CSV',

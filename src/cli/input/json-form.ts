@@ -11,7 +11,7 @@ import { FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js'
 import { type EvaluationLimits, forEachLeaf, type LoweredFilter, readsPayload, sourcesOf } from '../../filter/ir.js';
 import { HEAD_BYTES } from '../../segment/head.js';
 import { type Bytes, peek } from './bytes.js';
-import { ValueSplitter, type ValuesForm } from './json-values.js';
+import { COMMA, ValueSplitter, type ValuesForm } from './json-values.js';
 import { LINE_FEED, lineEnd } from './lines.js';
 
 export interface Question {
@@ -64,8 +64,8 @@ class Probe {
   private readonly wantsObjects: boolean;
   private readonly bytesMax: number;
   private at = 0;
-  /** The last character so far that isn't blank, if the current line has one. */
-  private last: string | undefined;
+  /** The last visible ASCII character of the current line so far. */
+  private last: number | undefined;
   /** The finished lines that aren't blank, and the values that ended in the first. */
   private rows = 0;
   private firstValues = 0;
@@ -90,7 +90,7 @@ class Probe {
       const part = head.subarray(this.at, Math.min(lineEnd(head, this.at) + 1, this.bytesMax));
       const wasClosed = this.rows > 0 && !splitter.isOpen;
       this.at += part.length;
-      this.last = part.toString().trimEnd().at(-1) ?? this.last;
+      this.last = part.findLast((byte) => byte > 0x20 && byte < 0x80) ?? this.last;
       if (wasClosed && this.last !== undefined) return false;
       splitter.push(part);
       // A value has spanned lines, or two objects share one.
@@ -116,7 +116,7 @@ class Probe {
     this.last = undefined;
     this.rows += 1;
     // No line of JSON lines ends with a comma.
-    if (this.rows > 1) return last === ',' || this.rows === 3 ? true : undefined;
+    if (this.rows > 1) return last === COMMA || this.rows === 3 ? true : undefined;
     this.firstValues = splitter.lines.length;
     if (splitter.isOpen) return splitter.texts.every(isJson) ? undefined : false;
     return this.isLoneArray ? undefined : this.firstValues > 1 && splitter.texts.every(isJson);

@@ -16,7 +16,8 @@ export type ValuesForm = 'values' | 'elements' | 'sequence';
 /** Bounds the stack. The engine refuses far shallower records, one by one. */
 const NESTING_MAX = 10_000;
 
-const [SEPARATOR, SPACE, QUOTE, COMMA, COLON, BACKSLASH] = [0x1e, 0x20, 0x22, 0x2c, 0x3a, 0x5c];
+export const COMMA = 0x2c;
+const [SEPARATOR, SPACE, QUOTE, COLON, BACKSLASH] = [0x1e, 0x20, 0x22, 0x3a, 0x5c];
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
 
 const tableOf = (pattern: RegExp): boolean[] =>

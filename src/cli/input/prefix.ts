@@ -13,6 +13,8 @@ const FORMS = [
   String.raw`${TIME} (?<stream>stdout|stderr) (?<tag>[FP])(?::\S*)?(?: |$)`,
   // Compose: `web-1  | `, and kubectl: `[pod/web/app] `. Both may add a time.
   String.raw`(?:${COLOUR}[\w.@-]+ +\|${COLOUR}(?: |$)${COLOUR}|\[pod/\S+\] )(?:${TIME}(?: |$))?`,
+  // Docker and kubectl with --timestamps. Nine decimals tell their time from that of syslog.
+  String.raw`(?=\S+\.\d{9})${TIME}(?: |$)`,
   // Syslog, RFC 5424: `<34>1 TIME host app 12 id [a b="c"] `
   String.raw`<\d+>1 (?:\S+ ){5}(?:-|(?:\[(?:[^\]\\]|\\.)*\])+)(?: |$)`,
   // Syslog's files and journalctl: `Jan 31 08:00:00 host app[12]: `
@@ -21,10 +23,10 @@ const FORMS = [
 
 /** Each pattern reads Latin-1, so that its length counts bytes. */
 const KNOWN = String.raw`(?:${FORMS.join('|')})(?:\xef\xbb\xbf)*`;
-const DOCKER = `${TIME}(?: |$)`;
-const BEFORE_TEXT = new RegExp(`^(?:${KNOWN}|${DOCKER})`);
+const OTHER_TIME = `${TIME}(?: |$)`;
+const BEFORE_TEXT = new RegExp(`^(?:${KNOWN}|${OTHER_TIME})`);
 /** Other tools have other prefixes. Words before an object are taken for one, unless a known prefix came first. */
-const BEFORE_JSON = new RegExp(String.raw`^(?:${KNOWN}|(?=[^{"]*\w)[^{"]*(?=\{)|${DOCKER})`);
+const BEFORE_JSON = new RegExp(String.raw`^(?:${KNOWN}|(?=[^{"]*\w)[^{"]*(?=\{)|${OTHER_TIME})`);
 
 /** True if a line seems to be a JSON object behind a prefix. */
 export function hasPrefix(line: string): boolean {
