@@ -31,7 +31,7 @@ const BEFORE_JSON = new RegExp(String.raw`^(?:${KNOWN}|(?=[^{"]*\w)[^{"]*(?=\{)|
 /** True if a line seems to be a JSON object behind a prefix. */
 export function hasPrefix(line: string): boolean {
   const prefix = BEFORE_JSON.exec(line.slice(0, PREFIX_BYTES_MAX));
-  return prefix !== null && /^\{\s*"/.test(line.slice(prefix[0].length));
+  return prefix !== null && /^\s*\{\s*"/.test(line.slice(prefix[0].length));
 }
 
 /** A message of which only the first parts have come. */

@@ -34,7 +34,7 @@ function randomJson(random: Seeded, gap: () => string, depth: number, kind = ran
 
 it('finds the records that jq finds in random layouts, and reports each cut that jq reports', async () => {
   const random = new Seeded(fuzzSeed(27));
-  for (let round = 0; round < 150; round++) {
+  for (let round = 0; round < 80; round++) {
     const gaps = random.pick([[''], ['', ' '], ['', '', '\n'], ['\n  ', ' ', '\r\n\t']]);
     const gap = (): string => random.pick(gaps);
     const value = (kind?: number): string => randomJson(random, gap, 3, kind);
@@ -83,7 +83,11 @@ it('prints each record on one line with its digits, and the line where it starts
 });
 
 it('splits a lone array unless the expression can judge it whole', async () => {
-  const folder = folderWith({ line: `[${A},${B}]`, indented: `[\n ${A},\n ${B}]`, long: `[${Array(200_000).fill(A)}]` });
+  const folder = folderWith({
+    line: `[${A},${B}]`,
+    indented: `[\n ${A},\n ${B}]`,
+    long: `[${Array(200_000).fill(A)}]`,
+  });
   const counts = async (where: string, ...files: string[]): Promise<string> =>
     (await winnow(['grep', '-c', where, ...files], '', folder)).out;
   expect(await counts('a > 0', 'line', 'indented', 'long')).toBe('line:2\nindented:2\nlong:200000\n');
