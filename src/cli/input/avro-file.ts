@@ -26,25 +26,19 @@ import type { SchemaInput } from '../../wire/scan-request.js';
 import type { Bytes } from './bytes.js';
 import { CHUNK_BYTES } from './limits.js';
 import { LineChunk, type LineChunks } from './lines.js';
+import { MAGIC_BYTES } from './segment-format.js';
 
-const MAGIC_BYTES = 4;
 const SYNC_BYTES = 16;
 const LONG_BYTES_MAX = 10;
 /** Most bytes of a block, packed or not, and of a value in the header. Any record of such a block fits a frame. */
 const BLOCK_BYTES_MAX = FRAME_BYTES_MAX - 1024;
 
 /** Each returns undefined for data that is damaged or too long. */
-const CODECS = new Map<string, (packed: Buffer, into: UnpackedBytes) => Uint8Array | undefined>([
+const CODECS = new Map<string, (packed: Buffer) => Uint8Array | undefined>([
   ['null', (packed) => packed],
   ['deflate', inflated],
-  ['zstandard', (packed, into) => unpackedBy(unpackZstd, packed, into)],
-  [
-    'snappy',
-    (packed, into) => {
-      const bytes = unpackedBy(unpackSnappy, packed.subarray(0, -4), into);
-      return bytes && crc32Of(bytes, 0, bytes.length) === packed.readUInt32BE(packed.length - 4) ? bytes : undefined;
-    },
-  ],
+  ['snappy', unsnapped],
+  ['zstandard', (packed) => unpackedBy(unpackZstd, packed)],
 ]);
 
 function inflated(packed: Buffer): Buffer | undefined {
@@ -55,7 +49,14 @@ function inflated(packed: Buffer): Buffer | undefined {
   }
 }
 
-function unpackedBy(unpack: typeof unpackZstd, packed: Buffer, into: UnpackedBytes): Uint8Array | undefined {
+/** The block ends with the CRC-32 of its unpacked bytes. */
+function unsnapped(packed: Buffer): Uint8Array | undefined {
+  const bytes = unpackedBy(unpackSnappy, packed.subarray(0, -4));
+  return bytes && crc32Of(bytes, 0, bytes.length) === packed.readUInt32BE(packed.length - 4) ? bytes : undefined;
+}
+
+function unpackedBy(unpack: typeof unpackZstd, packed: Buffer): Uint8Array | undefined {
+  const into = new UnpackedBytes();
   return unpack(packed, 0, packed.length, BLOCK_BYTES_MAX, into) === '' ? into.bytes.subarray(0, into.end) : undefined;
 }
 
@@ -75,137 +76,112 @@ class AvroChunk extends LineChunk {
   }
 }
 
-/** Parses what has arrived. It yields the number of bytes that it lacks, and chunks. */
-class AvroParser {
-  /** The bytes that have not been parsed. */
-  held: Buffer = Buffer.alloc(0);
-  isBetweenBlocks = false;
-  /** The records that have been framed. */
-  count = 0;
-  private readonly baseOffset: number;
-  private schemas: SchemaInput[] = [];
-  private frames = Buffer.alloc(0);
-  private length = 0;
-  private starts: number[] = [];
+/** Reading may have to wait, and first yields the records so far. */
+type Read<T> = AsyncGenerator<LineChunk, T, void>;
 
-  constructor(baseOffset: number) {
-    this.baseOffset = baseOffset;
-  }
+/** An unfinished block waits for its end. If a sealed stream ends first, that is reported. */
+export async function* avroChunks(source: Bytes, baseOffset: number, isSealed: boolean): LineChunks {
+  /** The bytes that have arrived and have not been read. */
+  let held: Buffer = Buffer.alloc(0);
+  let hasEnded = false;
+  let isBetweenBlocks = false;
+  let schemas: SchemaInput[] = [];
+  /** The next chunk is `frames[0, length)`. `count` includes its records. */
+  let [frames, length, starts, count] = [Buffer.alloc(0), 0, [] as number[], 0];
 
-  *parse(): Generator<number | LineChunk, never, void> {
-    yield* this.take(MAGIC_BYTES);
-    const metadata: Record<string, string> = { 'avro.codec': 'null' };
-    for (let count = yield* this.long(); count !== 0; count = yield* this.long()) {
-      if (count < 0) yield* this.long();
-      for (let left = Math.abs(count); left > 0; left--) {
-        const [key, value] = [String(yield* this.sized()), yield* this.sized()];
-        if (key === 'avro.codec' || key === 'avro.schema') metadata[key] = String(value);
-      }
-    }
-    const sync = Buffer.from(yield* this.take(SYNC_BYTES));
-    const { 'avro.codec': codec, 'avro.schema': text = this.refuseDamage('it has no schema') } = metadata;
-    const unpack = CODECS.get(codec!) ?? refuseCodec(codec!);
-    const schema = compileAvro(text);
-    const prefix = Buffer.from([0xc3, 1, ...fingerprintOf(schema)]);
-    this.schemas = [{ id: SCHEMA_ID_MAX, source: { kind: 'avro', schema: text } }];
-    for (const into = new UnpackedBytes(); ;) {
-      this.isBetweenBlocks = true;
-      if (this.held.length === 0) yield 1;
-      this.isBetweenBlocks = false;
-      const [count, packed] = [yield* this.long(), yield* this.sized()];
-      if (!sync.equals(yield* this.take(SYNC_BYTES))) this.refuseDamage('a sync marker is wrong');
-      const bytes = unpack(packed, into) ?? this.refuseDamage(`a block doesn't unpack, or not to under 64 MiB`);
-      const ends = datumEnds(schema.root, bytes, count) ?? this.refuseDamage("a block doesn't fit the schema");
-      for (const [index, end] of ends.entries()) {
-        const datum = bytes.subarray(ends[index - 1] ?? 0, end);
-        const frameBytes = PLAIN_HEADER_BYTES + prefix.length + datum.length;
-        if (this.length + frameBytes > this.frames.length) {
-          yield* this.flush();
-          this.frames = Buffer.alloc(Math.max(CHUNK_BYTES, frameBytes));
-        }
-        this.frame(prefix, datum);
-      }
-    }
-  }
-
-  *flush(): Generator<LineChunk> {
-    const { frames, length, starts } = this;
+  function* flush(): Generator<LineChunk> {
     if (starts.length === 0) return;
-    const before = this.count - starts.length;
+    const before = count - starts.length;
     const lines = starts.map((_, index) => before + index + 1);
-    const chunk = new AvroChunk(frames.subarray(0, length), this.baseOffset + before, lines, starts);
-    chunk.schemas = this.schemas;
-    [this.frames, this.length, this.starts] = [frames.subarray(length), 0, []];
+    const chunk = new AvroChunk(frames.subarray(0, length), baseOffset + before, lines, starts);
+    chunk.schemas = schemas;
+    [frames, length, starts] = [frames.subarray(length), 0, []];
     yield chunk;
   }
 
-  /** The fields that stay zero are not set (`segment/plain-frame.ts`). */
-  private frame(prefix: Buffer, datum: Uint8Array): void {
-    const { frames, length: at } = this;
-    frames.writeBigUInt64LE(BigInt(this.baseOffset + this.count++), at + 24);
-    frames.writeUInt32LE(prefix.length + datum.length, at + 52);
-    frames.set(prefix, at + PLAIN_HEADER_BYTES);
-    frames.set(datum, at + PLAIN_HEADER_BYTES + prefix.length);
-    this.starts.push(at);
-    this.length += PLAIN_HEADER_BYTES + prefix.length + datum.length;
-  }
-
-  private *take(length: number): Generator<number, Buffer, void> {
-    if (this.held.length < length) yield length - this.held.length;
-    const taken = this.held.subarray(0, length);
-    this.held = this.held.subarray(length);
+  async function* take(wanted: number): Read<Buffer> {
+    if (held.length < wanted) {
+      yield* flush();
+      const parts = [held];
+      for (let lacking = wanted - held.length; lacking > 0; lacking -= parts.at(-1)!.length) {
+        const { value } = await source.next();
+        hasEnded = value === undefined;
+        parts.push(value ?? refuse('source_corrupt', `The Avro file is cut off after ${count} records.`));
+      }
+      held = Buffer.concat(parts);
+    }
+    isBetweenBlocks = false;
+    const taken = held.subarray(0, wanted);
+    held = held.subarray(wanted);
     return taken;
   }
 
-  private *long(): Generator<number, number, void> {
+  async function* long(): Read<number> {
     const bytes: number[] = [];
-    do bytes.push((yield* this.take(1))[0]!);
+    do bytes.push((yield* take(1))[0]!);
     while (bytes.at(-1)! >= 0x80 && bytes.length < LONG_BYTES_MAX);
     const varints = new Varints();
     varints.start(Uint8Array.from(bytes), 0, bytes.length);
     const value = varints.nextLong();
-    return varints.at > varints.end ? this.refuseDamage('a number is too long') : value;
+    return varints.at > varints.end ? refuseDamage('a number is too long') : value;
   }
 
-  private *sized(): Generator<number, Buffer, void> {
-    const length = yield* this.long();
-    if (length < 0 || length > BLOCK_BYTES_MAX) this.refuseDamage('a length is negative, or 64 MiB or more');
-    return yield* this.take(length);
+  async function* sized(): Read<Buffer> {
+    const size = yield* long();
+    return yield* take(size >= 0 && size <= BLOCK_BYTES_MAX ? size : refuseDamage('a length is negative or too large'));
   }
 
-  private refuseDamage(why: string): never {
-    refuse('source_corrupt', `The Avro file is damaged after ${this.count} records: ${why}. The rest was not read.`);
+  function refuseDamage(why: string): never {
+    refuse('source_corrupt', `The Avro file is damaged after ${count} records: ${why}. The rest was not read.`);
+  }
+
+  try {
+    yield* take(MAGIC_BYTES);
+    let [codec, text] = ['null', ''];
+    for (let entries = yield* long(); entries !== 0; entries = yield* long()) {
+      if (entries < 0) yield* long();
+      for (let left = Math.abs(entries); left > 0; left--) {
+        const [key, value] = [String(yield* sized()), String(yield* sized())];
+        if (key === 'avro.codec') codec = value;
+        if (key === 'avro.schema') text = value;
+      }
+    }
+    const sync = Buffer.from(yield* take(SYNC_BYTES));
+    const unpack = CODECS.get(codec) ?? refuseCodec(codec);
+    const schema = compileAvro(text || refuseDamage('it has no schema'));
+    const prefix = Buffer.from([0xc3, 1, ...fingerprintOf(schema)]);
+    schemas = [{ id: SCHEMA_ID_MAX, source: { kind: 'avro', schema: text } }];
+    for (;;) {
+      isBetweenBlocks = true;
+      const [datums, packed] = [yield* long(), yield* sized()];
+      if (!sync.equals(yield* take(SYNC_BYTES))) refuseDamage('a sync marker is wrong');
+      const bytes = unpack(packed) ?? refuseDamage("a block doesn't unpack, or not to under 64 MiB");
+      const ends = datumEnds(schema.root, bytes, datums) ?? refuseDamage("a block doesn't fit the schema");
+      for (const [index, end] of ends.entries()) {
+        const datum = bytes.subarray(ends[index - 1] ?? 0, end);
+        const frameBytes = PLAIN_HEADER_BYTES + prefix.length + datum.length;
+        if (length + frameBytes > frames.length) {
+          yield* flush();
+          frames = Buffer.alloc(Math.max(CHUNK_BYTES, frameBytes));
+        }
+        // Only the offset and the payload's length are set (`segment/plain-frame.ts`).
+        frames.writeBigUInt64LE(BigInt(baseOffset + count++), length + 24);
+        frames.writeUInt32LE(frameBytes - PLAIN_HEADER_BYTES, length + 52);
+        frames.set(prefix, length + PLAIN_HEADER_BYTES);
+        frames.set(datum, length + frameBytes - datum.length);
+        starts.push(length);
+        length += frameBytes;
+      }
+    }
+  } catch (thrown) {
+    yield* flush();
+    if (!hasEnded || (isSealed && !isBetweenBlocks)) throw thrown;
+  } finally {
+    await source.return();
   }
 }
 
 function refuseCodec(codec: string): never {
-  const name = JSON.stringify(codec.slice(0, 64));
-  const known = [...CODECS.keys()].join(', ');
+  const [name, known] = [JSON.stringify(codec.slice(0, 64)), [...CODECS.keys()].join(', ')];
   refuse('invalid_request', `This Avro file has the codec ${name}. Write it again with one of: ${known}.`);
-}
-
-/** An unfinished block waits for its end. If a sealed stream ends first, that is reported. */
-export async function* avroChunks(source: Bytes, baseOffset: number, isSealed: boolean): LineChunks {
-  const parser = new AvroParser(baseOffset);
-  try {
-    for (const step of parser.parse()) {
-      if (typeof step !== 'number') {
-        yield step;
-        continue;
-      }
-      yield* parser.flush();
-      const parts = [parser.held];
-      for (let lacking = step; lacking > 0; lacking -= parts.at(-1)!.length) {
-        const { done, value } = await source.next();
-        if (done && (parser.isBetweenBlocks || !isSealed)) return;
-        parts.push(value ?? refuse('source_corrupt', `The Avro file is cut off after ${parser.count} records.`));
-      }
-      parser.held = Buffer.concat(parts);
-    }
-  } catch (thrown) {
-    yield* parser.flush();
-    throw thrown;
-  } finally {
-    await source.return();
-  }
 }
