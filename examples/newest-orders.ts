@@ -4,7 +4,7 @@ import { cel, type Winnow } from 'winnow/client';
 export async function newestOrders(winnow: Winnow, customerId: bigint): Promise<string[]> {
   const orders: string[] = [];
   const search = winnow.search({
-    source: { stream: 'shop', topic: 'orders' },
+    source: { stream: 'data', topic: 'sales' },
     store: 'data',
     filter: cel`customer_id == ${customerId}`,
     order: 'newest',

@@ -8,7 +8,7 @@
  */
 import { budgetCaps } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
+import { DEADLINE_MS_DEFAULT, PROGRESS_MS_DEFAULT } from '../../core/limits/limits.js';
 import type { RecordFrames, Written } from '../../run/record-frames.js';
 import type { SearchBegin, SearchEvent, SearchQuery } from '../../search/query.js';
 import { search } from '../../search/search.js';
@@ -82,6 +82,7 @@ class SearchReply {
   private readonly budgets: SearchFrame<'begin'>['budgets'];
   private records!: RecordFrames;
   private detailsLeft: number;
+  private progressDueAtMs = -Infinity;
 
   constructor(call: Call, request: SearchRequest) {
     const caps = budgetCaps(call.config);
@@ -147,13 +148,16 @@ class SearchReply {
   }
 
   private async *framesOf(event: SearchEvent): AsyncGenerator<SearchFrame | Written, void, void> {
-    const { trace } = this.call;
+    const { trace, clock } = this.call;
     switch (event.kind) {
       case 'begin':
         return yield await this.begin(event);
       case 'records':
         return yield* this.records.of(event.records);
       case 'progress':
+        // Fewer than a terminal shows, because a frame's continuation and histogram can have many kilobytes.
+        if (clock.nowMs() < this.progressDueAtMs) return;
+        this.progressDueAtMs = clock.nowMs() + PROGRESS_MS_DEFAULT;
         return yield progressFrame(event, event.continuation());
       case 'problem': {
         const { kind: _kind, ...problem } = event;
