@@ -42,9 +42,9 @@ export async function* measureTopics(
     }
     const partitions: TopicPartition[] = [];
     for (const id of ids) {
-      const probe = probeOf(runner, { source, ...log }, id, asker, signal, 'headers');
-      const range = await storedRange(probe).catch(asRefusal);
-      const last = await probe('last').catch(asRefusal);
+      const probe = (reply?: 'headers') => probeOf(runner, { source, ...log }, id, asker, signal, reply);
+      const range = await storedRange(probe()).catch(asRefusal);
+      const last = await probe('headers')('last').catch(asRefusal);
       const [record] = 'records' in last && Array.isArray(last.records) ? last.records : [];
       partitions.push(figuresOf(id, range, record && BigInt(record.timestamp)));
     }

@@ -11,6 +11,7 @@ import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Asker } from '../run-request.js';
 import type { Runner } from '../runner.js';
 import { scanPage } from '../scan-page.js';
+import { UNFILTERED } from '../stored-range.js';
 
 export interface WantedPlace {
   readonly group: GroupKey;
@@ -18,9 +19,6 @@ export interface WantedPlace {
   readonly log: { readonly store: string } | { readonly broker: string };
   readonly to: Exclude<ResetTarget, 'earliest'>;
 }
-
-/** Replaces the catalog lookup, so the scan ignores the group's filter. */
-const UNFILTERED = new Map([[0, { policy: { group: { group_id: 0, policy_generation: 0 } }, definition: null }]]);
 
 /**
  * Returns the last offset that counts as done, or null if none does. A time after the last record means the end of the
@@ -44,7 +42,7 @@ export async function locateOffset(
     // Records before the time are skipped without being counted, so only the deadline limits the search.
     deadline_ms: DEADLINE_MS_MAX,
   };
-  return storedBefore(to, await scanPage(runner, { request, resolved: UNFILTERED }, asker, gone));
+  return storedBefore(to, await scanPage(runner, { request, resolved: new Map([[0, UNFILTERED]]) }, asker, gone));
 }
 
 function storedBefore(to: WantedPlace['to'], page: Page): StoredOffset | null {
