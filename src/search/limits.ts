@@ -38,6 +38,9 @@ export const EVENT_BYTES = MIB / 2;
 export const PROGRESS_MS = 200;
 export const POLL_MS = 200;
 
+/** Each partition of a store is polled with a scan, which takes about 1 ms. This keeps an idle one at a tenth of a core. */
+export const POLL_MS_PER_STORED_PARTITION = 10;
+
 /** How long a live search believes that it knows all partitions and their leaders, and waits for a leader's answer. */
 export const LEADERS_AGE_MS_MAX = 2000;
 

@@ -41,9 +41,10 @@ export class Partitions {
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.segments !== undefined && isFromStart) return this.#cursor(log.partitions?.[0] ?? 0).measure(0, Infinity);
     const { identity, partitions } = await this.#ranges(unknown.length > 0 ? unknown : log.partitions, this.#query);
+    const problems = partitions.flatMap((range) => ('problem' in range ? [range.problem] : []));
+    const general = problems.find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
+    if (general !== undefined) throw new Refusal(general);
     for (const range of partitions) {
-      if ('problem' in range && !isOfPartition(range.problem) && log.broker === undefined)
-        throw new Refusal(range.problem);
       const cursor = this.#cursor(range.partition);
       cursor.identity = identity;
       if (!('problem' in range)) {

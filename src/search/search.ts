@@ -16,7 +16,8 @@ import { REVOKED } from '../run/slice-driver.js';
 import { BROKER_FIELD } from './broker-topic.js';
 import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
 import type { Cursor } from './cursor.js';
-import { BUSY_START_MS_MAX, EVENT_BYTES, POLL_MS, PROGRESS_MS, WINDOWS_AT_ONCE } from './limits.js';
+import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, WINDOWS_AT_ONCE } from './limits.js';
+import { POLL_MS, POLL_MS_PER_STORED_PARTITION } from './limits.js';
 import { Merge } from './merge.js';
 import { isOpen, Partitions } from './partitions.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery } from './query.js';
@@ -220,7 +221,8 @@ class Search {
   async #poll(): Promise<void> {
     const { scans, partitions, deadlineAtMs } = this.#parts;
     if (PROCESS_CLOCK.nowMs() < this.#pollAtMs) return this.#sleep(Math.min(this.#pollAtMs, deadlineAtMs));
-    this.#pollAtMs = PROCESS_CLOCK.nowMs() + POLL_MS;
+    const scansMs = scans.broker === undefined ? partitions.all.length * POLL_MS_PER_STORED_PARTITION : 0;
+    this.#pollAtMs = PROCESS_CLOCK.nowMs() + Math.max(POLL_MS, scansMs);
     await partitions.grow(scans.broker);
     for (const cursor of this.#told) if (cursor.problem === undefined) this.#told.delete(cursor);
     this.#merge.gather(partitions.all, this.#told);

@@ -28,6 +28,7 @@ export class ModelPartition {
   start = 0;
   end = 0;
   private folder: string | undefined;
+  private written = 0;
 
   get records(): ModelRecord[] {
     return this.batches.flatMap(({ records }) => records).filter(({ offset }) => offset >= this.start);
@@ -79,13 +80,14 @@ export class ModelPartition {
     return this.records.find((record) => record.timeMs >= timeMs)?.offset;
   }
 
-  /** Writes files of `batchesEach` batches. */
+  /** Writes files of `batchesEach` batches. A second call adds the new ones. */
   write(folder: string, format: 'kafka' | 'iggy', batchesEach: number): void {
     this.folder = folder;
     mkdirSync(folder, { recursive: true });
     let base = 0;
     this.batches.forEach(({ first, last, bytes, records }, at) => {
       if (at % batchesEach === 0 && (format === 'kafka' || records.length > 0)) base = at === 0 ? 0 : first;
+      if (at < this.written) return;
       const frames = records.map(({ offset, timeMs, value }) => {
         return { offset, timestamp: BigInt(timeMs * 1000), payload: Buffer.from(value) };
       });
@@ -98,6 +100,7 @@ export class ModelPartition {
       );
       appendFileSync(join(folder, fileNameOf(base, 'txnindex')), entry);
     });
+    this.written = this.batches.length;
     if (this.batches.length === 0) writeFileSync(join(folder, fileNameOf(0)), '');
   }
 
