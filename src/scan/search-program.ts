@@ -8,7 +8,7 @@ import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../core/reco
 import type { Program } from '../filter/engine/program.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import type { ScanSpec } from './plan/spec.js';
-import type { ExaminedTimes } from './task.js';
+import { type ExaminedTimes, RUN_RECORDS } from './task.js';
 
 export class SearchProgram implements Program {
   readonly count = 1;
@@ -17,7 +17,7 @@ export class SearchProgram implements Program {
   readonly #program: Program;
   readonly #isInverted: boolean;
   readonly #histogram: Histogram | undefined;
-  readonly #times = { records: 0, lowestUs: Infinity, highestUs: -Infinity };
+  readonly #runs: ExaminedTimes['runs'][number][] = [];
   /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
   readonly #record = { offset: Infinity, timeUs: 0, matched: 0, isCandidate: false };
 
@@ -77,14 +77,17 @@ export class SearchProgram implements Program {
   /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
   timesBelow(nextOffset: number): ExaminedTimes {
     if (this.#record.offset < nextOffset) this.#note(this.#record.timeUs, this.#record.matched);
-    return { ...this.#times, histogram: this.#histogram?.counts() };
+    return { runs: this.#runs, histogram: this.#histogram?.counts() };
   }
 
   #note(timeUs: number, matched: number): void {
-    const times = this.#times;
-    times.records += 1;
-    if (timeUs < times.lowestUs) times.lowestUs = timeUs;
-    if (timeUs > times.highestUs) times.highestUs = timeUs;
+    const runs = this.#runs;
+    if (runs.length === 0 || runs[runs.length - 1]!.records === RUN_RECORDS)
+      runs.push({ records: 0, lowestUs: timeUs, highestUs: timeUs });
+    const run = runs[runs.length - 1]!;
+    run.records += 1;
+    if (timeUs < run.lowestUs) run.lowestUs = timeUs;
+    if (timeUs > run.highestUs) run.highestUs = timeUs;
     this.#histogram?.add(timeUs, 1, matched);
   }
 }

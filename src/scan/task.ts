@@ -202,11 +202,13 @@ export interface FilterPolicy {
   readonly warnings?: Warning[];
 }
 
+/** The most records in one of `ExaminedTimes.runs`. A search knows times only to within a run. */
+export const RUN_RECORDS = 512;
+
 /** The times of the records that a slice examined. */
 export interface ExaminedTimes {
-  readonly records: number;
-  readonly lowestUs: number;
-  readonly highestUs: number;
+  /** For one run of records after another. */
+  readonly runs: readonly { records: number; lowestUs: number; highestUs: number }[];
   readonly histogram: TimeCounts | undefined;
 }
 

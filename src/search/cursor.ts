@@ -6,7 +6,7 @@
  * `read` falls back behind `counted`. Those records are then read again, but not counted again.
  */
 import type { Problem } from '../core/error-codes.js';
-import type { ExaminedTimes } from '../scan/task.js';
+import { type ExaminedTimes, RUN_RECORDS } from '../scan/task.js';
 import { FIRST_WINDOW_OFFSETS, RECORD_BYTES_GUESS, STRETCH_RECORDS } from './limits.js';
 import type { FoundRecord, PartitionReport, SearchProblem } from './query.js';
 
@@ -49,8 +49,8 @@ export class Cursor {
   /** The next finding is the last. */
   held: Finding[] = [];
   heldBytes = 0;
-  /** The lowest rank in the last whole stretch of examined records, and in the one that has begun since. */
-  #stretches = { whole: AT_ONCE, begun: Infinity, records: 0 };
+  /** The last STRETCH_RECORDS that were examined, in runs, with the lowest rank of each. */
+  #stretch: { records: number; rank: number }[] = [];
 
   constructor(partition: number, isNewest: boolean) {
     this.partition = partition;
@@ -94,17 +94,20 @@ export class Cursor {
     if (dropped === undefined) return;
     this.read = this.#before(dropped);
     this.bound = dropped.rank;
-    this.#stretches = { whole: AT_ONCE, begun: Infinity, records: 0 };
+    this.#stretch = [];
   }
 
+  /** Sets `bound` from the times of a window's records. Call it before `advance`. */
   noteTimes(slices: readonly ExaminedTimes[]): void {
-    const stretches = this.#stretches;
-    for (const { records, lowestUs, highestUs } of slices) {
-      stretches.begun = Math.min(stretches.begun, this.isNewest ? -highestUs : lowestUs);
-      stretches.records += records;
+    const [stretch, runs] = [this.#stretch, slices.flatMap((slice) => slice.runs)];
+    for (const { records, lowestUs, highestUs } of this.isNewest ? runs.toReversed() : runs) {
+      const short = (stretch.at(-1)?.records ?? RUN_RECORDS) < RUN_RECORDS ? stretch.pop() : undefined;
+      const rank = Math.min(short?.rank ?? Infinity, this.isNewest ? -highestUs : lowestUs);
+      stretch.push({ records: records + (short?.records ?? 0), rank });
     }
-    if (stretches.records >= STRETCH_RECORDS) this.#stretches = { whole: stretches.begun, begun: Infinity, records: 0 };
-    this.bound = Math.min(this.#stretches.whole, this.#stretches.begun);
+    let spare = stretch.reduce((sum, { records }) => sum + records, -STRETCH_RECORDS);
+    while (spare >= (stretch[0]?.records ?? 0)) spare -= stretch.shift()!.records;
+    this.bound = spare < 0 ? AT_ONCE : Math.min(...stretch.map(({ rank }) => rank));
   }
 
   take(): Finding {

@@ -129,7 +129,12 @@ export class WindowScans {
     const isAtEnd = stop === 'end_of_visible' && log === undefined && to < Infinity;
     const reached = isAtEnd ? to : Math.min(to, stop === 'oversized_record' ? next + 1 : next);
     // After a failure, the pages may lack records whose times were noted.
-    const isWhole = sumOf(pages, 'examined') === sumOf(times, 'records');
+    const isWhole =
+      sumOf(pages, 'examined') ===
+      sumOf(
+        times.flatMap(({ runs }) => runs),
+        'records',
+      );
     if (last!.frame === 'error' && (cursor.isNewest || reached === from || !isWhole)) throw new Refusal(last!.problem);
     if (stop === 'deadline' && reached === from)
       refuse('unavailable', 'The partition was not read within the time limit of a scan.', { field: BROKER_FIELD });

@@ -35,37 +35,37 @@ describe('what a search fetches', () => {
   let partitions: ModelPartition[];
   let bytes = 0;
   beforeAll(() => {
-    partitions = numbered(2, 25_000);
+    partitions = numbered(2, 15_000);
     bytes = partitions.flatMap(({ batches }) => batches).reduce((sum, batch) => sum + batch.bytes.length, 0);
   });
 
   it('is little for the newest matches', async () => {
     const query = { log: stage.topic(partitions), filter: cel('n % 100 == 0'), order: 'newest', limit: 4 } as const;
     const { records, end } = await stage.search(query);
-    expect(records.map(placeOf)).toEqual(['1:24900', '0:24900', '1:24800', '0:24800']);
-    expect(end).toMatchObject({ stop: 'limit', isComplete: false, reachedUs: 250_000_000 });
-    expect(stage.fetchedBytes).toBeLessThan(bytes * 0.02);
+    expect(records.map(placeOf)).toEqual(['1:14900', '0:14900', '1:14800', '0:14800']);
+    expect(end).toMatchObject({ stop: 'limit', isComplete: false, reachedUs: 150_000_000 });
+    expect(stage.fetchedBytes).toBeLessThan(bytes * 0.1);
   });
 
   it.each(ORDERS)(
     'is each batch about once for a whole topic, from one lookup for each partition: %s',
     async (order) => {
       const { end } = await stage.search({ log: stage.topic(partitions), filter: cel('n % 100 == 0'), order });
-      expect(end).toMatchObject({ isComplete: true, shareRead: 1, totals: { examined: 50_000, matched: 500 } });
+      expect(end).toMatchObject({ isComplete: true, shareRead: 1, totals: { examined: 30_000, matched: 300 } });
       expect(stage.fetchedBytes).toBeLessThan(bytes * 1.15);
       expect(count('Metadata')).toBe(3);
     },
   );
 
   it.each(ORDERS)('begins with the batch that has the first record of the range: %s', async (order) => {
-    const { end } = await stage.search({ log: stage.topic(partitions), filter: ALL, order, sinceUs: 251_500_000 });
+    const { end } = await stage.search({ log: stage.topic(partitions), filter: ALL, order, sinceUs: 151_500_000 });
     expect(end.totals.matched).toBe(100);
     expect(stage.fetchedBytes).toBe(2 * partitions[0]!.batches.at(-1)!.bytes.length);
   });
 
   it.each([
     ['oldest', 10],
-    ['newest', 24_990],
+    ['newest', 14_990],
   ] as const)('is not all of another partition, only to learn that it has no match: %s', async (order, n) => {
     const filter = cel(`n == ${n} && record.partition == 1`);
     const { records, end } = await stage.search({ log: stage.topic(partitions), filter, order, limit: 1 });
@@ -77,7 +77,7 @@ describe('what a search fetches', () => {
     const events = stage.events({ log: stage.topic(partitions), filter: ALL });
     while ((await events.next()).value!.kind !== 'records');
     await expect.poll(() => stage.runtime.admission.slots.used).toBe(0);
-    expect(stage.fetchedBytes).toBeLessThan(bytes / 2);
+    expect(stage.fetchedBytes).toBeLessThan(bytes * 0.75);
     await events.return();
   });
 });

@@ -16,6 +16,9 @@ import { search } from '../../../src/search/search.js';
 import { TEST_SETTINGS } from '../test-settings.js';
 import type { ModelPartition } from './model-partition.js';
 
+const built = (path: string): URL => new URL(`../../../dist/${path}`, import.meta.url);
+const THREADS = { workerUrl: built('workers/scan-worker.js'), threadUrl: built('src/pool/thread.js') };
+
 export interface Searched {
   readonly records: FoundRecord[];
   readonly problems: SearchProblem[];
@@ -52,11 +55,11 @@ export class SearchStage {
     stage.runtime = await startRuntime({
       config,
       workers: 1,
-      modules: await loadModules(config.pool.engine),
+      modules: await loadModules(config.pool.engine, built('workers/modules.js')),
       schemas: [],
       continuationKeys: [new Uint8Array(32)],
       metrics: NO_METRICS,
-      startPool: (options, warmUp) => ScanPool.start({ ...options, onRestart() {}, onFault() {} }, warmUp),
+      startPool: (options, warmUp) => ScanPool.start({ ...options, ...THREADS, onRestart() {}, onFault() {} }, warmUp),
     });
     stage.runtime.runner.topics.clusterOf('main', 'main').ask = async (address, { api, write, read }) => {
       const node = address?.port ?? [1, 2].find((one) => !stage.down.includes(one)) ?? 1;
