@@ -14,14 +14,15 @@ export const NO_GROUP = { group_id: 0, policy_generation: 0 };
 /** Replaces the catalog lookup, so a scan has no filter. */
 export const UNFILTERED: ResolvedEntry = { policy: { group: NO_GROUP }, definition: null };
 
-/** Scans the partition from `start` without a filter, up to one record. Throws if time runs out. */
+/** Scans the partition from `start` without a filter, up to one record, which the page lists. Throws if time runs out. */
 export type Probe = (start: NonNullable<ScanRequest['start']>) => Promise<Page>;
 
 export async function storedRange(probe: Probe): Promise<Range> {
   const first = await probe('first');
   const end = await storedEnd(probe);
-  const noRecord = first.stop === 'corrupt' ? 0 : end;
-  return { start: first.next_scan_offset === undefined ? noRecord : first.next_scan_offset - first.examined, end };
+  // `next_scan_offset` wouldn't do: it may be past markers and aborted records that follow the first record.
+  const offset = Array.isArray(first.records) ? first.records[0]?.offset : first.offsets?.[0];
+  return { start: offset ?? first.next_scan_offset ?? (first.stop === 'corrupt' ? 0 : end), end };
 }
 
 async function storedEnd(probe: Probe): Promise<number> {

@@ -19,6 +19,9 @@ const FINDINGS_MIN = 16;
 /** How many cursors after the next one may be read ahead. */
 const LOOK_AHEAD = 64;
 
+/** Keeps a window across a large gap within 32-bit arithmetic. */
+const WIDTH_MAX = 2 ** 30;
+
 export class Merge {
   readonly totals: SearchTotals = { examined: 0, examinedBytes: 0, matched: 0, broken: 0, deleted: 0, leftOut: {} };
   readonly #query: SearchQuery;
@@ -190,9 +193,6 @@ export class Merge {
     queue.splice(low, 0, cursor);
   }
 }
-
-/** Keeps a window across a large gap within 32-bit arithmetic. */
-const WIDTH_MAX = 2 ** 30;
 
 function hasMore({ held, hasUnread, problem }: Cursor): boolean {
   return held.length > 0 || hasUnread || problem !== undefined;

@@ -222,7 +222,7 @@ function startOf({ cursor: { resume, end }, from }: Window): StartInput {
 }
 
 /** Hides the records from `end` on, and leaves out the listed files that begin there or later. */
-function endingAt(end: number, segments: readonly SegmentSpec[]): SegmentSpec[] {
+export function endingAt(end: number, segments: readonly SegmentSpec[]): SegmentSpec[] {
   return segments
     .filter((_, at) => (segments[at - 1]?.endsBefore ?? -1) < end)
     .map((segment) => ({ ...segment, lastOffset: Math.min(segment.lastOffset ?? OFFSET_MAX, end - 1) }));

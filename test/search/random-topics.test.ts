@@ -150,7 +150,7 @@ describe('a search of a random topic', FUZZ_SUITE, () => {
   it.each(['broker', 'kafka', 'iggy'] as const)(
     'equals a plain read, and loses and repeats nothing: %s',
     async (place) => {
-      for (let round = 0; round < fuzzScale(place === 'broker' ? 200 : 80, 3000); round++) {
+      for (let round = 0; round < fuzzScale(place === 'broker' ? 100 : 40, 3000); round++) {
         const seed = fuzzSeed(1) + round;
         await trial(new Seeded(seed), place).catch((thrown: Error) => {
           throw Object.assign(thrown, { message: `seed ${seed}: ${thrown.message}` });

@@ -147,6 +147,14 @@ describe('a record that cannot be judged', () => {
   });
 });
 
+describe('the range in a store', () => {
+  it('begins with the first record, also if a marker follows it', async () => {
+    const partition = new ModelPartition().append([{ timeMs: 2000, value: '{"n":0}' }], 'commit');
+    const log = stage.topic([partition.append([{ timeMs: 2000, value: '{"n":1}' }])], 'kafka');
+    expect((await stage.search({ log, filter: ALL })).records.map(placeOf)).toEqual(['0:0', '0:2']);
+  });
+});
+
 describe('a file of lines', () => {
   it.each(ORDERS)('is searched as one partition: %s', async (order) => {
     writeFileSync(join(stage.folder, 'lines'), Array.from({ length: 3000 }, (_, n) => `{"n":${n}}\n`).join(''));

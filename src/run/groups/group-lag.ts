@@ -198,7 +198,7 @@ export class LagMeasurement {
       const key = JSON.stringify([wanted, request.partition_id]);
       // The group may have read records that arrived after the range was found for another group.
       if (done > ((await this.#ranges.get(key))?.end ?? Infinity)) this.#ranges.delete(key);
-      const probe: Probe = (start) => this.#scan({ ...request, start, max_examined: 1 }, UNFILTERED);
+      const probe: Probe = (start) => this.#scan({ ...request, start, max_examined: 1, reply: 'offsets' }, UNFILTERED);
       return kept(this.#ranges, key, () => storedRange(probe));
     };
     return { ids, rangeOf };
