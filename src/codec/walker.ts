@@ -71,6 +71,11 @@ export interface PayloadWalker {
   readonly lacksNeedles: boolean;
   /** What the typed values in its slots mean. Only walkers with schemas have any. */
   readonly meanings?: MeaningTable['meanings'];
+  /**
+   * Set if an object's members on the tape may not be in the decoder's order. With `by_name_start`, sorting the fields of
+   * a message by `keyStarts` gives that order.
+   */
+  readonly memberOrder?: 'by_name_start' | 'lost' | undefined;
   /** Only a walker that reads payloads in batches has one. */
   readonly rowJudge?: RowJudge | undefined;
   /** Says that the caller is about to overwrite the slots, so that no walker trusts what it has read ahead. */

@@ -63,7 +63,7 @@ export type Arithmetic = 'add' | 'subtract' | 'multiply' | 'divide' | 'remainder
 export type Quantifier = 'exists' | 'all' | 'exists_one';
 /** The second argument of `timestamp`: the unit of a number, or the zone of a text that has none. */
 export type TimeForm = 's' | 'ms' | 'us' | 'ns' | 'UTC';
-/** Functions of one value. For all of them a list or an object is a mismatch. `hex` and `bigEndian` take bytes. */
+/** Functions of one value. A list or an object is a mismatch. `hex` and `bigEndian` take bytes. */
 export type Conversion =
   | 'negate'
   | 'int'
@@ -101,7 +101,8 @@ export type Term =
    * stays as it is.
    */
   | { readonly term: 'bytes'; readonly of: Term }
-  | { readonly term: 'convert'; readonly to: Conversion; readonly of: Term }
+  /** With `printsJson`, which only `string` has, a list or an object gives its JSON text. */
+  | { readonly term: 'convert'; readonly to: Conversion; readonly of: Term; readonly printsJson?: boolean }
   | { readonly term: 'arithmetic'; readonly op: Arithmetic; readonly left: Term; readonly right: Term }
   /**
    * `eq` and `ne` take all values: different types are unequal, numbers compare by exact value, containers deeply. The

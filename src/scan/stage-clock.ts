@@ -78,6 +78,10 @@ class TimedWalker implements PayloadWalker {
     this.rowJudge = walker.rowJudge;
   }
 
+  get memberOrder(): PayloadWalker['memberOrder'] {
+    return this.walker.memberOrder;
+  }
+
   get lacksNeedles(): boolean {
     return this.walker.lacksNeedles;
   }

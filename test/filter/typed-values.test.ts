@@ -7,6 +7,8 @@ import type { SchemaSource } from '../../src/codec/schema-source.js';
 import { Refusal } from '../../src/core/error-codes.js';
 import { MATCH } from '../../src/core/record/truth.js';
 import { NO_REASON } from '../../src/core/record/verdict.js';
+import { labelOf } from '../../src/filter/advice/labels.js';
+import { FAULTED } from '../../src/filter/engine/record.js';
 import { compileProgram } from '../../src/filter/engine/program.js';
 import { ValueReader } from '../../src/filter/engine/value-reader.js';
 import type { LoweredFilter } from '../../src/filter/ir.js';
@@ -283,7 +285,9 @@ function keptMatches(filter: LoweredFilter, payloads: readonly Buffer[], source:
     writer.write(reader, plan.columns[0]!.detail);
     if (writer.length > COLUMN_VALUE_BYTES_MAX) return null;
     conditions.begin(writer.bytes, 0, writer.length, 0, 0);
-    return conditions.truthOf(0) === MATCH;
+    const truth = conditions.truthOf(0);
+    // A column doesn't keep the order of members, so it leaves the text of an object to the record.
+    return truth === FAULTED && labelOf(filter.root).includes('string(') ? null : truth === MATCH;
   });
 }
 

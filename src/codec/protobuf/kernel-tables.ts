@@ -131,7 +131,9 @@ export class MessageTables {
     const sorted = message.fields.toSorted((a, b) => a.number - b.number);
     const dense = denseCount(sorted);
     const sparse: number[] = [];
-    const names = this.names.addAll(sorted.map(({ name }) => name));
+    // The names are in their declared order, as `memberOrder` promises.
+    const names = this.names.addAll(message.fields.map(({ name }) => name));
+    const declared = new Map(message.fields.map((field, index) => [field, index]));
     const groups = image.reserve(message.oneofCount + sorted.length);
     let required = 0;
     const fields = new Map(
@@ -142,8 +144,8 @@ export class MessageTables {
           type: TYPES[field.type].type,
           shape: SHAPES[field.shape],
           defaultNumber: field.firstNumber,
-          nameStart: names[index]!,
-          nameEnd: names[index + 1]!,
+          nameStart: names[declared.get(field)!]!,
+          nameEnd: names[declared.get(field)! + 1]!,
           groupAt: groups + (field.oneof >= 0 ? field.oneof : message.oneofCount + index) * 4,
           meaning: this.meanings?.numberOf(meaningOfField(field)) ?? 0,
         };

@@ -20,6 +20,7 @@ import type { ProtobufSchema } from './schema.js';
 
 export class ProtobufKernelWalker extends KernelWalker {
   readonly meanings: MeaningTable['meanings'];
+  readonly memberOrder = 'by_name_start';
   /** Null if the program doesn't fit. The adapter then reads all payloads. */
   private readonly image: ProtobufImage | null;
   private readonly imageRegion: Uint8Array;

@@ -12,6 +12,9 @@
  * - `in` over a list costs the size of each text in it that it compares with a text.
  * - `json` costs `JSON_BYTE_WORK` for each byte of its text.
  * - `matches` costs `patternWork` (filter/term-values.ts).
+ * - `string` of a list or an object costs a term for each value in it, and `PRINT_WORK` for a double, decimal or time.
+ * - A `search` has as much work as a leaf. It pays the size of a payload that is JSON or doesn't decode. For any other
+ *   it pays like `string`, but prints numbers only if one could have its text.
  *
  * The bound allows two million terms, such as a test of each pair among 600 elements.
  */
@@ -22,9 +25,12 @@ export const ENTRY_WORK = 4;
 export const MEMBER_WORK = 10;
 export const JSON_BYTE_WORK = 4;
 
-/** One call of these takes as long as many other terms, even on a short value. Printing a time takes 3 µs. */
+/** Printing a time takes 3 µs. */
+export const PRINT_WORK = 256;
+
+/** One call of these takes as long as many other terms, even on a short value. */
 export const CALL_WORK: Readonly<Record<string, number>> = {
-  string: 256,
+  string: PRINT_WORK,
   duration: 512,
   timestamp: 64,
   double: 64,

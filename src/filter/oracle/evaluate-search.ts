@@ -1,6 +1,6 @@
 /** Looks for a text anywhere in a record, the obvious way (`search` in docs/contract/expressions.md). */
-import { unwrapped, type Value } from '../../codec/value.js';
-import { CALL_WORK, TERM_WORK } from '../../core/limits/expression-limits.js';
+import type { Value } from '../../codec/value.js';
+import { TERM_WORK } from '../../core/limits/expression-limits.js';
 import { MALFORMED, type Reason, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
 import { mayBeBinaryId } from '../ir.js';
 import { convert } from '../term-values.js';
@@ -8,7 +8,7 @@ import type { SearchInput } from '../term.js';
 import { SoughtText } from '../text/sought-text.js';
 import { isAtom, shownAs } from '../typed-values.js';
 import type { Datum } from './decode-by-schema.js';
-import { sizeWork } from './evaluate-term.js';
+import { shownWork } from './evaluate-term.js';
 import type { EvaluatedRecord, Reading } from './evaluate.js';
 
 /** In valid JSON: a string, with the colon that follows a member's name, or a number. */
@@ -18,20 +18,17 @@ const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[-\dNI][-+.\w]*/g;
 export function searchRecord(input: SearchInput, record: EvaluatedRecord, reading: Reading): boolean | Reason {
   const sought = new SoughtText(input);
   const has = (text: string | Uint8Array): boolean => sought.isIn(Buffer.from(text));
-  // Every value is visited, so only `workLeft` tells whether a result counts.
   let workLeft = input.workMax;
   const isInValue = (whole: Value): boolean => {
-    if ((workLeft -= TERM_WORK + sizeWork(unwrapped(whole))) < 0) return false;
     const value = shownAs(whole);
     if (value === null || typeof value === 'boolean') return false;
-    if (!isAtom(value)) return [...value.values()].map(isInValue).includes(true);
-    if (typeof value !== 'string' && typeof value !== 'bigint' && sought.mayBeInNumber)
-      workLeft -= CALL_WORK['string']!;
-    return has(convert('string', value) as string);
+    return isAtom(value) ? has(convert('string', value) as string) : [...value.values()].some(isInValue);
   };
   const isInDatum = ({ decoded, bytes }: Datum, isJson: boolean): boolean => {
-    if (!isJson) workLeft -= TERM_WORK;
-    if (!isJson) return decoded.ok && isInValue(decoded.value);
+    if (decoded.ok && !isJson) {
+      workLeft -= TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber);
+      return workLeft >= 0 && isInValue(decoded.value);
+    }
     return [...Buffer.from(bytes!).toString().matchAll(JSON_TOKEN)].some(
       ([token, text, colon]) => colon === undefined && has(text === undefined ? token : (JSON.parse(text) as string)),
     );

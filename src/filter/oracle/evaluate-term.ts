@@ -9,6 +9,7 @@ import {
   ENTRY_WORK,
   JSON_BYTE_WORK,
   MEMBER_WORK,
+  PRINT_WORK,
   TERM_WORK,
 } from '../../core/limits/expression-limits.js';
 import { SPANS } from '../../core/record/meaning.js';
@@ -27,6 +28,7 @@ import {
   relationHolds,
   wantedMeaning,
 } from '../term-values.js';
+import { isScaled } from '../term-decimals.js';
 import { nanosOf } from '../term-times.js';
 import { type Arithmetic, type Conversion, type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 import { literalMatcher, TEXT_YES } from '../text/text.js';
@@ -37,7 +39,9 @@ import {
   isAtom,
   isNamed,
   meantOf,
+  readableJson,
   type Reading,
+  shownAs,
   type TermValue,
 } from '../typed-values.js';
 import type { Judgement } from './evaluate-leaf.js';
@@ -182,7 +186,10 @@ class Evaluation {
         if (typeof a === 'string') return Buffer.from(a);
         return Array.isArray(a) && a.map(plainOf).every(isByte) ? Uint8Array.from(a.map(plainOf), Number) : first;
       case 'convert':
-        return converted(term.to, first);
+        if (term.printsJson !== true || !isContainer(a) || meantOf(first) !== undefined)
+          return converted(term.to, first);
+        this.#spend(shownWork(first as Value, true));
+        return readableJson(first as Value);
       case 'arithmetic':
         return calculated(term.op, first, second);
       case 'relation': {
@@ -326,7 +333,16 @@ function isEqual(left: TermValue, right: TermValue): boolean {
   return isAtom(a) && isAtom(b) ? orderAtoms(a, b) === 0 : a === b;
 }
 
-export function sizeWork(whole: Result): number {
+/** The work of going through a value as people see it. */
+export function shownWork(whole: Value, printsNumbers: boolean): number {
+  const value = shownAs(whole);
+  const isSlow = typeof value === 'number' || isScaled(value) || isNanos(value);
+  let work = TERM_WORK + sizeWork(unwrapped(whole)) + (isSlow && printsNumbers ? PRINT_WORK : 0);
+  if (isContainer(value)) for (const inner of value.values()) work += shownWork(inner, printsNumbers);
+  return work;
+}
+
+function sizeWork(whole: Result): number {
   const result = plainOf(whole);
   if (typeof result === 'string' || result instanceof Uint8Array) return Buffer.byteLength(result);
   if (result instanceof Map) return MEMBER_WORK * result.size;

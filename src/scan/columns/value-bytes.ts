@@ -146,6 +146,7 @@ function needsShared(tape: ValueTape, cell: number, texts: Texts): boolean {
 export class KeptValues implements PayloadWalker {
   readonly slots = new Slots(1);
   readonly lacksNeedles = false;
+  readonly memberOrder = 'lost';
   readonly unescaped = new Uint8Array(0);
   /** Those of the current value. */
   readonly meanings: Meaning[] = [];

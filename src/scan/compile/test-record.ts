@@ -14,8 +14,8 @@ import { pointerToken } from '../../core/json/json-pointer.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { plainJson, type PlainJson } from '../../core/json/plain-json.js';
 import type { EvaluatedRecord } from '../../filter/oracle/evaluate.js';
-import { decodeContentType, decodeHeaderBlock, textHeaders } from '../../segment/header-block.js';
 import { RECORD_KEY_HEADER } from '../../segment/kafka/stored-record.js';
+import { storedHeaders } from '../preview/explained-record.js';
 
 const ROOT = '/record';
 
@@ -39,7 +39,7 @@ export function readTestRecord(text: string): EvaluatedRecord {
     'timestamp',
   ]);
   const payload = contentOf(record, 'payload');
-  const headers = headersOf(record);
+  const { headers, headerValues } = headersOf(record);
   const key = contentOf(record, 'key');
   const micros = countOf(record, 'timestamp', 2n ** 64n - 1n) ?? 0n;
   const partition = countOf(record, 'partition', 2n ** 32n - 1n);
@@ -50,6 +50,7 @@ export function readTestRecord(text: string): EvaluatedRecord {
       // As in a Kafka log, filters see the key as a header too.
       return found && key ? new Map(found).set(RECORD_KEY_HEADER, { kind: 'raw', value: key }) : found;
     },
+    headerValues,
     key,
     ...(partition === undefined ? {} : { partition: Number(partition) }),
     offset: countOf(record, 'offset', BigInt(OFFSET_MAX)),
@@ -72,7 +73,10 @@ function countOf(record: Members, name: 'partition' | 'offset' | 'timestamp', ma
   return record[name] === undefined ? undefined : integerOf(record[name], 0n, max, `${ROOT}/${name}`, name);
 }
 
-function headersOf({ headers, header_block: block }: Members): EvaluatedRecord['headers'] {
+function headersOf({
+  headers,
+  header_block: block,
+}: Members): Required<Pick<EvaluatedRecord, 'headers' | 'headerValues'>> {
   if (headers !== undefined && block !== undefined) {
     refuse('invalid_request', 'The record has both `headers` and `header_block`. Remove one of them.', {
       field: `${ROOT}/header_block`,
@@ -80,20 +84,16 @@ function headersOf({ headers, header_block: block }: Members): EvaluatedRecord['
   }
   if (block !== undefined) {
     const bytes = bytesOf(block, `${ROOT}/header_block`);
-    return (need) => {
-      if (need === 'content_type') return decodeContentType(bytes, 0, bytes.length);
-      const entries = decodeHeaderBlock(bytes, 0, bytes.length);
-      return entries && textHeaders(entries);
-    };
+    return storedHeaders(bytes, 0, bytes.length);
   }
   if (headers !== undefined && !Array.isArray(headers)) {
     refuse('invalid_request', '`headers` must be an array of objects with `key` and `value`.', {
       field: `${ROOT}/headers`,
     });
   }
+  const given = (headers ?? []).map((entry, i) => headerOf(entry, `${ROOT}/headers/${i}`));
   // The last entry of a repeated key counts.
-  const given = new Map((headers ?? []).map((entry, i) => headerOf(entry, `${ROOT}/headers/${i}`)));
-  return () => given;
+  return { headers: () => new Map(given), headerValues: () => given.map(([, value]) => value) };
 }
 
 function headerOf(entry: PlainJson, field: string): [string, HeaderValue] {

@@ -22,7 +22,6 @@ export function explainedRecord(
   entry?: LogEntry,
 ): EvaluatedRecord {
   const payload = bytes.subarray(payloadStart, payloadEnd);
-  const isOdd = (marks & MARK_ODD_HEADERS) !== 0;
   const hasKey = (marks & MARK_KEY_LAST) !== 0;
   const micros = entry === undefined ? 0n : (BigInt(entry.timestampHigh) << 32n) | BigInt(entry.timestampLow);
   return {
@@ -31,14 +30,27 @@ export function explainedRecord(
     timeNanos: micros === 0n ? undefined : micros * 1000n,
     // A payload over the limit is never decoded, so it needs no copy.
     payload: (marks & MARK_NULL_PAYLOAD) !== 0 ? null : payload.length > maxPayloadBytes ? payload : copyOf(payload),
+    ...storedHeaders(bytes, headersStart, headersEnd, marks),
+  };
+}
+
+/** Returns the members of a record that read the header block at this range. */
+export function storedHeaders(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  marks = 0,
+): Required<Pick<EvaluatedRecord, 'headers' | 'headerValues'>> {
+  const isOdd = (marks & MARK_ODD_HEADERS) !== 0;
+  return {
     headers(need) {
-      if (need === 'content_type') return decodeContentType(bytes, headersStart, headersEnd, isOdd);
-      const entries = decodeHeaderBlock(bytes, headersStart, headersEnd, isOdd);
+      if (need === 'content_type') return decodeContentType(bytes, start, end, isOdd);
+      const entries = decodeHeaderBlock(bytes, start, end, isOdd);
       return entries && textHeaders(entries);
     },
     headerValues: () =>
-      decodeHeaderBlock(bytes, headersStart, headersEnd, isOdd)!
-        .slice(0, hasKey ? -1 : undefined)
+      decodeHeaderBlock(bytes, start, end, isOdd)!
+        .slice(0, (marks & MARK_KEY_LAST) === 0 ? undefined : -1)
         .flatMap(({ key, value }) => (typeof key === 'string' ? [value] : [])),
   };
 }

@@ -118,6 +118,7 @@ const EXPRESSIONS: Readonly<Record<string, readonly string[]>> = {
     'size(extra.escaped) in [1, extra.wide]',
     'record.key == headers.unit',
   ],
+  searches: ['search("never")', 'search("NÉVER", "i")', 'search("4711.4711")', 'string(extra.list).contains("never")'],
   containers: [
     'extra.mixed.exists(e, e.b[0] > 2 || e.matches("^never"))',
     'extra.list.exists_one(e, e in extra.mixed)',

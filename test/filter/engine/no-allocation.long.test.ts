@@ -9,7 +9,7 @@ const GROWTH_BYTES_MAX = 64 * 1024;
 
 it.each([
   { records: 1_000_000, kind: 'leaves', filters: 7, names: [] },
-  { records: 200_000, kind: 'terms', filters: 4, names: ['sums', 'times', 'words', 'containers'] },
+  { records: 200_000, kind: 'terms', filters: 5, names: ['sums', 'times', 'words', 'searches', 'containers'] },
 ])(
   '$records records that do not match allocate nothing, under $kind of every kind',
   ({ records, filters, names }) => {

@@ -10,6 +10,7 @@ import type { LoweredFilter } from '../../../src/filter/ir.js';
 import { type EvaluatedRecord, Evaluator, type Reading } from '../../../src/filter/oracle/evaluate.js';
 import { sharedDecoders } from '../../../src/scan/compile/payload-decoders.js';
 import { SchemaCache } from '../../../src/scan/compile/schema-cache.js';
+import { storedHeaders } from '../../../src/scan/preview/explained-record.js';
 import { encodeHeaders, type HeaderInput } from '../../../src/segment/header-encode.js';
 import { RECORD_KEY_HEADER } from '../../../src/segment/kafka/stored-record.js';
 import { beginStaged, gapsFor, type RecordBytes, stageBatch } from '../codec/staged-batch.js';
@@ -93,7 +94,12 @@ function stored({ payload, key, headers = [] }: TopicRecord): RecordBytes {
 function evaluated(record: TopicRecord): EvaluatedRecord {
   const { headerBlock, payload, marks } = stored(record);
   const key = record.key === undefined ? null : bytesOf(record.key);
-  return { ...storedRecord(headerBlock, payload, marks), key, partition: PARTITION };
+  return {
+    ...storedRecord(headerBlock, payload, marks),
+    ...storedHeaders(headerBlock, 0, headerBlock.length, marks),
+    key,
+    partition: PARTITION,
+  };
 }
 
 /** A worker that starts with nothing but the schemas that the filters list. */

@@ -7,6 +7,7 @@
 import { decodeJson } from '../../../src/codec/json/decode.js';
 import type { PayloadWalker } from '../../../src/codec/walker.js';
 import type { Kernel } from '../../../src/core/kernel.js';
+import { MARK_KEY_LAST, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
 import {
   isDataFault,
   NO_REASON,
@@ -21,8 +22,11 @@ import { Evaluator } from '../../../src/filter/oracle/evaluate.js';
 import type { LoweredFilter } from '../../../src/filter/ir.js';
 import { compileProgram, type Program } from '../../../src/filter/engine/program.js';
 import { programInputs } from '../../../src/scan/compile/program-inputs.js';
+import { explainedRecord } from '../../../src/scan/preview/explained-record.js';
+import { encodeHeaders } from '../../../src/segment/header-encode.js';
 import { newKernel } from '../kernel.js';
-import { storedRecord } from './oracle.js';
+import { loweredIn } from './languages.js';
+import { randomSearch } from '../random/random-expressions.js';
 import { shown } from './program.js';
 import { FILTER_PATHS, randomFilter } from '../random/random-filter.js';
 import { spellString } from '../random/random-json.js';
@@ -58,6 +62,7 @@ const utf8 = new TextEncoder();
 export interface NeedleRecord {
   readonly payload: Uint8Array;
   readonly headerBlock: Uint8Array;
+  readonly marks?: number;
 }
 
 /** A program over the kernel, and how many payloads its walker has found to lack the needles. */
@@ -70,7 +75,12 @@ export class NeedleProgram {
   constructor(filters: readonly LoweredFilter[], kernel: Kernel, usesNeedles = true, limits = LIMITS) {
     this.kernel = kernel;
     const inputs = programInputs(cachedRegexEngine, limits, kernel);
-    const makeWalker: typeof inputs.makeWalker = (...wanted) => (this.walker = inputs.makeWalker(...wanted));
+    const makeWalker: typeof inputs.makeWalker = (...wanted) => {
+      const walker = inputs.makeWalker(...wanted);
+      // Only the first is given needles.
+      this.walker ??= walker;
+      return walker;
+    };
     this.program = compileProgram(filters, { ...inputs, makeWalker }, { usesNeedles, isCounting: true });
     for (const filter of filters.keys()) this.program.setActive(filter, true);
   }
@@ -91,7 +101,7 @@ export class NeedleProgram {
     for (const row of records.keys()) {
       frames.row = row;
       const end = frames.payloadEnds[row]!;
-      this.program.begin(window, frames.payloadStarts[row]!, end, end, frames.frameEnds[row]!);
+      this.program.begin(window, frames.payloadStarts[row]!, end, end, frames.frameEnds[row]!, records[row]!.marks);
       take(row);
       if (this.walker?.lacksNeedles === true) this.lackingNeedles += 1;
     }
@@ -106,24 +116,32 @@ export interface NeedleSpread {
 }
 
 /** Throws an `Error` that names filter and payload where a program with needles and the oracle differ. */
-export function runNeedleDifferential(seed: number, programs: number): NeedleSpread {
+export function runNeedleDifferential(seed: number, programs: number, hasSearches = false): NeedleSpread {
   const random = new Seeded(seed);
   const kernel = newKernel();
   const spread: NeedleSpread = { records: 0, lackingNeedles: 0, selected: 0, faults: 0 };
   for (let round = 0; round < programs; round++) {
     // Few words a round, so that filters and records meet.
     const words = Array.from({ length: 1 + random.below(4) }, () => random.pick(TEXTS));
-    const texts = Array.from({ length: 1 + random.below(2) }, () => gatedFilter(random, words));
-    const filters = texts.map((text) => compileLaser(text, { strict: false, regex: cachedRegexEngine }).lowered);
+    const texts = Array.from({ length: 1 + random.below(2) }, () =>
+      (hasSearches ? searchFilter : gatedFilter)(random, words),
+    );
+    const filters = texts.map((text) =>
+      hasSearches ? loweredIn('cel', text) : compileLaser(text, { strict: false, regex: cachedRegexEngine }).lowered,
+    );
     const oracles = filters.map((filter) => new Evaluator(filter, decodeJson, cachedRegexEngine));
     const searching = new NeedleProgram(filters, kernel);
     const { program } = searching;
     const warm = Array.from({ length: WARM_RECORDS }, () => ({ payload: utf8.encode('{"z":1}'), headerBlock: NONE }));
-    const records = [...warm, ...Array.from({ length: RECORDS }, () => anyRecord(random, words))];
+    const records: NeedleRecord[] = [
+      ...warm,
+      ...Array.from({ length: RECORDS }, () => (hasSearches ? keyedRecord : anyRecord)(random, words)),
+    ];
     searching.pass(records, (index) => {
-      const { payload, headerBlock } = records[index]!;
+      const { payload, headerBlock, marks } = records[index]!;
       const candidates = new Set(program.candidates.slice(0, program.select()));
-      const record = storedRecord(headerBlock, payload);
+      const bytes = Buffer.concat([payload, headerBlock]);
+      const record = explainedRecord(Infinity, bytes, 0, payload.length, payload.length, bytes.length, marks);
       for (const [filter, oracle] of oracles.entries()) {
         const wanted = oracle.counted(oracle.evaluate(record, LIMITS), record, LIMITS);
         const given = program.evaluate(filter);
@@ -179,6 +197,33 @@ function gatedFilter(random: Seeded, words: readonly string[]): string {
     .filter(() => random.chance(0.15))
     .map((name) => `,"${name}":"pass"`);
   return `{"v":1,"evaluator_version":1,"expr":${expr},"codec":"json"${policies.join('')}}`;
+}
+
+/** A `search`, alone or beside tests that need the values, the index or other needles. */
+function searchFilter(random: Seeded, words: readonly string[]): string {
+  const search = () => randomSearch(random, [...words, ...words, '2.5']);
+  const other = () =>
+    random.pick([search(), `!${search()}`, `a == ${JSON.stringify(random.pick(words))}`, 'b > 0', 'has(c)']);
+  return random.pick([
+    search(),
+    search(),
+    `${search()} && ${other()}`,
+    `${other()} && ${search()}`,
+    `${search()} || ${other()}`,
+  ]);
+}
+
+/** The text may be in a header or in the key, also where the payload lacks it. */
+function keyedRecord(random: Seeded, words: readonly string[]): NeedleRecord {
+  const record = random.chance(0.5)
+    ? anyRecord(random, words)
+    : { payload: utf8.encode('{"b":"z"}'), headerBlock: NONE };
+  if (random.chance(0.5)) return record;
+  const values = ['h', 'h', 'kafka.key'].map((key) => {
+    const text = random.pick(['z', 'z', random.pick(words), document(random, words)]);
+    return { key, value: { kind: 'raw', value: utf8.encode(text) } as const };
+  });
+  return { ...record, headerBlock: encodeHeaders(values, true), marks: MARK_KEY_LAST | MARK_ODD_HEADERS };
 }
 
 function anyRecord(random: Seeded, words: readonly string[]): NeedleRecord {

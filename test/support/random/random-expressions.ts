@@ -32,6 +32,13 @@ const RELATIONS = words('== == != < <= > >=');
 const CONSTANTS = words('0 1 2 2.5 -1 9007199254740993 "a" "a" "b" "ab" "" true null');
 const OTHER_INPUTS = words('headers.h headers.n headers.raw headers.kind record.key record.offset record.time payload');
 
+const SOUGHT = ['', 'a\nb', ...words('a b c ab AB é É 😀 / u00 true 1 0 .0 -7 e2 e+2 993 616 NaN 01-31T { [ "')];
+const IN_JSON_TEXTS = words('{"a": ,"b": ,"a": "": [] {} [" 1, 0] e+ \\n \\" é/ null true');
+
+export function randomSearch(random: Seeded, texts: readonly string[]): string {
+  return `search(${JSON.stringify(random.pick(texts))}${random.pick(['', '', ', "i"'])})`;
+}
+
 /** Returns an expression that compiles for every codec. `fields` are the paths of the payload that it may read. */
 export function randomExpression(random: Seeded, fields: readonly string[] = FIELDS): string {
   for (let tries = 1; ; tries++) {
@@ -59,6 +66,8 @@ function condition(random: Seeded, names: readonly string[], depth: number): str
     () => `${any()} in [${other()}, ${other()}]`,
     () => `${any()}.${random.pick(['startsWith', 'endsWith', 'contains'])}(${other()})`,
     () => random.pick([`${any()}.matches("^a+b")`, `has(${any()}.a)`, 'has(a)', '"h" in headers', any()]),
+    () => randomSearch(random, SOUGHT),
+    () => `string(${random.pick(['payload', ...names])}).contains(${JSON.stringify(random.pick(IN_JSON_TEXTS))})`,
   ];
   const groups = [
     () => `(${inner()} ${random.pick(['&&', '||'])} ${inner()})`,

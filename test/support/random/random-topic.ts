@@ -190,18 +190,20 @@ const lines = (text: string): string[] => text.split(/ *[;\n] */);
 const REQUIRED = lines(`kind == "order"; kind == "refund"; kind in ["refund", "offer"]; kind.startsWith("of")
   status == "PAID"; status == 1; status in ["NEW", "SENT"]; status in [0, 2]; region == "north"; region == null
   amount == 10; amount == 12.5; amount in [0, 10]; price == 10; price == 2.5; qty == 7; qty == "7"; paid
-  at == ${NEW_YEAR_MS}; tags.region == "north"; headers.unit == "a"; tags.exists(t, t == "gift")`);
+  at == ${NEW_YEAR_MS}; tags.region == "north"; headers.unit == "a"; tags.exists(t, t == "gift")
+  search("refund"); search("nor"); search("7"); search("A1"); search("12.5"); search("paid", "i"); search("01T00")`);
 const OTHERS = lines(`qty > 5; qty <= 2; amount > 10; amount < 0.5; amount != 10; price > 5; price != 10; price <= 2.5
   at >= ${NEW_YEAR_MS}; at.seconds > 0; timestamp(at) < timestamp("2026-01-01T00:00:00Z")
   status != "NEW"; status > 0; string(status) == "SENT"; status.startsWith("P"); region != "south"; has(region)
   region.value == "north"; region.endsWith("th"); "region" in tags; amount * 2 > 20; size(amount) > 0; qty > price
   payload == null; payload != null; headers.unit > "a"; record.key == "A1"; record.key.id == 7; record.partition == 0
-  record.schema == "shop.Order"; record.schema_id > 1; record.schema_id == 3`);
+  record.schema == "shop.Order"; record.schema_id > 1; record.schema_id == 3
+  string(payload).contains('"qty":7,"amount"'); string(tags) == '{"gift":"yes"}'`);
 /** A codec without schemas refuses these. */
 const ON_TIMES = lines(`at > timestamp("2026-01-01T00:00:00Z"); at == timestamp("2026-01-01T00:00:00Z")
   at - timestamp("2026-01-01T00:00:00Z") < duration("1h")`);
 const ON_TEXT = lines(`payload.contains("order"); payload == "offer 7"; payload.endsWith("7"); size(payload) > 7
-  payload == null; payload > 1; headers.unit == "a"; record.key.id == 7`);
+  payload == null; payload > 1; headers.unit == "a"; record.key.id == 7; search("order 7"); search("a", "i")`);
 
 /** Returns a filter entry for a topic that is mostly in `codec`. */
 export function topicFilter(random: Seeded, codec: TopicCodec): object {

@@ -1,6 +1,7 @@
 /** One Avro and one Protobuf schema with every typed value, random payloads of them, and random CEL about them. */
 import type { SchemaSource } from '../../../src/codec/schema-source.js';
 import { avroSource } from '../filter/schema-verdicts.js';
+import { randomSearch } from './random-expressions.js';
 import type { Seeded } from './seeded.js';
 
 export const join = (...parts: (Uint8Array | number)[]): Buffer =>
@@ -193,6 +194,7 @@ const LITERALS = words(
   '0 2 10 40.58 -0.5 1e30 1767225600000 9007199254740993 "north" "PAID" "SETTLED" "a" "value" true null',
 );
 const TIMES = ['timestamp("2026-01-01T00:00:00Z")', 'duration("1h")', 'duration("1ms")'];
+const SOUGHT = words('north PAID paid SETTLED value 0 2 -1 40.58 .50 2026-01-01T 1767225600 0Z 1s NaN e+');
 const CALLS = [
   ...words('string(@) int(@) uint(@) double(@) timestamp(@) duration(@) size(@) hex(@) (-@) dyn(@).lowerAscii()'),
   'timestamp(@, "s")',
@@ -223,6 +225,8 @@ export function randomTypedCondition(random: Seeded, fields: readonly string[], 
     () => `${other()} in ${name()}`,
     () => `${value()}.${random.pick(['startsWith("P")', 'contains("or")', 'matches("^[Pn4]")'])}`,
     () => `has(${name()}${random.pick(['', '.value', '.a'])})`,
+    () => randomSearch(random, SOUGHT),
+    () => `size(string(${random.pick(['payload', name()])})) % 2 == 0`,
     name,
   ];
   const nested = [

@@ -89,8 +89,11 @@ class TermLowering {
   }
 
   private relation({ name, args }: NodeOf<'call'>): Term {
-    const [left, right] = this.compared(args) as [Term, Term];
     const op = RELATIONS[name]!;
+    // JSON text has no order. Filters that `convert` writes rely on that: `string(a) >= ""` holds only for a scalar.
+    const [left, right] = this.compared(args).map((term) =>
+      term.term === 'convert' && op !== 'eq' && op !== 'ne' ? { ...term, printsJson: false } : term,
+    ) as [Term, Term];
     const relation: Term = { term: 'relation', op, left, right };
     const payload = args.find(isPayload);
     if (payload === undefined || !args.some((arg) => arg.kind === 'literal' && arg.value === null)) return relation;
@@ -164,7 +167,7 @@ function operation(node: NodeOf<'call'>, operands: readonly Term[]): Term {
     case 'dyn':
       return first;
     default:
-      return { term: 'convert', to: conversionOf(node), of: first };
+      return { term: 'convert', to: conversionOf(node), of: first, printsJson: name === 'string' };
   }
 }
 

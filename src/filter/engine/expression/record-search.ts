@@ -4,7 +4,7 @@
  * JSON is searched where it lies, so a number counts as it is written. Other codecs are searched on the tape. The order
  * of the parts decides which fault shows, so it is that of the oracle: headers, payload, key.
  */
-import { CALL_WORK, FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
@@ -18,7 +18,7 @@ import type { Payload } from '../payloads.js';
 import { FAULTED, LACKS_NEEDLES, type ProgramRecord } from '../record.js';
 import type { ProgramParts } from './expression-test.js';
 import { FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
-import { CONVERSIONS, printed, shownAs } from './term-operations.js';
+import { CONVERSIONS, printed, printWork, shownAs } from './term-operations.js';
 import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
 
 const SPACE = 0x20;
@@ -193,7 +193,7 @@ export class RecordSearch {
     if (value.kind < INTEGER || value.kind >= FAULT_TOO_LARGE) return false;
     if (value.kind === TEXT) return this.isInText(value, used);
     if (value.kind < LIST) {
-      if (!sought.mayBeInNumber || (value.kind !== INTEGER && !run.spend(CALL_WORK['string']!))) return false;
+      if (!sought.mayBeInNumber || !run.spend(printWork(value))) return false;
       return this.isInText(printed(value, this.out, run.room), used);
     }
     const cells = run.cellsOf(value);

@@ -5,6 +5,7 @@
  * quotients of integers beyond 2^53, numbers in odd spellings such as `.5`, `string()` of a fraction, a decimal or a
  * time, and decimals of more than 15 digits.
  */
+import { PRINT_WORK } from '../../../core/limits/expression-limits.js';
 import { DECIMAL_SCALE_MAX, SPANS } from '../../../core/record/meaning.js';
 import { type Atom, calculate, convert, wantedMeaning } from '../../term-values.js';
 import type { Arithmetic, Conversion } from '../../term.js';
@@ -145,6 +146,11 @@ export function converter(to: Conversion): Converter {
 export function shownAs(value: Operand): Operand {
   const meant = value.typing?.meant ?? null;
   return meant === null || isBeyondRange(meant) ? value : meant;
+}
+
+/** The extra work of printing a result of `shownAs`. Only integers are quick. */
+export function printWork({ kind }: Operand): number {
+  return kind >= DOUBLE && kind <= DURATION ? PRINT_WORK : 0;
 }
 
 /** Prints a result of `shownAs` that is neither null nor a container. */

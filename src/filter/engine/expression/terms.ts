@@ -9,6 +9,7 @@ import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
 import type { RegexEngine } from '../../text/regex.js';
 import { callWork, patternWork } from '../../term-values.js';
 import type { Relation, Term } from '../../term.js';
+import { jsonText } from './json-text.js';
 import {
   ABSENT,
   areAlike,
@@ -94,7 +95,10 @@ export class TermCompiler {
         return this.unary(term.of, (of) => run.bytes(of, out));
       case 'convert': {
         const convert = converter(term.to);
-        return this.unary(term.of, (of) => convert(of, out, run.room));
+        const { printsJson = false } = term;
+        return this.unary(term.of, (of) =>
+          printsJson && of.kind >= LIST && !of.typing?.meant ? jsonText(run, of, out) : convert(of, out, run.room),
+        );
       }
       case 'arithmetic':
         return this.binary(term.left, term.right, (left, right) => arithmetic(term.op, left, right, out, run.room));

@@ -104,7 +104,8 @@ export function randomExpression(random: Seeded): string {
       const forms = rule === undefined ? WORDS[name]! : random.chance(depth * 0.3) ? rule.deep : rule.flat;
       return expand(random.pick(forms), depth - 1, owners);
     });
-  return expand('$C', 3, ['', '', 'o.', 'payload.']);
+  // The library has no text for a list or an object. Ordering the text makes those an error for us too.
+  return expand('$C', 3, ['', '', 'o.', 'payload.']).replaceAll(/string\(([\w.]+)\)/g, 'string($& >= "" ? $1 : 0)');
 }
 
 export function randomScalar(random: Seeded, kind: keyof typeof VALUES): string {

@@ -1,0 +1,140 @@
+/** `search("…")`, and `string` of a list or an object (docs/contract/expressions.md). Every engine must agree. */
+import { describe, expect, it } from 'vitest';
+import type { SchemaSource } from '../../../../src/codec/schema-source.js';
+import type { CodecName } from '../../../../src/core/codecs.js';
+import { conversionBetween } from '../../../../src/filter/dialect/convert.js';
+import { SoughtText } from '../../../../src/filter/text/sought-text.js';
+import { readableJson } from '../../../../src/filter/typed-values.js';
+import { loweredIn } from '../../../support/filter/languages.js';
+import { agreedIn, readingIn, SHOP, type TopicRecord } from '../../../support/filter/mixed-topic.js';
+import { runNeedleDifferential } from '../../../support/filter/needle-differential.js';
+import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';
+import { avroSource } from '../../../support/filter/schema-verdicts.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
+import { corpus } from '../../../support/jsonl.js';
+import {
+  randomTypedAvro,
+  randomTypedProtobuf,
+  TYPED_AVRO,
+  TYPED_PROTOBUF,
+} from '../../../support/random/random-typed.js';
+import { Seeded } from '../../../support/random/seeded.js';
+import { problemFrom } from '../../../support/refused.js';
+import { compiled } from './judge.js';
+
+interface Case {
+  readonly id: string;
+  readonly filter: string;
+  readonly codec?: CodecName;
+  /** With this, a registry has the schemas of `SHOP`. */
+  readonly schemas?: 'registry';
+  readonly record: TopicRecord;
+  readonly expect: string;
+}
+
+function verdictWith(source: SchemaSource, text: string, payload: string): string {
+  const filter = loweredIn('cel', text, { schemaRefs: [1] });
+  return agreedIn({ folder: new Map([[1, source]]) }, [filter], [{ payload }]).verdicts[0]![0]!;
+}
+
+describe('the corpus', () => {
+  const cases = corpus<Case>('cel-text');
+
+  it('is whole', () => expect(new Set(cases.map(({ id }) => id)).size).toBe(68));
+
+  it.each(cases)('$id', ({ filter, codec = 'auto', schemas, record, expect: wanted }) => {
+    const world = schemas === undefined ? {} : { registry: SHOP };
+    expect(agreedIn(world, [loweredIn('cel', filter, { codec })], [record]).verdicts).toEqual([[wanted]]);
+  });
+});
+
+describe('random records', FUZZ_SUITE, () => {
+  it.each([
+    ['Avro', TYPED_AVRO, randomTypedAvro],
+    ['Protobuf', TYPED_PROTOBUF, randomTypedProtobuf],
+  ] as const)('in %s: `string` gives what is printed, and every printed value is found', (_, source, randomPayload) => {
+    const random = new Seeded(fuzzSeed(27));
+    const world = { folder: new Map([[1, source]]) };
+    const filterOf = (text: string) =>
+      loweredIn('cel', text, { codec: source.kind === 'avro' ? 'avro' : 'protobuf', schemaRefs: [1] });
+    for (let round = 0; round < fuzzScale(100, 5000); round++) {
+      const record = { payload: randomPayload(random).toString('hex'), headers: [['agdx.sid', 1] as const] };
+      const decoded = readingIn(world, filterOf('has(a)'), record).decoded!;
+      if (!decoded.ok) continue;
+      const json = readableJson(decoded.value);
+      const values = json.match(/"[^"]+"(?=[,\]}])|(?<=[:,[])-?\d[\d.e+-]*(?=[,\]}])/g)!;
+      const sought = Array.from({ length: 8 }, () => random.pick(values).replaceAll('"', ''));
+      const texts = [`string(payload) == ${JSON.stringify(json)}`, ...sought.map((one) => `search("${one}")`)];
+      expect(agreedIn(world, texts.map(filterOf), [record]).verdicts, json).toEqual([texts.map(() => 'selected')]);
+    }
+  });
+
+  it('needles change no verdict and no count, also if only a header or the key has the text', () => {
+    const spread = runNeedleDifferential(fuzzSeed(27), fuzzScale(160, 10_000), true);
+    expect(spread.lackingNeedles).toBeGreaterThan(spread.records / 50);
+    expect(spread.selected).toBeGreaterThan(spread.records / 50);
+  });
+});
+
+it('ignoring case finds each letter in both its cases', () => {
+  const missed: string[] = [];
+  for (let point = 0; point < 0x2_0000; point++) {
+    const letter = String.fromCodePoint(point);
+    for (const other of [letter.toUpperCase(), letter.toLowerCase()]) {
+      if (other === letter || other.length !== letter.length) continue;
+      if (!new SoughtText({ text: letter, ignoresCase: true }).isIn(Buffer.from(other))) missed.push(letter);
+    }
+  }
+  expect(missed).toEqual([]);
+});
+
+describe('work', () => {
+  // Each of these dates takes one byte, and 276 units of work to print.
+  const dates = avroSource({ type: 'array', items: { type: 'int', logicalType: 'date' } });
+  const payload = `c03e ${'02'.repeat(4000)} 00`;
+  const among = (text: string): string => [text, ...Array.from({ length: 130 }, () => 'false')].join(' || ');
+
+  it.each([
+    ['search("1970-01-02")', 'selected'],
+    [among('search("1970-01-02")'), 'fault too_large'],
+    [among('search("text")'), 'rejected'],
+    ['string(payload).contains("1970-01-02")', 'selected'],
+    [among('string(payload).contains("1970-01-02")'), 'fault too_large'],
+  ])('is shared by the conditions, and more is a fault (%#)', (text, wanted) => {
+    expect(verdictWith(dates, text, payload)).toBe(wanted);
+  });
+});
+
+describe('compiling', () => {
+  it('gives one canonical text, and another digest without case', () => {
+    expect(compiled("search( 'a' ,'i')").canonical).toBe('search("a", "i")');
+    expect(compiled('search("a")').digest).not.toBe(compiled('search("a", "i")').digest);
+  });
+
+  it('says that payload and headers are read, names no path, and warns of nothing', () => {
+    const { summary, warnings } = compiled('!search("a") && b > 1');
+    expect(summary).toMatchObject({ readsPayload: true, readsHeaders: true, paths: ['b'], cost: { class: 'heavy' } });
+    expect(warnings).toEqual([]);
+  });
+
+  it.each([
+    ['search(42)', 7, 'a text in quotes'],
+    ['search(name, "a")', 7, 'name.contains("a")'],
+    ['search("a", "g")', 12, '"i" to ignore case'],
+    ['name.search("a")', 5, 'search("cust-42")'],
+  ])('refuses %s', (text, position, advice) => {
+    expect(problemFrom(() => compiled(text))).toMatchObject({ position, detail: expect.stringContaining(advice) });
+  });
+
+  it('refuses a codec that reads no payload', () => {
+    expect(problemFrom(() => loweredIn('cel', 'search("a")', { codec: 'headers_only' })).detail).toContain(
+      'no payload',
+    );
+  });
+
+  it.each(['laser', 'iii', 'net'])('has no form in %s', (dialect) => {
+    const convert = () =>
+      conversionBetween('cel', dialect)('search("a")', { netCompat: false, document: 'input', regex });
+    expect(problemFrom(convert).detail).toContain('no exact form');
+  });
+});
