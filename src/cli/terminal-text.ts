@@ -54,3 +54,12 @@ export function aligned(rows: readonly (readonly string[])[], leftColumns: reado
 export function withDetail(text: string, detail: string | undefined): string {
   return detail === undefined ? text : `${text}\n  ${shown(detail)}`;
 }
+
+/** For example `partitions 0-2, 7`. */
+export function partitionsText(partitions: readonly number[]): string {
+  const ids = [...new Set(partitions)].toSorted((a, b) => a - b);
+  const firsts = ids.filter((id, at) => ids[at - 1] !== id - 1);
+  const lasts = ids.filter((id, at) => ids[at + 1] !== id + 1);
+  const ranges = firsts.map((first, at) => (first === lasts[at] ? first : `${first}-${lasts[at]}`));
+  return `${ids.length === 1 ? 'partition' : 'partitions'} ${ranges.join(', ')}`;
+}

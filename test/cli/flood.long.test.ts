@@ -35,7 +35,6 @@ it('grep says that the registry lacks a schema only if it was asked, and a scan 
   const denied = [...error.matchAll(/schema (\d+), which the schema registry doesn't have/g)].map(([, id]) => id!);
   expect(denied).toContain('100000');
   expect(denied.filter((id) => !asked.includes(`/${id}`))).toEqual([]);
-  expect(error).toMatch(/offset \d+: the prefix names schema \d+, which was not looked up/);
   expect(error).toMatch(/For \d+ of them the schema was not looked up.* "winnow scan" with --from \d+\./);
   expect(error).not.toContain('offset 301');
   const again = await run('scan', '--count', '--where', 'qty > 5', '--from', '300');

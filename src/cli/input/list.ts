@@ -6,6 +6,7 @@ import type { BrokerSettings } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
 import type { Runner } from '../../run/runner.js';
+import type { SearchedLog } from '../../search/ranges.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import { type BrokerArgument, brokerOf } from './broker-argument.js';
@@ -22,11 +23,11 @@ export type Input = { readonly name: string } & (
   | { readonly kind: 'unreadable'; readonly why: string }
 );
 
-/** All partitions of a topic. A command reads them as one search, or as the inputs that `partitionsOf` gives. */
+/** Partitions of one topic, by default all. A command reads them as one search, or as the inputs that `partitionsOf` gives. */
 export interface TopicInput {
   readonly kind: 'topic';
   readonly name: string;
-  readonly log: Pick<Place, 'source'> & { readonly broker: string };
+  readonly log: SearchedLog;
 }
 
 /** The store of the temporary folder. */
@@ -64,6 +65,25 @@ export class InputList {
       else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
       else this.attempt(name, () => this.addNamed(name));
     }
+  }
+
+  /** Returns the inputs, with the partitions of each topic as one input in the place of the first. */
+  byTopic(): (Input | TopicInput)[] {
+    const groups = new Map<unknown, (Input | TopicInput)[]>();
+    for (const input of this.inputs) {
+      const { broker, store, source } = input.kind === 'partition' ? input.place : {};
+      const key = source
+        ? JSON.stringify([broker ? this.brokers[broker] : [store, source.stream], source.topic])
+        : input;
+      groups.set(key, [...(groups.get(key) ?? []), input]);
+    }
+    return Array.from(groups.values(), (group) => {
+      const first = group[0]!;
+      if (first.kind !== 'partition' || group.length === 1) return first;
+      const partitions = new Set(group.flatMap((one) => (one.kind === 'partition' ? one.place.partition_id : [])));
+      const log = { ...logOf(first.place), partitions: [...partitions] };
+      return { kind: 'topic', name: first.name.replace(/\d+\/?$/, '*'), log };
+    });
   }
 
   private addBroker({ brokers, broker, name, topic, partition }: BrokerArgument): void {
@@ -147,12 +167,17 @@ export class InputList {
   }
 }
 
-/** Returns a topic as one input for each partition, and any other input as it is. */
+/** Returns one partition as a search names it. */
+export function logOf({ partition_id: id, ...log }: Place): SearchedLog & Pick<Place, 'segments'> {
+  return { ...log, partitions: [id] };
+}
+
+/** Returns a topic on a broker as one input for each partition, and any other input as it is. */
 export async function partitionsOf(runner: Runner, input: Input | TopicInput): Promise<Input[]> {
   if (input.kind !== 'topic') return [input];
   const { name, log } = input;
   try {
-    const ids = await runner.topics.list({ ...log.source, log }, 'cli');
+    const ids = await runner.topics.list({ ...log.source, log: { broker: log.broker! } }, 'cli');
     // Reading partition 0 of a missing topic says that it is missing.
     return (ids.length === 0 ? [0] : ids).map((id) => ({
       kind: 'partition',

@@ -1,9 +1,19 @@
 /** The options of `winnow grep`, as the command line gives them. */
 import type { FilterArguments } from '../filter-options.js';
-import type { SegmentArguments } from '../input/segment-argument.js';
+import type { InputArguments } from '../input/segment-argument.js';
 import type { UntilArgument } from './until-option.js';
 
-export interface GrepArguments extends SegmentArguments, FilterArguments, UntilArgument {
+export interface GrepArguments extends InputArguments, FilterArguments, UntilArgument {
+  readonly fixedStrings?: boolean;
+  readonly ignoreCase?: boolean;
+  readonly since?: string;
+  readonly newest?: boolean;
+  readonly select?: string;
+  readonly countBy?: string;
+  readonly csv?: boolean;
+  readonly quiet?: boolean;
+  /** False with `--no-messages`. */
+  readonly messages: boolean;
   readonly count?: boolean;
   readonly maxCount?: string;
   readonly invertMatch?: boolean;

@@ -2,12 +2,16 @@
  * Prints what `winnow grep` found. A pipe or file gets JSON and text byte for byte, and other payloads as JSON. A
  * terminal gets control characters as escapes, in records and in file names.
  */
+import { fstatSync } from 'node:fs';
 import { COLOURED_CHARACTERS_MAX } from '../input/limits.js';
+import type { Input, TopicInput } from '../input/list.js';
 import { forEachLeaf, sourcesOf } from '../../filter/ir.js';
 import type { GrepArguments } from './grep-arguments.js';
+import { csvLine, type Row } from './grep-columns.js';
 import type { Payloads } from './payloads.js';
 import type { Found } from './grep-search.js';
-import { bytesAs, objectText } from './scan-print.js';
+import type { Status } from './grep-status.js';
+import type { Tally } from './grep-tally.js';
 import { shown } from '../terminal-text.js';
 
 /** The colours of grep. */
@@ -26,18 +30,30 @@ const PIPED_AS_STORED: readonly unknown[] = ['cbor', 'avro', 'protobuf'];
 export class GrepPrinter {
   private readonly options: GrepArguments;
   private readonly payloads: Payloads;
+  private readonly status: Status;
   private readonly namesInputs: boolean;
   private readonly isTerminal = process.stdout.isTTY === true;
+  private readonly isToFile = fstatSync(1).isFile();
   private readonly isColoured: boolean;
   /** The keys that the expression reads, in quotes. */
   private readonly keys = new Set<string>();
+  /** The paths of `--select` or `--count-by`, in quotes. */
+  private readonly columnNames: readonly string[];
   private readonly pending: Buffer[] = [];
   private written = Promise.resolve();
 
-  constructor(options: GrepArguments, payloads: Payloads, namesInputs: boolean) {
+  constructor(
+    options: GrepArguments,
+    payloads: Payloads,
+    status: Status,
+    namesInputs: boolean,
+    paths: readonly string[],
+  ) {
     const { NO_COLOR, TERM } = process.env;
     this.options = options;
     this.payloads = payloads;
+    this.status = status;
+    this.columnNames = paths.map((path) => JSON.stringify(path));
     this.namesInputs = namesInputs || options.withFilename === true;
     this.isColoured =
       options.color === 'auto' ? this.isTerminal && !NO_COLOR && TERM !== 'dumb' : options.color === 'always';
@@ -47,19 +63,27 @@ export class GrepPrinter {
           this.keys.add(JSON.stringify(source.path.findLast((step) => typeof step === 'string') ?? ''));
       }
     });
+    if (options.csv === true && paths.length > 0)
+      this.csv(options.countBy === undefined ? this.columnNames : ['"count"', ...this.columnNames]);
   }
 
-  async record(name: string, found: Found): Promise<void> {
-    const { json, withFilename, lineNumber } = this.options;
-    if (json === true) return this.line(this.styled(await this.objectText(name, found)));
+  /** Prints the record or, with `--select`, its `row`. */
+  async record({ name, kind }: Input | TopicInput, found: Found, row: Row | undefined): Promise<void> {
+    const { json, csv, withFilename, lineNumber } = this.options;
+    const partition = kind === 'topic' && 'record' in found ? found.partition : undefined;
+    if (json === true) return this.line(this.styled(await this.payloads.objectText(found, { file: name, partition })));
+    if (csv === true) return this.csv(row!);
     // Inputs that are followed take turns, so nothing may be awaited once the line has begun.
-    const decoded = await this.decodedText(found);
+    const decoded = row
+      ? `{${row.map((value = 'null', at) => `${this.columnNames[at]}:${value}`).join(',')}}`
+      : await this.decodedText(found);
     // Names would break `| jq`, so a pipe gets them only on request.
     if (withFilename === true || (this.namesInputs && this.isTerminal))
       this.pending.push(Buffer.from(`${this.nameText(name)}:`));
     if (lineNumber === true) {
+      const place = 'line' in found ? found.line : found.record.offset;
       this.pending.push(
-        Buffer.from(`${this.coloured(NUMBER, String('line' in found ? found.line : found.record.offset))}:`),
+        Buffer.from(`${this.coloured(NUMBER, `${partition === undefined ? '' : `${partition}:`}${place}`)}:`),
       );
     }
     const payload = decoded === undefined ? (found.payload ?? Buffer.from('null')) : Buffer.from(decoded);
@@ -71,6 +95,13 @@ export class GrepPrinter {
     this.line(this.namesInputs ? `${this.nameText(name)}:${count}` : String(count));
   }
 
+  tally(tally: Tally): void {
+    for (const { count, json, label } of tally.rows()) {
+      if (this.options.csv === true) this.csv([String(count), json]);
+      else this.line(`${count}\t${this.isTerminal ? shown(label) : label}`);
+    }
+  }
+
   name(name: string): void {
     this.line(this.nameText(name));
   }
@@ -78,12 +109,15 @@ export class GrepPrinter {
   /** Writes to standard error, after the records so far. */
   async message(text: string): Promise<void> {
     await this.flush();
+    this.status.makeRoom();
     await new Promise((resolve) => process.stderr.write(`winnow grep: ${shown(text)}\n`, resolve));
   }
 
   /** Resolves when the reader has taken all output, so a slow reader slows the search. */
   flush(): Promise<void> {
     if (this.pending.length === 0) return this.written;
+    // A pipe may end on the same terminal, as with `| jq`.
+    if (!this.isToFile) this.status.makeRoom();
     const bytes = Buffer.concat(this.pending.splice(0));
     return (this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve())));
   }
@@ -108,17 +142,9 @@ export class GrepPrinter {
     );
   }
 
-  private async objectText(file: string, found: Found): Promise<string> {
-    const { key, ...place } = 'line' in found ? { line: found.line, key: undefined } : found.record;
-    const { json, names } = await this.payloads.readable(found);
-    return objectText(
-      { file, ...place, ...(key === undefined ? {} : bytesAs('key', key as string | null)), ...names },
-      {
-        key_value: await this.payloads.readableKey(found),
-        payload: json,
-        payload_base64: json === undefined ? `"${found.payload!.toString('base64')}"` : undefined,
-      },
-    );
+  private csv(row: Row): void {
+    // RFC 4180 ends a line with CR LF.
+    this.line(this.isTerminal ? shown(csvLine(row)) : `${csvLine(row)}\r`);
   }
 
   /** Returns the payload as JSON, or undefined if it is printed as it is stored. */

@@ -22,10 +22,6 @@ export class Sample {
     this.bytes += found.payload?.length ?? 0;
   }
 
-  async whyNothing(payloads: Payloads, examined: number): Promise<string | undefined> {
-    return (await this.hints(payloads, examined, false))[0];
-  }
-
   /** A search that has selected something is only told of hidden fields, and decodes nothing unless there may be one. */
   async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<string[]> {
     const { records } = this;

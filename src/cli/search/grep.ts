@@ -3,37 +3,69 @@ import { type Command, Option } from 'commander';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { codecOptions } from '../filter-options.js';
 import type { GrepArguments } from './grep-arguments.js';
-import { segmentOptions } from '../input/segment-argument.js';
+import { prefixOption, segmentOptions } from '../input/segment-argument.js';
 import { untilOption } from './until-option.js';
 
+/** The options that print something else than the record, and those that print something before it. */
+const OUTPUTS = ['json', 'count', 'filesWithMatches'];
+const PREFIXES = ['withFilename', 'lineNumber'];
+
 const EXAMPLES = `
-Examples:
+Files and pipes:
   winnow grep -m 3 true fleet.ndjson        # see what the records look like
   winnow grep 'mode == "safe" && battery.percent < 20' fleet.ndjson
   winnow grep -c 'has(refund) && items.exists(i, i.qty > 10)' orders/*.gz
-  winnow grep 'msg.matches("(?i)timeout")' app.ndjson    # ignore case
+  winnow grep -iF timeout app.log           # text anywhere in a record
   winnow grep 'labels["app-name"] == "web"' app.ndjson   # a name with odd characters
-  winnow grep 'qty > 5' orders-0 --schema-registry "$REGISTRY"   # Avro, Protobuf or JSON Schema
-  winnow grep 'payload.contains("503")' access.log --codec text
+  winnow grep 'level == "error"' logs/ --select ts,user.id,msg --csv
   curl -sN "$URL" | winnow grep 'level in ["warn", "error"] || msg.contains("timeout")'
 
-Exit code: 0 if a record was selected, 1 if none was, 2 if a record or file couldn't be read.`;
+Kafka topics:
+  export WINNOW_SCHEMAS_REGISTRY_URL=http://localhost:8081   # for Avro, Protobuf or JSON Schema
+  winnow topics kafka://localhost:9092           # which topics there are
+  winnow fields kafka://localhost:9092/orders    # which fields a topic has
+  winnow grep 'customer.id == 42' kafka://localhost:9092/orders --newest -m 1
+  winnow grep -F cust-42 kafka://localhost:9092/orders --since 2d
+  winnow grep true kafka://localhost:9092/orders --count-by status
+  winnow grep true kafka://localhost:9092/orders --since now --follow
+
+Expressions and paths may also name record.key, record.time, record.partition, record.offset
+and headers.NAME.
+
+Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file or partition couldn't be read.`;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
   const command = program
     .command('grep')
-    .description('print the records that match an expression, from files, folders, pipes and logs')
-    .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'`)
+    .description('print the records that match an expression, from files, folders, pipes and Kafka topics')
+    .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all`)
     .argument(
       '[files...]',
-      'NDJSON, text, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC/PARTITION; default: standard input',
+      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION]; default: standard input',
+    )
+    .option('-F, --fixed-strings', 'the first argument is text, to find in any value, key or header')
+    .option('-i, --ignore-case', 'with -F: ignore letter case')
+    .option('-v, --invert-match', "select the records that don't match, also those that lack the field")
+    .option('-m, --max-count <count>', 'stop reading a file or topic after this many matches')
+    .addOption(new Option('--newest', 'Kafka, Iggy: read backwards, so the newest match is first').conflicts('follow'))
+    .option('--since <time>', 'Kafka, Iggy: start at a time (2026-01-31T08:00:00Z), a while ago (15m, 2d) or now');
+  untilOption(command)
+    .option('--follow', 'wait for more records at the end, also if a file is rotated')
+    .addOption(
+      new Option('--select <paths>', 'print only these fields, such as id,user.name,record.time').conflicts(OUTPUTS),
     )
     .addOption(
-      new Option('-c, --count', 'print only the number of matches in each input').conflicts(['json', 'follow']),
+      new Option(
+        '--count-by <path>',
+        'print how many matches have each value of a field, most frequent first',
+      ).conflicts([...OUTPUTS, ...PREFIXES, 'select', 'follow']),
     )
-    .option('-m, --max-count <count>', 'stop reading an input after this many matches')
-    .option('-v, --invert-match', "select the records that don't match, also those that lack the field")
+    .addOption(new Option('--csv', 'with --select or --count-by: print a table with a header row').conflicts(PREFIXES))
+    .option('--json', 'print objects with the place, time, key and headers of each record, and its payload')
+    .addOption(
+      new Option('-c, --count', 'print only the number of matches in each file or topic').conflicts(['json', 'follow']),
+    )
     .addOption(
       new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts([
         'json',
@@ -41,16 +73,18 @@ export function register(program: Command): void {
       ]),
     )
     .option('-H, --with-filename', 'print the name of the input before each record')
-    .option('-n, --line-number', "print the line number, or a log's offset, before each record")
-    .option('--json', 'print objects with the place of each record, and its payload as a JSON value')
-    .option('--follow', 'wait for more records at the end, also if a file is rotated')
+    .option('-n, --line-number', "print the line number, the offset, or a topic's PARTITION:OFFSET before each record")
+    .addOption(
+      new Option('-q, --quiet', 'print nothing, and exit with 0 at the first match').conflicts(['select', 'countBy']),
+    )
+    .option('-s, --no-messages', "say nothing about records and inputs that can't be read")
     .option('--strict', "stop at the first record or file that can't be read, instead of skipping it")
     .addOption(
       new Option('--color <when>', 'auto: on a terminal, unless NO_COLOR is set')
         .choices(['auto', 'always', 'never'])
         .default('auto'),
     );
-  segmentOptions(untilOption(codecOptions(command)))
+  segmentOptions(prefixOption(codecOptions(command)))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {
       const { runGrep } = await import('./grep-run.js');

@@ -57,15 +57,6 @@ export class Payloads {
     this.registry = registry;
   }
 
-  /** True if the expression names a field of the payload's root. */
-  get expectsObjects(): boolean {
-    let found = false;
-    forEachLeaf(this.filter.root, (leaf) => {
-      found ||= sourcesOf(leaf).some((source) => source.from === 'payload' && typeof source.path[0] === 'string');
-    });
-    return found;
-  }
-
   /** Returns the record with its payload decoded. */
   async readingOf(found: Undecoded): Promise<Reading> {
     let reading!: Reading;

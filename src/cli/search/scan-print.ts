@@ -52,8 +52,6 @@ export class NdjsonPrinter implements RecordPrinter {
   }
 }
 
-export { bytesAs, objectText };
-
 const OFFSET_WIDTH = 12;
 const TIME_WIDTH = 24;
 const HEADERS_WIDTH = 48;

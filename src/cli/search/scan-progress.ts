@@ -7,13 +7,15 @@ import { PROCESS_CLOCK } from '../../core/clock.js';
 /** Minimum time between updates. Terminals are slow, and nobody can read faster. */
 const UPDATE_MS = 100;
 
+export type Terminal = Pick<WriteStream, 'isTTY' | 'write'> & { readonly columns?: number };
+
 export class ProgressLine {
-  private readonly stream: Pick<WriteStream, 'isTTY' | 'write'>;
+  private readonly stream: Terminal;
   private readonly startedAt = PROCESS_CLOCK.nowMs();
   private shownAt = Number.NEGATIVE_INFINITY;
   private isShown = false;
 
-  constructor(stream: Pick<WriteStream, 'isTTY' | 'write'>) {
+  constructor(stream: Terminal) {
     this.stream = stream;
   }
 
@@ -22,13 +24,18 @@ export class ProgressLine {
     const now = PROCESS_CLOCK.nowMs();
     if (!this.stream.isTTY || now - this.shownAt < UPDATE_MS) return;
     this.shownAt = now;
-    this.isShown = true;
     const mib = bytes / (1024 * 1024);
     const rate = mib / Math.max((now - this.startedAt) / 1000, 0.001);
-    this.stream.write(
-      `\r\u001b[K${examined.toLocaleString('en')} examined, ${matched.toLocaleString('en')} matched, ` +
+    this.showText(
+      `${examined.toLocaleString('en')} examined, ${matched.toLocaleString('en')} matched, ` +
         `${mib.toFixed(0)} MiB, ${rate.toFixed(0)} MiB/s`,
     );
+  }
+
+  /** Cuts the text to the terminal's width, because a line that wraps can't be taken away. */
+  showText(text: string): void {
+    this.isShown = true;
+    this.stream.write(`\r\u001b[K${text.slice(0, (this.stream.columns || Infinity) - 1)}`);
   }
 
   /** Takes the line away, so that other output starts on a clean one. */

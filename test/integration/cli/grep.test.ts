@@ -26,10 +26,8 @@ it('suggests the field that was meant', async () => {
   });
 });
 
-it('does not take a JSON array on one line for no match', async () => {
-  const error =
-    "winnow grep: array: This is a JSON array, not one JSON record per line. Pipe it through jq -c '.[]'.\n";
-  expect(await grep(WHERE, 'array')).toEqual({ code: 2, out: '', error });
+it('splits a JSON array on one line, unless the expression is about the array', async () => {
+  expect(await grep('-c', WHERE, 'array')).toEqual({ code: 0, out: '1\n', error: '' });
   expect(await grep('-c', 'payload.exists(one, one.mode == "safe")', 'array')).toEqual({
     code: 0,
     out: '1\n',

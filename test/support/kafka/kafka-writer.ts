@@ -28,6 +28,7 @@ export interface KafkaBatchInput {
 }
 
 const BASE_TIMESTAMP = 1000n;
+const LOG_APPEND_TIME = 8;
 
 /** A batch of magic 2. */
 export function kafkaBatch(input: KafkaBatchInput): Uint8Array {
@@ -48,7 +49,9 @@ export function kafkaBatch(input: KafkaBatchInput): Uint8Array {
   batch.writeInt16BE((input.attributes ?? 0) | codec, 21);
   batch.writeInt32BE((input.lastOffset ?? Math.max(offset, baseOffset)) - baseOffset, 23);
   batch.writeBigInt64BE(BASE_TIMESTAMP, 27);
-  batch.writeBigInt64BE(BASE_TIMESTAMP, 35);
+  // With the broker's own time, the header says it for all records.
+  const times = (input.attributes ?? 0) & LOG_APPEND_TIME ? [] : input.records.map(({ timestamp = 1000 }) => timestamp);
+  batch.writeBigInt64BE(BigInt(times.reduce((a, b) => Math.max(a, b), times[0] ?? 1000)), 35);
   batch.writeBigInt64BE(input.producerId ?? -1n, 43);
   batch.writeInt16BE(-1, 51);
   batch.writeInt32BE(-1, 53);

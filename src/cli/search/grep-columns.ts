@@ -1,0 +1,136 @@
+/**
+ * The paths of `--select` and `--count-by`, and their values in a record.
+ *
+ * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact.
+ */
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { stringOf, textAt } from '../../core/json/text-at.js';
+import type { Path } from '../../core/record/path.js';
+import { refuseIn } from '../../core/text-place.js';
+import { fieldText } from '../../filter/dialect/cel/canonical.js';
+import { parseCel } from '../../filter/dialect/cel/parse.js';
+import { pathOf, ROOTS, isRoot } from '../../filter/dialect/cel/tree.js';
+import { nearestWord } from '../../filter/dialect/nearest-word.js';
+import { headersByName, textOf, timeOf } from '../../scan/describe/record-text.js';
+import type { GrepArguments } from './grep-arguments.js';
+import type { Found } from './grep-search.js';
+import type { Payloads } from './payloads.js';
+
+interface Column {
+  /** The path as it was typed. */
+  readonly name: string;
+  readonly root: string;
+  readonly path: Path;
+  isSeen: boolean;
+}
+
+/** A value as JSON text for each column. Undefined if the record doesn't have it. */
+export type Row = readonly (string | undefined)[];
+
+const RECORD_FIELDS = ['key', 'time', 'partition', 'offset', 'schema', 'schema_id'];
+/** A path ends at a comma that is outside of quotes. */
+const ONE_PATH = /(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^,])+/g;
+
+/** Returns undefined if whole records are printed. */
+export function columnsOf({ select, countBy }: GrepArguments): Columns | undefined {
+  if (countBy === undefined) return select === undefined ? undefined : new Columns(select, '--select');
+  const columns = new Columns(countBy, '--count-by');
+  if (columns.names.length > 1)
+    refuse('invalid_request', '--count-by takes one path. For several, use --select and add | sort | uniq -c.');
+  return columns;
+}
+
+export class Columns {
+  readonly names: readonly string[];
+  private readonly columns: readonly Column[];
+  private readonly readsPayload: boolean;
+  /** The payload of the first row, for advice. */
+  private example: string | undefined;
+
+  constructor(list: string, option: string) {
+    this.names = [...new Set(Array.from(list.match(ONE_PATH) ?? [''], (name) => name.trim()))];
+    this.columns = this.names.map((name) => columnOf(name, option));
+    this.readsPayload = this.columns.some(
+      ({ root, path }) => root === 'payload' || (root === 'record' && String(path[0]).startsWith('schema')),
+    );
+  }
+
+  /** Returns undefined if the payload is needed and doesn't decode. With `takesText`, plain text counts as a string. */
+  async rowOf(found: Found, payloads: Payloads, takesText: boolean): Promise<Row | undefined> {
+    const { json, names } = this.readsPayload ? await payloads.readable(found) : { json: 'null', names: {} };
+    const isText = takesText && names.schema_id === undefined && names.schema_guid === undefined;
+    const payload = json ?? (isText ? JSON.stringify(found.payload!.toString()) : undefined);
+    if (payload === undefined) return undefined;
+    this.example ??= payload;
+    const row = [];
+    for (const column of this.columns) {
+      const { root, path } = column;
+      let value: string | undefined;
+      if (root === 'payload') value = textAt(payload, path);
+      else if (!('record' in found)) value = path[0] === 'offset' && root === 'record' ? `${found.offset}` : undefined;
+      else if (root === 'headers') value = textAt(JSON.stringify(headersByName(found.record.headers ?? [])), path);
+      else if (path[0] === 'key') value = textAt((await payloads.readableKey(found)) ?? keyText(found), path.slice(1));
+      else if (path[0] === 'time') value = JSON.stringify(timeOf(BigInt(found.record.timestamp)));
+      else value = textAt(JSON.stringify({ ...names, partition: found.partition, offset: found.record.offset }), path);
+      column.isSeen ||= value !== undefined;
+      row.push(value);
+    }
+    return row;
+  }
+
+  /** Returns a message for each path that none of the rows had. */
+  unseenLines(): string[] {
+    const { example } = this;
+    if (example === undefined) return [];
+    return this.columns.flatMap((column) => {
+      if (column.isSeen) return [];
+      const meant = meantBy(column, example);
+      return `no selected record has \`${column.name}\`${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
+    });
+  }
+}
+
+function columnOf(name: string, option: string): Column {
+  try {
+    const node = parseCel(name, refuseIn(name));
+    for (const root of ROOTS) {
+      const path = pathOf(node, (top) => isRoot(top, root));
+      if (path === undefined) continue;
+      if (root !== 'record' || RECORD_FIELDS.includes(String(path[0]))) return { name, root, path, isSeen: false };
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal)) throw thrown;
+  }
+  const advice = /^record\b/.test(name)
+    ? `A record has ${RECORD_FIELDS.map((field) => `record.${field}`).join(', ')}.`
+    : `For a field of that name, write ${fieldText([name])}.`;
+  return refuse('invalid_request', `${option} takes paths such as user.id or items[0], not "${name}". ${advice}`);
+}
+
+function keyText({ record: { key } }: Extract<Found, { record: unknown }>): string | undefined {
+  return typeof key === 'string' ? JSON.stringify(textOf(key) ?? { base64: key }) : undefined;
+}
+
+/** Looks in one payload for the path under its root's name, as one key with dots, and with its last name misspelt. */
+function meantBy({ name, root, path }: Column, payload: string): string | undefined {
+  const parent = textAt(payload, path.slice(0, -1));
+  const keys = root === 'payload' && parent?.startsWith('{') ? Object.keys(JSON.parse(parent) as object) : [];
+  const near = nearestWord(String(path.at(-1)), keys);
+  const guesses = [[root, ...path], [name], ...(near === undefined ? [] : [path.with(-1, near)])];
+  const meant = guesses.find((guess) => textAt(payload, guess) !== undefined);
+  return meant ? fieldText(meant) : RECORD_FIELDS.includes(name) ? `record.${name}` : undefined;
+}
+
+/**
+ * Returns a row of RFC 4180, without its line end. Null and missing values are empty. A text that a spreadsheet would
+ * run as a formula gets a `'` before it.
+ */
+export function csvLine(row: Row): string {
+  const cells = row.map((json = 'null') => {
+    let text = json === 'null' ? '' : json[0] === '"' ? stringOf(json) : json;
+    if (/^(\s*[=+@-]|[\t\r\n])/.test(text) && !/^-\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text)) text = `'${text}`;
+    return /[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  });
+  // Readers skip an empty line.
+  return cells.join(',') || '""';
+}

@@ -1,0 +1,326 @@
+/** Searches one input of `winnow grep`: prints its matches, and reports what can't be read. */
+import { type Problem, problemOf, Refusal, refuse } from '../../core/error-codes.js';
+import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
+import { wasNotLookedUp } from '../../core/record/not-looked-up.js';
+import { REASON_NAMES } from '../../core/record/verdict.js';
+import type { SearchProblem } from '../../search/query.js';
+import type { LeftOut } from '../../wire/page.js';
+import { addLeftOut, type Adviser, leftOutLines, schemaText } from '../faults.js';
+import { transactionNotes, unsealedHints } from '../input/file-hints.js';
+import type { LineChunk } from '../input/lines.js';
+import { type Input, logOf, type Place, type TopicInput } from '../input/list.js';
+import { type InputReader, readInput } from '../input/open.js';
+import { troubleText } from '../input/trouble.js';
+import { figure, partitionsText } from '../terminal-text.js';
+import type { GrepArguments } from './grep-arguments.js';
+import type { Columns } from './grep-columns.js';
+import type { GrepPrinter } from './grep-print.js';
+import { type Question, timeAdvice } from './grep-question.js';
+import { type Findings, type Found, foundOf, type Log, refuseEarly, type Search } from './grep-search.js';
+import type { Status } from './grep-status.js';
+import type { Tally } from './grep-tally.js';
+import type { Sample } from './grep-why.js';
+import type { Payloads } from './payloads.js';
+import { otherTextKind } from './text-kind.js';
+
+/** What the inputs of one run share. */
+export interface Run {
+  readonly options: GrepArguments;
+  readonly question: Question;
+  readonly search: Search;
+  readonly payloads: Payloads;
+  readonly columns: Columns | undefined;
+  readonly tally: Tally | undefined;
+  readonly printer: GrepPrinter;
+  readonly status: Status;
+  readonly sample: Sample;
+  readonly advise: Adviser;
+  readonly workers: number;
+  /** The most records to select from each input. */
+  readonly limit: number;
+  readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
+  stopAll(): void;
+}
+
+/** The bad records of one input that get a message each. More would bury the matches. */
+const BAD_LISTED_MAX = 20;
+
+const NO_WAY_BACK =
+  '--newest needs a Kafka or Iggy log, and this input can only be read from its start. ' +
+  'For its last matches, leave out --newest and -m, and add | tail -n 20.';
+
+/** What a search couldn't read, apart from single records. */
+type Gap = Exclude<SearchProblem, { reason: string }>;
+
+export class InputGrep implements InputReader {
+  readonly stop = new AbortController();
+  readonly question: Payloads | undefined;
+  private readonly run: Run;
+  private readonly input: Input | TopicInput;
+  private selected = 0;
+  private bad = 0;
+  private readonly leftOut: LeftOut = {};
+  /** For each reason, the fault that the advice is about. */
+  private readonly examples = new Map<string, NamedFault>();
+  /** The records whose schemas were not looked up. */
+  private unasked: { readonly first: Extract<Found, { record: unknown }>; count: number } | undefined;
+  private isOpen = false;
+  /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
+  private otherKind: string | undefined;
+
+  constructor(run: Run, input: Input | TopicInput) {
+    this.run = run;
+    this.input = input;
+    this.question = run.columns === undefined ? run.payloads : undefined;
+  }
+
+  async read(): Promise<void> {
+    const { input, stop } = this;
+    const { options, printer, limit } = this.run;
+    if (stop.signal.aborted || limit === 0) return;
+    try {
+      if (input.kind === 'topic') await this.search(input.log, options.follow === true);
+      else await readInput(input, options, this, stop.signal);
+    } catch (thrown) {
+      await this.fail(thrown);
+    }
+    stop.abort();
+    if (this.bad > BAD_LISTED_MAX && this.otherKind === undefined)
+      await this.say(`and ${figure(this.bad - BAD_LISTED_MAX)} more that can't be read`);
+    const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
+    for (const line of leftOutLines(this.leftOut, advise)) await this.say(line);
+    if (this.unasked !== undefined) {
+      const { count, first } = this.unasked;
+      const where = input.kind === 'topic' ? ` on partition ${first.partition}` : '';
+      await this.say(
+        `  For ${figure(count)} of them the schema was not looked up. To start again at the first, run "winnow scan"${where} with --from ${first.record.offset}.`,
+      );
+    }
+    if (options.quiet === true) return;
+    if (options.count === true && this.isOpen) printer.count(input.name, this.selected);
+    if (options.filesWithMatches === true && this.selected > 0) printer.name(input.name);
+    await printer.flush();
+  }
+
+  /** Chunks are judged side by side and printed in order. Printing never waits for the next chunk to arrive. */
+  async lines(chunks: AsyncIterable<LineChunk>): Promise<void> {
+    const { options, search, sample, workers, printer } = this.run;
+    if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
+    if (this.isOpen) await printer.message(`${this.input.name}: the file was rotated; reading from its start`);
+    this.isOpen = true;
+    const printing: Promise<void>[] = [];
+    let isFirst = true;
+    try {
+      for await (const chunk of chunks) {
+        if (isFirst) await this.beginLines(chunk);
+        isFirst = false;
+        for (let at = 0; at < chunk.lines.length && !sample.isFull; at++) sample.add(chunk.record(at));
+        const judged = search.lines(chunk);
+        const inTurn = Promise.allSettled([printing.at(-1), judged]).then(async () => this.takeChunk(await judged));
+        printing.push(inTurn.catch((thrown: unknown) => this.fail(thrown)));
+        if (printing.length > workers) await printing.shift();
+        if (this.stop.signal.aborted) break;
+      }
+    } finally {
+      await Promise.all(printing);
+    }
+  }
+
+  async log(place: Place, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
+    const { options } = this.run;
+    this.isOpen = true;
+    try {
+      await this.search(logOf(place), mayGrow && options.follow === true);
+    } catch (thrown) {
+      if (this.stop.signal.aborted) return;
+      await this.fail(thrown);
+      if (file !== undefined)
+        for (const hint of await unsealedHints(file, options, problemOf(thrown).position)) await this.say(hint);
+      return;
+    }
+    if (file !== undefined && place.segments?.[0]?.format === 'kafka')
+      for (const note of await transactionNotes(file, 0, Infinity)) await this.say(note);
+  }
+
+  private async beginLines(chunk: LineChunk): Promise<void> {
+    const { options, question, payloads, printer, status } = this.run;
+    status.reached = undefined;
+    if (chunk.isAsWritten && options.codec !== 'text') this.otherKind = otherTextKind(chunk.bytes);
+    if ((question.sinceUs ?? question.untilUs) === undefined) return;
+    const advice = timeAdvice(question, (await payloads.readable(chunk.record(0))).json);
+    if (question.sinceUs !== undefined) {
+      this.isOpen = false;
+      refuse('invalid_request', `--since needs the times of a Kafka or Iggy log, and this input has none. ${advice}`);
+    }
+    await printer.message(`${this.input.name}: --until has no effect, because this input has no times. ${advice}`);
+  }
+
+  private async takeChunk({ found, examined, leftOut, failure }: Findings): Promise<void> {
+    this.run.status.examined += examined;
+    if (!this.stop.signal.aborted) this.leaveOut(leftOut);
+    await this.take(found);
+    if (failure !== undefined) throw failure;
+  }
+
+  /** `-c` asks for no records. If it meets a bad one, it starts again and asks for them, to say what is wrong. */
+  private async search(log: Log, follow: boolean, countsOnly = this.run.options.count === true): Promise<void> {
+    const { search, options, status, sample, limit } = this.run;
+    const order = options.newest === true ? 'newest' : 'oldest';
+    const query = { order, follow, countsOnly, limit: limit === Infinity ? undefined : limit } as const;
+    const gaps: Gap[] = [];
+    const counted = { examined: 0, matched: 0 };
+    for await (const event of search.log(log, query, this.stop.signal)) {
+      if (event.kind === 'begin') this.isOpen = true;
+      else if (event.kind === 'records') await this.take(event.records.map((record) => foundOf(record, undefined)));
+      else if (event.kind !== 'problem') {
+        const { examined, matched, leftOut } = event.totals;
+        status.examined += examined - counted.examined;
+        if (countsOnly) status.selected += matched - counted.matched;
+        Object.assign(counted, { examined, matched });
+        status.reached = { timeUs: event.reachedUs, share: follow ? undefined : event.shareRead };
+        // Otherwise they wait for the end, so that one message names them all.
+        if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));
+        if (event.kind === 'progress') continue;
+        if (countsOnly) this.selected = matched;
+        this.run.outcome.hasMetLimit ||= event.stop === 'limit';
+        this.leaveOut(leftOut);
+        await this.reportGaps(gaps);
+        if (event.problem !== undefined) throw new Refusal(event.problem);
+        if (event.stop !== 'end_of_range' && event.stop !== 'limit') refuseEarly(event.stop);
+      } else if (!('reason' in event)) {
+        if ('problem' in event && this.input.kind !== 'topic') throw new Refusal(event.problem);
+        gaps.push(event);
+      } else if (countsOnly) {
+        status.examined -= counted.examined;
+        status.selected -= counted.matched;
+        return this.search(log, follow, false);
+      } else {
+        const { partition, offset, record = { partition, offset, timestamp: 0 }, reason } = event;
+        await this.take([foundOf(record, reason)]);
+      }
+    }
+    if (status.selected > 0 || sample.isFull || this.run.outcome.isCutShort) return;
+    for await (const found of search.sample(log, this.stop.signal)) sample.add(found);
+  }
+
+  private async take(records: Iterable<Found>): Promise<void> {
+    const { options, question, payloads, columns, tally, printer, status, outcome, limit } = this.run;
+    const prints = options.count !== true && options.filesWithMatches !== true && options.quiet !== true;
+    for (const found of records) {
+      if (this.stop.signal.aborted) break;
+      if (found.fault !== undefined) {
+        await this.skip(found, found.fault, () => payloads.faultOf(found, found.fault!));
+        continue;
+      }
+      const row = columns && (await columns.rowOf(found, payloads, question.isText));
+      if (columns !== undefined && row === undefined) {
+        const fault = (await this.decodingFault(found))!;
+        await this.skip(found, fault.reason, async () => fault);
+        continue;
+      }
+      if (prints && this.selected === 0 && row === undefined) await this.noteMissingSchema(found);
+      if (tally !== undefined) tally.add(row![0]);
+      else if (prints) await printer.record(this.input, found, row);
+      status.selected += 1;
+      this.selected += 1;
+      if (this.selected < limit) continue;
+      outcome.hasMetLimit = true;
+      if (options.quiet === true) this.run.stopAll();
+      else this.stop.abort();
+    }
+    if (payloads.trouble !== undefined && !outcome.hasToldOfRegistry) {
+      outcome.hasToldOfRegistry = true;
+      await this.report(payloads.trouble);
+    }
+    await printer.flush();
+  }
+
+  /** An expression such as `true` also selects records that don't decode. */
+  private async decodingFault(found: Found): Promise<NamedFault | undefined> {
+    const { decoded, name } = (await this.run.payloads.readingOf(found)).datum ?? {};
+    if (decoded?.ok !== false) return undefined;
+    return { reason: REASON_NAMES[decoded.reason]!, detail: decoded.detail, ...schemaMembers(name) };
+  }
+
+  private async noteMissingSchema(found: Found): Promise<void> {
+    const { options, payloads, advise } = this.run;
+    const fault = options.codec === undefined && !payloads.isPlain(found) && (await this.decodingFault(found));
+    if (fault && schemaText(fault) !== '' && payloads.trouble === undefined)
+      await this.say(`${this.placeOf(found)} is printed undecoded${schemaText(fault)}. ${advise(fault)}`);
+  }
+
+  /** With `-v`, records with a field of another type are printed. */
+  private leaveOut(leftOut: LeftOut): void {
+    if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
+  }
+
+  private async skip(found: Found, reason: string, explain: () => Promise<NamedFault>): Promise<void> {
+    this.bad += 1;
+    this.run.status.bad += 1;
+    addLeftOut(this.leftOut, { [reason]: 1 });
+    // The guess is only believed if the very first line is bad.
+    if (this.bad === 1 && 'line' in found && found.line > 1) this.otherKind = undefined;
+    if (this.otherKind !== undefined) return this.bad === 1 ? this.report(this.otherKind) : undefined;
+    const isListed = this.bad <= BAD_LISTED_MAX;
+    if (this.bad === BAD_LISTED_MAX + 1 && this.run.options.follow === true)
+      await this.say('more bad records follow; from here on they are only counted');
+    if (!isListed && reason === 'malformed' && this.examples.has(reason)) return;
+    const fault = await explain();
+    if (wasNotLookedUp(fault) && 'record' in found) (this.unasked ??= { first: found, count: 0 }).count += 1;
+    else if (schemaText(this.examples.get(reason) ?? {}) === '') this.examples.set(reason, fault);
+    if (isListed) await this.report(badRecordText(this.placeOf(found), fault));
+  }
+
+  private placeOf(found: Found): string {
+    if ('line' in found) return `line ${found.line}`;
+    return `${this.input.kind === 'topic' ? `partition ${found.partition}, ` : ''}offset ${found.record.offset}`;
+  }
+
+  /** Gives one message for each kind of gap. They matter even after enough matches, which may not be the first ones. */
+  private async reportGaps(gaps: readonly Gap[]): Promise<void> {
+    for (const kind of new Set(gaps.map(kindOf))) {
+      const alike = gaps.filter((gap) => kindOf(gap) === kind);
+      const [first] = alike as [Gap];
+      const place = partitionsText(alike.map(({ partition }) => partition));
+      const deleted = alike.reduce((sum, gap) => sum + ('deleted' in gap ? gap.deleted : 0), 0);
+      const lost = `The broker deleted ${deleted} offsets${this.input.kind === 'topic' ? ` of ${place}` : ''}`;
+      this.run.outcome.isCutShort = true;
+      await this.report(
+        'problem' in first
+          ? `${place} couldn't be read to the end: ${first.problem.detail}`
+          : `${lost} before they were read.`,
+      );
+    }
+  }
+
+  /** Ends the input. What goes wrong after it has given enough doesn't matter. */
+  private async fail(thrown: unknown): Promise<void> {
+    if (this.stop.signal.aborted) return;
+    this.stop.abort();
+    this.run.outcome.isCutShort = true;
+    await this.report(troubleText(thrown));
+  }
+
+  private async report(trouble: string): Promise<void> {
+    const { options, outcome } = this.run;
+    outcome.hasTrouble = true;
+    outcome.isCutShort ||= options.strict === true;
+    if (options.strict === true) this.run.stopAll();
+    await this.say(trouble);
+  }
+
+  private async say(text: string): Promise<void> {
+    if (this.run.options.messages) await this.run.printer.message(`${this.input.name}: ${text}`);
+  }
+}
+
+function kindOf(gap: Gap): Problem['code'] | 'deleted' {
+  return 'problem' in gap ? gap.problem.code : 'deleted';
+}
+
+/** Says where a bad record is and what is wrong with it: `line 3, byte 21: expected , or }`. */
+function badRecordText(place: string, fault: NamedFault): string {
+  const { reason, detail = reason } = fault;
+  const text = `${place}${detail.startsWith('byte ') ? ',' : ':'} ${detail}`;
+  return detail.includes(`schema ${fault.schema_id ?? fault.schema_guid}`) ? text : text + schemaText(fault);
+}

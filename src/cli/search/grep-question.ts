@@ -1,0 +1,73 @@
+/** Turns the first argument and the options of `winnow grep` into what is asked, and advises where they don't fit. */
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { fieldText, literalText } from '../../filter/dialect/cel/canonical.js';
+import { parseTime } from '../../filter/term-times.js';
+import { filterOf, type GivenFilter } from '../filter-options.js';
+import type { GrepArguments } from './grep-arguments.js';
+import { microsOf } from './until-option.js';
+
+export interface Question {
+  readonly filter: GivenFilter;
+  /** True if the first argument is text to search for. */
+  readonly isText: boolean;
+  readonly isInverted: boolean;
+  readonly sinceUs: number | undefined;
+  readonly untilUs: number | undefined;
+}
+
+/** Every condition but a plain field has one of these. */
+const CEL_MARK = /[=<>!(]|&&|\|\|| in /;
+
+export function questionOf(argument: string, options: GrepArguments): Question {
+  const { fixedStrings = false, ignoreCase = false, since, until } = options;
+  if (ignoreCase && !fixedStrings && CEL_MARK.test(argument))
+    refuse('invalid_request', '-i is for text. Add -F, or in an expression write name.matches("(?i)text").');
+  if (options.csv === true && options.select === undefined && options.countBy === undefined)
+    refuse('invalid_request', '--csv needs columns. Add --select a,b.c or --count-by PATH.');
+  const isText = fixedStrings || ignoreCase;
+  const where = isText ? `search(${literalText(argument)}${ignoreCase ? ', "i"' : ''})` : argument;
+  const sinceUs = since === undefined ? undefined : Number(microsOf(since, '--since'));
+  const untilUs = until === undefined ? undefined : Number(microsOf(until, '--until'));
+  if ((sinceUs ?? -1) >= (untilUs ?? Infinity))
+    refuse('invalid_request', `--since ${since} is not before --until ${until}, so no record lies between them.`);
+  const filter = filterOf(undefined, { ...options, where, faultPolicy: 'pass', foreignPolicy: 'pass' });
+  return { filter, isText, isInverted: options.invertMatch === true, sinceUs, untilUs };
+}
+
+/** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */
+export function textOffer({ filter: { filter_text: text, codec }, isText }: Question): string | undefined {
+  // Quotes and backslashes are escaped in the literal.
+  if (isText && codec !== 'text' && /\\["\\]/.test(text))
+    return "-F looks into values, without JSON's names, quotes and escapes. To search the stored text, add --codec text.";
+  if (CEL_MARK.test(text) || text === 'true' || text === 'false') return undefined;
+  return offerOf(text);
+}
+
+/** Throws the refusal of an expression again, with the offer of `-F` if it is about the text. */
+export function refuseExpression(thrown: unknown, { filter, isText }: Question): never {
+  if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
+  const [mistake, ...caret] = thrown.problem.detail.split('\n');
+  throw new Refusal({ ...thrown.problem, detail: [mistake, offerOf(filter.filter_text), ...caret].join('\n') });
+}
+
+function offerOf(text: string): string {
+  const word = /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  return `To search for this as text, give -F ${text.startsWith('-') ? '-- ' : ''}${word}`;
+}
+
+/** Says what to write for lines in place of `--since` and `--until`. `json` is a record that may have a time. */
+export function timeAdvice({ sinceUs, untilUs }: Question, json = 'null'): string {
+  const members = Object.entries(JSON.parse(json) ?? {});
+  const time = members.map(([name, value]) => timeTerm(name, value)).find(Boolean) ?? 'timestamp(FIELD)';
+  const test = (relation: string, us: number | undefined): string[] =>
+    us === undefined ? [] : [`${time} ${relation} timestamp("${new Date(us / 1000).toISOString()}")`];
+  return `Test a field in the expression instead: ${[...test('>=', sinceUs), ...test('<', untilUs)].join(' && ')}`;
+}
+
+function timeTerm(name: string, value: unknown): string | undefined {
+  if (typeof value === 'string') return parseTime(value) && `timestamp(${fieldText([name])})`;
+  if (typeof value !== 'number' || !/time|date|^ts?$|(_a|A)t$/.test(name)) return undefined;
+  // From 2001 to 2286, a count of seconds has 10 digits.
+  const unit = ['s', 'ms', 'us', 'ns'][(value.toFixed(0).length - 10) / 3];
+  return unit && `timestamp(${fieldText([name])}, "${unit}")`;
+}

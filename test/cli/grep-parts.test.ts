@@ -1,0 +1,142 @@
+/** The parts of `winnow grep` that need no process: paths, tables, counts, times and the line on a terminal. */
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Columns, csvLine } from '../../src/cli/search/grep-columns.js';
+import { questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep-question.js';
+import { Status } from '../../src/cli/search/grep-status.js';
+import { Tally } from '../../src/cli/search/grep-tally.js';
+import { microsOf } from '../../src/cli/search/until-option.js';
+import { partitionsText } from '../../src/cli/terminal-text.js';
+
+const asked = (argument: string, options = {}) => questionOf(argument, { color: 'never', messages: true, ...options });
+
+describe('paths', () => {
+  it('end at commas outside of quotes', () => {
+    expect(new Columns(`a, payload["b,\\"c"],d['e,f']`, '--select').names).toEqual([
+      'a',
+      'payload["b,\\"c"]',
+      "d['e,f']",
+    ]);
+  });
+
+  it.each([
+    ['request-id', 'write payload["request-id"].'],
+    ['@timestamp', 'write payload["@timestamp"].'],
+    ['record.value', 'A record has record.key, '],
+  ])('refuse %s with advice', (path, advice) => {
+    expect(() => new Columns(path, '--select')).toThrow(advice);
+  });
+});
+
+it.each([
+  [['=1+1', '+1', '-1+1', '@A1', ' =1'], "'=1+1,'+1,'-1+1,'@A1,' =1"],
+  [['\t=1', 'a;=1'], `"'\t=1","a;=1"`],
+  [[-5, -1.5e-7, '-12.50'], '-5,-1.5e-7,-12.50'],
+  [['a,b', 'a"b', 'a\nb', { a: [1] }], '"a,b","a""b","a\nb","{""a"":[1]}"'],
+  [[null, undefined, true], ',,true'],
+  [[undefined], '""'],
+])('writes %j as CSV without formulas', (values, line) => {
+  expect(csvLine(values.map((value) => JSON.stringify(value)))).toBe(line);
+});
+
+describe('counts by value', () => {
+  it('have one unmistakable row for each value, most frequent first', () => {
+    const tally = new Tally();
+    const values = ['"é"', '"\\u00e9"', '"é"', undefined, undefined, '"(missing)"', '200', '"200"', '"a\\tb\\n\\\\"'];
+    for (const json of values) tally.add(json);
+    expect(tally.rows().map(({ count, label }) => `${count} ${label}`)).toEqual([
+      '3 é',
+      '2 (missing)',
+      '1 "(missing)"',
+      '1 "200"',
+      '1 200',
+      String.raw`1 a\tb\n\\`,
+    ]);
+    expect(tally.error).toBe(0);
+  });
+
+  it.each([
+    { values: 50, characters: Infinity },
+    { values: Infinity, characters: 200 },
+  ])('stay within %j and within their stated error, also for a value that comes late', (bounds) => {
+    const tally = new Tally(bounds);
+    const truth = new Map<string, number>();
+    for (let n = 0; n < 9000; n++) {
+      const value = String(n < 2000 ? n % 40 : n % 20 === 0 ? -1 : n);
+      tally.add(value);
+      truth.set(value, (truth.get(value) ?? 0) + 1);
+    }
+    const counts = new Map(tally.rows().map(({ label, count }) => [label, count]));
+    expect(counts.size).toBeLessThan(70);
+    expect([...counts.keys()][0]).toBe('-1');
+    const shortfalls = Array.from(truth, ([value, count]) => count - (counts.get(value) ?? 0));
+    expect(shortfalls.filter((shortfall) => shortfall < 0 || shortfall > tally.error)).toEqual([]);
+  });
+});
+
+describe('times', () => {
+  it.each([
+    ['now', '2026-01-31T08:00:00Z'],
+    ['1h30m', '2026-01-31T06:30:00Z'],
+    ['2d', '2026-01-29T08:00:00Z'],
+    ['9999w', '1970-01-01T00:00:00Z'],
+    ['2026-01-01T01:00:00+01:00', '2026-01-01T00:00:00Z'],
+  ])('read %s', (text, time) => {
+    expect(microsOf(text, '--since', Date.parse('2026-01-31T08:00:00Z'))).toBe(BigInt(Date.parse(time)) * 1000n);
+  });
+
+  it.each([{ since: '15' }, { since: '2026-01-31' }, { since: '1h', until: '2h' }])('refuse %j', (options) => {
+    expect(() => asked('true', options)).toThrow('--since');
+  });
+
+  it.each([
+    ['{"id":1769846400,"ts":1769846400000}', 'timestamp(ts, "ms")'],
+    ['{"msg":"a","@timestamp":"2026-01-31T08:00:00Z"}', 'timestamp(payload["@timestamp"])'],
+    [undefined, 'timestamp(FIELD)'],
+  ])('become a test of the field that %s has', (json, term) => {
+    expect(timeAdvice(asked('true', { since: '2026-01-01T00:00:00Z' }), json)).toContain(
+      `: ${term} >= timestamp("2026-01-01T00:00:00.000Z")`,
+    );
+  });
+});
+
+describe('text', () => {
+  it('is offered for a bare word, but not for a condition', () => {
+    expect(textOffer(asked('example.com'))).toContain('give -F example.com');
+    expect(textOffer(asked('a == 1'))).toBeUndefined();
+  });
+
+  it('is what -i alone means, unless the argument looks like a condition', () => {
+    expect(asked('timeout', { ignoreCase: true }).filter.filter_text).toBe('search("timeout", "i")');
+    expect(() => asked('a == "b"', { ignoreCase: true })).toThrow('Add -F');
+  });
+});
+
+it('names partitions in ranges', () => {
+  expect(partitionsText([7, 2, 0, 1, 7, 9, 10])).toBe('partitions 0-2, 7, 9-10');
+  expect(partitionsText([3])).toBe('partition 3');
+});
+
+describe('the line on a terminal', () => {
+  function shownBy(isTTY: boolean, runsMs: number): string[] {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const written: string[] = [];
+    const status = new Status({ isTTY, columns: 31, write: (text) => written.push(String(text)) > 0 }, true);
+    Object.assign(status, { examined: 5000, selected: 1, reached: { timeUs: 1e6, share: 0.5 } });
+    vi.advanceTimersByTime(runsMs);
+    status.end('done', false);
+    return written;
+  }
+
+  it('fits the width, and gives way to a last line', () => {
+    expect(shownBy(true, 600)).toEqual([
+      '\r\u001b[K1 match in 5,000 records (50%)',
+      '\r\u001b[K',
+      '1 match in 5,000 records (50%), reached 1970-01-01T00:00:01Z; done\n',
+    ]);
+  });
+
+  it('is not shown for a short search, or in a pipe', () => {
+    expect([...shownBy(true, 400), ...shownBy(false, 600)]).toEqual([]);
+  });
+});

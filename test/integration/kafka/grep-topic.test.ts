@@ -1,0 +1,63 @@
+/** `winnow grep` and `winnow scan` on all partitions of a topic on a real broker. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { MAIN, winnow } from '../../support/command.js';
+import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
+import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+
+let broker: KafkaBroker;
+let client: KafkaClient;
+let address: string;
+
+/** Record `n` is in partition `n % 3`, and is `10 - n` hours old. */
+const send = (n: number, value = `{"n":${n}}`) =>
+  client.produce({ topic: 'orders', partition: n % 3, records: [{ value, timestamp: Date.now() - (10 - n) * 3.6e6 }] });
+const grep = (...words: string[]) => winnow(['grep', ...words, address]);
+
+beforeAll(async () => {
+  broker = await startKafkaBroker();
+  client = KafkaClient.start(broker.address);
+  address = `kafka://${broker.address}/orders`;
+  await client.createTopic('orders', {}, 4);
+  for (let n = 0; n < 7; n++) await send(n);
+});
+
+afterAll(async () => {
+  await client.stop();
+  await broker.stop();
+});
+
+it('counts and limits over the whole topic, and says where each record is', async () => {
+  expect(await grep('-c', 'n > 1')).toEqual({ code: 0, out: '5\n', error: '' });
+  expect((await grep('-vnm3', '--newest', 'n == 5')).out).toBe('0:2:{"n":6}\n1:1:{"n":4}\n0:1:{"n":3}\n');
+  const { out } = await grep('--json', 'true', '--since', '5h30m', '--until', '4h30m');
+  expect(JSON.parse(out)).toMatchObject({ file: address, partition: 2, offset: 1, payload: { n: 5 } });
+});
+
+it('lets scan read each partition', async () => {
+  const { out, error } = await winnow(['scan', '--count', '--where', 'n > 1', address]);
+  expect(out).toBe('5\n');
+  expect(error).toContain(`${address}/3: examined 0 `);
+});
+
+it('names the partition of a bad record, also while it only counts', async () => {
+  await send(7, '{');
+  expect(await grep('-c', 'n > 1')).toMatchObject({
+    code: 2,
+    out: '5\n',
+    error: expect.stringContaining('orders: partition 1, offset 2, byte 2: '),
+  });
+});
+
+it('follows all partitions', async () => {
+  const child = spawn(process.execPath, [MAIN, 'grep', '-nm2', 'true', address, '--since', '3h30m', '--follow']);
+  onTestFinished(() => void child.kill());
+  const closed = once(child, 'close');
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  expect((await lines.next()).value).toBe('1:2:{');
+  await send(8);
+  expect((await lines.next()).value).toBe('2:2:{"n":8}');
+  expect((await closed)[0]).toBe(0);
+});
