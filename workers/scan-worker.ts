@@ -77,7 +77,7 @@ function replyTo(task: WorkerTask): WorkerReply<unknown> {
     case 'diff':
       return diffSlice(runner, task);
     case 'describe':
-      return describeRecords(runner.compiler, task, PROCESS_CLOCK);
+      return { ok: describeRecords(runner.compiler, task, PROCESS_CLOCK) };
     case 'fields':
       return fieldsSlice(runner, task);
     case 'list':

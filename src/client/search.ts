@@ -2,7 +2,8 @@
  * Searches a whole topic, and goes from one continuation to the next (docs/contract/search.md).
  *
  * Invariants:
- * - The loop ends without an error only if the whole range was read, or `limit` was reached.
+ * - The loop ends without an error only at the end of the range or at `limit`, and only if `onProblem` has heard of
+ *   all that was skipped.
  * - Payloads stay JSON text, so no number in them is rounded.
  */
 import type { ErrorCode } from '../core/error-codes.js';

@@ -10,7 +10,7 @@ import type { Clock } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
 import { asRefusal } from '../kafka/client/survey.js';
-import type { DescribedRecord, DescribeReply, DescribeTask, SchemaName, WorkerTask } from '../scan/task.js';
+import type { DescribedRecord, DescribeReply, DescribeTask, WorkerTask } from '../scan/task.js';
 import type { MetSchemas } from './fetched-schemas.js';
 
 /** A task's records are copied to the worker, and again if its time runs out. This is about what fits in that time. */
@@ -20,16 +20,14 @@ const TASK_CHARACTERS_MAX = 1024 * 1024;
 /** How long a registry that has failed isn't asked. Otherwise every task would wait for all its retries. */
 const REGISTRY_PAUSE_MS = 30_000;
 
-export type RecordForm = Omit<DescribeTask, 'kind' | 'records' | 'isRegistryDown' | 'timeMaxMs'>;
+export type RecordForm = Omit<DescribeTask, 'kind' | 'records' | 'told' | 'isRegistryDown' | 'timeMaxMs'>;
 
 /** Finished frames, or a problem with one record or with the registry. */
 export type Written = string | { readonly problem: Problem; readonly partition?: number; readonly offset?: number };
 
 interface Deps {
-  readonly run: (
-    task: DescribeTask & WorkerTask,
-  ) => Promise<{ readonly ok: DescribeReply; readonly wanted?: readonly SchemaName[] }>;
-  readonly met: MetSchemas | undefined;
+  readonly run: (task: DescribeTask & WorkerTask) => Promise<{ readonly ok: DescribeReply }>;
+  readonly met: Record<keyof DescribeTask['told'], MetSchemas> | undefined;
   readonly clock: Clock;
   readonly timeMaxMs: number;
   readonly gone: AbortSignal;
@@ -52,12 +50,13 @@ export class RecordFrames {
     for (let at = 0; at < records.length && !gone.aborted;) {
       const some = withinSize(records.slice(at, at + countMax));
       const isRegistryDown = clock.nowMs() < this.registryPausedUntilMs;
-      const task = { kind: 'describe', ...this.form, records: some, isRegistryDown, timeMaxMs } as const;
-      const reply = await run({ ...task, answers: met?.answers }).catch(asRefusal);
+      const told = { keys: met?.keys.answers, payloads: met?.payloads.answers };
+      const task = { kind: 'describe', ...this.form, records: some, told, isRegistryDown, timeMaxMs } as const;
+      const reply = await run({ ...task, answers: told.payloads }).catch(asRefusal);
       if (!(reply instanceof Refusal)) {
         at += reply.ok.count;
         yield reply.ok.text;
-        yield* this.fetch(reply.wanted);
+        yield* this.fetch(reply.ok.wanted);
       } else if (some.length > 1) {
         // Find the record that the worker fails on, so that it costs only itself.
         countMax = 1;
@@ -68,10 +67,10 @@ export class RecordFrames {
     }
   }
 
-  private async *fetch(wanted: readonly SchemaName[] | undefined): AsyncGenerator<Written, void, void> {
+  private async *fetch(wanted: DescribeReply['wanted']): AsyncGenerator<Written, void, void> {
     const { met, clock, gone, stopped } = this.deps;
     const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [gone, stopped] };
-    const failure = await met?.fetch(wanted, patience).catch(asRefusal);
+    const failure = await met?.[wanted?.part ?? 'payloads'].fetch(wanted?.names, patience).catch(asRefusal);
     if (failure === undefined) return;
     this.registryPausedUntilMs = clock.nowMs() + REGISTRY_PAUSE_MS;
     yield { problem: { ...failure.problem, detail: `${failure.problem.detail} Records that need it come undecoded.` } };

@@ -192,8 +192,7 @@ export class Runner {
   /** Returns what writes the frames of one search's records. */
   recordFrames(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordFrames {
     const { fetched, clock, bounds } = this.options;
-    // Binary keys can look like prefixes. Their misses must not use up the requests that the topic's scans need.
-    const met = fetched?.metIn(`records of ${topic}`);
+    const met = fetched && { payloads: fetched.metIn(topic), keys: fetched.metIn(`keys of ${topic}`) };
     const deps = { met, clock, timeMaxMs: bounds.timeMaxMs, gone, stopped: this.stopped };
     return new RecordFrames(form, { ...deps, run: (task) => this.onTurn(task, shard, Infinity, gone) });
   }

@@ -413,6 +413,8 @@ export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
   readonly valueBytesMax: number;
   readonly hasRaw: boolean;
   readonly isText: boolean;
+  /** The registry's answers. */
+  readonly told: Readonly<Record<'keys' | 'payloads', SchemaAnswers | undefined>>;
   /** If true, a record whose schema the worker lacks stays undecoded. */
   readonly isRegistryDown: boolean;
   readonly timeMaxMs: number;
@@ -422,6 +424,7 @@ export interface DescribeTask extends Pick<ValidateTask, 'filter' | 'schemas'> {
 export interface DescribeReply {
   readonly text: string;
   readonly count: number;
+  readonly wanted?: { readonly part: keyof DescribeTask['told']; readonly names: readonly SchemaName[] } | undefined;
 }
 
 export type WorkerTask = (

@@ -35,6 +35,8 @@ const DETAILS_MAX = 20;
 
 const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS }));
 
+const RECORD_FRAME = { frame: 'record', partition: 0, offset: 0, timestamp: 0, payload: { table: 'satellites' } };
+
 export const SEARCH = route({
   id: 'search',
   method: 'POST',
@@ -49,7 +51,7 @@ export const SEARCH = route({
   ],
   reply: {
     description: 'A stream of frames, which is complete only if it ends with `end` or `error`.',
-    content: { [NDJSON_TYPE]: { schema: SEARCH_FRAMES } },
+    content: { [NDJSON_TYPE]: { schema: SEARCH_FRAMES, example: RECORD_FRAME } },
   },
   before: ({ request, trace, runner }) => {
     if (new Accept(request.headers.accept).qualityOf(NDJSON_TYPE) === 0)

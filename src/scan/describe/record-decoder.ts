@@ -11,7 +11,7 @@ import { isJson } from '../../core/json/is-json.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
 import { headerValueOf, SCHEMA_ID_KEY, TEXT_KEY_KIND } from '../../core/record/header-value.js';
 import { NOT_LOOKED_UP } from '../../core/record/not-looked-up.js';
-import { PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
+import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
 import { Reading } from '../../filter/oracle/evaluate.js';
 import { readableJson } from '../../filter/typed-values.js';
@@ -41,6 +41,8 @@ export interface Readable {
 }
 
 const OPENING_BRACE = 0x7b;
+const SCHEMA_NAMES = [SCHEMA_ID_KEY, ...Object.values(PAYLOAD_SCHEMA_HEADERS)];
+const KEY_SCHEMA_NAMES = Object.values(KEY_SCHEMA_HEADERS);
 
 export class RecordDecoder {
   readonly filter: LoweredFilter;
@@ -62,7 +64,9 @@ export class RecordDecoder {
   isPlain(found: Undecoded): boolean {
     const { codec } = this.filter;
     if (found.payload === null || codec === 'text') return true;
-    return (codec === 'auto' || codec === 'json') && found.payload[0] === OPENING_BRACE && !hasSchemaHeader(found);
+    return (
+      (codec === 'auto' || codec === 'json') && found.payload[0] === OPENING_BRACE && !hasHeader(found, SCHEMA_NAMES)
+    );
   }
 
   readable(found: Undecoded): Readable {
@@ -71,7 +75,7 @@ export class RecordDecoder {
     const { codec } = this.filter;
     const mayBeJson = codec === 'auto' || codec === 'json';
     // The reference decoder is slow, and most records don't need it.
-    const own = mayBeJson && !hasSchemaHeader(found) ? jsonText(payload) : undefined;
+    const own = mayBeJson && !hasHeader(found, SCHEMA_NAMES) ? jsonText(payload) : undefined;
     if (own !== undefined && payload[0] === OPENING_BRACE) return { json: own, isPlain: true, names: {} };
     const { decoded, name, writer, bytes = payload } = this.readingOf(found).datum!;
     const names = {
@@ -91,6 +95,8 @@ export class RecordDecoder {
   /** Returns a key as JSON, if it is a JSON object or names its schema. */
   readableKey(found: Undecoded): string | undefined {
     if (!('record' in found) || typeof found.record.key !== 'string') return undefined;
+    // Most keys are plain words, and the decoder is slow to find that out. No object or prefix begins like one.
+    if (/^\w/.test(atob(found.record.key.slice(0, 4))) && !hasHeader(found, KEY_SCHEMA_NAMES)) return undefined;
     const datum = this.readingOf(found).keyDatum;
     if (datum?.decoded.ok !== true || (datum.name === undefined && !(datum.decoded.value instanceof Map)))
       return undefined;
@@ -130,9 +136,9 @@ function bytesOf(base64: string): Uint8Array {
   return Buffer.from(base64, 'base64');
 }
 
-function hasSchemaHeader(found: Undecoded): boolean {
+function hasHeader(found: Undecoded, names: readonly string[]): boolean {
   const headers = 'record' in found ? (found.record.headers ?? []) : [];
-  return headers.some(({ key }) => key === SCHEMA_ID_KEY || Object.values(PAYLOAD_SCHEMA_HEADERS).includes(key));
+  return headers.some(({ key }) => names.includes(key));
 }
 
 /** JSON keeps its own text, and so every digit. Returns undefined for anything else. */

@@ -7,8 +7,8 @@
 import type { Clock } from '../../core/clock.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import { planFilterText } from '../plan/plan-filter.js';
-import type { DescribedRecord, DescribeReply, DescribeTask, WorkerReply } from '../task.js';
-import { RecordDecoder, type Undecoded } from './record-decoder.js';
+import type { DescribedRecord, DescribeReply, DescribeTask } from '../task.js';
+import { RecordDecoder } from './record-decoder.js';
 import { describe, objectText, type WrittenMembers } from './record-text.js';
 
 /** Says how to read the records of a group without a filter, or of a filter that has no codec for payloads. */
@@ -17,44 +17,56 @@ const ANY_CODEC = { dialect: 'cel', filter_text: 'true' };
 /** The members whose length a record's producer chooses. */
 const LONG_MEMBERS = ['key', 'key_text', 'headers', 'headers_text', 'header_block'];
 
-/** Writes frames until the time is up, or until a record names a schema that must be fetched first. */
-export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): WorkerReply<DescribeReply> {
+/**
+ * Writes frames until the time is up, or until a record names a schema that must be fetched first. Keys are decoded
+ * apart from payloads: binary keys can look like prefixes, and a flood of those must not leave payloads undecoded.
+ */
+export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): DescribeReply {
   const own = task.filter.dialect === '' ? undefined : new RecordDecoder(compiler, task.filter, task.schemas);
   const decoder =
     own === undefined || own.filter.codec === 'headers_only'
       ? new RecordDecoder(compiler, planFilterText(ANY_CODEC, ''), task.schemas)
       : own;
-  const endsAtMs = clock.nowMs() + task.timeMaxMs;
-  const ok = { text: '', count: 0 };
-  for (const record of task.records) {
-    const frame = frameOf(record, decoder, task);
-    const wanted = compiler.schemaCache.takeWanted();
-    if (wanted.length > 0 && !task.isRegistryDown) return { ok, wanted };
-    ok.text += `${frame}\n`;
-    ok.count += 1;
-    if (clock.nowMs() >= endsAtMs) break;
-  }
-  return { ok };
+  const pass = <T>(part: keyof DescribeTask['told'], count: number, take: (found: Found, at: number) => T) => {
+    const endsAtMs = clock.nowMs() + task.timeMaxMs / 2;
+    const taken: T[] = [];
+    compiler.schemaCache.learn(task.told[part]);
+    do {
+      const one = take(foundOf(task.records[taken.length]!), taken.length);
+      const names = compiler.schemaCache.takeWanted();
+      if (names.length > 0 && !task.isRegistryDown) return { taken, wanted: { part, names } };
+      taken.push(one);
+    } while (taken.length < count && clock.nowMs() < endsAtMs);
+    return { taken };
+  };
+  const { taken: keys, wanted } = pass('keys', task.records.length, (found) => decoder.readableKey(found));
+  if (keys.length === 0) return { text: '', count: 0, wanted };
+  const frames = pass('payloads', keys.length, (found, at) => `${frameOf(found, keys[at], decoder, task)}\n`);
+  return { text: frames.taken.join(''), count: frames.taken.length, wanted: frames.wanted ?? wanted };
 }
 
-function frameOf({ payload, fault, ...record }: DescribedRecord, decoder: RecordDecoder, task: DescribeTask): string {
-  const found: Undecoded = { record, payload: typeof payload === 'string' ? Buffer.from(payload, 'base64') : null };
-  if (fault !== undefined) {
-    const { partition, offset } = record;
+type Found = ReturnType<typeof foundOf>;
+
+function foundOf({ payload, ...record }: DescribedRecord) {
+  return { record, payload: typeof payload === 'string' ? Buffer.from(payload, 'base64') : null };
+}
+
+function frameOf(found: Found, keyJson: string | undefined, decoder: RecordDecoder, task: DescribeTask): string {
+  const { partition, offset, fault, key } = found.record;
+  if (fault !== undefined)
     return JSON.stringify({
       frame: 'problem',
       partition,
       offset,
       ...decoder.faultOf(found, fault, task.isRegistryDown),
     });
-  }
-  const { members, written } = describe(found, decoder.readable(found), decoder.readableKey(found));
+  const { members, written } = describe(found, decoder.readable(found), keyJson);
   const short: Record<string, unknown> = { frame: 'record', ...members, payload_bytes: found.payload?.length };
   const long: WrittenMembers = {};
   for (const name of LONG_MEMBERS) [long[name], short[name]] = [JSON.stringify(short[name]), undefined];
   Object.assign(long, written);
-  if (task.hasRaw && payload !== null) long['payload_base64'] = JSON.stringify(payload);
-  if (task.hasRaw && typeof record.key === 'string') long['key'] = JSON.stringify(record.key);
+  if (task.hasRaw && found.payload !== null) long['payload_base64'] = `"${found.payload.toString('base64')}"`;
+  if (task.hasRaw && typeof key === 'string') long['key'] = JSON.stringify(key);
   const cut: Record<string, string> = {};
   for (const [name, json] of Object.entries(long)) {
     if (json === undefined || Buffer.byteLength(json) <= task.valueBytesMax) continue;

@@ -20,12 +20,13 @@ import {
   type TestService,
 } from '../../support/http-service.js';
 import { kafkaBatch, type KafkaRecordInput, sealBatch } from '../../support/kafka/kafka-writer.js';
-import { longTest } from '../../support/long-test.js';
+import { longTests } from '../../support/long-test.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-search-'));
 const ID = '2252587866922698251';
 const MAX_TIMESTAMP_AT = 35;
+const ORDER = '{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}';
 const START_MS = 1_769_846_400_000;
 
 const key = (name: string, grants: string): string =>
@@ -70,7 +71,7 @@ beforeAll(async () => {
   write('avro', 0, [{ value: avro(7) }]);
   write('later', 0, [{ value: avro(8) }]);
   registry = await new MockRegistry().start();
-  registry.add(7, '{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}');
+  registry.add(7, ORDER);
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
   const env = { WINNOW_STORES_DATA: folder, WINNOW_AUTH_KEYS: KEYS.join(), WINNOW_SCHEMAS_REGISTRY_URL: registry.url };
@@ -252,6 +253,18 @@ describe('a record', () => {
     expect(records).toMatchObject([{ schema: 'Order', schema_id: 7, payload_base64: avro(7).toString('base64') }]);
   });
 
+  it('is decoded although a flood of binary keys seems to name unknown schemas', async () => {
+    const keyOf = (n: number): Buffer => Buffer.from(`00${(1000 + n).toString(16).padStart(8, '0')}000000`, 'hex');
+    registry.add(9, ORDER);
+    write(
+      'keyed',
+      0,
+      Array.from({ length: 130 }, (_, n) => ({ key: keyOf(n), value: avro(n < 129 ? 7 : 9) })),
+    );
+    const { records } = await frames('keyed', where('true'));
+    expect(records.map(({ schema }) => schema)).toEqual(Array(130).fill('Order'));
+  });
+
   it('comes undecoded if the registry fails, and a problem says so', async () => {
     registry.mishaps.push((reply) => reply.writeHead(401).end());
     const { records, problems } = await frames('later', where('true'));
@@ -303,7 +316,7 @@ describe('grants', () => {
   });
 });
 
-describe('open searches', () => {
+longTests('open searches', () => {
   const env = { WINNOW_STORES_DATA: folder, WINNOW_CONTINUATION_KEYS: Buffer.alloc(32, 1).toString('hex') };
   let small: TestService;
   beforeAll(async () => {
@@ -327,7 +340,7 @@ describe('open searches', () => {
     await closed(3);
   });
 
-  longTest('whose reader does not read stop reading, leave their slot to others, and lose nothing', async () => {
+  it('whose reader does not read stop reading, leave their slot to others, and lose nothing', async () => {
     const [batches, each] = [100, 100];
     const records = Array.from({ length: each }, () => ({ value: JSON.stringify({ pad: 'x'.repeat(10_000) }) }));
     for (let at = 0; at < batches; at++) write('large', 0, records, at * each);
