@@ -61,7 +61,7 @@ export function problemLines(problem: Problem): string[] {
 /** Turns a pointer into the command's own request into the option behind it: `/filters/0/net_compat` is `--net-compat`. */
 function optionAt(field: string | undefined): string | undefined {
   // The user gave these, but never saw such names for them.
-  if (/^(\/filters\/0)?\/(filter_text|name|topic)$/.test(field ?? '')) return undefined;
+  if (/^(\/filters\/0|\/source)?\/(filter_text|name|topic)$/.test(field ?? '')) return undefined;
   const [, member] =
     /^(?:\/filters\/0)?\/(dialect|codec|schema_ref|reader_schema|fault_policy|foreign_policy|net_compat|document|portable)s?(?:\/|$)/.exec(
       field ?? '',

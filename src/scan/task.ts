@@ -24,7 +24,6 @@ import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { HintState } from '../filter/advice/hints.js';
 import type { StopName } from '../core/stop-names.js';
-import type { FieldsReply } from '../wire/browse/fields.js';
 import type { LeftOut, PageFault, PageRecord } from '../wire/page.js';
 import type { PagePolicy } from '../wire/policy.js';
 import type { StartInput } from '../wire/scan-request.js';
@@ -298,26 +297,9 @@ export interface DiffTask extends Explaining<DiffFound> {
   readonly other: FilterTextSpec;
 }
 
-export interface FieldsTask extends Explaining<FieldsFound> {
+/** Its counts can be tens of thousands of small objects, so they pass the main thread as bytes. */
+export interface FieldsTask extends Explaining<Uint8Array> {
   readonly kind: 'fields';
-}
-
-export interface FieldsFound {
-  /** By what their paths start at in CEL, such as `payload` or `headers`. */
-  readonly roots: FieldNode['children'];
-  paths: number;
-  withMore: number;
-  readonly undecoded: Record<string, FieldsReply['undecoded'][number]>;
-  /** The schemas that were looked up for keys. */
-  readonly keySchemas: Set<unknown>;
-}
-
-/** The records that have a path, by type and by CEL literal. */
-export interface FieldNode {
-  readonly types: Record<string, number>;
-  readonly values: Map<string, number>;
-  isApproximate: boolean;
-  readonly children: Map<string | number, FieldNode>;
 }
 
 /** Carried from slice to slice of a preview. */

@@ -13,7 +13,6 @@ import { nanosOf, nanosText } from '../../filter/term-times.js';
 import { meantOf } from '../../filter/typed-values.js';
 import type { Field, TopValue } from '../../wire/browse/fields.js';
 import { addTo } from '../counters.js';
-import type { FieldNode, FieldsFound } from '../task.js';
 
 /** The counts travel between threads with every slice. These bounds keep them to a few MB, and most to a few KB. */
 const PATHS_MAX = 1000;
@@ -33,7 +32,19 @@ const DOUBLE_DIGITS = 15;
 /** Ends the literal of a text that was cut. */
 const CUT = '…';
 
-type Counts = Pick<FieldsFound, 'roots' | 'paths'>;
+export interface Counts {
+  /** By what their paths start at in CEL, such as `payload` or `headers`. */
+  readonly roots: FieldNode['children'];
+  paths: number;
+}
+
+/** The records that have a path, by type and by CEL literal. */
+interface FieldNode {
+  readonly types: Record<string, number>;
+  readonly values: Map<string, number>;
+  isApproximate: boolean;
+  readonly children: Map<Path[number], FieldNode>;
+}
 
 /** Counts a value of one record, and all that is in it. Returns false if a path was beyond the limits. */
 export function countValue(counts: Counts, owner: string, value: Value | Uint8Array): boolean {

@@ -2,6 +2,7 @@
  * Runs one slice of `fields` (docs/contract/topics.md "Fields"): a pass that reads each record as a CEL filter would,
  * and counts what it has. No record stops it. The key and the headers count even if the payload doesn't decode.
  */
+import { deserialize, serialize } from 'node:v8';
 import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import type { Value } from '../../codec/value.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
@@ -15,23 +16,31 @@ import type { FieldsReply } from '../../wire/browse/fields.js';
 import type { CompiledScan } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import type { SliceRunner } from '../slice.js';
-import type { ExplainReply, FieldsFound, FieldsTask, WorkerReply } from '../task.js';
+import type { ExplainReply, FieldsTask, WorkerReply } from '../task.js';
 import { ExplainingProgram } from './explaining-program.js';
-import { countValue, listFields } from './field-counts.js';
+import { type Counts, countValue, listFields } from './field-counts.js';
 import { explainSlice, progressMembers } from './preview.js';
 
 /** Binary keys can look like prefixes. After this many schemas they stay undecoded, to spare the registry. */
 const KEY_SCHEMAS_MAX = 16;
 
+interface FieldsFound extends Counts {
+  withMore: number;
+  readonly undecoded: Record<string, FieldsReply['undecoded'][number]>;
+  /** The schemas that were looked up for keys. */
+  readonly keySchemas: Set<Datum['name']>;
+}
+
 /** Runs one slice. Never throws. */
-export function fieldsSlice(
-  runner: SliceRunner,
-  task: FieldsTask,
-): WorkerReply<ExplainReply<FieldsFound, FieldsReply>> {
-  const found = task.found ?? { roots: new Map(), paths: 0, undecoded: {}, withMore: 0, keySchemas: new Set() };
+export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<ExplainReply<Uint8Array, FieldsReply>> {
+  const found: FieldsFound = task.found
+    ? deserialize(task.found)
+    : { roots: new Map(), paths: 0, undecoded: {}, withMore: 0, keySchemas: new Set() };
   let compiled: CompiledScan;
   return explainSlice(runner, task.slice, {
-    found,
+    get found() {
+      return serialize(found);
+    },
     entry: (entry) => entry,
     program(scan) {
       compiled = scan;
