@@ -8,10 +8,9 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
-import type { TopicEntry } from '../../wire/browse/topics.js';
 import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { brokerOf } from '../input/broker-argument.js';
-import { aligned, figure, shown } from '../terminal-text.js';
+import { aligned, figure, partitionsText, shown } from '../terminal-text.js';
 
 interface TopicsArguments {
   readonly internal?: boolean;
@@ -72,7 +71,9 @@ async function runTopics(source: string, { internal = false, json = false }: Top
       if (json) out(JSON.stringify({ ...(hasStream && { stream }), ...entry, newest_time: time }));
       const figures = records === undefined ? ['unknown', 'unknown'] : [figure(records), time ?? '-'];
       rows.push([name, figure(entry.partition_count), ...figures]);
-      if (problem !== undefined) problems.push(`${name}${partitionsText(entry)}: ${shown(problem.detail)}`);
+      const ids = entry.partitions?.flatMap((one) => (one.problem === undefined ? [] : [one.partition]));
+      if (problem !== undefined)
+        problems.push(`${name}${ids ? `, ${partitionsText(ids)}` : ''}: ${shown(problem.detail)}`);
     }
   });
   if (rows.length === 1) error(`winnow topics: ${noTopicsText(broker?.name ?? source, broker === undefined)}`);
@@ -80,11 +81,6 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   if (rows.length > 1 && !json) error('RECORDS counts offsets. Compaction and transactions leave fewer records.');
   for (const problem of problems) error(`winnow topics: ${problem}`);
   return problems.length === 0 ? 0 : EXIT_TROUBLE;
-}
-
-function partitionsText({ partitions = [] }: Pick<TopicEntry, 'partitions'>): string {
-  const ids = partitions.flatMap(({ partition, problem }) => (problem === undefined ? [] : [partition]));
-  return ids.length === 0 ? '' : `, ${ids.length === 1 ? 'partition' : 'partitions'} ${ids.join(', ')}`;
 }
 
 function noTopicsText(name: string, isFolder: boolean): string {
