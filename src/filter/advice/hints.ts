@@ -127,9 +127,10 @@ export class Hints {
     known.count += 1;
     if (known.isProven) return;
     for (const fix of records <= SEARCHED_RECORDS_MAX ? fixes : []) {
-      if (known.fixes.length === FIXES_MAX) break;
-      const isNew = known.fixes.every(({ text }) => text !== fix.text);
-      if (isNew && (fix.condition === undefined || suspect.compile(fix.condition))) known.fixes.push(fix);
+      if (known.fixes.some(({ text }) => text === fix.text)) continue;
+      // A record may give thousands of fixes that are refused, so the first ends the search.
+      if (known.fixes.length === FIXES_MAX || (fix.condition && !suspect.compile(fix.condition))) break;
+      known.fixes.push(fix);
     }
     const proven = known.fixes.find(({ condition }) => {
       const filter = condition === undefined ? undefined : suspect.compile(condition);
@@ -171,7 +172,7 @@ export class Hints {
       if (symptom.needsFix === true && fixes.length === 0) continue;
       const every =
         count === 1 ? `the only ${adjective}record` : `all ${count.toLocaleString('en')} ${adjective}records`;
-      const all = (first ?? every) + (count < this.state.records ? ' with such a value' : '');
+      const all = (first ?? every) + (count < this.state.records ? ' with a value for it' : '');
       const fact =
         (symptom.start ?? '') + (symptom.records ? { none, all }[symptom.records] : '') + (symptom.end ?? '');
       if (isProven || !hints.has(fact)) hints.set(fact, { ...known, suspect, fact });

@@ -29,11 +29,11 @@ export function nearestWord(given: string, words: readonly string[]): string | u
   return nearest;
 }
 
-/** Finishes a message about a missing key: suggests a similar key, or else lists some of the existing ones. */
-export function nearKey(wanted: string, keys: readonly string[]): string {
+/** Finishes a message about a missing key: suggests a similar key, or else lists some. `written` spells a key. */
+export function nearKey(wanted: string, keys: readonly string[], written = (key: string) => key): string {
   const nearest = nearestWord(wanted, keys);
-  if (nearest !== undefined) return `did you mean \`${shown(nearest)}\`?`;
-  const some = keys.slice(0, KEYS_SHOWN).map((key) => `\`${shown(key)}\``);
+  if (nearest !== undefined) return `did you mean \`${shown(written(nearest))}\`?`;
+  const some = keys.slice(0, KEYS_SHOWN).map((key) => `\`${shown(written(key))}\``);
   const more = keys.length > KEYS_SHOWN ? ` and ${keys.length - KEYS_SHOWN} more` : '';
   return `it has ${some.join(', ')}${more}.`;
 }

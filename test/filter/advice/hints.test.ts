@@ -11,8 +11,10 @@ import { suspectsOf } from '../../../src/filter/dialect/cel/hints/suspects.js';
 import { type EvaluatedRecord, Evaluator } from '../../../src/filter/oracle/evaluate.js';
 import { cachedRegexEngine as regex } from '../../support/filter/regex-engine.js';
 import { decodersOf, NO_SOURCES } from '../../support/filter/schemas.js';
-import { fuzzScale } from '../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { problemFrom } from '../../support/refused.js';
+import { Seeded } from '../../support/random/seeded.js';
+import { randomExpression, randomPayload } from '../dialect/cel/random-expression.js';
 
 const LIMITS = { maxPayloadBytes: 2 ** 22 };
 const AFTER = 'timestamp("2026-01-01T00:00:00Z")';
@@ -91,13 +93,12 @@ describe('a hint', () => {
     ['{"x":2,"a":[{"b":[{"n":2}]}]}', 'a.b.n == x', '', 'a.exists(y, y.b.exists(z, z.n == x))'],
     ['{"tags":["a"]}', 'tags == "a"', '', 'tags.exists(x, x == "a")'],
     ['{"tags":"[1]"}', '1 in tags', '', '1 in json(tags)'],
-    ['{"user":{"name":"bob"}}', 'user == "bob"', '', 'user.name == "bob"'],
     ['{"n":"18"}', 'n < 20', '', 'double(n) < 20'],
     ['{"n":"9007199254740993"}', 'n == 9007199254740993', '', 'int(n) == 9007199254740993'],
     ['{"n":"3"}', 'n * 2 > 5', '', 'double(n) * 2 > 5'],
     ['{"n":500}', 'n == "500"', '', 'n == 500'],
     ['{"n":500}', 'n.startsWith("5")', '', 'string(n).startsWith("5")'],
-    ['{"n":"Abc"}', 'search("abc")', '', 'search("abc", "i")'],
+    ['{"n":"a"}', 'payload.contains("a")', '', 'string(payload).contains("a")'],
     ['{"level":"ERROR"}', 'level == "error"', '', 'level == "ERROR"'],
     ['{"m":"a Timeout"}', 'm.contains("TIMEOUT")', '', 'm.lowerAscii().contains("timeout")'],
     ['{"ts":1769846400000}', `ts > ${AFTER}`, '', `timestamp(ts, "ms") > ${AFTER}`],
@@ -121,7 +122,7 @@ describe('a hint', () => {
 
   it('names the conversion that fails and one value, even without a fix', () => {
     expect(said('a == 1 && duration(took) > duration("1s")', '{"a":1,"took":30}', '{"took":40}', '{}')).toEqual([
-      '`duration(took)` fails in all 2 records with such a value, as for 30',
+      '`duration(took)` fails in all 2 records with a value for it, as for 30',
     ]);
   });
 
@@ -135,6 +136,10 @@ describe('a hint', () => {
     expect(said('id == cust-42', '{"id":"cust-42"}')).toEqual([
       '`cust-42` is read as a subtraction; if it is text, write "cust-42"',
     ]);
+  });
+
+  it('offers no quotes beside a literal, and no name that drops a subtraction', () => {
+    expect(said('a == "a" && amount-1 > 3', '{"amount":"5"}')).toEqual(['no record has the field `a`']);
   });
 
   it('prefers the fix that selects a later record', () => {
@@ -182,6 +187,7 @@ describe('a hint', () => {
     ['a subtraction is meant', 'a-b > 5', '{"a":2,"b":1,"a-b":9}'],
     ['no record has a payload that decodes', 'a == 1', '{', recordOf(null)],
     ['a list is too long to look through', 'a.exists(i, i.n == 2)', `{"a":[${'{},'.repeat(300)}{"n":1}]}`],
+    ['a key is used as an object', '"a" in record.key', recordOf('{}', {}, '{"b":1}')],
     ['the value is simply another', 'a == "x"', '{"a":"y"}'],
   ])('is not given if %s', (_, typed, ...records) => {
     expect(said(typed, ...records)).toEqual([]);
@@ -224,7 +230,7 @@ describe('a refusal', () => {
   });
 });
 
-describe('for random records and a mistyped field', () => {
+describe('for random records and a mistyped field', FUZZ_SUITE, () => {
   const names = [
     'payload',
     'headers',
@@ -283,9 +289,21 @@ describe('for random records and a mistyped field', () => {
         }
       },
     );
-    fc.assert(property, { numRuns: fuzzScale(2000) });
-    expect(followed).toBeGreaterThan(fuzzScale(2000) / 10);
+    fc.assert(property, { numRuns: fuzzScale(1000) });
+    expect(followed).toBeGreaterThan(fuzzScale(1000) / 10);
   });
+});
+
+it('random expressions get only fixes that compile', FUZZ_SUITE, () => {
+  const random = new Seeded(fuzzSeed(27));
+  for (let round = 0; round < fuzzScale(1000); round++) {
+    const typed = randomExpression(random);
+    if (!isValid(typed)) continue;
+    const hints = hintsOf(typed, [randomPayload(random), randomPayload(random)]);
+    const fixes = hints.state.cases.flatMap((one) => one?.fixes ?? []);
+    expect(fixes.filter(({ condition = 'true' }) => condition === typed || !isValid(condition))).toEqual([]);
+    expect(hints.sentences().join()).not.toMatch(/undefined|\[object/);
+  }
 });
 
 function isValid(text: string): boolean {

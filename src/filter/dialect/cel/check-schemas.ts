@@ -14,7 +14,7 @@ import type { KnownSchemas } from '../known-schemas.js';
 import { missingDetail } from '../laser/check-schemas.js';
 import { nearKey } from '../nearest-word.js';
 import type { NamedSchema } from '../schema-ids.js';
-import { canonicalText } from './canonical.js';
+import { canonicalText, fieldText } from './canonical.js';
 import { entryMistakes } from './entry-lists.js';
 import { roundingHint } from './long-literal.js';
 import { type CelNode, childrenOf, isRoot, type NodeOf, RELATIONS, TEXT_TESTS, textOf } from './tree.js';
@@ -135,7 +135,7 @@ class SchemaCheck {
     });
     const here = missing.find(({ shape }) => shape.step === path.length - 1);
     if (here === undefined) return;
-    const hint = missingDetail(path, here);
+    const hint = missingDetail(path, here, path.length === 1 ? (key) => fieldText([key]) : undefined);
     const at = node.key.start;
     const isInSomeMessage = this.schemas.some(({ schema }) => schema.hasInSomeMessage?.(path, true));
     const isMissingInAll = missing.length === this.schemas.length;

@@ -144,13 +144,17 @@ function literalsOf(value: (LaserNode & { readonly node: 'pred' })['comparison']
 }
 
 /** Says which step of a path a schema lacks, and suggests a key. */
-export function missingDetail(path: Path, { id, shape: { step, candidates } }: Missing): string {
+export function missingDetail(
+  path: Path,
+  { id, shape: { step, candidates } }: Missing,
+  written?: (key: string) => string,
+): string {
   const wanted = path[step]!;
   const before = step === 0 ? 'the payload' : `\`${shown(pathText(path.slice(0, step)))}\``;
   if (typeof wanted === 'number')
     return `In schema ${id}, ${before} is not an array, so it has no element [${wanted}].`;
   if (candidates.length === 0) return `In schema ${id}, ${before} has no keys, so it has no \`${shown(wanted)}\`.`;
-  return `In schema ${id}, ${before} has no \`${shown(wanted)}\`; ${nearKey(wanted, candidates)}`;
+  return `In schema ${id}, ${before} has no \`${shown(wanted)}\`; ${nearKey(wanted, candidates, written)}`;
 }
 
 /** Where a step begins in the text of a path, as a UTF-16 index. */

@@ -78,6 +78,7 @@ describe('with a schema', () => {
   const item = { type: 'record', name: 'Item', fields: [{ name: 'sku', type: 'string' }] };
   const fields = [
     { name: 'mode', type: 'string' },
+    { name: 'headers', type: 'string' },
     { name: 'items', type: { type: 'array', items: item } },
   ];
   const source = { kind: 'avro', schema: JSON.stringify({ type: 'record', name: 'Order', fields }) } as const;
@@ -85,6 +86,7 @@ describe('with a schema', () => {
 
   it.each([
     ['moed == "a"', 0, 'mode'],
+    ['header == "a"', 0, 'payload.headers'],
     ['items.exists(i, i.skus == "a")', 18, 'sku'],
   ])('%s is refused with the name that was meant', (text, position, meant) => {
     const detail = expect.stringContaining(`did you mean \`${meant}\`?`);

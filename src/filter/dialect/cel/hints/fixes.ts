@@ -67,9 +67,9 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     }
   }
   // In `mode == safe`, the missing field is likely text that has lost its quotes, often to the shell.
-  const other =
-    parent?.kind === 'call' && parent.name in RELATIONS ? parent.args.find((arg) => arg !== node) : undefined;
-  if (top === 'payload' && other !== undefined && valuesOf(record, other).some((one) => typeof one === 'string')) {
+  const [other] = parent?.kind === 'call' && parent.name in RELATIONS ? parent.args.filter((one) => one !== node) : [];
+  if (top !== 'payload' || other === undefined || other.kind === 'literal') return;
+  if (valuesOf(record, other).some((one) => typeof one === 'string')) {
     const quoted = JSON.stringify(written);
     yield* fix(quoted, `if it is text, write ${quoted}`, edited(site, [node, quoted]));
   }
@@ -80,19 +80,20 @@ function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
   const value = plainOf(unwrapped(spot.value));
   const [step] = rest;
   const spend = (keys: number): boolean => record.keysLeft >= keys && (record.keysLeft -= keys) >= 0;
-  if (typeof value === 'string') {
-    const mayBeJson = /^\s*[{[]/.test(value) && spend(value.length / JSON_PER_KEY);
-    return mayBeJson ? [{ ...spot, value: jsonIn(value), field: `json(${field})` }] : [];
-  }
+  const mayBeJson = (one: unknown): one is string => typeof one === 'string' && /^\s*[{[]/.test(one);
+  if (mayBeJson(value) && spend(value.length / JSON_PER_KEY))
+    return [{ ...spot, value: jsonIn(value), field: `json(${field})` }];
   if (Array.isArray(value) && typeof step === 'number')
     return [{ ...spot, value: value[step], field: fieldText([step], field), rest: rest.slice(1) }];
-  if (Array.isArray(value) && spend(value.length)) {
+  if (Array.isArray(value) && site.text.length <= FIX_LENGTH_MAX && spend(value.length)) {
     const variable = freeName(site, loops.length);
     const inner = [...loops, `${field}.exists(${variable}, `];
     return value.map((element) => ({ ...spot, value: element, field: variable, loops: inner }));
   }
   if (!(value instanceof Map) || !spend(value.size)) return [];
-  const near = spot.isDeeper === true ? undefined : nearestWord(String(step), [...value.keys()]);
+  // `amount` is no fix for `amount-1`.
+  const keys = [...value.keys()].filter((key) => key.includes('-') || !String(step).includes('-'));
+  const near = spot.isDeeper === true ? undefined : nearestWord(String(step), keys);
   // One key may hold several steps, as "log.level" does.
   const names = rest.map((_, at) => loosely(rest.slice(0, at + 1).join('')));
   const alike: Spot[] = [];
@@ -101,7 +102,7 @@ function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
     const taken = names.indexOf(loosely(key)) + 1 || Number(key === near);
     const inner = (): Spot => ({ ...spot, value: child, field: fieldText([key], field, site.variables) });
     if (taken > 0) alike.push({ ...inner(), rest: rest.slice(taken) });
-    if (typeof child === 'object' || typeof child === 'string') deeper.push({ ...inner(), isDeeper: true });
+    if (typeof child === 'object' || mayBeJson(child)) deeper.push({ ...inner(), isDeeper: true });
   }
   return [...alike.toSorted((a, b) => a.rest.length - b.rest.length), ...deeper];
 }
@@ -123,35 +124,21 @@ export function* kindFixes(site: Site, value: TermValue, wanted: string, literal
     const to = /^[+-]?\d{16,}$/.test(value) ? 'int' : 'double';
     if (wanted === 'a number' && convert(to, value) !== undefined) yield* write([node, `${to}(${field})`]);
     else if (jsonIn(value) !== undefined) yield* write([node, `json(${field})`]);
-  } else if (
-    value instanceof Map &&
-    literal.kind === 'literal' &&
-    parent?.kind === 'call' &&
-    parent.name in RELATIONS
-  ) {
-    for (const [key, member] of value) if (member === literal.value) yield* write([node, fieldText([key], field)]);
   } else if (wanted === 'text' && parseTime(quoted) !== undefined) {
     for (const form of timeForms(field, value)) yield* write([node, form], [literal, `timestamp("${quoted}")`]);
-  } else if (wanted === 'text' && value !== null) {
+  } else if (wanted === 'text' && value !== null && !(value instanceof Uint8Array)) {
     yield* write(/^(?:-?\d+(?:\.\d+)?|true|false)$/.test(quoted) ? [literal, quoted] : [node, `string(${field})`]);
   }
 }
 
-export function* caseFixes(
-  site: Site,
-  values: readonly TermValue[],
-  literal: CelNode,
-  isPart: boolean,
-): Generator<Fix> {
-  const { text, node } = site;
-  const lower = convert('lowerAscii', textOf(literal)!) as string;
+/** Fixes a text that differs from the literal only in letter case. With `isPart`, it has to contain the literal. */
+export function* caseFixes(site: Site, values: TermValue[], literal: CelNode, isPart: boolean): Generator<Fix> {
+  const lower = textOf(literal)!.toLowerCase();
+  const lowered: Edit = [site.node, `${canonicalText(site.node, site.variables)}.lowerAscii()`];
   for (const value of values.filter((one) => typeof one === 'string')) {
-    if (!isPart && value.toLowerCase() === lower.toLowerCase())
-      yield* whole(edited(site, [literal, JSON.stringify(value)]));
-    if (!isPart || !value.toLowerCase().includes(lower)) continue;
-    yield* whole(
-      edited(site, [node, `${text.slice(node.start, node.end)}.lowerAscii()`], [literal, JSON.stringify(lower)]),
-    );
+    if (!isPart && value.toLowerCase() === lower) yield* whole(edited(site, [literal, JSON.stringify(value)]));
+    if (isPart && value.toLowerCase().includes(lower))
+      yield* whole(edited(site, lowered, [literal, JSON.stringify(lower)]));
   }
 }
 
@@ -161,7 +148,6 @@ export function* conversionFixes(site: Site, value: TermValue): Generator<Fix> {
   const operand = canonicalText(args[0]!, site.variables);
   const forms = name === 'timestamp' ? timeForms(operand, value) : [];
   if (name === 'json' && typeof value !== 'string') forms.push(operand);
-  if (name === 'size' && isNumber(value)) forms.push(`size(string(${operand}))`);
   if (name === 'lowerAscii' && !Array.isArray(value)) forms.push(`string(${operand}).lowerAscii()`);
   const isNumeric = isNumber(value) || (typeof value === 'string' && convert('double', value) !== undefined);
   if (/^(?:u?int|bigEndian)$/.test(name) && isNumeric) forms.push(`double(${operand})`);
@@ -205,7 +191,7 @@ function edited({ text }: Site, ...edits: Edit[]): string {
   return inOrder.reduceRight((rest, [{ start, end }, part]) => rest.slice(0, start) + part + rest.slice(end), text);
 }
 
-export function whole(condition: string, verb = 'write'): Fix[] {
+function whole(condition: string, verb = 'write'): Fix[] {
   return fix(condition, `${verb} \`${condition}\``, condition);
 }
 

@@ -5,34 +5,25 @@ import { MATCH, negate, type Truth } from '../../../../core/record/truth.js';
 import { refuseIn } from '../../../../core/text-place.js';
 import { FIXES_MAX, HINT_WORK_MAX, type Specimen, type Suspect, SUSPECTS_MAX } from '../../../advice/hints.js';
 import type { LoweredFilter, Predicate } from '../../../ir.js';
+import { isScaled } from '../../../term-decimals.js';
 import { nanosText } from '../../../term-times.js';
-import { isNanos, isNumber } from '../../../term-values.js';
+import { convert, isNanos, isNumber } from '../../../term-values.js';
 import type { ExpressionLeaf } from '../../../term.js';
 import type { RegexEngine } from '../../../text/regex.js';
 import { readableJson, type TermValue } from '../../../typed-values.js';
 import { shown } from '../../filter-reader.js';
-import { canonicalText, fieldText } from '../canonical.js';
+import { canonicalText, fieldText, literalText } from '../canonical.js';
 import { expressionLeaf } from '../lower-term.js';
 import { lowerCel } from '../lower.js';
 import { parseCel } from '../parse.js';
 import { Patterns } from '../patterns.js';
-import {
-  type CelNode,
-  childrenOf,
-  isRecordKey,
-  isRoot,
-  type NodeOf,
-  pathOf,
-  RELATIONS,
-  TEXT_TESTS,
-  textOf,
-} from '../tree.js';
-import { caseFixes, conversionFixes, isLikelyTime, kindFixes, nameFixes, type Site, whole } from './fixes.js';
+import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, pathOf, TEXT_TESTS, textOf } from '../tree.js';
+import { caseFixes, conversionFixes, isLikelyTime, kindFixes, nameFixes, type Site } from './fixes.js';
 import { validTree } from './habits.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
 
-const CONVERSIONS = new Set('int uint double timestamp duration json hex bigEndian lowerAscii size'.split(' '));
+const CONVERSIONS = new Set('int uint double timestamp duration json hex bigEndian lowerAscii'.split(' '));
 /** The stages of a value that is there come after those of the longest path. */
 const [STAGE_NULL, STAGE_VALUE] = [100, 101];
 const NOTHING: Sighting = { symptom: { stage: -1 } };
@@ -61,34 +52,25 @@ function suspectsIn(written: string, wanted: Truth, filter: LoweredFilter, regex
   const suspects: Suspect[] = [];
   const visit = (node: CelNode, above: readonly CelNode[], within: Suspect | undefined): void => {
     const parent = above.at(-1);
-    const loops = above.filter((one, at) => one.kind === 'loop' && one.where === (above[at + 1] ?? node));
-    const lists = loops as NodeOf<'loop'>[];
-    const lower = cached((one: CelNode) => expressionLeaf(one, new Patterns(text, regex, refuseIn(text))));
+    const loops = above.filter(
+      (one, at): one is NodeOf<'loop'> => one.kind === 'loop' && one.where === (above[at + 1] ?? node),
+    );
+    const lower = cached((one: CelNode | string) =>
+      expressionLeaf(typeof one === 'string' ? parsed(one) : one, new Patterns(text, regex, refuseIn(text))),
+    );
+    const lists = (): ExpressionLeaf[] => loops.map(({ of }) => lower(of));
     const site: Site = {
       text,
       node,
       parent,
       condition: [...above, node].findLast((one, at) => at === 0 || takesAsCondition(above[at - 1]!, one))!,
-      variables: lists.map(({ variable }) => variable),
-      valuesOf: (record, one) =>
-        typeof one === 'string'
-          ? record.valuesOf(ownData(one))
-          : record.valuesOf(
-              lower(one),
-              lists.map(({ of }) => lower(of)),
-            ),
+      variables: loops.map(({ variable }) => variable),
+      valuesOf: (record, one) => record.valuesOf(lower(one), typeof one === 'string' ? [] : lists()),
     };
-    const ownData = cached((one: string): ExpressionLeaf => lower(parsed(one)));
     const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
     const isConversion = node.kind === 'call' && CONVERSIONS.has(node.name) && node.args[0]!.kind !== 'literal';
     const isField = (isStep(node) || isRoot(node, 'payload')) && !(parent !== undefined && isStep(parent));
-    const isSearch = node.kind === 'call' && node.name === 'search' && parent === undefined && wanted === MATCH;
-    const symptomIn =
-      (isHyphenated && ofSubtraction) ||
-      (isConversion && ofConversion) ||
-      (isField && ofField) ||
-      (isSearch && ofSearch) ||
-      undefined;
+    const symptomIn = isHyphenated ? ofSubtraction : isConversion ? ofConversion : isField ? ofField : undefined;
     const suspect: Suspect | undefined = symptomIn && {
       wanted,
       within,
@@ -117,13 +99,6 @@ function ofSubtraction(record: Specimen, site: Site): Sighting {
   return { symptom: { stage: 0, start, needsFix: true }, fixes: nameFixes(record, site, owner, name) };
 }
 
-function ofSearch(record: Specimen, { node, text, valuesOf }: Site): Sighting {
-  if (valuesOf(record, node).includes(true)) return undefined;
-  const anyCase = `search(${canonicalText(childrenOf(node)[0]!)}, "i")`;
-  const fixes = valuesOf(record, anyCase).includes(true) ? whole(anyCase) : [];
-  return { symptom: { stage: 0, records: 'none', end: ` matches \`${shown(text)}\``, needsFix: true }, fixes };
-}
-
 function ofConversion(record: Specimen, site: Site): Sighting {
   const { node, valuesOf, variables } = site;
   const call = node as NodeOf<'call'>;
@@ -134,16 +109,12 @@ function ofConversion(record: Specimen, site: Site): Sighting {
   const [result] = results;
   const isOfCount = call.name === 'timestamp' && operands.every(isNumber);
   if (result !== undefined && (!isOfCount || results.some(isLikelyTime))) return undefined;
-  const value = shown(isNanos(operand) ? nanosText(operand) : readableJson(operand as Value));
+  const value = shown(valueText(operand));
   const name = `\`${shown(canonicalText(node, variables))}\``;
-  const symptom = isNanos(result)
-    ? {
-        start: `${name} gives an unlikely time in `,
-        end: `, such as ${nanosText(result)} for ${value}`,
-        needsFix: true,
-      }
-    : { start: `${name} fails in `, end: `, as for ${value}` };
-  return { symptom: { stage: STAGE_VALUE, records: 'all', ...symptom }, fixes: conversionFixes(site, operand) };
+  const start = `${name} ${isNanos(result) ? 'gives an unlikely time' : 'fails'} in `;
+  const end = isNanos(result) ? `, such as ${nanosText(result)} for ${value}` : `, as for ${value}`;
+  const symptom = { stage: STAGE_VALUE, start, records: 'all', end, needsFix: result !== undefined } as const;
+  return { symptom, fixes: conversionFixes(site, operand) };
 }
 
 function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
@@ -178,7 +149,7 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
 }
 
 /** Looks at a field that is there: its kind, and then its letter case. */
-function ofValues(values: readonly TermValue[], site: Site, name: string, wanted: Truth): Sighting {
+function ofValues(values: TermValue[], site: Site, name: string, wanted: Truth): Sighting {
   const { kinds, literals } = useOf(site);
   const value = values.find((one) => one !== null) ?? null;
   const kind = kindOf(value);
@@ -205,18 +176,23 @@ function ofValues(values: readonly TermValue[], site: Site, name: string, wanted
 /** The kinds of value that a field must have where it stands, and the literals that it is compared with. */
 function useOf({ node, parent, condition }: Site): { kinds: string[]; literals: readonly CelNode[] } {
   if (node === condition) return { kinds: ['a boolean'], literals: [] };
-  if (parent?.kind === 'loop' || (parent?.kind === 'call' && parent.name === 'in' && parent.args[1] === node))
-    return { kinds: ['a list', 'an object'], literals: [] };
-  if (parent?.kind !== 'call') return { kinds: [], literals: [] };
-  const { name, args } = parent;
+  const { name = '', args = [] } = parent?.kind === 'call' ? parent : {};
+  // A key is decoded where a list is needed.
+  if (parent?.kind === 'loop' || (name === 'in' && args[1] === node))
+    return { kinds: isRecordKey(node) ? [] : ['a list', 'an object'], literals: [] };
   const other = args.find((arg) => arg !== node);
   if (/^[*/%]$/.test(name)) return { kinds: ['a number'], literals: [] };
-  if (other === undefined || !(name in RELATIONS || name in TEXT_TESTS || name === 'matches' || name === 'in'))
+  if (other === undefined || !(name in TEXT_TESTS || /^(?:[<>]=?|[=!]=|in|matches)$/.test(name)))
     return { kinds: [], literals: [] };
   if (other.kind === 'call' && other.name === 'timestamp') return { kinds: ['a time'], literals: [other] };
   const literals = other.kind === 'list' ? other.items : [other];
   const kinds = literals.map((one) => (one.kind === 'literal' ? kindOf(one.value) : ''));
   return { kinds: kinds.every((kind) => /text|number|boolean/.test(kind)) ? kinds : [], literals };
+}
+
+function valueText(value: TermValue): string {
+  if (value instanceof Uint8Array) return literalText(value);
+  return isNanos(value) || isScaled(value) ? (convert('string', value) as string) : readableJson(value);
 }
 
 function kindOf(value: TermValue): string {
