@@ -62,29 +62,23 @@ export class Search implements AsyncIterable<SearchRecord> {
   summary: SearchSummary | undefined;
   private readonly connection: Connection;
   private readonly options: SearchOptions;
-  private readonly records: AsyncGenerator<SearchRecord, void, void>;
+  private isStarted = false;
   private unheard: SearchProblem | undefined;
 
   constructor(connection: Connection, options: SearchOptions) {
     this.connection = connection;
     this.options = options;
-    this.records = this.replies();
   }
 
   [Symbol.asyncIterator](): AsyncIterator<SearchRecord> {
-    return this.records;
+    // A second loop would be empty, as if nothing had matched.
+    if (this.isStarted) throw new WinnowError('invalid_request', 'A search can be read only once. Start another.');
+    this.isStarted = true;
+    return this.replies();
   }
 
   private async *replies(): AsyncGenerator<SearchRecord, void, void> {
-    const {
-      filter,
-      since,
-      until,
-      signal: _signal,
-      onProgress: _progress,
-      onProblem: _problem,
-      ...given
-    } = this.options;
+    const { filter, since, until, signal: _, onProgress: _a, onProblem: _b, ...given } = this.options;
     const body = {
       max_value_bytes: Number.MAX_SAFE_INTEGER,
       ...given,
@@ -96,11 +90,8 @@ export class Search implements AsyncIterable<SearchRecord> {
     const hasBudget = (given.max_examined ?? given.max_examined_bytes ?? given.deadline_ms) !== undefined;
     for (;;) {
       const { continuation = given.continuation, totals } = this.progress ?? {};
-      const last = yield* this.reply({
-        ...body,
-        continuation,
-        limit: given.limit && given.limit - (totals?.matched ?? 0),
-      });
+      const limit = given.limit && given.limit - (totals?.matched ?? 0);
+      const last = yield* this.reply({ ...body, continuation, limit });
       const stop = last.frame === 'end' ? last.stop : 'error';
       const isDone = stop === 'end_of_range' || this.progress!.totals.matched === given.limit;
       if (stop !== 'error' && !isDone && !hasBudget) continue;
@@ -144,15 +135,10 @@ function errorOf({ partition, offset, reason, detail = reason, deleted, problem 
   return new SearchIncompleteError(code, `${place}${what} Set onProblem to hear of each problem instead.`);
 }
 
-function sumOf(
-  totals: SearchProgress['totals'],
-  before: SearchProgress['totals'] | undefined,
-): SearchProgress['totals'] {
-  const added = <Counts extends Record<string, number>>(counts: Counts, more: Record<string, number>): Counts => {
-    const sums = Object.entries(more).map(([name, count]) => [name, count + (counts[name] ?? 0)]);
-    return { ...counts, ...Object.fromEntries(sums) };
-  };
-  if (before === undefined) return totals;
-  const [{ left_out: leftOut, ...counts }, { left_out: leftOutBefore, ...countsBefore }] = [totals, before];
-  return { ...added(counts, countsBefore), left_out: added(leftOut, leftOutBefore) };
+/** Adds up counts, also those in nested objects. */
+function sumOf<Counts extends object>(counts: Counts, before: Counts | undefined): Counts {
+  const sum: Record<string, unknown> = { ...before };
+  for (const [name, count] of Object.entries(counts))
+    sum[name] = typeof count === 'number' ? count + Number(sum[name] ?? 0) : sumOf(count, sum[name]);
+  return sum as Counts;
 }

@@ -108,11 +108,11 @@ export const SETTINGS = {
     }),
   },
   admission: {
-    scans_per_shard: integer(16, { min: 1, max: 65_536, doc: 'Most concurrent scans of one shard.' }),
+    scans_per_shard: integer(16, { min: 1, max: 65_536, doc: 'Most scans of one shard, and most open searches.' }),
     scans_total: integer(64, {
       min: 1,
       max: 65_536,
-      doc: 'Most concurrent scans in total. Further ones wait in a fair queue until their deadline.',
+      doc: 'Most concurrent scans in total. Further ones wait in a fair queue until their deadline. Also the most open searches.',
     }),
     queue_per_shard: integer(0, {
       min: 0,

@@ -400,6 +400,7 @@ describe('the client', () => {
     const options = { ...placeOf('orders'), filter: cel`n == 11` };
     const search = client().search({ ...options, max_examined: 3 });
     await expect(search[Symbol.asyncIterator]().next()).rejects.toMatchObject({ name: 'SearchIncompleteError' });
+    expect(() => search[Symbol.asyncIterator]()).toThrow('only once');
     const { continuation } = search.summary!;
     expect((await found('orders', { ...options, continuation })).texts).toEqual(['{"n":11}']);
   });
