@@ -19,3 +19,12 @@ it.each([
   const { error } = await winnow(['grep', ...words], RECORD);
   expect(error.split('\n').at(-2)).toBe(`winnow grep: ${last}`);
 });
+
+it('tells of a field that `headers` hides, though records matched', async () => {
+  const line = '{"headers":{"host":"a"}}\n';
+  expect(await winnow(['grep', '!has(headers.host)'], line)).toEqual({
+    code: 0,
+    out: line,
+    error: 'winnow grep: no record has the header `host`; did you mean `payload.headers.host`?\n',
+  });
+});

@@ -263,7 +263,7 @@ describe('for random records and a mistyped field', FUZZ_SUITE, () => {
     (path) => fieldText(path),
     (path) => fieldText(path.slice(-1)),
     (path) => fieldText(path.map((step) => String(step).toUpperCase())),
-    (path) => fieldText(path.with(-1, `${path.at(-1)}s`)),
+    (path) => fieldText(path.with(path.length - 1, `${path.at(-1)}s`)),
   ];
 
   it('every hint is valid, differs from what was typed, and names a field that selects a record', () => {
