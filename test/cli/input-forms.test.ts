@@ -42,8 +42,19 @@ describe('JSON', () => {
 
   it.each([
     ...Array.from('{"k":[1,{"b":"c"}],"d":2}', (_, end) => '{"k":[1,{"b":"c"}],"d":2}'.slice(0, end + 1)),
-    ...['[', '[1,', `[${A},`, `[${A}]`, '[1,2]', `${A}{"a":`, `${A} left over`, `${A},`],
-    ...['[INFO] [main] up', '2026 10 started', 'starting [', '}', '"'],
+    '[',
+    '[1,',
+    `[${A},`,
+    `[${A}]`,
+    '[1,2]',
+    `${A}{"a":`,
+    `${A} left over`,
+    `${A},`,
+    '[INFO] [main] up',
+    '2026 10 started',
+    'starting [',
+    '}',
+    '"',
   ])('lines stay lines after the first line %s', async (first) => {
     const lines = [first, A, B, '{"broken', C];
     expect(await read(lines.join('\n'))).toEqual(lines.map((line, at) => `${at + 1}:${line}`));

@@ -85,7 +85,7 @@ class Probe {
   read(head: Buffer): boolean | undefined {
     const { splitter } = this;
     this.opening = head.toString('latin1', 0, HEAD_BYTES).replace(/^(\xef\xbb\xbf)?\s*/, '');
-    if (/^(\x1e|[[{]+ *\r?\n[ \t"])/.test(this.opening)) return true;
+    if (this.opening.startsWith('\x1e') || /^[[{]+ *\r?\n[ \t"]/.test(this.opening)) return true;
     while (this.at < Math.min(head.length, this.bytesMax)) {
       const part = head.subarray(this.at, Math.min(lineEnd(head, this.at) + 1, this.bytesMax));
       const wasClosed = this.rows > 0 && !splitter.isOpen;

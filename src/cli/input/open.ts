@@ -95,7 +95,7 @@ function headOf(bytes: Buffer): SegmentHead {
 /** Every log format has zeros in its first numbers. Lines may have other control characters, such as colours. */
 function looksLikeText(bytes: Uint8Array): boolean {
   if (bytes.includes(0x0a) && !bytes.includes(0)) return true;
-  return /^[\s\x1e[]*\{\s*"[^\0-\x1f]{4}/.test(new TextDecoder().decode(bytes));
+  return /^[\s[]*\{\s*"\P{Control}{4}/u.test(new TextDecoder().decode(bytes.subarray(bytes[0] === 0x1e ? 1 : 0)));
 }
 
 /** True also for what is of no known format, so that it is refused as such. */

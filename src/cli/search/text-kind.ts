@@ -10,7 +10,6 @@ const PREFIXED = "These lines have a prefix before their JSON, such as a time or
 const LAYOUTS: readonly (readonly [RegExp, string])[] = [
   [/^\[\s*\{/, 'a JSON array'],
   [/^[[{]\r?\n[ \t"]/, 'indented JSON'],
-  [/^\x1e/, 'a JSON sequence (RFC 7464)'],
   [/^\{[^\n]*\}[ \t]*\{"/, 'JSON without newlines between its values'],
 ];
 
@@ -34,7 +33,9 @@ export function otherTextKind(head: Uint8Array): string | undefined {
 /** The same for `winnow scan`, whose offsets count lines. It leaves the other forms to `winnow grep`. */
 export function textKindForScan(head: Uint8Array): string | undefined {
   const text = startOf(head);
-  const layout = LAYOUTS.find(([pattern]) => pattern.test(text))?.[1];
+  const layout = text.startsWith('\x1e')
+    ? 'a JSON sequence (RFC 7464)'
+    : LAYOUTS.find(([pattern]) => pattern.test(text))?.[1];
   if (layout !== undefined) return `This is ${layout}, ${NOT_LINES}. Read it with winnow grep.`;
   const kind = otherTextKind(head);
   return kind?.startsWith(PREFIXED) === true ? `${PREFIXED} Read them with winnow grep --skip-prefix.` : kind;

@@ -78,11 +78,9 @@ export class RecordDecoder {
     const own = mayBeJson && !hasHeader(found, SCHEMA_NAMES) ? jsonText(payload) : undefined;
     if (own !== undefined && payload[0] === OPENING_BRACE) return { json: own, isPlain: true, names: {} };
     const { decoded, name, writer, bytes = payload } = this.readingOf(found).datum!;
-    const names = {
-      schema: writer?.typeName,
-      ...schemaMembers(name),
-      ...(writer?.id !== undefined && found.schemas === undefined && { schema_id: writer.id }),
-    };
+    const ids = { ...schemaMembers(name), ...(writer?.id !== undefined && { schema_id: writer.id }) };
+    // The id of a container file's schema is made up.
+    const names = { schema: writer?.typeName, ...(found.schemas === undefined && ids) };
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
     const isReadAsJson = mayBeJson && writer === undefined;
     return {
