@@ -6,6 +6,7 @@ import { Histogram } from '../core/histogram.js';
 import type { FrameTable } from '../core/kernel.js';
 import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../core/record/verdict.js';
 import type { Program } from '../filter/engine/program.js';
+import type { LogEntry } from '../filter/engine/record.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import type { ScanSpec } from './plan/spec.js';
 import { type ExaminedTimes, RUN_RECORDS } from './task.js';
@@ -45,14 +46,21 @@ export class SearchProgram implements Program {
     this.#program.setActive(filter, isActive);
   }
 
-  begin: Program['begin'] = (bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry) => {
+  begin(
+    bytes: Uint8Array,
+    payloadStart: number,
+    payloadEnd: number,
+    headersStart: number,
+    headersEnd: number,
+    marks?: number,
+    entry?: LogEntry,
+  ): void {
     const record = this.#record;
-    if (record.offset < entry!.offset) this.#note(record.timeUs, record.matched);
+    if (record.offset < entry!.offset) this.#note();
     record.offset = entry!.offset;
     record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
-    record.matched = 0;
     this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
-  };
+  }
 
   select(): number {
     this.#record.isCandidate = this.#program.select() > 0;
@@ -69,18 +77,25 @@ export class SearchProgram implements Program {
 
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
     const count = this.#isInverted ? 0 : this.#program.skipRejected(frames, bytes, from, end);
-    const { timestampHigh, timestampLow } = frames;
-    for (let row = from; row < from + count; row++) this.#note(timestampHigh[row]! * 2 ** 32 + timestampLow[row]!, 0);
+    const { offsets, timestampHigh, timestampLow } = frames;
+    for (let row = from; row < from + count; row++) {
+      if (this.#record.offset < offsets[row]!) this.#note();
+      this.#record.offset = offsets[row]!;
+      this.#record.timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
+    }
     return count;
   }
 
   /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
   timesBelow(nextOffset: number): ExaminedTimes {
-    if (this.#record.offset < nextOffset) this.#note(this.#record.timeUs, this.#record.matched);
+    if (this.#record.offset < nextOffset) this.#note();
     return { runs: this.#runs, histogram: this.#histogram?.counts() };
   }
 
-  #note(timeUs: number, matched: number): void {
+  /** PERF: as an argument, the time would be allocated on the heap in every call. */
+  #note(): void {
+    const { timeUs, matched } = this.#record;
+    this.#record.matched = 0;
     const runs = this.#runs;
     if (runs.length === 0 || runs[runs.length - 1]!.records === RUN_RECORDS)
       runs.push({ records: 0, lowestUs: timeUs, highestUs: timeUs });

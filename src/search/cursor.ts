@@ -76,6 +76,11 @@ export class Cursor {
     return this.held.at(-1)?.rank ?? (this.problem === undefined ? this.bound : AT_ONCE);
   }
 
+  /** How far it has been searched, as a rank. Without a match in hand, that is about its last examined record. */
+  get reachedRank(): number {
+    return this.held.at(-1)?.rank ?? this.#stretch.at(-1)?.rank ?? this.bound;
+  }
+
   /**
    * Moves on to `reached`, and holds the findings on the way as far as they fit into `room`. With `keepsOne`, the first
    * fits in any case.

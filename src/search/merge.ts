@@ -8,7 +8,7 @@
  * - A window that is read backwards counts only if it was read whole.
  */
 import { Histogram } from '../core/histogram.js';
-import type { Cursor, Finding } from './cursor.js';
+import { AT_ONCE, type Cursor, type Finding } from './cursor.js';
 import { HELD_BYTES_MAX, WINDOW_BYTES_MAX, WINDOW_GROWTH, WINDOW_RECORDS_MAX, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
 import { replyOf, sumOf, type Window, type WindowRead } from './window-scans.js';
@@ -30,7 +30,8 @@ export class Merge {
   #queue: Cursor[] = [];
   #partitions = 0;
   #heldBytes = 0;
-  #reachedUs: number | undefined;
+  /** Of the last match that was delivered. */
+  #lastRank = AT_ONCE;
   /** What is left of the budgets. Windows that are thrown away or read again use them up too. */
   readonly #left: { examined: number; bytes: number };
 
@@ -57,7 +58,7 @@ export class Merge {
     const finding = cursor.take();
     const { problem, rank, bytes } = finding;
     this.#heldBytes -= bytes;
-    if (Number.isFinite(rank)) this.#reachedUs = Math.abs(rank);
+    if (Number.isFinite(rank)) this.#lastRank = rank;
     if (problem === undefined) this.totals.matched += 1;
     else if ('deleted' in problem) {
       cursor.deleted += problem.deleted;
@@ -146,8 +147,8 @@ export class Merge {
   }
 
   status(cursors: readonly Cursor[]): SearchStatus {
-    const rank = this.next?.rank ?? Infinity;
-    if (Number.isFinite(rank) && this.next!.held.length === 0) this.#reachedUs = Math.abs(rank);
+    const slowest = this.#queue.reduce((lowest, { reachedRank }) => Math.min(lowest, reachedRank), Infinity);
+    const rank = Math.max(this.#lastRank, this.#queue.length > 0 ? slowest : AT_ONCE);
     let [read, all] = [0, 0];
     for (const { start, end, next, isNewest } of cursors) {
       read += isNewest ? end - next : next - start;
@@ -157,7 +158,7 @@ export class Merge {
     return {
       totals: structuredClone(this.totals),
       shareRead: !isKnown ? undefined : all === 0 ? 1 : read / all,
-      reachedUs: this.#reachedUs,
+      reachedUs: rank === AT_ONCE ? undefined : Math.abs(rank),
       histogram: this.#histogram?.counts(),
     };
   }

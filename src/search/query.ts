@@ -70,7 +70,7 @@ export interface SearchStatus {
   readonly totals: SearchTotals;
   /** From 0 to 1, by offsets. Undefined while an end is unknown. */
   readonly shareRead: number | undefined;
-  /** The time that the merge has come to. */
+  /** About the time that all partitions have been searched up to. Undefined while one hasn't been read. */
   readonly reachedUs: number | undefined;
   /** Of the records in `totals.examined`. */
   readonly histogram: TimeCounts | undefined;

@@ -240,16 +240,22 @@ function findingsOf({ cursor, from, to }: Window, pages: readonly PageFrame[]): 
   }
   const add = (offset: number, reason: string | undefined, record?: FoundRecord): void => {
     const bytes = record === undefined ? RECORD_BYTES_GUESS : bytesOf(record);
-    const finding = { from: offset, to: offset + 1, rank: AT_ONCE, bytes };
-    if (reason !== undefined)
-      findings.push({ ...finding, problem: { kind: 'problem', partition, offset, reason, record } });
-    else if (record === undefined) findings.push(finding);
-    else findings.push({ ...finding, rank: Number(record.timestamp) * (isNewest ? -1 : 1), record });
+    if (reason === undefined) {
+      const rank = record === undefined ? AT_ONCE : Number(record.timestamp) * (isNewest ? -1 : 1);
+      findings.push({ from: offset, to: offset + 1, rank, bytes, record });
+    } else
+      findings.push({
+        from: offset,
+        to: offset + 1,
+        rank: AT_ONCE,
+        bytes,
+        problem: { kind: 'problem', partition, offset, reason, record },
+      });
   };
   for (const { records, offsets, unevaluated, stop, fault } of pages) {
     const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));
     if (Array.isArray(records))
-      for (const one of records) add(one.offset, reasons.get(one.offset), { partition, ...one });
+      for (const one of records) add(one.offset, reasons.get(one.offset), Object.assign(one, { partition }));
     else for (const offset of offsets ?? reasons.keys()) add(offset, reasons.get(offset));
     if (stop === 'oversized_record') add(fault!.offset!, 'too_large');
   }

@@ -43,7 +43,8 @@ describe('what a search fetches', () => {
     const query = { log: stage.topic(partitions), filter: cel('n % 100 == 0'), order: 'newest', limit: 4 } as const;
     const { records, end } = await stage.search(query);
     expect(records.map(placeOf)).toEqual(['1:14900', '0:14900', '1:14800', '0:14800']);
-    expect(end).toMatchObject({ stop: 'limit', isComplete: false, reachedUs: 150_000_000 });
+    expect(end).toMatchObject({ stop: 'limit', isComplete: false });
+    expect(end.reachedUs).toBeLessThanOrEqual(150_000_000);
     expect(stage.fetchedBytes).toBeLessThan(bytes * 0.1);
   });
 
@@ -71,6 +72,12 @@ describe('what a search fetches', () => {
     const { records, end } = await stage.search({ log: stage.topic(partitions), filter, order, limit: 1 });
     expect(records.map(placeOf)).toEqual([`1:${n}`]);
     expect(end.partitions[0]!.read).not.toEqual(end.partitions[0]!.range);
+  });
+
+  it('is told as a time, also without a match', async () => {
+    const query = { log: stage.topic(numbered(1, 2000)), filter: cel('n < 0'), budgets: { examined: 256 } };
+    const { end } = await stage.search({ ...query, order: 'newest' });
+    expect(end).toMatchObject({ stop: 'budget', shareRead: 0.128, reachedUs: 21_990_000 });
   });
 
   it('is nothing while its reader does not read, and it holds no slot then', async () => {
