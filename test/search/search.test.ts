@@ -8,7 +8,7 @@ import { Cursor } from '../../src/search/cursor.js';
 import { PARTITIONS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
 import { SEARCH_CONTINUATION_CHARACTERS_MAX } from '../../src/wire/continuation.js';
-import { longTest } from '../support/long-test.js';
+import { longTest, longTests } from '../support/long-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, placeOf, SearchStage } from '../support/search/search-stage.js';
@@ -31,7 +31,7 @@ function count(request: string): number {
   return stage.asked.filter((asked) => asked.startsWith(request)).length;
 }
 
-describe('what a search fetches', () => {
+longTests('what a search fetches', () => {
   let partitions: ModelPartition[];
   let bytes = 0;
   beforeAll(() => {
@@ -141,7 +141,7 @@ describe('a partition that cannot be read', () => {
   });
 });
 
-describe('a record that cannot be judged', () => {
+longTests('a record that cannot be judged', () => {
   it.each(ORDERS)('is a problem, also with inversion and if it is too large to send: %s', async (order) => {
     const values = ['{"n":1}', '{"n":', `{"n":"${'x'.repeat(9 << 20)}"}`, '{"n":"text"}', '{}', '{"n":-1}'];
     const log = stage.topic([new ModelPartition().append(values.map((value) => ({ timeMs: 2000, value })))]);
