@@ -20,8 +20,10 @@ import { printPreview, runPreview, shownOf, type ShownArguments, shownOptions } 
 import { boundsOf, checkStandardInput, type RangeArguments, rangeOptions } from '../explain/range.js';
 import { type Adviser, GROUP_ADVISER } from '../faults.js';
 import { type GivenFilter, hasFilter, hasOptions } from '../filter-options.js';
+import { bytesOf } from '../input/bytes.js';
+import { formOf } from '../input/json-form.js';
 import { segmentOf } from '../input/segment-argument.js';
-import { headOfFile } from '../input/segment-format.js';
+import { compressionOf, encodingOf, headOfFile } from '../input/segment-format.js';
 import { shown } from '../terminal-text.js';
 import { changedFilter, type ChoiceArguments } from './chosen-filter.js';
 import { sentSchemasOf } from './saved-filter.js';
@@ -54,7 +56,7 @@ export async function previewGroup(
 ): Promise<number> {
   const range = rangeOf(names, options);
   const place =
-    names.length === 0 ? options.store !== undefined && { store: options.store } : segmentSent(names, options);
+    names.length === 0 ? options.store !== undefined && { store: options.store } : await segmentSent(names, options);
   if (place === undefined) return runPreview(names, givenOf(presentOf((await filter.get()).revision)), options, output);
   const asked = filter.preview({ ...place, ...range, ...shownOf(options), schemas: sentSchemasOf(options) });
   const reply = await asked.catch((thrown: unknown) => rethrowWithFormatHint(thrown, names, options));
@@ -108,7 +110,10 @@ function givenOf({ filter, ...options }: FilterDefinition): GivenFilter {
 }
 
 /** Returns a path in one of the service's stores, or the bytes of a local segment. Undefined for other inputs. */
-function segmentSent([file, ...others]: readonly string[], options: PreviewArguments): GroupPreview | undefined {
+async function segmentSent(
+  [file, ...others]: readonly string[],
+  options: PreviewArguments,
+): Promise<GroupPreview | undefined> {
   if (options.store !== undefined) {
     if (others.length > 0) refuse('invalid_request', '--store goes with one file, or with none for the whole topic.');
     const format = checkSegmentFormat(options.format ?? 'iggy', '--format');
@@ -119,7 +124,14 @@ function segmentSent([file, ...others]: readonly string[], options: PreviewArgum
   const stats =
     others.length === 0 && options.schemaRegistry === undefined && statSync(file!, { throwIfNoEntry: false });
   if (!stats || !stats.isFile() || stats.size > SENT_BYTES_MAX) return undefined;
-  if ((options.format ?? recogniseFormat(headOfFile(file!)) ?? 'ndjson') === 'ndjson') return undefined;
+  const head = headOfFile(file!);
+  const format = options.format ?? recogniseFormat(head);
+  if (format === undefined || options.skipPrefix === true || compressionOf(head) || encodingOf(head)) return undefined;
+  if (
+    format === 'ndjson' &&
+    (await formOf(bytesOf(file!, new AbortController().signal), undefined, false))[0] !== 'lines'
+  )
+    return undefined;
   const { partitionId, segment } = segmentOf(file!, options);
   const { store: _store, path: _path, ...read } = segment;
   return { partition_id: partitionId, segments: [{ ...read, bytes: readWhole(file!) }] };

@@ -23,7 +23,7 @@ import {
 } from './range.js';
 import type { Sampled } from './sample-inputs.js';
 import { schemaDepsOf, type SchemasArgument } from '../schemas-option.js';
-import { printWarnings, warnOf } from '../warnings.js';
+import { printWarnings } from '../warnings.js';
 import { aligned, figure, percent } from '../terminal-text.js';
 
 const EXIT_SAME = 0;
@@ -73,9 +73,7 @@ export async function runDiff(
     options,
     deps,
     (input) => planDiff(request, input),
-    async (engine, topic) => {
-      for (const side of SIDES) await warnOf(engine, filters[side], topic, about(titles[side], output));
-    },
+    SIDES.map((side) => [filters[side], about(titles[side], output)]),
   );
   return printDiff(sampled, options, output, (side) => localAdviser(filters[side], deps), titles);
 }

@@ -26,7 +26,7 @@ import {
 } from './range.js';
 import type { Sampled } from './sample-inputs.js';
 import { schemaDepsOf, type SchemasArgument } from '../schemas-option.js';
-import { printWarnings, warnOf } from '../warnings.js';
+import { printWarnings } from '../warnings.js';
 import { cut, figure, shown, withDetail } from '../terminal-text.js';
 
 const EXIT_DELIVERS = 0;
@@ -84,13 +84,9 @@ export async function runPreview(
   const deps = schemaDepsOf(options);
   const { planPreview } = await import('../../scan/plan/plan-preview.js');
   const { sampleInputs } = await import('./sample-inputs.js');
-  const sampled = await sampleInputs<PreviewReply>(
-    names,
-    options,
-    deps,
-    (input) => planPreview(request, input),
-    (engine, topic) => warnOf(engine, filter, topic, output),
-  );
+  const sampled = await sampleInputs<PreviewReply>(names, options, deps, (input) => planPreview(request, input), [
+    [filter, output],
+  ]);
   return printPreview(sampled, options, output, localAdviser(filter, deps));
 }
 

@@ -8,6 +8,8 @@ import { readNewest, type Tail, tailsOf } from '../../search/newest-records.js';
 import { rangesOf } from '../../search/ranges.js';
 import { Sample } from '../../search/sample.js';
 import type { Origin, RangeRead } from '../../wire/preview.js';
+import type { CommandOutput } from '../command-output.js';
+import type { GivenFilter } from '../filter-options.js';
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
 import { type Input, InputList, type Place, type TopicInput } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
@@ -15,9 +17,11 @@ import type { InputArguments } from '../input/segment-argument.js';
 import { topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
 import { cliAsker, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
+import { Payloads } from '../search/payloads.js';
+import { warnOf } from '../warnings.js';
 import { type BoundsArguments, boundsOf } from './range.js';
 
-type Options = InputArguments & BoundsArguments;
+type Options = InputArguments & BoundsArguments & Pick<InputReader, 'question'>;
 
 const NEVER = new AbortController().signal;
 
@@ -29,18 +33,22 @@ export interface Sampled<Answer> {
   readonly unit?: string;
 }
 
-/** Starts an engine and samples the named inputs. `warn` runs first, and gets their topic if they have one. */
+/** Starts an engine and samples the named inputs. Each of `filters` comes with the output for its warnings. */
 export function sampleInputs<Answer extends RangeRead>(
   names: readonly string[],
   options: Options,
   deps: LocalDeps,
   plan: (input: RangeInput) => ExplainPlan,
-  warn?: (engine: LocalEngine, topic: string | undefined) => Promise<void>,
+  filters: readonly (readonly [GivenFilter, CommandOutput])[] = [],
 ): Promise<Sampled<Answer>> {
   const list = new InputList(names);
   return withLocalEngine({ ...deps, stores: list.stores, brokers: list.brokers }, async (engine) => {
-    await warn?.(engine, topicOf(list.inputs.map(({ name }) => name)));
-    return sampleList(engine, list, options, plan);
+    const topic = topicOf(list.inputs.map(({ name }) => name));
+    for (const [filter, output] of filters) await warnOf(engine, filter, topic, output);
+    // As in `grep`, the filter decides how a text is cut into records.
+    const [filter] = filters[0] ?? [];
+    const question = filter && (await Payloads.of(engine, filter, deps.schemas));
+    return sampleList(engine, list, { ...options, ...(question && { question, codec: question.filter.codec }) }, plan);
   });
 }
 
@@ -110,6 +118,7 @@ async function readFirst(
     return part;
   };
   const reader: InputReader = {
+    question: options.question,
     async lines(chunks) {
       for await (const { place } of chunks) {
         if ((await read(place))?.stop === 'end_of_visible') continue;

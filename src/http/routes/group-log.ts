@@ -1,12 +1,11 @@
 /** Finds the log that a group reads, for the routes and gauges that need more than its stored offsets. */
-import type { GroupKey, LogPlace, Progress } from '../../catalog/catalog.js';
+import type { Catalog, GroupKey, LogPlace, Progress } from '../../catalog/catalog.js';
 import type { Config } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { LagMeasurement, type LagOptions } from '../../run/groups/group-lag.js';
 import type { WantedPlace } from '../../run/groups/locate-offset.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
 import type { AppOptions } from '../app-options.js';
-import type { Call } from '../route.js';
 
 /**
  * Chooses where to read the log: the place in the request, else the broker or store named like the stream, else the
@@ -52,7 +51,10 @@ export function isInKafka(
 }
 
 /** Returns where the group last read, or else where it would. The listener's broker has the name of its stream. */
-export async function lastPlaceOf({ catalog, config, groupMonitor }: Call, key: GroupKey): Promise<LogPlace> {
+export async function lastPlaceOf(
+  { catalog, config, groupMonitor }: Pick<AppOptions, 'config' | 'groupMonitor'> & { catalog(): Catalog },
+  key: GroupKey,
+): Promise<LogPlace> {
   await groupMonitor?.saved();
   const progress = await catalog().progress.of(key);
   if (progress !== undefined && isInKafka(progress, { config })) return { broker: key.stream };
