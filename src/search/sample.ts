@@ -10,6 +10,7 @@
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
+import type { LogReading } from '../kafka/client/log-reading.js';
 import { asRefusal } from '../kafka/client/survey.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
@@ -22,6 +23,7 @@ import type { ScanSpec } from '../scan/plan/spec.js';
 import type { ExplainJob } from '../scan/task.js';
 import type { Origin, RangeRead } from '../wire/preview.js';
 import type { ScanRequest } from '../wire/scan-request.js';
+import { endingAt } from './window-scans.js';
 
 /** Parts of a broker's log are fetched this many ahead, which hides the round trips. Each holds one small chunk. */
 const PARTS_AHEAD = 16;
@@ -185,7 +187,7 @@ export class Sample<Answer extends RangeRead> {
       { slot, request, requestId, resolved, encoding: 'json', framed: false },
       this.gone,
     );
-    const planned = end === undefined ? whole : endingAt(whole, end);
+    const planned = end === undefined ? whole : scanEndingAt(end, whole);
     const leftMs = deadlineAtMs - PROCESS_CLOCK.nowMs();
     const chunk = planned.log && (await nextChunk(planned.log, { offset, bytesMax: Infinity }, leftMs, stop));
     return { planned: { ...planned, chunk, deadlineAtMs, mayRead }, inlinePermit };
@@ -224,18 +226,11 @@ export class Sample<Answer extends RangeRead> {
   }
 }
 
-/** Hides the records from offset `end` on. */
-function endingAt(planned: PlannedScan, end: number): PlannedScan {
-  const { spec, log } = planned;
-  if (log === undefined) {
-    const segments = spec.segments
-      .filter((_, index) => (spec.segments[index - 1]?.endsBefore ?? 0) < end)
-      .map((segment) => ({ ...segment, lastOffset: Math.min(segment.lastOffset ?? end, end - 1) }));
-    return { ...planned, spec: { ...spec, segments } };
-  }
-  const next: typeof log.next = async (wanted, signal) => {
-    const chunk = await log.next(wanted, signal);
+/** Hides the records from offset `end` on. A broker's chunk brings its own end. */
+function scanEndingAt(end: number, { spec, log, ...planned }: PlannedScan): PlannedScan {
+  const next: LogReading['next'] = async (wanted, signal) => {
+    const chunk = await log!.next(wanted, signal);
     return { ...chunk, end: Math.min(chunk.end, end) };
   };
-  return { ...planned, log: { next } };
+  return { ...planned, spec: { ...spec, segments: endingAt(end, spec.segments) }, log: log && { next } };
 }

@@ -12,9 +12,9 @@ import { ModelPartition } from '../support/search/model-partition.js';
 import { winnow } from '../support/command.js';
 import { runHere } from './run-here.js';
 
-const GROUPS = 'source:read=*/*/* filter:read=*/*/*';
+const GROUPS = 'source:read:*/*/* filter:read:*/*/*';
 const KEYS = {
-  all: `scan stream:*/* store:*/* broker:*/* ${GROUPS} filter:write=*/*/* filter:admin=*/*/*`,
+  all: `scan stream:*/* store:*/* broker:*/* ${GROUPS} filter:write:*/*/* filter:admin:*/*/*`,
   one: `scan stream:*/* store:data/data/orders/1/* ${GROUPS}`,
   member: GROUPS,
 };

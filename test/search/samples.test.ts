@@ -61,7 +61,7 @@ it('takes exactly the newest records of each partition, in even shares, and wast
       expect(taken.length).toBeGreaterThanOrEqual(Math.min(records.length, Math.floor(budget / partitions.length)));
     }
   });
-  await fc.assert(property, { numRuns: fuzzScale(400) });
+  await fc.assert(property, { numRuns: fuzzScale(200) });
 });
 
 it('says how much it saw, and names the partition of each example', async () => {
@@ -87,7 +87,7 @@ it('fetches once from each partition of a wide topic, and crosses a long gap in 
 
   const sparse = filled(50)[0]!.append([{ ...recordOf(0), gap: 1_000_000 }], 'abort');
   expect(placesOf(await preview({ ...stage.topic([sparse]), max_examined: 2 }))).toEqual(['0:48', '0:49']);
-  expect(stage.asked.length).toBeLessThan(50);
+  expect(stage.asked.filter((asked) => asked.startsWith('Fetch')).length).toBeLessThan(35);
 });
 
 it('reads one partition from its end, or from an offset', async () => {

@@ -23,7 +23,7 @@ import { type GivenFilter, hasFilter, hasOptions } from '../filter-options.js';
 import { bytesOf } from '../input/bytes.js';
 import { formOf } from '../input/json-form.js';
 import { segmentOf } from '../input/segment-argument.js';
-import { compressionOf, encodingOf, headOfFile } from '../input/segment-format.js';
+import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { shown } from '../terminal-text.js';
 import { changedFilter, type ChoiceArguments } from './chosen-filter.js';
 import { sentSchemasOf } from './saved-filter.js';
@@ -126,7 +126,7 @@ async function segmentSent(
   if (!stats || !stats.isFile() || stats.size > SENT_BYTES_MAX) return undefined;
   const head = headOfFile(file!);
   const format = options.format ?? recogniseFormat(head);
-  if (format === undefined || options.skipPrefix === true || compressionOf(head) || encodingOf(head)) return undefined;
+  if (format === undefined || options.skipPrefix === true || wrappingOf(head)) return undefined;
   if (
     format === 'ndjson' &&
     (await formOf(bytesOf(file!, new AbortController().signal), undefined, false))[0] !== 'lines'
