@@ -72,7 +72,7 @@ it('needs the grants for any filter on that topic, because it shows rejected rec
   const filter = { dialect: 'cel', filter: 'n < 2' };
   const range = { source: SOURCE, store: 'data' };
   const forbidden = { code: 'forbidden' };
-  const ofGroup = (token: keyof typeof KEYS) => as(token).stream('data').topic('orders').group('g').filter();
+  const ofGroup = (token: keyof typeof KEYS) => as(token).stream('data').topic('orders').consumerGroup('g').filter();
   expect(await as('one').filters.preview(filter, { ...range, partition_id: 1 })).toMatchObject({ matched: 2 });
   await expect(as('one').filters.preview(filter, range)).rejects.toMatchObject(forbidden);
   await expect(as('one').filters.diff(filter, filter, { ...range, partition_id: 0 })).rejects.toMatchObject(forbidden);

@@ -18,6 +18,7 @@ import { topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
 import { cliAsker, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
 import { Payloads } from '../search/payloads.js';
+import { otherTextKind } from '../search/text-kind.js';
 import { warnOf } from '../warnings.js';
 import { type BoundsArguments, boundsOf } from './range.js';
 
@@ -98,7 +99,7 @@ function logOf(input: TopicInput | (Input & { kind: 'partition' })) {
   return { log, partitions: [partition_id] };
 }
 
-/** Reads up to `share` records from `--from` on. Returns advice about damage. */
+/** Reads up to `share` records from `--from` on. Returns advice about what stopped it. */
 async function readFirst(
   sample: Sample<RangeRead>,
   input: Input,
@@ -120,8 +121,11 @@ async function readFirst(
   const reader: InputReader = {
     question: options.question,
     async lines(chunks) {
-      for await (const { place } of chunks) {
-        if ((await read(place))?.stop === 'end_of_visible') continue;
+      for await (const chunk of chunks) {
+        const stop = (await read(chunk.place))?.stop;
+        if (stop === 'end_of_visible') continue;
+        if (stop === 'fault' && chunk.isAsWritten && chunk.lines[0] === 1)
+          notes = [otherTextKind(chunk.bytes) ?? []].flat();
         return enough.abort();
       }
     },
