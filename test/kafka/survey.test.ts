@@ -107,7 +107,10 @@ describe('a part of a topic', () => {
     const { survey, asked, times } = new FakeCluster();
     times.set(100, 4).set(200, 7);
     const { partitions } = await survey.between('orders', true, { sinceMs: 100, untilMs: 200, indexes: [1, 3] });
-    expect([partitions[1], partitions[3]]).toEqual(Array(2).fill({ start: 4, end: 7 }));
+    expect([partitions[1], partitions[3]]).toEqual([
+      { start: 4, end: 7 },
+      { start: 4, end: 7 },
+    ]);
     expect(asked).toEqual(['Metadata 1', ...Array<string>(4).fill('ListOffsets 2')]);
   });
 

@@ -112,8 +112,16 @@ it('odd names, lists, keys and headers are written as CEL, and numbers keep thei
   const reply = await fieldsOf('odd');
   expect(reply.fields.map(({ path }) => path)).toEqual(
     expect.arrayContaining([
-      ...['payload["log.level"]', 'payload.headers.host', 'payload.payload["in"]', 'payload[""]', 'payload[1].a'],
-      ...['items[0].sku', 'items[1].gift[0][0]', 'headers["ce-type"]', 'record.key.id', 'bigEndian(record.key)'],
+      'payload["log.level"]',
+      'payload.headers.host',
+      'payload.payload["in"]',
+      'payload[""]',
+      'payload[1].a',
+      'items[0].sku',
+      'items[1].gift[0][0]',
+      'headers["ce-type"]',
+      'record.key.id',
+      'bigEndian(record.key)',
     ]),
   );
   expect(fieldAt(reply, 'items[1].sku')).toBeUndefined();
