@@ -12,9 +12,11 @@
  * - `in` over a list costs the size of each text in it that it compares with a text.
  * - `json` costs `JSON_BYTE_WORK` for each byte of its text.
  * - `matches` costs `patternWork` (filter/term-values.ts).
- * - `string` of a list or an object costs a term for each value in it, and `PRINT_WORK` for a double, decimal or time.
- * - A `search` has as much work as a leaf. It pays the size of a payload that is JSON or doesn't decode. For any other
- *   it pays like `string`, but prints numbers only if one could have its text.
+ * - `string` of a list or an object costs a term for each value in it, and `PRINT_WORK` for a double, a decimal, a
+ *   time or an integer from 2^53 on.
+ * - A `search` has as much work as a leaf. It pays a term for each header, or `PRINT_WORK` for one that isn't bytes,
+ *   and the size of the key. It pays the size of JSON and of a payload that doesn't decode. For other codecs it pays
+ *   like `string`, but prints numbers only if one could have its text.
  *
  * The bound allows two million terms, such as a test of each pair among 600 elements.
  */

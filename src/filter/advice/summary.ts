@@ -20,12 +20,8 @@ export function summarize(root: Predicate): FilterSummary {
   forEachLeaf(root, (leaf) => {
     for (const source of sourcesOf(leaf)) {
       if (source.from === 'header') headerKeys.add(source.key);
-      else if (
-        source.from !== 'record' &&
-        source.from !== 'search' &&
-        source.from !== 'key' &&
-        leaf.node !== 'constant'
-      )
+      else if (source.from === 'search') paths.add('payload');
+      else if (source.from !== 'record' && source.from !== 'key' && leaf.node !== 'constant')
         paths.add(sourceText(source));
     }
   });

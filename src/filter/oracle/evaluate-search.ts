@@ -1,9 +1,10 @@
 /** Looks for a text anywhere in a record, the obvious way (`search` in docs/contract/expressions.md). */
 import type { Value } from '../../codec/value.js';
-import { TERM_WORK } from '../../core/limits/expression-limits.js';
-import { MALFORMED, type Reason, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
+import { PRINT_WORK, TERM_WORK } from '../../core/limits/expression-limits.js';
+import type { HeaderValue } from '../../core/record/header-value.js';
+import { Fault, MALFORMED, SCHEMA_PENDING, TOO_LARGE } from '../../core/record/verdict.js';
 import { mayBeBinaryId } from '../ir.js';
-import { convert } from '../term-values.js';
+import { convert, isNumber } from '../term-values.js';
 import type { SearchInput } from '../term.js';
 import { SoughtText } from '../text/sought-text.js';
 import { isAtom, shownAs } from '../typed-values.js';
@@ -14,51 +15,50 @@ import type { EvaluatedRecord, Reading } from './evaluate.js';
 /** In valid JSON: a string, with the colon that follows a member's name, or a number. */
 const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[-\dNI][-+.\w]*/g;
 
-/** Returns whether the record has the text, or why nobody can tell. */
-export function searchRecord(input: SearchInput, record: EvaluatedRecord, reading: Reading): boolean | Reason {
+/** Returns whether the record has the text. Throws a `Fault` if nobody can tell. */
+export function searchRecord(input: SearchInput, { payload, key }: EvaluatedRecord, reading: Reading): boolean {
   const sought = new SoughtText(input);
   const has = (text: string | Uint8Array): boolean => sought.isIn(Buffer.from(text));
   let workLeft = input.workMax;
+  const spend = (work: number): void => {
+    if ((workLeft -= work) < 0) throw new Fault(TOO_LARGE);
+  };
+  const isInHeader = ({ value }: HeaderValue): boolean => {
+    const isBytes = typeof value === 'string' || value instanceof Uint8Array;
+    spend(isBytes ? TERM_WORK + Buffer.byteLength(value) : PRINT_WORK);
+    return isBytes ? has(value) : isNumber(value) && has(String(value));
+  };
   const isInValue = (whole: Value): boolean => {
     const value = shownAs(whole);
     if (value === null || typeof value === 'boolean') return false;
     return isAtom(value) ? has(convert('string', value) as string) : [...value.values()].some(isInValue);
   };
-  const isInDatum = ({ decoded, bytes }: Datum, isJson: boolean): boolean => {
-    if (decoded.ok && !isJson) {
-      workLeft -= TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber);
-      return workLeft >= 0 && isInValue(decoded.value);
+  const isInDatum = ({ decoded, writer, bytes }: Datum, stored: Uint8Array, mayBeJson: boolean): boolean => {
+    if (decoded.ok && (writer !== undefined || !mayBeJson)) {
+      spend(TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber));
+      return isInValue(decoded.value);
     }
+    spend((decoded.ok ? bytes! : stored).length);
+    if (!decoded.ok) return has(stored);
     return [...Buffer.from(bytes!).toString().matchAll(JSON_TOKEN)].some(
       ([token, text, colon]) => colon === undefined && has(text === undefined ? token : (JSON.parse(text) as string)),
     );
   };
 
   const { datum } = reading;
-  const reason = datum?.decoded.ok === false ? datum.decoded.reason : undefined;
-  if (reason === SCHEMA_PENDING || reason === TOO_LARGE) return reason;
-  const doubt = reason === MALFORMED && datum!.lacksSchemas !== true ? undefined : reason;
-  for (const { value } of reading.headerValues) {
-    if (value !== null && typeof value !== 'boolean' && has(value instanceof Uint8Array ? value : String(value)))
+  let doubt = datum?.decoded.ok === false ? datum.decoded.reason : undefined;
+  if (doubt === SCHEMA_PENDING || doubt === TOO_LARGE) throw new Fault(doubt);
+  if (doubt === MALFORMED && datum!.lacksSchemas !== true) doubt = undefined;
+  if (reading.headerValues.some(isInHeader) || (datum && isInDatum(datum, payload!, reading.mayBeJson))) return true;
+  if (key) {
+    spend(key.length);
+    const isNamed = reading.keyNamesSchema;
+    const decoded = isNamed || key[0] === '{'.charCodeAt(0) ? reading.keyDatum!.decoded : undefined;
+    if (decoded?.ok === false && isNamed && reading.isKeyFault && !mayBeBinaryId(decoded.reason, key.length))
+      doubt = decoded.reason;
+    if (doubt !== SCHEMA_PENDING && (decoded?.ok === true ? isInDatum(reading.keyDatum!, key, true) : has(key)))
       return true;
   }
-
-  if (datum !== null) {
-    const { payload } = record;
-    const isJson = reading.mayBeJson && datum.writer === undefined;
-    if (reason !== undefined || isJson) workLeft -= (reason === undefined ? datum.bytes! : payload!).length;
-    const isFound = reason === undefined ? isInDatum(datum, isJson) : has(payload!);
-    if (isFound || workLeft < 0) return workLeft < 0 ? TOO_LARGE : true;
-  }
-
-  const { key = null } = record;
-  const isNamed = reading.keyNamesSchema;
-  const keyDatum = isNamed || key?.[0] === '{'.charCodeAt(0) ? reading.keyDatum : null;
-  if (keyDatum?.decoded.ok === true) {
-    const isFound = isInDatum(keyDatum, keyDatum.writer === undefined);
-    return workLeft < 0 ? TOO_LARGE : isFound || (doubt ?? false);
-  }
-  const fault = isNamed && reading.isKeyFault ? keyDatum!.decoded.reason : undefined;
-  if (fault !== SCHEMA_PENDING && key !== null && has(key)) return true;
-  return fault === undefined || mayBeBinaryId(fault, key!.length) ? (doubt ?? false) : fault;
+  if (doubt !== undefined) throw new Fault(doubt);
+  return false;
 }

@@ -23,12 +23,12 @@ import {
   convert,
   isNanos,
   isNumber,
+  isNumeric,
   orderAtoms,
   patternWork,
   relationHolds,
   wantedMeaning,
 } from '../term-values.js';
-import { isScaled } from '../term-decimals.js';
 import { nanosOf } from '../term-times.js';
 import { type Arithmetic, type Conversion, type ExpressionLeaf, forEachTerm, operandsOf, type Term } from '../term.js';
 import { literalMatcher, TEXT_YES } from '../text/text.js';
@@ -336,7 +336,7 @@ function isEqual(left: TermValue, right: TermValue): boolean {
 /** The work of going through a value as people see it. */
 export function shownWork(whole: Value, printsNumbers: boolean): number {
   const value = shownAs(whole);
-  const isSlow = typeof value === 'number' || isScaled(value) || isNanos(value);
+  const isSlow = typeof value === 'bigint' ? !Number.isSafeInteger(Number(value)) : isNumeric(value) || isNanos(value);
   let work = TERM_WORK + sizeWork(unwrapped(whole)) + (isSlow && printsNumbers ? PRINT_WORK : 0);
   if (isContainer(value)) for (const inner of value.values()) work += shownWork(inner, printsNumbers);
   return work;

@@ -22,6 +22,7 @@ import type { Path } from '../../core/record/path.js';
 import { MATCH, negate, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
 import type { Truth } from '../../core/record/truth.js';
 import {
+  Fault,
   FAULT,
   FOREIGN_CODEC,
   isDataFault,
@@ -274,8 +275,12 @@ export class Reading {
   /** Like `find`, for an input of an expression. */
   findInput(input: TermInput): { readonly subject: TermValue | undefined } | Unjudged {
     if (input.from === 'search') {
-      const found = searchRecord(input, this.#record, this);
-      return typeof found === 'boolean' ? { subject: found } : { unjudged: found };
+      try {
+        return { subject: searchRecord(input, this.#record, this) };
+      } catch (thrown) {
+        if (thrown instanceof Fault) return { unjudged: thrown.reason };
+        throw thrown;
+      }
     }
     if (input.from === 'key') {
       const decoded = this.keyDatum?.decoded;
@@ -342,7 +347,7 @@ export class Reading {
     return key && this.#readerOf(key, KEY_RULES, limitsFor({ ...this.#filter, ...KEY_RULES }, this.#limits));
   }
 
-  get headerValues(): Iterable<HeaderValue> {
+  get headerValues(): readonly HeaderValue[] {
     const { key } = this.#record;
     return this.#record.headerValues?.() ?? [...this.#headers.values()].filter(({ value }) => value !== key);
   }

@@ -15,17 +15,21 @@ export class SoughtText {
   readonly mayBeInNumber: boolean;
   readonly #ignoresCase: boolean;
   readonly #search: LiteralSearch;
+  /** No shorter subject has the text. Most values are short, so this spares most searches. */
+  readonly #bytesMin: number;
 
   constructor({ text, ignoresCase }: { readonly text: string; readonly ignoresCase: boolean }) {
     const given = Buffer.from(text);
     const length = ignoresCase ? fold(given, 0, given.length) : 0;
     const literal = ignoresCase ? Buffer.from(folded.subarray(0, length)) : given;
     this.#ignoresCase = ignoresCase;
+    this.#bytesMin = ignoresCase ? Array.from(text).length : given.length;
     this.#search = new LiteralSearch(literal, ignoresCase ? LOWER_ASCII : SAME_BYTES);
     this.mayBeInNumber = /^[-+.:\det]*[sz]?$/i.test(literal.toString()) || this.isIn(Buffer.from('NaN -Infinity'));
   }
 
   isIn(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
+    if (end - start < this.#bytesMin) return false;
     let at = this.#ignoresCase ? start : end;
     while (at < end && bytes[at]! < 0x80) at += 1;
     if (at === end) return this.#search.test(bytes, start, end);

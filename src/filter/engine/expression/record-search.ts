@@ -4,7 +4,7 @@
  * JSON is searched where it lies, so a number counts as it is written. Other codecs are searched on the tape. The order
  * of the parts decides which fault shows, so it is that of the oracle: headers, payload, key.
  */
-import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
+import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
@@ -94,7 +94,11 @@ export class RecordSearch {
 
   /** Returns false if the headers and the key can give neither a match nor a fault. */
   mayFindBesidePayload(): boolean {
-    if (!this.record.hasHeaders()) return false;
+    const { record } = this;
+    if (!record.hasHeaders()) return false;
+    // No byte of the block costs more than `PRINT_WORK`.
+    this.workLeft = this.workMax - (record.payloadEnd - record.payloadStart);
+    if (PRINT_WORK * (record.headersEnd - record.headersStart) > this.workLeft) return true;
     const keyStart = this.keyStart();
     return this.isInHeaders(keyStart) || (keyStart >= 0 && this.mayBeInKey(keyStart));
   }
@@ -113,8 +117,10 @@ export class RecordSearch {
   private readonly isInHeader = (slots: Slots): boolean => {
     const { sought, run, out } = this;
     const kind = slots.kinds[0];
-    if (kind === SLOT_STRING || kind === SLOT_OBJECT)
-      return sought.isIn(this.record.bytes, slots.starts[0], slots.ends[0]);
+    const isBytes = kind === SLOT_STRING || kind === SLOT_OBJECT;
+    // True ends the search, and the caller sees that the work is used up.
+    if (!this.spend(isBytes ? TERM_WORK + slots.ends[0]! - slots.starts[0]! : PRINT_WORK)) return true;
+    if (isBytes) return sought.isIn(this.record.bytes, slots.starts[0], slots.ends[0]);
     if (!sought.mayBeInNumber || !run.taped.scalar(slots, 0, out).isNumber) return false;
     return this.isInText(CONVERSIONS.string(out, out, run.room), 0);
   };
@@ -139,22 +145,22 @@ export class RecordSearch {
   private isInKey(start: number): boolean {
     const { key } = this;
     const { bytes, headersEnd: end } = this.record;
-    if (start < 0 || !this.mayBeInKey(start)) return false;
+    if (start < 0 || !this.spend(end - start) || !this.mayBeInKey(start)) return false;
     const isNamed = key.namesSchema(start, end);
     const fault = isNamed || bytes[start] === OPEN_OBJECT ? key.load() : MALFORMED;
     if (fault === NO_REASON && key.state === 'structured') {
       const { plainStart } = key.values;
-      return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(plainStart, end, 0);
+      return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(plainStart, end);
     }
     if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, end - start)) this.doubt = fault;
     return fault !== SCHEMA_PENDING && this.sought.isIn(bytes, start, end);
   }
 
   /** Takes valid JSON. */
-  private isInJson(start: number, end: number, work: number = end - start): boolean {
+  private isInJson(start: number, end: number): boolean {
     const { sought, run } = this;
     const { bytes } = this.record;
-    if (!this.spend(work)) return false;
+    if (!this.spend(end - start)) return false;
     for (let at = start; at < end;) {
       const first = at++;
       if (bytes[first] === QUOTE) {

@@ -148,9 +148,10 @@ export function shownAs(value: Operand): Operand {
   return meant === null || isBeyondRange(meant) ? value : meant;
 }
 
-/** The extra work of printing a result of `shownAs`. Only integers are quick. */
-export function printWork({ kind }: Operand): number {
-  return kind >= DOUBLE && kind <= DURATION ? PRINT_WORK : 0;
+/** The extra work of printing a result of `shownAs`. Only integers below 2^53 are quick. */
+export function printWork(value: Operand): number {
+  const isSlow = value.kind === INTEGER ? !isSafe(value) : value.kind >= DOUBLE && value.kind <= DURATION;
+  return isSlow ? PRINT_WORK : 0;
 }
 
 /** Prints a result of `shownAs` that is neither null nor a container. */

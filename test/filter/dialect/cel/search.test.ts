@@ -103,6 +103,12 @@ describe('work', () => {
   ])('is shared by the conditions, and more is a fault (%#)', (text, wanted) => {
     expect(verdictWith(dates, text, payload)).toBe(wanted);
   });
+
+  it('counts the headers too', () => {
+    const record = { payload: '`{}`', headers: Array.from({ length: 4100 }, () => ['n', 1] as const) };
+    const filters = ['search("x")', among('search("x")')].map((text) => loweredIn('cel', text));
+    expect(agreedIn({}, filters, [record]).verdicts).toEqual([['rejected', 'fault too_large']]);
+  });
 });
 
 describe('compiling', () => {
@@ -111,9 +117,14 @@ describe('compiling', () => {
     expect(compiled('search("a")').digest).not.toBe(compiled('search("a", "i")').digest);
   });
 
-  it('says that payload and headers are read, names no path, and warns of nothing', () => {
+  it('says that payload and headers are read, and warns of nothing', () => {
     const { summary, warnings } = compiled('!search("a") && b > 1');
-    expect(summary).toMatchObject({ readsPayload: true, readsHeaders: true, paths: ['b'], cost: { class: 'heavy' } });
+    expect(summary).toMatchObject({
+      readsPayload: true,
+      readsHeaders: true,
+      paths: ['payload', 'b'],
+      cost: { class: 'heavy' },
+    });
     expect(warnings).toEqual([]);
   });
 
