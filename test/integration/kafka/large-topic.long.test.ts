@@ -26,7 +26,9 @@ let recentFrom: Date;
 
 /** Writes the records with these ids. One in a hundred is an error. */
 async function fill(topic: string, from: number, to: number): Promise<void> {
-  const options = ['-X', `batch.size=${BATCH_BYTES}`, '-X', 'linger.ms=100', '-X', 'sticky.partitioning.linger.ms=0'];
+  // Full batches, in all partitions at once.
+  const settings = ['linger.ms=2000', 'queue.buffering.max.messages=500000', 'sticky.partitioning.linger.ms=0'];
+  const options = [`batch.size=${BATCH_BYTES}`, ...settings].flatMap((setting) => ['-X', setting]);
   const kcat = spawn('kcat', ['-P', '-b', broker.address, '-t', topic, ...options], { stdio: ['pipe', 2, 2] });
   const closed = once(kcat, 'close');
   const line = (id: number) =>
