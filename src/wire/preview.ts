@@ -218,7 +218,8 @@ export const PreviewReplySchema = Type.Object(
     ...WARNINGS_MEMBER,
     hints: Type.Optional(
       Type.Array(Type.String(), {
-        description: 'Only for the cel dialect: fields that no examined record has, with similar names.',
+        description:
+          'Only for the cel dialect: fields that no examined record has, wrong types and conversions that always fail, with what to write instead.',
       }),
     ),
   },

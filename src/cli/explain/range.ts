@@ -24,14 +24,7 @@ export interface RangeArguments extends InputArguments, BoundsArguments {
 /** Adds the inputs, and the options that say which of their records are examined. */
 export function rangeOptions(command: Command, byDefault = 'standard input'): Command {
   const inputs = 'files (their first records), folders, kafka://HOST:PORT/TOPIC[/PARTITION] (the newest records)';
-  return boundsOptions(
-    prefixOption(segmentOptions(command.argument('[inputs...]', `${inputs}; default: ${byDefault}`))),
-  );
-}
-
-/** Adds `--from` and `--examine` to a command. */
-export function boundsOptions(command: Command): Command {
-  return command
+  return prefixOption(segmentOptions(command.argument('[inputs...]', `${inputs}; default: ${byDefault}`)))
     .option('--from <offset>', 'start at this offset, in one file or partition')
     .option(
       '--examine <count>',
