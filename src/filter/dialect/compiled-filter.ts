@@ -3,6 +3,7 @@
  * compiling a filter returns (docs/contract/scan-protocol.md §2).
  */
 import type { CodecName } from '../../core/codecs.js';
+import type { Path } from '../../core/record/path.js';
 import type { Suspect } from '../advice/hints.js';
 import type { FilterSummary } from '../advice/summary.js';
 import type { WarningReason } from '../advice/warning-reasons.js';
@@ -73,6 +74,11 @@ export interface Dialect {
   readonly conversions?: Readonly<Record<string, ConvertFilter>>;
   /** The parts of a compiled filter that hints may blame. Without it, the language gets no hints. */
   readonly suspectsOf?: (filter: LoweredFilter, regex: RegexEngine) => readonly Suspect[];
+  /** Only the language in which Winnow shows fields and values to people has this. */
+  readonly writing?: {
+    fieldText(this: void, path: Path, owner?: string): string;
+    literalText(this: void, value: string | bigint | number | Uint8Array): string;
+  };
 }
 
 export interface CompileOptions {

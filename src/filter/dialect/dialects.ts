@@ -33,6 +33,9 @@ export const DIALECTS: DialectTable = dialectTable(Object.values(dialectList));
  */
 export const DEFAULT_DIALECT: string = [...DIALECTS.keys()][0]!;
 
+/** The language in which Winnow itself writes filters, fields and values. */
+export const EXPRESSIONS = [...DIALECTS.values()].find(({ writing }) => writing !== undefined)!;
+
 /** Returns the dialect, or refuses with `invalid_request` and the known names. `field` points to the name. */
 export function dialectNamed(name: string, field?: string, table: DialectTable = DIALECTS): Dialect {
   const dialect = table.get(name);

@@ -9,7 +9,7 @@ import { takesSchemas } from '../../core/codecs.js';
 import { refuse } from '../../core/error-codes.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
 import { FILTER_TEXT_BYTES_MAX } from '../../core/limits/limits.js';
-import { DEFAULT_DIALECT, dialectNamed } from '../../filter/dialect/dialects.js';
+import { DEFAULT_DIALECT, dialectNamed, EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { schemaIdsOf } from '../../filter/ir.js';
 import type { TestRequest, ValidateRequest } from '../../wire/filter-request.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
@@ -111,4 +111,11 @@ export function namedSchemaIds({ filterOptions, text }: FilterTextSpec): readonl
   } catch {
     return [];
   }
+}
+
+/** Plans a filter that only says how payloads are read: with these options, or else each as it needs. */
+export function planReading(
+  options: Pick<FilterEntryInput, 'codec' | 'schema_refs' | 'reader_schema'>,
+): FilterTextSpec {
+  return planFilterText({ ...options, dialect: EXPRESSIONS.name, filter_text: 'payload != null' }, '');
 }

@@ -7,12 +7,14 @@
  */
 import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
 import type { Path } from '../../core/record/path.js';
-import { fieldText, literalText } from '../../filter/dialect/cel/canonical.js';
+import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { isScaled, scaledText } from '../../filter/term-decimals.js';
 import { nanosOf, nanosText } from '../../filter/term-times.js';
 import { meantOf } from '../../filter/typed-values.js';
 import type { Field, TopValue } from '../../wire/browse/fields.js';
 import { addTo } from '../counters.js';
+
+const { fieldText, literalText } = EXPRESSIONS.writing!;
 
 /** The counts travel between threads with every slice. These bounds keep them to a few MB, and most to a few KB. */
 const PATHS_MAX = 1000;

@@ -7,6 +7,7 @@ import {
   REGEX_PROGRAM_BYTES_MAX,
 } from '../../../core/limits/limits.js';
 import type { Dialect } from '../compiled-filter.js';
+import { fieldText, literalText } from './canonical.js';
 import { CEL_OPTIONS, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';
 import { suspectsOf } from './hints/suspects.js';
@@ -27,4 +28,5 @@ export const cel: Dialect = {
   compile: compileCel,
   conversions: FROM_CEL,
   suspectsOf,
+  writing: { fieldText, literalText },
 };
