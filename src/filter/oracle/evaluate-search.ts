@@ -10,13 +10,27 @@ import { SoughtText } from '../text/sought-text.js';
 import { isAtom, shownAs } from '../typed-values.js';
 import type { Datum } from './decode-by-schema.js';
 import { shownWork } from './evaluate-term.js';
-import type { EvaluatedRecord, Reading } from './evaluate.js';
+
+/** What a search needs of a `Reading`. */
+interface Searched {
+  readonly datum: Datum | null;
+  readonly mayBeJson: boolean;
+  readonly headerValues: readonly HeaderValue[];
+  readonly keyDatum: Datum | null;
+  readonly keyNamesSchema: boolean;
+  readonly isKeyFault: boolean;
+}
 
 /** In valid JSON: a string, with the colon that follows a member's name, or a number. */
 const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[-\dNI][-+.\w]*/g;
 
 /** Returns whether the record has the text. Throws a `Fault` if nobody can tell. */
-export function searchRecord(input: SearchInput, { payload, key }: EvaluatedRecord, reading: Reading): boolean {
+export function searchRecord(
+  input: SearchInput,
+  reading: Searched,
+  payload: Uint8Array | null,
+  key?: Uint8Array | null,
+): boolean {
   const sought = new SoughtText(input);
   const has = (text: string | Uint8Array): boolean => sought.isIn(Buffer.from(text));
   let workLeft = input.workMax;

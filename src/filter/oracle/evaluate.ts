@@ -276,7 +276,7 @@ export class Reading {
   findInput(input: TermInput): { readonly subject: TermValue | undefined } | Unjudged {
     if (input.from === 'search') {
       try {
-        return { subject: searchRecord(input, this.#record, this) };
+        return { subject: searchRecord(input, this, this.#payload, this.#record.key) };
       } catch (thrown) {
         if (thrown instanceof Fault) return { unjudged: thrown.reason };
         throw thrown;

@@ -24,7 +24,6 @@ import {
   type SearchInput,
   type TermInput,
 } from '../../term.js';
-import type { ProgramDeps } from '../deps.js';
 import type { KeyValues } from '../key-values.js';
 import type { Test, TestResult } from '../leaf-tests.js';
 import {
@@ -46,18 +45,14 @@ import type { Payload } from '../payloads.js';
 import type { PlaceOf } from '../prefilter.js';
 import { FAULTED, type ProgramRecord } from '../record.js';
 import type { TapeTests } from '../tape-tests.js';
-import { RecordSearch } from './record-search.js';
+import { RecordSearch, type SearchParts } from './record-search.js';
 import { runOn, type TermRun } from './term-run.js';
 import { type CompiledInput, TermCompiler } from './terms.js';
 
 /** The parts of a program that its leaves use. */
-export interface ProgramParts {
-  readonly record: ProgramRecord;
+export interface ProgramParts extends SearchParts {
   readonly placeOf: PlaceOf;
-  readonly payloadOf: (filter: LoweredFilter) => Payload;
-  readonly keyOf: (filter: LoweredFilter) => KeyValues;
   readonly tapeTests: TapeTests;
-  readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart' | 'someHeader'>;
 }
 
 export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, parts: ProgramParts): Test {

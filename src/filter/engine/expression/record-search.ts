@@ -12,11 +12,11 @@ import { MALFORMED, NO_REASON, type Reason, SCHEMA_PENDING, TOO_LARGE } from '..
 import { type LoweredFilter, mayBeBinaryId } from '../../ir.js';
 import type { SearchInput } from '../../term.js';
 import { SoughtText } from '../../text/sought-text.js';
+import type { ProgramDeps } from '../deps.js';
 import type { KeyValues } from '../key-values.js';
 import type { TestResult } from '../leaf-tests.js';
 import type { Payload } from '../payloads.js';
 import { FAULTED, LACKS_NEEDLES, type ProgramRecord } from '../record.js';
-import type { ProgramParts } from './expression-test.js';
 import { FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
 import { CONVERSIONS, printed, printWork, shownAs } from './term-operations.js';
 import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
@@ -35,11 +35,19 @@ function byteSet(pattern: RegExp): Uint8Array {
   return Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))));
 }
 
+/** The parts of a program that a search uses. */
+export interface SearchParts {
+  readonly record: ProgramRecord;
+  readonly payloadOf: (filter: LoweredFilter) => Payload;
+  readonly keyOf: (filter: LoweredFilter) => KeyValues;
+  readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart' | 'someHeader'>;
+}
+
 export class RecordSearch {
   readonly name: string;
   private readonly sought: SoughtText;
   private readonly workMax: number;
-  private readonly parts: ProgramParts;
+  private readonly parts: SearchParts;
   private readonly record: ProgramRecord;
   private readonly payload: Payload;
   private readonly mayBeJson: boolean;
@@ -53,13 +61,7 @@ export class RecordSearch {
   private workLeft = 0;
 
   /** The two terms give the whole payload and the whole decoded key. */
-  constructor(
-    filter: LoweredFilter,
-    input: SearchInput,
-    parts: ProgramParts,
-    payload: CompiledTerm,
-    key: CompiledTerm,
-  ) {
+  constructor(filter: LoweredFilter, input: SearchInput, parts: SearchParts, payload: CompiledTerm, key: CompiledTerm) {
     this.sought = new SoughtText(input);
     this.workMax = input.workMax;
     this.parts = parts;
