@@ -7,8 +7,9 @@
  */
 import { refuse } from '../core/error-codes.js';
 import type { Runner } from '../run/runner.js';
+import { planFields } from '../scan/plan/plan-fields.js';
 import { offsetOf } from '../scan/plan/plan-offset.js';
-import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
+import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../scan/plan/plan-preview.js';
 import { namesPartition } from '../scan/plan/plan.js';
 import type { Origin, RangeRead, RangeRequest } from '../wire/preview.js';
 import { type LogRanges, rangesOf, type SearchedLog } from './ranges.js';
@@ -17,14 +18,21 @@ import { type Part, type PartRead, Sample, type SampleAsker } from './sample.js'
 /** A window without a record is followed by one this many times as wide. A million offsets take ten steps. */
 const WINDOW_GROWTH = 4;
 
+const PLANS = { preview: planPreview, diff: planDiff, fields: planFields };
+
+/** A request with the name of its route. */
+export type Question = {
+  [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0]];
+}[keyof typeof PLANS];
+
 /** Answers a request for its `segments`, or for a topic in its `store` or on its `broker`. Throws its refusal. */
 export function explainRange<Answer extends RangeRead>(
   runner: Runner,
-  request: RangeRequest,
-  plan: (input: RangeInput) => ExplainPlan,
+  [kind, request]: Question,
   asker: SampleAsker,
   gone: AbortSignal,
 ): Promise<Answer> {
+  const plan = (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
   namesPartition(request);
   if (request.segments === undefined) return explainTopic(runner, request, plan, asker, gone);
   // Nothing that waits may refer to the request, whose body can be large.

@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cliAsker } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { planDiff, planPreview } from '../../src/scan/plan/plan-preview.js';
 import { explainRange } from '../../src/search/newest-records.js';
 import { type DiffReply, DiffReplySchema, type PreviewReply, PreviewReplySchema } from '../../src/wire/preview.js';
 import type { PreviewRequest } from '../../src/wire/preview.js';
@@ -26,8 +25,7 @@ const placesOf = ({ records }: PreviewReply) =>
 async function preview(given: object, filter = 'n >= 0', mayRead = () => true): Promise<PreviewReply> {
   const request = { ...cel(filter), max_records: 100, ...given } as PreviewRequest;
   const asker = { ...cliAsker(PROCESS_CLOCK), mayRead };
-  const plan: Parameters<typeof explainRange>[2] = (input) => planPreview(request, input);
-  const reply = await explainRange<PreviewReply>(stage.runtime.runner, request, plan, asker, signal);
+  const reply = await explainRange<PreviewReply>(stage.runtime.runner, ['preview', request], asker, signal);
   expectSchema(PreviewReplySchema, reply);
   return reply;
 }
@@ -130,8 +128,7 @@ it('refuses a bad filter before it asks the broker, and a caller who loses permi
 
 it('compares two filters over all partitions', async () => {
   const request = { a: cel('n > 0'), b: cel('n > 1'), ...stage.topic(filled(3, 2)) };
-  const plan: Parameters<typeof explainRange>[2] = (input) => planDiff(request, input);
-  const reply = await explainRange<DiffReply>(stage.runtime.runner, request, plan, cliAsker(PROCESS_CLOCK), signal);
+  const reply = await explainRange<DiffReply>(stage.runtime.runner, ['diff', request], cliAsker(PROCESS_CLOCK), signal);
   expectSchema(DiffReplySchema, reply);
   expect(reply).toMatchObject({ examined: 5, both: { count: 1 }, sample: { is_whole: true } });
   expect(reply.only_a.example_places).toEqual([0, 1].map((partition) => ({ partition, offset: 1 })));

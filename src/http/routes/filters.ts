@@ -8,8 +8,7 @@ import {
   ValidateReplySchema,
   ValidateRequestSchema,
 } from '../../wire/filter-request.js';
-import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../../scan/plan/plan-preview.js';
-import { explainRange } from '../../search/newest-records.js';
+import { explainRange, type Question } from '../../search/newest-records.js';
 import type { DiffReply, PreviewReply, RangeRead, RangeRequest } from '../../wire/preview.js';
 import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestSchema } from '../../wire/preview.js';
 import { SchemaListSchema } from '../../wire/schema-list.js';
@@ -150,7 +149,7 @@ export const FILTERS: Resource = {
       reply: PREVIEW_REPLY,
       handle: ({ body, trace, runner }) => {
         const { segments: _segments, source, ...filter } = body;
-        const replying = explained<PreviewReply>({ trace, runner }, body, (input) => planPreview(body, input));
+        const replying = explained<PreviewReply>({ trace, runner }, ['preview', body]);
         return withWarnings({ trace, runner }, replying, filter, source);
       },
     }),
@@ -179,23 +178,26 @@ export const FILTERS: Resource = {
       },
       handle: ({ body, trace, runner }) => {
         const { segments: _segments, ...filters } = body;
-        const replying = explained<DiffReply>({ trace, runner }, body, (input) => planDiff(body, input));
+        const replying = explained<DiffReply>({ trace, runner }, ['diff', body]);
         return withWarningsOfBoth({ trace, runner }, replying, filters);
       },
     }),
   ],
 };
 
-/** Answers a preview or diff. It shows rejected records, so a topic needs the grants for reading it with any filter. */
+/**
+ * Answers a preview or diff if the caller's grants cover `request`. It shows rejected records, so a topic needs the
+ * grants for reading it with any filter.
+ */
 export function explained<Answer extends RangeRead>(
   { trace, runner }: Pick<Call, 'trace' | 'runner'>,
-  request: RangeRequest,
-  plan: (input: RangeInput) => ExplainPlan,
+  question: Question,
+  request: RangeRequest = question[1],
 ): Promise<Answer> {
   const { source, segments, partition_id } = granted(trace.caller, request);
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const mayRead = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
   const { shard, arrivedAtMs, requestId, mayList, gone } = trace;
   const asker = { shard, arrivedAtMs, requestId, mayList, ...(mayRead && { mayRead }) };
-  return explainRange(runner(), request, plan, asker, gone);
+  return explainRange(runner(), question, asker, gone);
 }

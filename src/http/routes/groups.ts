@@ -21,7 +21,6 @@ import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { type DefineRequest, entryOf } from '../../run/definition.js';
-import { planPreview } from '../../scan/plan/plan-preview.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus } from '../../wire/group-status.js';
 import * as wire from '../../wire/groups.js';
@@ -277,7 +276,7 @@ async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<Prev
   const request = { ...filter, ...place, ...body, source: { stream: group.stream, topic: group.topic } };
   // For segments, `filter:read` on the group stands in for a grant on its stream.
   const range = segments === undefined ? request : body;
-  const replying = explained<PreviewReply>(call, range, (input) => planPreview(request, input));
+  const replying = explained<PreviewReply>(call, ['preview', request], range);
   return withWarnings({ trace, runner }, replying, filter, group);
 }
 

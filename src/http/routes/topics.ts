@@ -4,7 +4,6 @@ import { type Config, readableBrokers } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { pathOf } from '../../run/topic-partitions.js';
-import { planFields } from '../../scan/plan/plan-fields.js';
 import { entryOf, measureTopics } from '../../search/topics.js';
 import { FieldsReplySchema, FieldsRequestSchema } from '../../wire/browse/fields.js';
 import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/browse/topics.js';
@@ -95,7 +94,7 @@ export const TOPICS: Resource = {
           records_with_more: 0,
         },
       },
-      handle: ({ body, ...call }) => explained(call, body, (input) => planFields(body, input)),
+      handle: ({ body, ...call }) => explained(call, ['fields', body]),
     }),
   ],
 };
