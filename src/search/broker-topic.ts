@@ -11,9 +11,8 @@ import { PartitionLog } from '../kafka/client/partition-log.js';
 import { LOG_END, offsetsAt, type PartitionName, printedId, type TopicOutline } from '../kafka/client/questions.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { BrokerLog } from '../run/broker-log.js';
-import type { LogChunk } from '../source/log-chunk.js';
+import type { Window } from './cursor.js';
 import { KEPT_CHUNKS_BYTES_MAX, LEADERS_AGE_MS_MAX, PARTITIONS_MAX, RECORD_BYTES_GUESS } from './limits.js';
-import type { Window } from './window-scans.js';
 
 /** A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. */
 const FETCH_MARGIN = 1.1;
@@ -21,12 +20,15 @@ const FETCH_MARGIN = 1.1;
 /** Marks the problems that come from the broker. */
 export const BROKER_FIELD = '/broker';
 
+/** It has the offsets from `first` on. */
+type Chunk = Awaited<ReturnType<PartitionLog['read']>> & { readonly first: number };
+
 export class BrokerTopic {
   readonly #cluster: Cluster;
   readonly #name: Omit<PartitionName, 'partition'>;
   readonly #partitions = new Map<number, { readonly log: PartitionLog; bytesPerOffset: number }>();
-  /** By partition. A chunk has the offsets from `first` on. */
-  readonly #kept = new RecentlyUsed<LogChunk & { readonly first: number }>(PARTITIONS_MAX, KEPT_CHUNKS_BYTES_MAX);
+  /** By partition. */
+  readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, KEPT_CHUNKS_BYTES_MAX);
   #outline: (TopicOutline & { readonly staleAtMs: number }) | undefined;
 
   constructor(cluster: Cluster, name: Omit<PartitionName, 'partition'>) {

@@ -21,6 +21,18 @@ export interface Finding {
   readonly problem?: SearchProblem;
 }
 
+/** The offsets from `from` to `to`. The scan may stop earlier, after about `offsets` or at one of the other limits. */
+export interface Window {
+  readonly cursor: Cursor;
+  readonly from: number;
+  readonly to: number;
+  readonly offsets: number;
+  readonly examined: number;
+  readonly bytes: number;
+  readonly findings: number;
+  readonly bucketUs: number | undefined;
+}
+
 export const AT_ONCE = -Infinity;
 
 export class Cursor {

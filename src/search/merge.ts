@@ -8,10 +8,10 @@
  * - A window that is read backwards counts only if it was read whole.
  */
 import { Histogram } from '../core/histogram.js';
-import { AT_ONCE, type Cursor, type Finding } from './cursor.js';
+import { AT_ONCE, type Cursor, type Finding, type Window } from './cursor.js';
 import { HELD_BYTES_MAX, WINDOW_BYTES_MAX, WINDOW_GROWTH, WINDOW_RECORDS_MAX, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
-import { replyOf, sumOf, type Window, type WindowRead } from './window-scans.js';
+import { replyOf, sumOf, type WindowRead } from './window-scans.js';
 
 /** A window looks for at least so many findings, whatever the limit. Broken records are among them. */
 const FINDINGS_MIN = 16;

@@ -15,13 +15,13 @@ import type { Runner } from '../run/runner.js';
 import { REVOKED } from '../run/slice-driver.js';
 import { BROKER_FIELD } from './broker-topic.js';
 import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
-import type { Cursor } from './cursor.js';
+import type { Cursor, Window } from './cursor.js';
 import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, WINDOWS_AT_ONCE } from './limits.js';
 import { POLL_MS, POLL_MS_PER_STORED_PARTITION } from './limits.js';
 import { Merge } from './merge.js';
 import { isOpen, Partitions } from './partitions.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchQuery } from './query.js';
-import { isOfPartition, whenFree, type Window, type WindowRead, WindowScans } from './window-scans.js';
+import { isOfPartition, whenFree, type WindowRead, WindowScans } from './window-scans.js';
 
 /**
  * Throws a `Refusal` only before `begin`. After that the last event is `end`, also if `signal` aborts or the runner

@@ -19,21 +19,9 @@ import type { BeginFrame, EndFrame, ErrorFrame } from '../wire/frames.js';
 import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest, StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic } from './broker-topic.js';
-import { AT_ONCE, type Cursor, type Finding } from './cursor.js';
+import { AT_ONCE, type Cursor, type Finding, type Window } from './cursor.js';
 import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
-
-/** The offsets from `from` to `to`. The scan may stop earlier, after about `offsets` or at one of the other limits. */
-export interface Window {
-  readonly cursor: Cursor;
-  readonly from: number;
-  readonly to: number;
-  readonly offsets: number;
-  readonly examined: number;
-  readonly bytes: number;
-  readonly findings: number;
-  readonly bucketUs: number | undefined;
-}
 
 export interface WindowRead {
   /** Everything below this offset was read. */
