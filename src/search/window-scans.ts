@@ -19,7 +19,7 @@ import type { BeginFrame, EndFrame, ErrorFrame } from '../wire/frames.js';
 import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest, StartInput } from '../wire/scan-request.js';
 import { BROKER_FIELD, BrokerTopic } from './broker-topic.js';
-import { AT_ONCE, type Cursor, type Finding, type Window } from './cursor.js';
+import { AT_ONCE, type Finding, type Window } from './cursor.js';
 import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
 
