@@ -363,6 +363,8 @@ longTests('open searches', () => {
     expect(await next('record')).toMatchObject({ offset: 1 });
     const closing = small.close();
     const { stop, continuation } = await next('end');
+    // After an abort, `fetch` opens a spare connection, for which the service would wait.
+    small.app.server.closeAllConnections();
     await closing;
     expect(stop).toBe('cancelled');
     write('live', 0, [{ value: '{"n":2}' }], 2);
