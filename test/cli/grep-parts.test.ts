@@ -4,7 +4,7 @@ import { Columns, csvLine } from '../../src/cli/search/grep-columns.js';
 import { questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep-question.js';
 import { Status } from '../../src/cli/search/grep-status.js';
 import { Tally } from '../../src/cli/search/grep-tally.js';
-import { microsOf } from '../../src/cli/search/until-option.js';
+import { microsOf } from '../../src/cli/search/time-options.js';
 import { partitionsText } from '../../src/cli/terminal-text.js';
 
 const asked = (argument: string, options = {}) => questionOf(argument, { color: 'never', messages: true, ...options });

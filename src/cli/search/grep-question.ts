@@ -4,7 +4,7 @@ import { fieldText, literalText } from '../../filter/dialect/cel/canonical.js';
 import { parseTime } from '../../filter/term-times.js';
 import { filterOf, type GivenFilter } from '../filter-options.js';
 import type { GrepArguments } from './grep-arguments.js';
-import { microsOf } from './until-option.js';
+import { microsOf } from './time-options.js';
 
 export interface Question {
   readonly filter: GivenFilter;

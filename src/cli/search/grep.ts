@@ -4,7 +4,7 @@ import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { codecOptions } from '../filter-options.js';
 import type { GrepArguments } from './grep-arguments.js';
 import { prefixOption, segmentOptions } from '../input/segment-argument.js';
-import { untilOption } from './until-option.js';
+import { untilOption } from './time-options.js';
 
 /** The options that print something else than the record, and those that print something before it. */
 const OUTPUTS = ['json', 'count', 'filesWithMatches'];

@@ -1,18 +1,15 @@
 /**
- * The loop that `winnow scan` and `winnow grep` read with: send a request to the local engine, take its pages, and go on
+ * The loop of `winnow scan`, and of `winnow grep` on lines: send a request to the local engine, take its pages, and go on
  * from its continuations.
  *
  * Invariant: the next request is sent only when the caller asks for the next response, so a slow reader slows the scan.
  */
-import { setTimeout } from 'node:timers/promises';
 import { Refusal } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { RunRequest } from '../../run/run-request.js';
 import type { ScanSink } from '../../run/sink.js';
 import type { EndFrame, ErrorFrame } from '../../wire/frames.js';
 import type { PageFrame } from '../../wire/page.js';
-import type { StartInput } from '../../wire/scan-request.js';
-import { FOLLOW_POLL_MS } from '../input/limits.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
 import { SCAN_THREADS_MAX } from './span-limits.js';
 
@@ -38,10 +35,6 @@ export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'u
 export interface Reading extends Pick<RunRequest, 'request' | 'span'> {
   /** Gets the frames as they come, in place of the response's `pages`. */
   readonly sink?: LiveSink;
-  /** If true, the end of the log is polled for more records. */
-  readonly follows?: boolean;
-  /** Ends the loop after the current response. While it waits to poll, it throws instead. */
-  readonly signal?: AbortSignal;
 }
 
 export interface LiveSink extends Omit<ScanSink, 'end' | 'error'> {
@@ -57,31 +50,20 @@ export interface ScanResponse {
   ends: EndFrame['filters'];
   /** Why the response broke off after its pages. */
   failure?: Refusal;
-  /** Where each filter began. */
-  readonly starts: readonly StartInput[];
-  /** The caller may set this to go on from other places than the continuations, however the response ended. */
-  restartAt?: readonly StartInput[];
 }
 
 /** Yields responses until the first filter stops for good. Throws the refusal of a request. */
 export async function* responses(engine: LocalEngine, reading: Reading): AsyncGenerator<ScanResponse, void, void> {
-  const { request, sink, follows, signal } = reading;
+  const { request, sink } = reading;
   let { filters } = request;
   for (;;) {
-    if (signal?.aborted === true || sink?.left === 0) return;
+    if (sink?.left === 0) return;
     const budgets = sink && budgetsFor(sink.left);
     const response = await inTurn(() => respond(engine, { ...reading, request: { ...request, filters, ...budgets } }));
     yield response;
-    const { ends, restartAt } = response;
-    const stop = ends[0]?.stop ?? 'cancelled';
-    if (restartAt === undefined && !GOES_ON.includes(stop)) {
-      if (stop !== 'end_of_visible' || follows !== true) return;
-      await setTimeout(FOLLOW_POLL_MS, undefined, { signal });
-    }
-    filters = filters.map((entry, at) => ({
-      ...entry,
-      start: restartAt?.[at] ?? { continue: ends[at]!.continuation },
-    }));
+    const { ends } = response;
+    if (!GOES_ON.includes(ends[0]?.stop ?? 'cancelled')) return;
+    filters = filters.map((entry, at) => ({ ...entry, start: { continue: ends[at]!.continuation } }));
   }
 }
 
@@ -106,8 +88,7 @@ export async function respond(
   { request, span, sink }: Reading,
   gone: AbortSignal = new AbortController().signal,
 ): Promise<ScanResponse> {
-  const starts = request.filters.map(({ start }) => start ?? request.start ?? 'first');
-  const response: ScanResponse = { pages: [], ends: [], starts };
+  const response: ScanResponse = { pages: [], ends: [] };
   const frames: ScanSink = {
     begin: (frame) => sink?.begin?.(frame),
     page: (frame) => (sink ? sink.page(frame) : void response.pages.push(parseFrame(frame))),

@@ -32,7 +32,7 @@ import { readSpans } from './scan-spans.js';
 import { schemaDepsOf } from '../schemas-option.js';
 import { type SegmentArguments, segmentOf, segmentOptions, storeOf } from '../input/segment-argument.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
-import { type UntilArgument, untilOf, untilOption } from './until-option.js';
+import { type UntilArgument, untilOf, untilOption } from './time-options.js';
 
 const EXIT_MATCHED = 0;
 const EXIT_NONE = 1;
