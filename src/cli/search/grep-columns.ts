@@ -3,13 +3,10 @@
  *
  * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact.
  */
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { refuse } from '../../core/error-codes.js';
 import { stringOf, textAt } from '../../core/json/text-at.js';
 import type { Path } from '../../core/record/path.js';
-import { refuseIn } from '../../core/text-place.js';
-import { fieldText } from '../../filter/dialect/cel/canonical.js';
-import { parseCel } from '../../filter/dialect/cel/parse.js';
-import { pathOf, ROOTS, isRoot } from '../../filter/dialect/cel/tree.js';
+import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import { headersByName, textOf, timeOf } from '../../scan/describe/record-text.js';
 import type { GrepArguments } from './grep-arguments.js';
@@ -26,6 +23,8 @@ interface Column {
 
 /** A value as JSON text for each column. Undefined if the record doesn't have it. */
 export type Row = readonly (string | undefined)[];
+
+const { fieldOf, fieldText } = EXPRESSIONS.writing!;
 
 const RECORD_FIELDS = ['key', 'time', 'partition', 'offset', 'schema', 'schema_id'];
 /** A path ends at a comma that is outside of quotes. */
@@ -91,18 +90,11 @@ export class Columns {
 }
 
 function columnOf(name: string, option: string): Column {
-  try {
-    const node = parseCel(name, refuseIn(name));
-    for (const root of ROOTS) {
-      const path = pathOf(node, (top) => isRoot(top, root));
-      if (path === undefined) continue;
-      if (root !== 'record' || RECORD_FIELDS.includes(String(path[0]))) return { name, root, path, isSeen: false };
-    }
-  } catch (thrown) {
-    if (!(thrown instanceof Refusal)) throw thrown;
-  }
+  const field = fieldOf(name);
+  if (field !== undefined && (field.root !== 'record' || RECORD_FIELDS.includes(String(field.path[0]))))
+    return { name, ...field, isSeen: false };
   const advice = /^record\b/.test(name)
-    ? `A record has ${RECORD_FIELDS.map((field) => `record.${field}`).join(', ')}.`
+    ? `A record has ${RECORD_FIELDS.map((one) => `record.${one}`).join(', ')}.`
     : `For a field of that name, write ${fieldText([name])}.`;
   return refuse('invalid_request', `${option} takes paths such as user.id or items[0], not "${name}". ${advice}`);
 }
@@ -116,7 +108,7 @@ function meantBy({ name, root, path }: Column, payload: string): string | undefi
   const parent = textAt(payload, path.slice(0, -1));
   const keys = root === 'payload' && parent?.startsWith('{') ? Object.keys(JSON.parse(parent) as object) : [];
   const near = nearestWord(String(path.at(-1)), keys);
-  const guesses = [[root, ...path], [name], ...(near === undefined ? [] : [path.with(-1, near)])];
+  const guesses = [[root, ...path], [name], ...(near === undefined ? [] : [[...path.slice(0, -1), near]])];
   const meant = guesses.find((guess) => textAt(payload, guess) !== undefined);
   return meant ? fieldText(meant) : RECORD_FIELDS.includes(name) ? `record.${name}` : undefined;
 }

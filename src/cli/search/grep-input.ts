@@ -165,6 +165,7 @@ export class InputGrep implements InputReader {
   /** `-c` asks for no records. If it meets a bad one, it starts again and asks for them, to say what is wrong. */
   private async search(log: Log, follow: boolean, countsOnly = this.run.options.count === true): Promise<void> {
     const { search, options, status, sample, limit } = this.run;
+    if (options.skipPrefix === true) await this.say('--skip-prefix has no effect on a Kafka or Iggy log');
     const order = options.newest === true ? 'newest' : 'oldest';
     const query = { order, follow, countsOnly, limit: limit === Infinity ? undefined : limit } as const;
     const gaps: Gap[] = [];

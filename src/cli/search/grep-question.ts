@@ -1,6 +1,6 @@
 /** Turns the first argument and the options of `winnow grep` into what is asked, and advises where they don't fit. */
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { fieldText, literalText } from '../../filter/dialect/cel/canonical.js';
+import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { parseTime } from '../../filter/term-times.js';
 import { filterOf, type GivenFilter } from '../filter-options.js';
 import type { GrepArguments } from './grep-arguments.js';
@@ -14,6 +14,8 @@ export interface Question {
   readonly sinceUs: number | undefined;
   readonly untilUs: number | undefined;
 }
+
+const { fieldText, literalText } = EXPRESSIONS.writing!;
 
 /** Every condition but a plain field has one of these. */
 const CEL_MARK = /[=<>!(]|&&|\|\|| in /;

@@ -77,6 +77,8 @@ export interface Dialect {
   /** Only the language in which Winnow shows fields and values to people has this. */
   readonly writing?: {
     fieldText(this: void, path: Path, owner?: string): string;
+    /** The inverse of `fieldText`. Returns undefined for any other text. */
+    fieldOf(this: void, text: string): { readonly root: string; readonly path: Path } | undefined;
     literalText(this: void, value: string | bigint | number | Uint8Array): string;
   };
 }

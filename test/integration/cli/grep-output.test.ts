@@ -99,7 +99,7 @@ it("reads a folder's partitions one by one, and as one topic with --newest", asy
 
 it('names the partitions that it could not read, and gives the matches of the others', async () => {
   const batch = kafkaBatch({ records: [{ value: '{"n":1}' }] });
-  const damaged = batch.with(-2, 0);
+  const damaged = batch.with(batch.length - 2, 0);
   writeUnder(folder, 'torn/replication-offset-checkpoint', '0\n3\nt 0 2\nt 1 1\nt 2 2\n');
   for (const partition of [0, 1, 2]) {
     writeUnder(folder, `torn/t-${partition}/${fileNameOf(0)}`, partition === 1 ? batch : damaged);

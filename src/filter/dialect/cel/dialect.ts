@@ -1,4 +1,5 @@
 /** Describes the `cel` language for the table of dialects (docs/contract/expressions.md). */
+import { Refusal } from '../../../core/error-codes.js';
 import { CEL_LIMITS } from '../../../core/limits/expression-limits.js';
 import {
   COMPILED_PATTERNS_MAX,
@@ -6,11 +7,15 @@ import {
   PATTERN_BYTES_MAX,
   REGEX_PROGRAM_BYTES_MAX,
 } from '../../../core/limits/limits.js';
+import type { Path } from '../../../core/record/path.js';
+import { refuseIn } from '../../../core/text-place.js';
 import type { Dialect } from '../compiled-filter.js';
 import { fieldText, literalText } from './canonical.js';
 import { CEL_OPTIONS, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';
 import { suspectsOf } from './hints/suspects.js';
+import { parseCel } from './parse.js';
+import { isRoot, pathOf, ROOTS } from './tree.js';
 
 export const cel: Dialect = {
   name: 'cel',
@@ -28,5 +33,18 @@ export const cel: Dialect = {
   compile: compileCel,
   conversions: FROM_CEL,
   suspectsOf,
-  writing: { fieldText, literalText },
+  writing: { fieldText, fieldOf, literalText },
 };
+
+function fieldOf(text: string): { root: string; path: Path } | undefined {
+  try {
+    const node = parseCel(text, refuseIn(text));
+    for (const root of ROOTS) {
+      const path = pathOf(node, (top) => isRoot(top, root));
+      if (path !== undefined) return { root, path };
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal)) throw thrown;
+  }
+  return undefined;
+}
