@@ -88,7 +88,7 @@ it('the consumer keeps the same records alone and behind the listener', { timeou
 
 it('grep finds in a topic what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '5000', '--rounds', '1'];
-  const { out } = await runBuilt([join(DIST, 'bench/topic.js'), ...small], BENCHMARKS_MS_MAX);
+  const { out } = await runBuilt([join(DIST, 'bench/topic/main.js'), ...small], BENCHMARKS_MS_MAX);
   expect(out).toMatch(/ [1-9]\d* matches, checksum /);
   expect(tablesIn(out)[0]).toHaveLength(3);
 });

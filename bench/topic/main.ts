@@ -9,10 +9,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { startKafkaBroker } from '../test/support/kafka/kafka-broker.js';
-import { orbitDataset } from './datasets/orbit.js';
-import { writeSegmentFile } from './datasets/write.js';
-import { printTimes, timeCommand, type TimedCommand } from './time-command.js';
+import { startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
+import { orbitDataset } from '../datasets/orbit.js';
+import { writeSegmentFile } from '../datasets/write.js';
+import { printTimes, timeCommand, type TimedCommand } from '../time-command.js';
 
 const { values } = parseArgs({
   options: {
@@ -24,7 +24,7 @@ const { values } = parseArgs({
 
 /** It selects 1 % of the records. */
 const CONDITION = 'source.slot < 100';
-const MAIN = join(import.meta.dirname, '../src/cli/main.js');
+const MAIN = join(import.meta.dirname, '../../src/cli/main.js');
 /** Batches as Kafka's Java producer makes them, spread over all partitions. */
 const PRODUCER = ['-X', 'batch.size=16384', '-X', 'sticky.partitioning.linger.ms=0'];
 
