@@ -1,3 +1,4 @@
+/** Finds the newest records of a topic that match, over all its partitions. */
 import { cel, type Winnow } from 'winnow/client';
 
 /** Returns the JSON text of a customer's 20 newest orders. */
