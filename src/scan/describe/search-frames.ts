@@ -6,13 +6,10 @@
  */
 import type { Clock } from '../../core/clock.js';
 import type { ScanCompiler } from '../compile/compile.js';
-import { planFilterText } from '../plan/plan-filter.js';
+import { planReading } from '../plan/plan-filter.js';
 import type { DescribedRecord, DescribeReply, DescribeTask } from '../task.js';
 import { RecordDecoder } from './record-decoder.js';
 import { describe, objectText, type WrittenMembers } from './record-text.js';
-
-/** Says how to read the records of a group without a filter, or of a filter that has no codec for payloads. */
-const ANY_CODEC = { dialect: 'cel', filter_text: 'true' };
 
 /** The members whose length a record's producer chooses. */
 const LONG_MEMBERS = ['key', 'key_text', 'headers', 'headers_text', 'header_block'];
@@ -22,10 +19,11 @@ const LONG_MEMBERS = ['key', 'key_text', 'headers', 'headers_text', 'header_bloc
  * apart from payloads: binary keys can look like prefixes, and a flood of those must not leave payloads undecoded.
  */
 export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): DescribeReply {
+  // A group without a filter has no codec, and neither has a filter on headers alone.
   const own = task.filter.dialect === '' ? undefined : new RecordDecoder(compiler, task.filter, task.schemas);
   const decoder =
     own === undefined || own.filter.codec === 'headers_only'
-      ? new RecordDecoder(compiler, planFilterText(ANY_CODEC, ''), task.schemas)
+      ? new RecordDecoder(compiler, planReading({}), task.schemas)
       : own;
   const pass = <T>(part: keyof DescribeTask['told'], count: number, take: (found: Found, at: number) => T) => {
     const endsAtMs = clock.nowMs() + task.timeMaxMs / 2;
