@@ -21,7 +21,6 @@ const PATIENT = { timeout: 300_000 };
 const folder = mkdtempSync(join(tmpdir(), 'winnow-large-topic-'));
 const METER = join(folder, 'meter.cjs');
 let broker: KafkaBroker;
-let olderBytes: number;
 let recentFrom: Date;
 
 /** Writes the records with these ids. One in a hundred is an error. */
@@ -64,10 +63,15 @@ beforeAll(async () => {
   writeFileSync(
     METER,
     `if (require('node:worker_threads').isMainThread) {
-      const sockets = [];
-      require('node:diagnostics_channel').subscribe('net.client.socket', ({ socket }) => sockets.push(socket));
+      const [sockets, ids] = [[], []];
+      require('node:diagnostics_channel').subscribe('net.client.socket', ({ socket }) => {
+        sockets.push(socket);
+        if (!process.argv.includes('--since')) return;
+        socket.on('data', (bytes) => ids.push(...bytes.toString('latin1').match(/(?<="id":)\\d+(?=,)/g) ?? []));
+      });
       process.on('exit', () => require('node:fs').writeFileSync(__filename + '.json', JSON.stringify({
         received: sockets.reduce((sum, socket) => sum + socket.bytesRead, 0),
+        ids,
         memory: process.resourceUsage().maxRSS * 1024,
       })));
     }`,
@@ -78,7 +82,7 @@ beforeAll(async () => {
   await client.createTopic('wide', {}, 1000);
   await client.stop();
   await fill('narrow', 0, RECORDS - RECENT_RECORDS);
-  [olderBytes, recentFrom] = [bytesOf('narrow'), new Date()];
+  recentFrom = new Date();
   await fill('wide', 0, RECORDS);
   await fill('narrow', RECORDS - RECENT_RECORDS, RECORDS);
 }, PATIENT.timeout);
@@ -98,9 +102,11 @@ it('the 20 newest of 1 % matches need under 2 % of the bytes', async () => {
 });
 
 it.each([[[]], [['--newest']]])('--since reads at most one older batch of each partition %j', async (order) => {
-  const { lines, received } = await grep('narrow', 'level == "error"', '--since', recentFrom.toISOString(), ...order);
+  const { lines, ids } = await grep('narrow', 'level == "error"', '--since', recentFrom.toISOString(), ...order);
   expect(lines).toHaveLength(RECENT_RECORDS / 100);
-  expect(received).toBeLessThan(bytesOf('narrow') - olderBytes + 10 * BATCH_BYTES);
+  const older = ids.filter((id: string) => Number(id) < RECORDS - RECENT_RECORDS);
+  expect(ids.length).toBeGreaterThan(RECENT_RECORDS * 0.99);
+  expect(older.length * (bytesOf('narrow') / RECORDS)).toBeLessThan(10 * BATCH_BYTES);
 });
 
 it.each([[[]], [['--newest']]])('1,000 partitions need about the memory of 10 %j', PATIENT, async (order) => {
