@@ -9,6 +9,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { KafkaClient } from '../../test/support/kafka/kafka-broker-client.js';
 import { startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { writeSegmentFile } from '../datasets/write.js';
@@ -26,7 +27,10 @@ const { values } = parseArgs({
 const CONDITION = 'source.slot < 100';
 const MAIN = join(import.meta.dirname, '../../src/cli/main.js');
 /** Batches as Kafka's Java producer makes them, spread over all partitions. */
-const PRODUCER = ['-X', 'batch.size=16384', '-X', 'sticky.partitioning.linger.ms=0'];
+const PRODUCER = ['batch.size=16384', 'linger.ms=1000', 'sticky.partitioning.linger.ms=0'].flatMap((one) => [
+  '-X',
+  one,
+]);
 
 /** The sides print the partitions in different orders, and jq writes numbers in its own way. */
 function checksumOf(file: string): string {
@@ -36,10 +40,10 @@ function checksumOf(file: string): string {
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-topic-'));
-const broker = await startKafkaBroker({
-  settings: ['auto.create.topics.enable=true', `num.partitions=${values.partitions}`],
-});
+const broker = await startKafkaBroker();
 try {
+  const client = KafkaClient.start(broker.address);
+  await client.createTopic('orbit', {}, Number(values.partitions)).finally(() => client.stop());
   const lines = join(folder, 'orbit.ndjson');
   writeSegmentFile(orbitDataset(), 'ndjson', Number(values.records), lines);
   execFileSync('kcat', ['-P', '-b', broker.address, '-t', 'orbit', ...PRODUCER, '-l', lines]);
