@@ -49,6 +49,8 @@ const NO_WAY_BACK =
   '--newest needs a Kafka or Iggy log, and this input can only be read from its start. ' +
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
+const NO_RECORDS = "there are no records. If this is a view, give the address of Winnow's Kafka listener.";
+
 /** What a search couldn't read, apart from single records. */
 type Gap = Exclude<SearchProblem, { reason: string }>;
 
@@ -200,7 +202,13 @@ export class InputGrep implements InputReader {
         await this.take([foundOf(record, reason)]);
       }
     }
-    if (status.selected > 0 || sample.isFull || this.run.outcome.isCutShort) return;
+    if (status.selected > 0 || this.run.outcome.isCutShort) return;
+    if (log.broker !== undefined && options.until === undefined && options.quiet !== true) {
+      const held = await search.heldBack(log, this.stop.signal);
+      if (held.length > 0) await this.say(`an open transaction hides the newest records of ${partitionsText(held)}`);
+      else if (counted.examined === 0 && options.since === undefined) await this.say(NO_RECORDS);
+    }
+    if (sample.isFull) return;
     for await (const found of search.sample(log, this.stop.signal)) sample.add(found);
   }
 

@@ -61,3 +61,14 @@ it('follows all partitions', async () => {
   expect((await lines.next()).value).toBe('2:2:{"n":8}');
   expect((await closed)[0]).toBe(0);
 });
+
+it('says so if there are no records, or an open transaction hides some', async () => {
+  await client.createTopic('payments', {}, 2);
+  const search = () => winnow(['grep', 'true', `kafka://${broker.address}/payments`]);
+  expect(await search()).toMatchObject({ code: 1, error: expect.stringContaining('payments: there are no records.') });
+  await client.produce({ topic: 'payments', partition: 1, transaction: 'open', records: [{ value: '{}' }] });
+  expect(await search()).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('an open transaction hides the newest records of partition 1'),
+  });
+});
