@@ -54,6 +54,12 @@ describe('counts by value', () => {
     expect(tally.error).toBe(0);
   });
 
+  it('write control characters as escapes, so that a binary key gives a line of text', () => {
+    const tally = new Tally();
+    tally.add(JSON.stringify('\0*'));
+    expect(tally.rows()[0]!.label).toBe(String.raw`\u0000*`);
+  });
+
   it.each([
     { values: 50, characters: Infinity },
     { values: Infinity, characters: 200 },

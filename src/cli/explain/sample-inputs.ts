@@ -3,6 +3,7 @@
  * and partitions. The inputs share one budget.
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { isJson } from '../../core/json/is-json.js';
 import type { ExplainPlan, RangeInput } from '../../scan/plan/plan-preview.js';
 import { readNewest, type Tail, tailsOf } from '../../search/newest-records.js';
 import { rangesOf } from '../../search/ranges.js';
@@ -13,6 +14,7 @@ import type { GivenFilter } from '../filter-options.js';
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
 import { type Input, InputList, type Place, type TopicInput } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
+import { hasPrefix } from '../input/prefix.js';
 import type { InputArguments } from '../input/segment-argument.js';
 import { topicOf } from '../input/topic.js';
 import { troubleText } from '../input/trouble.js';
@@ -22,7 +24,7 @@ import { otherTextKind } from '../search/text-kind.js';
 import { warnOf } from '../warnings.js';
 import { type BoundsArguments, boundsOf } from './range.js';
 
-type Options = InputArguments & BoundsArguments & Pick<InputReader, 'question'>;
+type Options = InputArguments & BoundsArguments & Pick<InputReader, 'question'> & { readonly codec?: string };
 
 const NEVER = new AbortController().signal;
 
@@ -123,10 +125,11 @@ async function readFirst(
     async lines(chunks) {
       for await (const chunk of chunks) {
         const stop = (await read(chunk.place))?.stop;
-        if (stop === 'end_of_visible') continue;
-        if (stop === 'fault' && chunk.isAsWritten && chunk.lines[0] === 1)
+        const first = chunk.isAsWritten && chunk.lines[0] === 1 && options.codec !== 'text' && String(chunk.text(0));
+        // `fields` and most fault policies go on after a bad line.
+        if (first && !isJson(first) && (stop === 'fault' || hasPrefix(first)))
           notes = [otherTextKind(chunk.bytes) ?? []].flat();
-        return enough.abort();
+        if (stop !== 'end_of_visible') return enough.abort();
       }
     },
     async log(place, { file, mayGrow }) {

@@ -5,8 +5,8 @@ import { setTimeout } from 'node:timers/promises';
 import { FOLLOW_POLL_MS, FOLLOW_TAIL_BYTES, STEP_BYTES } from './limits.js';
 import type { Bytes } from './bytes.js';
 
-/** Reads from the start, and ends when the file was emptied or replaced. The caller then opens the path again. */
-export async function* followed(path: string, signal: AbortSignal): Bytes {
+/** Reads from the start, and ends with `onRotated` when the file was emptied or replaced. */
+export async function* followed(path: string, signal: AbortSignal, onRotated?: () => void): Bytes {
   const file = await open(path);
   try {
     const buffer = Buffer.allocUnsafe(STEP_BYTES);
@@ -16,12 +16,12 @@ export async function* followed(path: string, signal: AbortSignal): Bytes {
     while (!signal.aborted) {
       const { bytesRead } = await file.read(buffer, 0, buffer.length, position - tail.length);
       const read = Buffer.from(buffer.subarray(0, bytesRead));
-      if (!read.subarray(0, tail.length).equals(tail)) return;
+      if (!read.subarray(0, tail.length).equals(tail)) return onRotated?.();
       const fresh = read.subarray(tail.length);
       position += fresh.length;
       tail = read.subarray(-FOLLOW_TAIL_BYTES);
       if (fresh.length > 0) yield fresh;
-      else if (isLastRound) return;
+      else if (isLastRound) return onRotated?.();
       else {
         isLastRound = await isReplaced(path, file);
         await setTimeout(FOLLOW_POLL_MS, undefined, { signal });

@@ -17,7 +17,11 @@ import { LINE_FEED, lineEnd } from './lines.js';
 export interface Question {
   readonly filter: LoweredFilter;
   readonly limits: EvaluationLimits;
+  /** What the printed fields need the payload to be. It counts if the filter doesn't care. */
+  readonly printed?: Root | undefined;
 }
+
+export type Root = 'objects' | 'lists';
 
 /** Room for a byte order mark and a line end around the longest payload. */
 const AROUND_BYTES = 5;
@@ -28,8 +32,9 @@ export async function formOf(
   question: Question | undefined,
   follows: boolean,
 ): Promise<['lines' | ValuesForm, Bytes]> {
-  const wanted = question === undefined ? 'objects' : rootWantedBy(question.filter);
-  const isPayloadRead = question === undefined || readsPayload(question.filter.root);
+  const { root, seeksText } = question === undefined ? {} : needsOf(question.filter);
+  const wanted = root ?? question?.printed ?? (question === undefined || seeksText ? 'objects' : undefined);
+  const isPayloadRead = wanted !== undefined || readsPayload(question!.filter.root);
   const bytesMax = isPayloadRead ? (question?.limits.maxPayloadBytes ?? PAYLOAD_BYTES_MAX) : FRAME_BYTES_MAX;
   const probe = new Probe(wanted === 'objects', bytesMax + AROUND_BYTES);
   let isValues: boolean | undefined;
@@ -39,21 +44,24 @@ export async function formOf(
   });
   if (!(isValues ?? probe.end())) return ['lines', all];
   if (probe.opening.startsWith('\x1e')) return ['sequence', all];
+  // A line of text such as `"GET" 200` is JSON by chance. Its words must not be searched one by one.
+  if (seeksText && !/^(\[\s*\n|[[\s]*\{)/.test(probe.opening)) return ['lines', all];
   return [probe.opening.startsWith('[') && wanted !== 'lists' ? 'elements' : 'values', all];
 }
 
 /** `a == 1` wants objects. `payload[0] == 1` and `payload.exists(…)` want lists. */
-function rootWantedBy({ root }: LoweredFilter): 'objects' | 'lists' | undefined {
-  let wanted: 'objects' | 'lists' | undefined;
-  forEachLeaf(root, (leaf) => {
+function needsOf(filter: LoweredFilter): { root?: Root; seeksText?: true } {
+  const needs: ReturnType<typeof needsOf> = {};
+  forEachLeaf(filter.root, (leaf) => {
     const walks = leaf.node === 'expression' && /\bpayload\.(exists|exists_one|all|filter|map)\(/.test(leaf.text);
     for (const source of sourcesOf(leaf)) {
+      if (source.from === 'search') needs.seeksText = true;
       if (source.from !== 'payload') continue;
-      if (typeof source.path[0] === 'string') wanted = 'objects';
-      else if (source.path.length > 0 || walks || leaf.node === 'some') wanted ??= 'lists';
+      if (typeof source.path[0] === 'string') needs.root = 'objects';
+      else if (source.path.length > 0 || walks || leaf.node === 'some') needs.root ??= 'lists';
     }
   });
-  return wanted;
+  return needs;
 }
 
 /** Its methods return true for values, false for lines, and undefined if they need more. */

@@ -24,6 +24,8 @@ export interface InputReader {
   readonly keepsLines?: boolean;
   /** Is called again each time a followed file was rotated. */
   lines(chunks: AsyncIterable<LineChunk>): Promise<void>;
+  /** Takes the failure of a followed file that was rotated inside a record. Its successor is then read. */
+  passOver?(thrown: unknown): Promise<void>;
   /** `file` is the segment, if the log is a single one. */
   log(place: Place, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
 }
@@ -48,8 +50,13 @@ export async function readInput(
       return reader.log(placeOf(path, { ...options, unsealed }, { store: input.store }), { mayGrow: true, file: path });
     }
     if (options.follow !== true) return readChunks(bytesOf(path, signal));
-    // By its name, because that may be a link that rotation moves.
-    while (!signal.aborted) await readChunks(followed(input.name, signal));
+    while (!signal.aborted) {
+      let isRotated = false;
+      // By its name, because that may be a link that rotation moves.
+      await readChunks(followed(input.name, signal, () => (isRotated = true))).catch(
+        (thrown: unknown) => (isRotated ? reader.passOver?.(thrown) : undefined) ?? Promise.reject(thrown),
+      );
+    }
     return;
   }
   const [bytes, all] = await peek(

@@ -26,7 +26,7 @@ const KNOWN = String.raw`(?:${FORMS.join('|')})(?:\xef\xbb\xbf)*`;
 const OTHER_TIME = `${TIME}(?: |$)`;
 const BEFORE_TEXT = new RegExp(`^(?:${KNOWN}|${OTHER_TIME})`);
 /** Other tools have other prefixes. Words before an object are taken for one, unless a known prefix came first. */
-const BEFORE_JSON = new RegExp(String.raw`^(?:${KNOWN}|(?=[^{"]*\w)[^{"]*(?=\{)|${OTHER_TIME})`);
+const BEFORE_JSON = new RegExp(String.raw`^(?:${KNOWN}|(?=[^{"]*\w)[^{"]*(?=\{\s*["}])|${OTHER_TIME})`);
 
 /** True if a line seems to be a JSON object behind a prefix. */
 export function hasPrefix(line: string): boolean {

@@ -9,6 +9,7 @@ import type { Path } from '../../core/record/path.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import { headersByName, textOf, timeOf } from '../../scan/describe/record-text.js';
+import type { Root } from '../input/json-form.js';
 import type { GrepArguments } from './grep-arguments.js';
 import type { Found } from './grep-search.js';
 import type { Payloads } from './payloads.js';
@@ -41,6 +42,7 @@ export function columnsOf({ select, countBy }: GrepArguments): Columns | undefin
 
 export class Columns {
   readonly names: readonly string[];
+  readonly root: Root;
   private readonly columns: readonly Column[];
   private readonly readsPayload: boolean;
   /** The payload of the first row, for advice. */
@@ -49,6 +51,7 @@ export class Columns {
   constructor(list: string, option: string) {
     this.names = [...new Set(Array.from(list.match(ONE_PATH) ?? [''], (name) => name.trim()))];
     this.columns = this.names.map((name) => columnOf(name, option));
+    this.root = this.columns.some(({ path }) => typeof path[0] === 'number') ? 'lists' : 'objects';
     this.readsPayload = this.columns.some(
       ({ root, path }) => root === 'payload' || (root === 'record' && String(path[0]).startsWith('schema')),
     );
@@ -60,7 +63,8 @@ export class Columns {
     const isText = takesText && names.schema_id === undefined && names.schema_guid === undefined;
     const payload = json ?? (isText ? JSON.stringify(found.payload!.toString()) : undefined);
     if (payload === undefined) return undefined;
-    this.example ??= payload;
+    // A line has no headers, so `headers.host` may mean a field.
+    this.example ??= ('line' in found ? (await payloads.readable(found)).json : undefined) ?? payload;
     const row = [];
     for (const column of this.columns) {
       const { root, path } = column;

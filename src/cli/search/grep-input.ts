@@ -56,7 +56,7 @@ type Gap = Exclude<SearchProblem, { reason: string }>;
 
 export class InputGrep implements InputReader {
   readonly stop = new AbortController();
-  readonly question: Payloads | undefined;
+  readonly question: InputReader['question'];
   private readonly run: Run;
   private readonly input: Input | TopicInput;
   private selected = 0;
@@ -73,7 +73,7 @@ export class InputGrep implements InputReader {
   constructor(run: Run, input: Input | TopicInput) {
     this.run = run;
     this.input = input;
-    this.question = run.columns === undefined ? run.payloads : undefined;
+    this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed: run.columns?.root };
   }
 
   async read(): Promise<void> {
@@ -126,6 +126,10 @@ export class InputGrep implements InputReader {
     } finally {
       await Promise.all(printing);
     }
+  }
+
+  passOver(thrown: unknown): Promise<void> {
+    return this.report(troubleText(thrown));
   }
 
   async log(place: Place, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {

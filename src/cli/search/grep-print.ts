@@ -98,7 +98,7 @@ export class GrepPrinter {
   tally(tally: Tally): void {
     for (const { count, json, label } of tally.rows()) {
       if (this.options.csv === true) this.csv([String(count), json]);
-      else this.line(`${count}\t${this.isTerminal ? shown(label) : label}`);
+      else this.line(`${count}\t${label}`);
     }
   }
 

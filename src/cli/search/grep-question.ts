@@ -37,10 +37,7 @@ export function questionOf(argument: string, options: GrepArguments): Question {
 }
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */
-export function textOffer({ filter: { filter_text: text, codec }, isText }: Question): string | undefined {
-  // Quotes and backslashes are escaped in the literal.
-  if (isText && codec !== 'text' && /\\["\\]/.test(text))
-    return "-F looks into values, without JSON's names, quotes and escapes. To search the stored text, add --codec text.";
+export function textOffer({ filter: { filter_text: text } }: Question): string | undefined {
   if (CEL_MARK.test(text) || text === 'true' || text === 'false') return undefined;
   return offerOf(text);
 }
@@ -49,6 +46,7 @@ export function textOffer({ filter: { filter_text: text, codec }, isText }: Ques
 export function refuseExpression(thrown: unknown, { filter, isText }: Question): never {
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
   const [mistake, ...caret] = thrown.problem.detail.split('\n');
+  if (mistake!.includes('Did you mean `') && CEL_MARK.test(filter.filter_text)) throw thrown;
   throw new Refusal({ ...thrown.problem, detail: [mistake, offerOf(filter.filter_text), ...caret].join('\n') });
 }
 

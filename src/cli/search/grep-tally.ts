@@ -5,6 +5,7 @@
  * a new value is ranked as if it had occurred `error` times before, so a frequent value that comes late stays too.
  */
 import { stringOf } from '../../core/json/text-at.js';
+import { shown } from '../terminal-text.js';
 
 /** Together about 50 MB of memory. */
 const BOUNDS = { values: 100_000, characters: 16 * 1024 * 1024 };
@@ -37,12 +38,12 @@ export class Tally {
     this.characters += value.length;
   }
 
-  /** Most frequent first. A label is one line without tabs. Text has quotes only if another value looks the same. */
+  /** Most frequent first. A label has no control characters. Text has quotes only if another value looks the same. */
   rows(): { count: number; json: string | undefined; label: string }[] {
     const rows = Array.from(this.entries, ([json, { count }]) => {
       const text = json[0] === '"' ? stringOf(json) : undefined;
       const isClear = text !== undefined && text !== MISSING && !this.entries.has(text);
-      return { count, json, label: isClear ? text.replaceAll(/[\t\n\r\\]/g, (mark) => ESCAPES[mark]!) : json };
+      return { count, json, label: shown(isClear ? text.replaceAll(/[\t\n\r\\]/g, (mark) => ESCAPES[mark]!) : json) };
     });
     const missing = this.missing > 0 ? [{ count: this.missing, json: undefined, label: MISSING }] : [];
     return [...rows, ...missing].toSorted((a, b) => b.count - a.count || (a.label < b.label ? -1 : 1));

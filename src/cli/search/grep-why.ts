@@ -1,6 +1,7 @@
 /** Keeps the first records of a search, for the hints at its end (docs/why-nothing-matched.md). */
 import { Hints } from '../../filter/advice/hints.js';
 import { dialectNamed } from '../../filter/dialect/dialects.js';
+import { SoughtText } from '../../filter/text/sought-text.js';
 import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../input/limits.js';
 import type { Found } from './grep-search.js';
 import type { Payloads } from './payloads.js';
@@ -22,19 +23,28 @@ export class Sample {
     this.bytes += found.payload?.length ?? 0;
   }
 
+  /** For a `-F` that found nothing. A text with quotes is likely stored so, even if the sample doesn't show it. */
+  storedTextHint(text: string, ignoresCase: boolean, examined: number): string | undefined {
+    const sought = new SoughtText({ text, ignoresCase });
+    const mayBeLater = this.records.length < examined && /["\\]/.test(text);
+    if (!mayBeLater && !this.records.some(({ payload }) => payload !== null && sought.isIn(payload))) return undefined;
+    return '-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text.';
+  }
+
   /** A search that has selected something is only told of hidden fields, and decodes nothing unless there may be one. */
   async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<string[]> {
     const { records } = this;
-    for (const found of hasSelected ? [] : records) {
-      const name = payloads.missingKeySchema(found);
-      if (name !== undefined) return [`a key names schema ${name}, which isn't at hand; give --schema-registry URL`];
-    }
+    const name = hasSelected ? undefined : records.map((found) => payloads.missingKeySchema(found)).find(Boolean);
+    const ofKeys = name
+      ? [`it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`]
+      : [];
     const { dialect, filter, regex } = payloads;
     const suspects = (dialectNamed(dialect).suspectsOf?.(filter, regex) ?? []).filter(
       ({ root }) => !hasSelected || (root !== undefined && records.some(({ payload }) => payload?.includes(root))),
     );
     const hints = new Hints(suspects, regex);
     for (const found of records) if (!hints.isCleared) hints.add(await payloads.readingOf(found));
-    return hints.lines(records.length < examined ? records.length : 'all', hasSelected).slice(0, HINTS_MAX);
+    const lines = hints.lines(records.length < examined ? records.length : 'all', hasSelected);
+    return [...ofKeys, ...lines].slice(0, HINTS_MAX);
   }
 }

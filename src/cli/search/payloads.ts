@@ -86,7 +86,10 @@ export class Payloads {
   /** Returns the schema that a key names, if the expression decodes keys and has no registry to get it from. */
   missingKeySchema(found: Undecoded): SchemaName | undefined {
     let decodesKey = false;
-    forEachLeaf(this.filter.root, (leaf) => (decodesKey ||= sourcesOf(leaf).some(({ from }) => from === 'key')));
+    forEachLeaf(
+      this.filter.root,
+      (leaf) => (decodesKey ||= sourcesOf(leaf).some(({ from }) => from === 'key' || from === 'search')),
+    );
     const datum = decodesKey && this.registry === undefined ? this.decoder.readingOf(found).keyDatum : null;
     // Every small integer of 8 bytes seems to name schema 0.
     return datum?.decoded.ok === false && datum.name !== 0 ? datum.name : undefined;

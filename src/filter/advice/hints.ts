@@ -70,6 +70,11 @@ interface Case {
   readonly isProven: boolean;
 }
 
+/** `fails` is true if the first fix was tried, and made the condition hold in no record. */
+type Hint = Case & { readonly suspect: Suspect; readonly fact: string; readonly fails: boolean };
+
+const FAILS_TOO = 'even then, none of these records passes the test';
+
 /** They bound the work on one record, and the state. The work is that of four conditions, as for a filter. */
 export const SUSPECTS_MAX = 32;
 export const FIXES_MAX = 8;
@@ -141,9 +146,10 @@ export class Hints {
 
   /** One sentence for each hint, about the examined records of a preview. */
   sentences(): string[] {
-    return this.hints('no examined record', 'examined ').map(({ fact, fixes: [fix], symptom: { detail } }) => {
+    return this.hints('no examined record', 'examined ').map(({ fact, fixes: [fix], symptom: { detail }, fails }) => {
       const rest = [detail?.[0], fix?.advice ?? detail?.[1]].filter(Boolean).join('; ');
-      return `${capital(fact)}. ${capital(rest)}`.trim().replace(/(?<![.?])$/, '.');
+      const sentences = [fact, rest, fails ? FAILS_TOO : ''].filter(Boolean);
+      return sentences.map((one) => capital(one).replace(/(?<![.?])$/, '.')).join(' ');
     });
   }
 
@@ -155,15 +161,15 @@ export class Hints {
     const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
     return this.hints(first === undefined ? 'no record' : `none of ${first}`, '', first)
       .filter(({ suspect, fixes: [fix] }) => (hasSelected ? fix?.isOfHiddenField === true : !suspect.isOptional))
-      .map(({ fact, fixes: [fix], isProven }) => {
+      .map(({ fact, fixes: [fix], fails }) => {
         if (fix === undefined) return fact;
-        const isInVain = !isProven && !hasSelected && first === undefined && fix.condition !== undefined;
-        return `${fact}; ${isInVain ? `with \`${fix.text}\` the test fails too` : fix.advice}`;
+        if (!fails || hasSelected) return `${fact}; ${fix.advice}`;
+        return `${fact}; ${first ? `${fix.advice} (${FAILS_TOO})` : `with \`${fix.text}\` the test fails too`}`;
       });
   }
 
-  private hints(none: string, adjective: string, first?: string): (Case & { suspect: Suspect; fact: string })[] {
-    const hints = new Map<string, Case & { suspect: Suspect; fact: string }>();
+  private hints(none: string, adjective: string, first?: string): Hint[] {
+    const hints = new Map<string, Hint>();
     const told = new Set<Suspect | undefined>();
     for (const [at, suspect] of this.suspects.entries()) {
       const known = this.state.cases[at];
@@ -175,7 +181,8 @@ export class Hints {
       const all = (first ?? every) + (count < this.state.records ? ' with a value for it' : '');
       const fact =
         (symptom.start ?? '') + (symptom.records ? { none, all }[symptom.records] : '') + (symptom.end ?? '');
-      if (isProven || !hints.has(fact)) hints.set(fact, { ...known, suspect, fact });
+      const fails = !isProven && !suspect.isOptional && fixes[0]?.condition !== undefined;
+      if (isProven || !hints.has(fact)) hints.set(fact, { ...known, suspect, fact, fails });
       told.add(suspect);
     }
     return [...hints.values()];

@@ -146,12 +146,13 @@ describe('a hint', () => {
     expect(said('id == 2', '{"a":{"id":1}}', '{"b":{"id":2}}')[0]).toContain('did you mean `b.id`?');
   });
 
-  it('advises a fix that selects nothing only if there are more records', () => {
+  it('advises a fix that selects nothing only if there are more records, and says so', () => {
     const hints = hintsOf('moed == "off"', ['{"mode":"on"}', '{}']);
     expect([...hints.lines('all', false), ...hints.lines(2, false)]).toEqual([
       'no record has the field `moed`; with `mode` the test fails too',
-      'none of the first 2 records has the field `moed`; did you mean `mode`?',
+      'none of the first 2 records has the field `moed`; did you mean `mode`? (even then, none of these records passes the test)',
     ]);
+    expect(hints.sentences()[0]).toMatch(/`mode`\? Even then, none of these records passes the test\.$/);
   });
 
   it.each(['!has(headers.host)', '!("host" in headers)'])(

@@ -33,8 +33,21 @@ it('finds any text with -F, also in lines that are not JSON', async () => {
   expect(await grep('-cF', 'Orders.run', 'traces')).toEqual({ code: 0, out: '2000\n', error: '' });
 });
 
+it('advises --codec text if that finds what -F does not', async () => {
+  expect(await grep('-iF', 'MSG', 'app')).toMatchObject({ code: 1, error: expect.stringContaining('--codec text') });
+  expect((await grep('-iF', 'MSG', 'app', '--codec', 'text')).out).toBe(`${EARLY}\n`);
+  expect(await grep('-F', '"nowhere"', 'app')).toEqual({ code: 1, out: '', error: '' });
+});
+
+it("says so if -F can't see the numbers in keys for want of their schema", async () => {
+  const key = Buffer.of(0, 0, 0, 0, 8, 0x80, 0x01);
+  writeUnder(folder, 'keyed.log', kafkaBatch({ records: [{ key, value: '{}' }] }));
+  expect((await grep('-F', '64', 'keyed.log')).error).toContain('a key names schema 8');
+});
+
 it('offers -F for text that is no expression', async () => {
   expect(await grep('cust-42', 'app')).toMatchObject({ code: 2, error: expect.stringContaining('give -F cust-42\n') });
+  expect((await grep('record.value.id == 1', 'app')).error).toMatch(/Did you mean `id == 1`\?\n(?![^]*-F)/);
 });
 
 it('lets a match outweigh trouble with -q, and keeps trouble quiet with -s', async () => {
@@ -48,6 +61,8 @@ it('selects exact numbers, and names a path that no match has', async () => {
     out: '{"id":123456789012345678901234567890,"mgs":null}\n{"id":-0.10000000000000000001,"mgs":null}\n',
     error: 'winnow grep: no selected record has `mgs`; did you mean `msg`?\n',
   });
+  const { error } = await winnow(['grep', 'true', '--count-by', 'headers.host'], '{"headers":{"host":"a"}}');
+  expect(error).toContain('did you mean `payload.headers.host`?');
 });
 
 it('selects from Avro and its key, and does not take a missing schema for missing fields', async () => {

@@ -1,7 +1,7 @@
 /** The commands read what jq reads, and the other forms of input, from files, pipes and archives. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it } from 'vitest';
@@ -96,6 +96,16 @@ it('splits a lone array unless the expression can judge it whole', async () => {
   expect(await counts('payload[0].a == 1', 'line', 'indented')).toBe('line:1\nindented:1\n');
 });
 
+it('splits a lone array for -F, but not a line of text that is JSON by chance', async () => {
+  const folder = folderWith({ array: `[${A},${B}]`, access: '"GET" 200\n"PUT" 615 slow\n' });
+  expect((await winnow(['grep', '-F', '615', 'array', 'access'], '', folder)).out).toBe(`${B}\n"PUT" 615 slow\n`);
+});
+
+it('selects the same records with --select as without', async () => {
+  const words = ['grep', 'payload.exists(x, x.a > 1)', '--select', 'payload[0].a'];
+  expect((await winnow(words, `[\n ${A},\n ${B}]`)).out).toBe('{"payload[0].a":1}\n');
+});
+
 it('does not take a document that is cut off for no match', async () => {
   expect(await winnow(['grep', 'a == 2'], `[\n ${A},\n`)).toEqual({
     code: 2,
@@ -104,13 +114,16 @@ it('does not take a document that is cut off for no match', async () => {
   });
 });
 
-it('follows an array while it is written', async () => {
+it('follows an array while it is written, and reports a rotation inside it and goes on', async () => {
   const file = join(folderWith({ log: `[\n ${A}` }), 'log');
   const child = spawn(process.execPath, [MAIN, 'grep', '--follow', 'a > 0', file]);
   try {
     expect(String(await once(child.stdout, 'data'))).toBe(`${A}\n`);
     appendFileSync(file, `,\n ${B}`);
     expect(String(await once(child.stdout, 'data'))).toBe(`${B}\n`);
+    writeFileSync(file, '[\n {"a":3}');
+    expect(String(await once(child.stderr, 'data'))).toContain('The JSON is cut off in line 3.');
+    expect(String(await once(child.stdout, 'data'))).toBe('{"a":3}\n');
   } finally {
     child.kill();
   }
@@ -121,6 +134,8 @@ it('names a prefix once, and reads the lines when the advice is followed', async
   const { code, error } = await winnow(['grep', 'a > 1'], text);
   expect([code, error.match(/prefix before|--skip-prefix|line \d/g)]).toEqual([2, ['prefix before', '--skip-prefix']]);
   expect(await winnow(['grep', 'a > 1', '--skip-prefix'], text)).toEqual({ code: 0, out: `${B}\n`, error: '' });
+  expect((await winnow(['fields'], text)).error).toContain('Give --skip-prefix.');
+  expect((await winnow(['grep', '-F', 'no', '--skip-prefix'], 'no route for {id}\n')).out).toBe('no route for {id}\n');
 });
 
 it('gives filters the decimals, times, enums and type name of an Avro file', async () => {
