@@ -259,14 +259,15 @@ function brokerSideOf(
 ): Omit<KafkaSide, 'address'> {
   const cluster = new Cluster('kafka.broker', settings.broker, ADMIN_ANSWER_MS_MAX);
   const admin = new TopicAdmin(cluster, settings.broker, stopped);
+  const topics = () => policies.kafkaTopics(settings.stream);
   const keeper = new ViewKeeper({
     admin,
     catalog,
-    views: async () => (await policies.kafkaTopics(settings.stream)).views,
+    views: async () => (await topics()).views,
     warn: (fields, message) => log.warn(fields, message),
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
   });
-  return { settings, cluster, admin, keeper };
+  return { settings, cluster, admin, keeper, topics };
 }
 
 /** Loads the listener's code only for a service that uses it. */

@@ -2,6 +2,7 @@
  * The dependencies of the HTTP server, and the properties that we add to Fastify's requests and routes.
  */
 import type { Catalog } from '../catalog/catalog.js';
+import type { KafkaTopics } from '../catalog/views/views.js';
 import type { ListenerSettings } from '../config/listener-settings.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
@@ -51,6 +52,7 @@ export interface KafkaSide {
   readonly keeper: ViewKeeper;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
+  topics(): Promise<KafkaTopics>;
 }
 
 export interface AppOptions {

@@ -72,7 +72,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   app.server.on('checkExpectation', app.routing);
   const traceOf = (request: FastifyRequest, raw: FastifyReply['raw']): RequestTrace => {
     const route = request.routeOptions.config?.route ?? { label: 'other' };
-    const trace = new RequestTrace(route, raw, options.clock, options.wallClock, options.metrics, options.log);
+    const trace = new RequestTrace(route, raw, options);
     connections.note(request.raw, trace);
     return trace;
   };

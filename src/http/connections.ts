@@ -63,7 +63,10 @@ export class Connections {
         return;
       }
       this.open += 1;
-      socket.once('close', () => (this.open -= 1));
+      socket.once('close', () => {
+        this.open -= 1;
+        for (const trace of this.atWork.get(socket) ?? []) trace.closeIfQueued();
+      });
       this.idleSinceMs.set(socket, this.clock.nowMs());
     });
   }

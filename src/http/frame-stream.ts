@@ -8,15 +8,18 @@ import type { ScanSink } from '../run/sink.js';
 
 /**
  * Calls `onCut` and closes the connection if the client hasn't read a finished reply within `timeoutMs`. The scan has
- * already released its slot, so nothing else limits how long the reply stays in memory.
+ * already released its slot, so nothing else limits how long the reply stays in memory. An unfinished reply is cut
+ * only if it waits for the client. Returns a function that starts the time anew.
  */
-export function cutWhenNotTaken(reply: ServerResponse, timeoutMs: number, onCut: () => void): void {
-  if (reply.closed) return;
+export function cutWhenNotTaken(reply: ServerResponse, timeoutMs: number, onCut: () => void): () => void {
+  if (reply.closed) return () => undefined;
   const cut = setTimeout(() => {
+    if (!reply.writableEnded && !reply.writableNeedDrain) return;
     onCut();
     reply.destroy();
   }, timeoutMs);
   reply.once('close', () => clearTimeout(cut));
+  return () => void cut.refresh();
 }
 
 /** Writes frames as they arrive. The status line is sent with the first one. */

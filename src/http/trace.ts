@@ -8,13 +8,11 @@ import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { Caller } from '../config/grant.js';
-import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
-import type { Metrics } from '../metrics/metrics.js';
-import type { ScanSlot } from '../run/run-request.js';
+import type { Asker, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
+import type { AppOptions } from './app-options.js';
 import type { RequestAtWork } from './client-error.js';
-import type { Log } from './log.js';
 import { permit, type Permit } from './auth/permissions.js';
 
 export class RequestTrace implements RequestAtWork {
@@ -37,6 +35,10 @@ export class RequestTrace implements RequestAtWork {
 
   /** A message that suggests a topic would tell a caller with grants the names of other people's. */
   readonly mayList = (): boolean => this.caller === undefined;
+  readonly baseOfView: NonNullable<Asker['baseOfView']>;
+
+  /** The name of the broker that only the Kafka listener's settings name. */
+  readonly listenersBroker: string | undefined;
 
   /** Returns the caller with its current grants, or `undefined` once its key is revoked. */
   callerNow: () => Caller | undefined = () => this.caller;
@@ -49,11 +51,11 @@ export class RequestTrace implements RequestAtWork {
   constructor(
     { label: route, isPolled }: { readonly label: string; readonly isPolled?: true },
     reply: ServerResponse,
-    clock: Clock,
-    wallClock: WallClock,
-    metrics: Metrics,
-    log: Pick<Log, 'debug' | 'info' | 'error'>,
+    { clock, wallClock, metrics, log, config, kafka }: AppOptions,
   ) {
+    const stream = config.kafka?.stream;
+    this.listenersBroker = stream === undefined || Object.hasOwn(config.brokers, stream) ? undefined : stream;
+    this.baseOfView = (topicId) => kafka?.topics().then((topics) => topics.viewWithId(topicId)?.topic);
     this.route = route;
     this.reply = reply;
     this.arrivedAtMs = clock.nowMs();
@@ -91,6 +93,11 @@ export class RequestTrace implements RequestAtWork {
   /** Records that the reply was abandoned because the client didn't read it. */
   cut(): void {
     this.isCut = true;
+  }
+
+  /** Node never closes a pipelined reply that still waits for its turn when the connection ends. */
+  closeIfQueued(): void {
+    if (this.reply.socket === null) this.reply.destroy().emit('close');
   }
 
   answeredBelow(problem: Problem): void {

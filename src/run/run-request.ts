@@ -59,6 +59,8 @@ export interface Asker {
   readonly requestId: string;
   /** True if a message may name topics that weren't asked for. */
   readonly mayList?: () => boolean;
+  /** Returns the base of the view whose empty topic has this id. */
+  readonly baseOfView?: (topicId: string) => Promise<string | undefined> | undefined;
 }
 
 /**

@@ -60,9 +60,9 @@ async function explainTopic<Answer extends RangeRead>(
   const log = { source, ...(store === undefined ? { broker: broker! } : { store }), ...(isolation && { isolation }) };
   const sample = await Sample.begin<Answer>(runner, plan, asker, gone);
   const partitions = partition_id === undefined ? undefined : [partition_id];
-  if (from_offset === undefined) {
-    await readNewest(sample, tailsOf(sample, log, await rangesOf(runner, { ...log, partitions }, {}, asker, gone)));
-  } else {
+  const ranges = await rangesOf(runner, { ...log, partitions }, {}, asker, gone);
+  if (from_offset === undefined) await readNewest(sample, tailsOf(sample, log, ranges));
+  else {
     const [origin, from] = [sample.cover({ partition: partition_id! }), offsetOf(from_offset, '/from_offset')];
     await sample.read([
       { place: { ...log, partition_id: partition_id! }, origin, from, recordsMax: sample.recordsLeft },

@@ -9,7 +9,7 @@ import { DEADLINE_MS_MAX } from '../core/limits/limits.js';
 import { identityOfTopic } from '../core/log-identity.js';
 import { nearestWord } from '../filter/dialect/nearest-word.js';
 import { printedId } from '../kafka/client/questions.js';
-import { asRefusal, type Range, Survey } from '../kafka/client/survey.js';
+import { asRefusal, type Range, Survey, type TopicRanges } from '../kafka/client/survey.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
@@ -75,6 +75,7 @@ export async function rangesOf(
   const [sinceMs, untilMs] = [times.sinceUs, times.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
   const found = await survey
     .between(source.topic, log.isolation !== 'uncommitted', { sinceMs, untilMs, indexes: log.partitions })
+    .then((ranges) => unlessView(ranges, source.topic, asker))
     .catch(asRefusal);
   if (signal.aborted) refuseClientGone();
   if (found instanceof Refusal) {
@@ -86,6 +87,15 @@ export async function rangesOf(
     identity: topicId === '' ? undefined : identityOfTopic(topicId),
     partitions: wantedOf(log, [...found.partitions.keys()]).map((id) => entryOf(id, found.partitions[id]!)),
   };
+}
+
+/** A view's own topic is empty, which must not pass for "no match". The catalog is asked only about an empty topic. */
+export async function unlessView(ranges: TopicRanges, topic: string, asker: Asker): Promise<TopicRanges> {
+  const isEmpty = !ranges.partitions.some((range) => 'end' in range && range.end > 0);
+  const base = isEmpty ? await asker.baseOfView?.(ranges.id) : undefined;
+  if (base === undefined) return ranges;
+  const advice = `Read its base ${base} with the filter that GET /v1/views/${topic} shows.`;
+  return refuse('invalid_request', `Topic ${topic} is a view's empty topic. ${advice}`, { field: '/source/topic' });
 }
 
 export function probeOf(

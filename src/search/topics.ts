@@ -11,7 +11,7 @@ import type { Runner } from '../run/runner.js';
 import { storedRange } from '../run/stored-range.js';
 import type { FoundTopic, LogName } from '../run/topic-partitions.js';
 import type { TopicEntry, TopicPartition } from '../wire/browse/topics.js';
-import { probeOf } from './ranges.js';
+import { probeOf, unlessView } from './ranges.js';
 
 /** The topics that are asked of a broker at once. It hides the round trips without queueing much in front of scans. */
 const TOPICS_AT_ONCE = 16;
@@ -33,7 +33,8 @@ export async function* measureTopics(
   const measure = async (found: FoundTopic): Promise<TopicEntry> => {
     const { ids, ...source } = found;
     if (survey !== undefined) {
-      const ranges = await survey.between(source.topic, true, { wantsNewest: true }).catch(asRefusal);
+      const measured = survey.between(source.topic, true, { wantsNewest: true });
+      const ranges = await measured.then((all) => unlessView(all, source.topic, asker)).catch(asRefusal);
       if (ranges instanceof Refusal) return { ...entryOf(found), ...problemFor(ranges) };
       return summed(
         found,

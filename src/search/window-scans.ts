@@ -40,6 +40,12 @@ interface Frames {
   last?: EndFrame | ErrorFrame;
 }
 
+const LATE: Problem = {
+  code: 'unavailable',
+  detail: 'The partition was not read within the time limit of a scan.',
+  field: BROKER_FIELD,
+};
+
 export class WindowScans {
   readonly broker: BrokerTopic | undefined;
   readonly #runner: Runner;
@@ -78,7 +84,9 @@ export class WindowScans {
       try {
         return await whenFree(busyUntilMs, signal, () => this.#read(window, signal));
       } catch (thrown) {
-        if (retries === FILE_RETRIES || !(thrown instanceof Refusal) || !mayPass(thrown.problem)) throw thrown;
+        if (retries === FILE_RETRIES || !(thrown instanceof Refusal)) throw thrown;
+        // The time may have passed while the process was stopped, as by Ctrl-Z.
+        if (thrown.problem.detail === LATE.detail ? retries > 0 : !mayPass(thrown.problem)) throw thrown;
         if (thrown.code === 'unavailable') await pause(RETRY_MS, undefined, { signal });
       }
     }
@@ -124,8 +132,7 @@ export class WindowScans {
         'records',
       );
     if (last!.frame === 'error' && (cursor.isNewest || reached === from || !isWhole)) throw new Refusal(last!.problem);
-    if (stop === 'deadline' && reached === from)
-      refuse('unavailable', 'The partition was not read within the time limit of a scan.', { field: BROKER_FIELD });
+    if (stop === 'deadline' && reached === from) throw new Refusal(LATE);
     return { reached, stop, pages, times, findings: findingsOf(window, pages) };
   }
 

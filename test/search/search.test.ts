@@ -1,7 +1,8 @@
 /** What a search reads, how it ends, and what it says about the parts that it couldn't read. */
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { DEADLINE_MS_MAX } from '../../src/core/limits/limits.js';
 import { fileNameOf } from '../../src/source/files/segment-name.js';
 import { writePlace } from '../../src/search/continuation.js';
 import { Cursor } from '../../src/search/cursor.js';
@@ -130,6 +131,22 @@ describe('a partition that cannot be read', () => {
     const { records, end } = await stage.search({ log, filter: ALL, order });
     expect(records).toHaveLength(400);
     expect(end).toMatchObject({ isComplete: false, partitions: [{ read, problem: { code: 'source_corrupt' } }, {}] });
+  });
+
+  it.each([
+    [1, 3, undefined],
+    [2, 0, 'unavailable'],
+  ])('is tried once more if its time ran out, as under Ctrl-Z: late %i times', async (times, records, code) => {
+    const { runner } = stage.runtime;
+    const original = runner.withPrepared.bind(runner);
+    let left = times;
+    const spy = vi.spyOn(runner, 'withPrepared').mockImplementation((request, asker, ...rest) => {
+      const stoppedMs = request.log !== undefined && left-- > 0 ? DEADLINE_MS_MAX : 0;
+      return original(request, { ...asker, arrivedAtMs: asker.arrivedAtMs - stoppedMs }, ...rest);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const found = await stage.search({ log: stage.topic(numbered(1, 3)), filter: ALL });
+    expect([found.records.length, found.end.partitions[0]!.problem?.code]).toEqual([records, code]);
   });
 
   it('is named if its log ends earlier than it did', async () => {

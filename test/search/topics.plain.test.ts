@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { withLocalEngine, cliAsker } from '../../src/cli/local-engine.js';
-import { Winnow } from '../../src/client/client.js';
+import { cel, Winnow } from '../../src/client/client.js';
 import { rangesOf } from '../../src/search/ranges.js';
 import { runHere } from '../cli/run-here.js';
 import { newCatalog } from '../support/catalog/catalog.js';
@@ -21,6 +21,7 @@ const KEYS = {
   all: 'scan stream:*/* store:*/* broker:*/*',
   some: 'scan stream:*/* broker:kafka/order* store:own/fleet/changes/*',
   none: 'scan stream:*/*',
+  operator: 'source:read:*/*/* filter:admin:*/*/* filter:write:*/*/*',
 };
 
 const [kafka, own] = [newFolder(), newFolder()];
@@ -93,6 +94,40 @@ describe('over HTTP', () => {
     };
     expect((await scan('some')).status).toBe(403);
     expect((await scan('all')).text).toContain('Broker kafka has no topic nothing.');
+  });
+
+  it("a grant on a group does not open the listener's broker, whose ACLs decide who reads there", async () => {
+    await as('operator').stream('kafka').topic('orders').consumerGroup('billing').create();
+    const place = { broker: 'kafka', source: { stream: 'kafka', topic: 'orders' } };
+    const requests = {
+      '/v1/scan': { v: 1, ...place, partition_id: 0, filters: [{ id: 'a', group: 'billing' }] },
+      '/v1/search': { ...place, group: 'billing' },
+    };
+    const headers = { authorization: 'Bearer operator' };
+    for (const [path, request] of Object.entries(requests))
+      expect((await ask(service, { path, body: JSON.stringify(request), headers })).text).toContain(
+        'It needs the grant broker:kafka/orders.',
+      );
+  });
+
+  it("a view's empty topic does not pass for one without matches", async () => {
+    await as('operator')
+      .view('large')
+      .create('orders', cel`qty > 5`);
+    onTestFinished(() => void broker.topics.delete('large'));
+    const place = { broker: 'kafka', source: { stream: 'kafka', topic: 'large' } };
+    const filter = { dialect: 'cel', filter_text: 'true' };
+    const requests = [
+      ['/v1/search', { ...place, ...filter }],
+      ['/v1/filters/preview', { ...place, ...filter, partition_id: 0, from_offset: 0 }],
+      ['/v1/fields', place],
+    ] as const;
+    const advice = 'Read its base orders with the filter that GET /v1/views/large shows.';
+    const headers = { authorization: 'Bearer all' };
+    for (const [path, request] of requests)
+      expect((await ask(service, { path, body: JSON.stringify(request), headers })).text).toContain(advice);
+    const [entry] = await listed('all', 'kafka', { topic: 'large' });
+    expect([entry!.records, entry!.problem?.detail]).toEqual([undefined, expect.stringContaining(advice)]);
   });
 
   it("names alone cost one request, and Kafka's own topics come only on request", async () => {

@@ -9,6 +9,8 @@
  * - A stored segment named by its path always needs a grant on the store.
  * - A whole partition is located from the source, not from a path that the caller chooses. So for a group,
  *   `source:read` is enough to read it from a store or a broker.
+ * - The listener's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read` on
+ *   its groups just to watch them.
  */
 import { isGranted, type Caller } from '../../config/grant.js';
 import { isPermitted } from '../../config/permission.js';
@@ -27,8 +29,10 @@ interface WantedScan extends Pick<ScanRequest, 'source' | 'segments' | 'store' |
   readonly filters: readonly { readonly group?: string | undefined }[];
 }
 
+type Asking = Pick<RequestTrace, 'caller' | 'permit'> & Partial<Pick<RequestTrace, 'listenersBroker'>>;
+
 /** Throws `forbidden` if the scan isn't allowed. Returns a function that tells whether it is still allowed. */
-export function scanAccess({ caller, permit }: Pick<RequestTrace, 'caller' | 'permit'>, request: WantedScan) {
+export function scanAccess({ caller, permit, listenersBroker }: Asking, request: WantedScan) {
   if (caller === undefined) return () => true;
   const { source, segments = [], filters } = request;
   const { stream, topic } = source;
@@ -46,7 +50,7 @@ export function scanAccess({ caller, permit }: Pick<RequestTrace, 'caller' | 'pe
   checkSegments(caller, segments);
   if (request.store !== undefined) checkPartition(caller, request, request.store, resources);
   if (request.broker !== undefined && !isGranted(caller.grant.brokers, request.broker, topic)) {
-    if (!isOpened(caller, resources))
+    if (request.broker === listenersBroker || !isOpened(caller, resources))
       refuse(
         'forbidden',
         'Your API key or token does not allow reading this topic from the broker. It needs the grant ' +
@@ -62,7 +66,7 @@ export function scanAccess({ caller, permit }: Pick<RequestTrace, 'caller' | 'pe
  * must be allowed any filter. A search can stay open for days, so the returned function checks every grant again.
  */
 export function topicAccess(
-  trace: Pick<RequestTrace, 'caller' | 'callerNow' | 'permit'>,
+  trace: Asking & Pick<RequestTrace, 'callerNow'>,
   log: Pick<ScanRequest, 'source' | 'store' | 'broker'> & { readonly partitions?: readonly number[] | undefined },
   group?: string,
 ): () => boolean {
@@ -70,7 +74,7 @@ export function topicAccess(
   const partitions = log.store !== undefined && log.partitions?.length ? log.partitions : (['*'] as const);
   const check = (): void => {
     // `permit` refuses a revoked key.
-    const asking = { caller: trace.callerNow() ?? trace.caller, permit: trace.permit };
+    const asking = { ...trace, caller: trace.callerNow() ?? trace.caller };
     for (const partition_id of partitions) scanAccess(asking, { ...log, partition_id, filters: [{ group }] });
   };
   check();

@@ -9,6 +9,7 @@
 import { budgetCaps } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT, PROGRESS_MS_DEFAULT } from '../../core/limits/limits.js';
+import { refuseClientGone } from '../../run/acquire.js';
 import type { RecordFrames, Written } from '../../run/record-frames.js';
 import type { SearchBegin, SearchEvent, SearchQuery } from '../../search/query.js';
 import { search } from '../../search/search.js';
@@ -23,7 +24,7 @@ import {
 import { CATALOG_MEMBERS, FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { Accept, NDJSON_TYPE } from '../accept.js';
 import { topicAccess } from '../auth/scan-access.js';
-import { FrameStream } from '../frame-stream.js';
+import { cutWhenNotTaken, FrameStream } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { type Call, route } from '../route.js';
 import { SATELLITES } from './openapi-examples.js';
@@ -32,6 +33,12 @@ import { withWarnings } from './warnings.js';
 
 /** The bad records of one reply that get a `detail`. Each costs a task, and a wrong codec makes every record bad. */
 const DETAILS_MAX = 20;
+
+/**
+ * A reader that takes nothing for so many times `http.reply_timeout` loses its search. It is long, because a slow reader
+ * seems to take nothing until it has emptied the sockets' buffers, which hold megabytes.
+ */
+const STALLED_TIMEOUTS = 20;
 
 const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS }));
 
@@ -56,18 +63,23 @@ export const SEARCH = route({
   before: ({ request, trace, runner }) => {
     if (new Accept(request.headers.accept).qualityOf(NDJSON_TYPE) === 0)
       refuse('invalid_request', `The Accept header must allow ${NDJSON_TYPE}.`, { status: 406 });
+    // The reply may have closed while a token was checked. Nothing would release the slot then.
+    if (trace.gone.aborted) refuseClientGone();
     trace.slot = runner().openSearch(trace);
   },
   handle: async ({ body, ...call }) => {
-    const { reply, trace, runner, log } = call;
+    const { reply, trace, runner, log, config } = call;
     const stream = new FrameStream(reply.raw, NDJSON_TYPE);
+    const restart = cutWhenNotTaken(reply.raw, config.http.reply_timeout * STALLED_TIMEOUTS, () => trace.cut());
     try {
       for await (const text of new SearchReply(call, body).lines()) {
         if (reply.raw.headersSent) stream.page(Buffer.from(text));
         else stream.begin(Buffer.from(text));
+        restart();
         await stream.drained(runner().stopped);
       }
       reply.raw.end();
+      restart();
     } catch (thrown) {
       if (!reply.raw.headersSent) throw thrown instanceof Refusal ? new Refusal(inRequest(thrown.problem)) : thrown;
       // The missing last frame tells the client that the stream was cut.

@@ -1,12 +1,15 @@
 /** `POST /v1/search` and the client's `search()`, on a real service that reads a broker's data folder. */
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { newestOrders } from '../../../examples/newest-orders.js';
 import { cel, type SearchOptions, type SearchProblem, Winnow } from '../../../src/client/client.js';
 import { type ApiKey, readApiKeys } from '../../../src/config/grant.js';
+import { Guard } from '../../../src/http/auth/access.js';
 import type { SearchFrame } from '../../../src/wire/browse/search.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import {
@@ -319,7 +322,10 @@ describe('grants', () => {
 longTests('open searches', () => {
   const env = { WINNOW_STORES_DATA: folder, WINNOW_CONTINUATION_KEYS: Buffer.alloc(32, 1).toString('hex') };
   let small: TestService;
+  const [batches, each] = [100, 100];
   beforeAll(async () => {
+    const records = Array.from({ length: each }, () => ({ value: JSON.stringify({ pad: 'x'.repeat(10_000) }) }));
+    for (let at = 0; at < batches; at++) write('large', 0, records, at * each);
     small = await serviceWith({ ...env, WINNOW_ADMISSION_SCANS_PER_SHARD: '1', WINNOW_ADMISSION_SCANS_TOTAL: '2' });
   });
   const closed = (count: number) =>
@@ -340,10 +346,28 @@ longTests('open searches', () => {
     await closed(3);
   });
 
+  it('are freed if the client leaves while its token is checked, or while they wait in a pipeline', async () => {
+    const gone = (await stat(small, 'winnow_requests_total', { route: 'search', outcome: 'client_gone' })) ?? 0;
+    const admit = vi.spyOn(Guard.prototype, 'admit').mockImplementationOnce(async ({ socket }, { raw }) => {
+      socket.destroy();
+      await once(raw, 'close');
+    });
+    await expect(following('orders', small, { 'winnow-shard': 'a' })).rejects.toThrow('fetch failed');
+    admit.mockRestore();
+    const body = JSON.stringify({ ...placeOf('orders'), ...where('true'), follow: true });
+    const head = `POST /v1/search HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`;
+    const socket = connect(small.port, '127.0.0.1');
+    socket.write(['a', 'b'].map((shard) => `${head}\r\nwinnow-shard: ${shard}\r\n\r\n${body}`).join(''));
+    expect(String(await once(socket, 'data'))).toContain('200 OK');
+    socket.destroy();
+    await closed(gone + 3);
+    const later = await following('orders', small, { 'winnow-shard': 'b' });
+    expect(later.response.status).toBe(200);
+    later.leave();
+    await closed(gone + 4);
+  });
+
   it('whose reader does not read stop reading, leave their slot to others, and lose nothing', async () => {
-    const [batches, each] = [100, 100];
-    const records = Array.from({ length: each }, () => ({ value: JSON.stringify({ pad: 'x'.repeat(10_000) }) }));
-    for (let at = 0; at < batches; at++) write('large', 0, records, at * each);
     const scanned = () => stat(small, 'winnow_records_total', { outcome: 'matched' });
     const before = await scanned();
     const { next } = await following('large', small, {}, { follow: false, deadline_ms: 60_000 });
@@ -352,6 +376,18 @@ longTests('open searches', () => {
     expect((await scanned()) - before).toBeLessThan((batches * each) / 2);
     for (let offset = 0; offset < batches * each; offset++) expect((await next('record')).offset).toBe(offset);
     expect((await next('end')).is_complete).toBe(true);
+  });
+
+  it('whose reader never reads lose their place in the end, and idle ones do not', async () => {
+    const hasty = await serviceWith({ ...env, WINNOW_HTTP_REPLY_TIMEOUT: '10ms' });
+    write('unread', 0, [{ value: '{}' }]);
+    const idle = await following('unread', hasty);
+    const stalled = await following('large', hasty, {}, { follow: false, deadline_ms: 60_000 });
+    const outcome = { route: 'search', outcome: 'client_gone' };
+    await eventually(async () => (await stat(hasty, 'winnow_requests_total', outcome)) === 1);
+    await expect(stalled.next('end')).rejects.toThrow('terminated');
+    for (let frames = 0; frames < 2; frames++) await idle.next('progress');
+    idle.leave();
   });
 
   it('follow new records, send progress while idle, and end with a continuation at shutdown', async () => {
