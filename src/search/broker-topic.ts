@@ -54,8 +54,10 @@ export class BrokerTopic {
       const chunk = await known.log.read(offset, bytesMax, ending).catch(marked);
       const { bytes, nextOffset, logStart } = chunk;
       // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
-      if (offset > from && logStart > offset)
+      if (offset > from && logStart > offset) {
+        this.#kept.delete(key);
         refuse('source_changed', 'The broker deletes records while they are read.');
+      }
       if (bytes.length === 0 && nextOffset < to) {
         const detail = `The partition now ends at offset ${chunk.end}, before the end of the search. Try again.`;
         refuse('unavailable', detail, { field: BROKER_FIELD });

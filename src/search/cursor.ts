@@ -52,6 +52,8 @@ export class Cursor {
   isClosed = false;
   /** The rank that the first unread match is known or taken to have at least. */
   bound = AT_ONCE;
+  /** From a broker's time index, for `newest`: all records below `offset` have at least this rank. */
+  older = { offset: 0, rank: AT_ONCE };
   /** The offsets to read at a time. It follows from the sizes below, which are those of the last window. */
   width = FIRST_WINDOW_OFFSETS;
   bytesPerOffset = RECORD_BYTES_GUESS;
@@ -61,6 +63,7 @@ export class Cursor {
   /** The next finding is the last. */
   held: Finding[] = [];
   heldBytes = 0;
+  #hasFound = false;
   /** The last STRETCH_RECORDS that were examined, in runs, with the lowest rank of each. */
   #stretch: { records: number; rank: number }[] = [];
 
@@ -83,9 +86,15 @@ export class Cursor {
     return this.isNewest ? this.read > this.start : this.read < this.end;
   }
 
+  /** True if it was searched backwards without a match, but not yet for a whole stretch. */
+  get isBarren(): boolean {
+    return this.isNewest && this.read < this.end && !this.#hasFound && this.bound === AT_ONCE;
+  }
+
   /** Its place in the merge. */
   get rank(): number {
-    return this.held.at(-1)?.rank ?? (this.problem === undefined ? this.bound : AT_ONCE);
+    const bound = this.read <= this.older.offset ? Math.max(this.bound, this.older.rank) : this.bound;
+    return this.held.at(-1)?.rank ?? (this.problem === undefined ? bound : AT_ONCE);
   }
 
   /** How far it has been searched, as a rank. Without a match in hand, that is about its last examined record. */
@@ -100,6 +109,7 @@ export class Cursor {
   advance(reached: number, findings: readonly Finding[], room: number, keepsOne: boolean): void {
     this.read = reached;
     this.counted = (this.isNewest ? Math.min : Math.max)(this.counted, reached);
+    this.#hasFound ||= findings.length > 0;
     let kept = 0;
     for (const { bytes } of findings) {
       if (this.heldBytes + bytes > room && !(keepsOne && kept === 0)) break;

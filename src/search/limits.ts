@@ -31,6 +31,9 @@ export const KEPT_CHUNKS_BYTES_MAX = 16 * MIB;
  */
 export const STRETCH_RECORDS = 4096;
 
+/** How often one search asks a broker's time index. It pays for the first rare matches, and costs the broker CPU. */
+export const TIME_LOOKUPS_MAX = 8;
+
 /** The size of a `records` event. A reader that stops after any of them has wasted little. */
 export const EVENT_BYTES = MIB / 2;
 

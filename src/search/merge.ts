@@ -45,6 +45,11 @@ export class Merge {
     return this.#queue.at(-1);
   }
 
+  /** The rank of the first match that waits for its turn. */
+  get waitingRank(): number | undefined {
+    return this.#queue.findLast(({ held }) => held.length > 0)?.rank;
+  }
+
   /** Call it whenever cursors were changed from outside. `told` are those whose problem was delivered. */
   gather(cursors: readonly Cursor[], told: ReadonlySet<Cursor>): void {
     this.#partitions = cursors.length;
@@ -200,5 +205,12 @@ function hasMore({ held, hasUnread, problem }: Cursor): boolean {
 }
 
 function compare(a: Cursor, b: Cursor): number {
-  return a.rank === b.rank ? a.partition - b.partition : a.rank - b.rank;
+  if (a.rank !== b.rank) return a.rank - b.rank;
+  // While nothing is known of their times, partitions take turns, so that a recent match in any of them is found early.
+  const lead = a.rank === AT_ONCE && a.isNewest ? readFromEnd(a) - readFromEnd(b) : 0;
+  return lead || a.partition - b.partition;
+}
+
+function readFromEnd({ held, problem, end, read }: Cursor): number {
+  return held.length > 0 || problem !== undefined ? -1 : end - read;
 }

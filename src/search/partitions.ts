@@ -9,7 +9,7 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { BrokerTopic } from './broker-topic.js';
 import { Cursor } from './cursor.js';
-import { PARTITIONS_MAX } from './limits.js';
+import { PARTITIONS_MAX, TIME_LOOKUPS_MAX } from './limits.js';
 import type { SearchQuery } from './query.js';
 import { rangesOf, type TimeRange } from './ranges.js';
 import { isOfPartition } from './window-scans.js';
@@ -20,6 +20,8 @@ export class Partitions {
   readonly #asker: Asker;
   readonly #signal: AbortSignal;
   readonly #cursors: Map<number, Cursor>;
+  /** The ranks that the time index was asked about. */
+  readonly #lookedUp = new Set<number>();
 
   /** `cursors` are those of a continuation. */
   constructor(runner: Runner, query: SearchQuery, asker: Asker, signal: AbortSignal, cursors: readonly Cursor[]) {
@@ -96,6 +98,21 @@ export class Partitions {
       else if ('identity' in found && (cursor.identity ??= found.identity) !== found.identity)
         cursor.problem = RECREATED;
     });
+  }
+
+  /**
+   * Asks the broker where its records become older than a match that waits with this rank. That saves reading a long
+   * stretch of each partition. Returns true if the cursors' ranks may have changed.
+   */
+  async lookUp(rank: number): Promise<boolean> {
+    if (this.#query.log.broker === undefined || this.#lookedUp.size === TIME_LOOKUPS_MAX) return false;
+    if (rank >= 0 || this.#lookedUp.has(rank) || this.all.some(({ problem }) => problem !== undefined)) return false;
+    this.#lookedUp.add(rank);
+    const found = await this.#ranges([...this.#cursors.keys()], { sinceUs: -rank }).catch(asRefusal);
+    if (found instanceof Refusal) return false;
+    for (const range of found.partitions)
+      if ('start' in range) this.#cursor(range.partition).older = { offset: range.start, rank: rank + 1 };
+    return true;
   }
 
   #ranges(partitions: readonly number[] | undefined, times: TimeRange) {

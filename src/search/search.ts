@@ -148,6 +148,7 @@ class Search {
         yield { kind: 'progress', ...merge.status(partitions.all), continuation };
         this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
       }
+      if (next?.isBarren === true && (await this.#lookUp())) continue;
       this.#launch();
       if (next === undefined) await this.#poll();
       else if (next.held.length > 0 || next.problem !== undefined) continue;
@@ -216,6 +217,14 @@ class Search {
     if (scans.broker !== undefined && problem.field === BROKER_FIELD)
       await partitions.survey(({ hasUnread }) => hasUnread);
     this.#merge.gather(partitions.all, this.#told);
+  }
+
+  async #lookUp(): Promise<boolean> {
+    const { partitions } = this.#parts;
+    const rank = this.#merge.waitingRank;
+    if (rank === undefined || !Number.isFinite(rank) || !(await partitions.lookUp(rank))) return false;
+    this.#merge.gather(partitions.all, this.#told);
+    return true;
   }
 
   async #poll(): Promise<void> {

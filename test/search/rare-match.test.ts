@@ -1,0 +1,29 @@
+/** A search for the newest of very few matches stops early, and still finds the newest. */
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ModelPartition } from '../support/search/model-partition.js';
+import { cel, SearchStage } from '../support/search/search-stage.js';
+
+let stage: SearchStage;
+beforeAll(async () => void (stage = await SearchStage.start({})));
+afterAll(() => stage.close());
+
+/** Six partitions of 6,000 records. `matches` has the time of each match, by `PARTITION:OFFSET`. */
+async function newestOf(matches: Record<string, number>, examined?: number) {
+  const partitions = Array.from({ length: 6 }, (_, partition) =>
+    new ModelPartition().fill(6000, (n) => {
+      const timeMs = matches[`${partition}:${n}`];
+      return { timeMs: timeMs ?? 2000 + n, value: `{"is":${timeMs !== undefined}}` };
+    }),
+  );
+  const log = stage.topic(partitions, 'broker');
+  const { records } = await stage.search({ log, filter: cel('is'), order: 'newest', limit: 1, budgets: { examined } });
+  return records.map(({ partition, offset }) => `${partition}:${offset}`);
+}
+
+it('a recent match in the last partition is found within a small budget', async () => {
+  expect(await newestOf({ '5:5990': 7990 }, 5000)).toEqual(['5:5990']);
+});
+
+it('a newer match that lies deep in another partition comes first', async () => {
+  expect(await newestOf({ '5:5990': 7990, '2:3000': 7991 })).toEqual(['2:3000']);
+});
