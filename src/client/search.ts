@@ -66,6 +66,11 @@ export class Search implements AsyncIterable<SearchRecord> {
   private unheard: SearchProblem | undefined;
 
   constructor(connection: Connection, options: SearchOptions) {
+    const { filter, since, until } = options;
+    if (typeof filter !== 'object' || filter === null)
+      throw new WinnowError('invalid_request', 'The filter must be an object, such as cel`total > 900`.');
+    if ([since, until].some((time) => time !== undefined && !(time instanceof Date && time.getTime() >= 0)))
+      throw new WinnowError('invalid_request', '`since` and `until` must be a Date, from 1970 on.');
     this.connection = connection;
     this.options = options;
   }

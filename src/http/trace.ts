@@ -7,13 +7,26 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
+import type { KafkaTopics } from '../catalog/views/views.js';
 import type { Caller } from '../config/grant.js';
+import type { Config } from '../config/load.js';
+import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
+import type { Metrics } from '../metrics/metrics.js';
 import type { Asker, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
-import type { AppOptions } from './app-options.js';
 import type { RequestAtWork } from './client-error.js';
+import type { Log } from './log.js';
 import { permit, type Permit } from './auth/permissions.js';
+
+interface TraceDeps {
+  readonly clock: Clock;
+  readonly wallClock: WallClock;
+  readonly metrics: Metrics;
+  readonly log: Pick<Log, 'debug' | 'info' | 'error'>;
+  readonly config: Config;
+  readonly kafka: { topics(): Promise<KafkaTopics> } | undefined;
+}
 
 export class RequestTrace implements RequestAtWork {
   readonly requestId = randomUUID();
@@ -51,7 +64,7 @@ export class RequestTrace implements RequestAtWork {
   constructor(
     { label: route, isPolled }: { readonly label: string; readonly isPolled?: true },
     reply: ServerResponse,
-    { clock, wallClock, metrics, log, config, kafka }: AppOptions,
+    { clock, wallClock, metrics, log, config, kafka }: TraceDeps,
   ) {
     const stream = config.kafka?.stream;
     this.listenersBroker = stream === undefined || Object.hasOwn(config.brokers, stream) ? undefined : stream;

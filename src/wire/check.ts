@@ -39,12 +39,18 @@ export function checked<T extends Schema>(schema: T, value: unknown): Checked<T>
   refuseOutsize(schema, value, '');
   if (Value.Check(schema, value)) return value as Type.Static<T>;
   const faults = distinct(Value.Errors(schema, value) as SchemaFault[]).slice(0, ERRORS_REPORTED_MAX);
-  const problems = faults.map((fault) => problemFor(fault, value));
+  const problems = faults.map((fault) => advised(schema, problemFor(fault, value)));
   const first = problems[0] ?? {
     code: 'invalid_request' as const,
     detail: 'The body does not match its schema. See /docs for the format.',
   };
   throw new Refusal(problems.length > 1 ? { ...first, errors: problems } : first);
+}
+
+/** A schema's `x-advice` says what to send instead, by the name of a member that is often wrong. */
+function advised(schema: Schema & { readonly 'x-advice'?: object }, problem: Problem): Problem {
+  const advice = Object.entries(schema['x-advice'] ?? {}).find(([name]) => name === problem.field?.split('/')[1]);
+  return advice === undefined ? problem : { ...problem, detail: `${problem.detail} ${advice[1]}` };
 }
 
 /** The schema keywords that {@link refuseOutsize} reads. */

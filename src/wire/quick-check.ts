@@ -36,6 +36,7 @@ const NOTES = [
   'title',
   'default',
   'examples',
+  'x-advice',
   'contentEncoding',
   '~kind',
   '~optional',

@@ -1,6 +1,6 @@
 /** The sample of a topic: which records it takes, how it shares the budget, and what it says about the rest. */
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { cliAsker } from '../../src/cli/local-engine.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { explainRange } from '../../src/search/newest-records.js';
@@ -25,7 +25,12 @@ const placesOf = ({ records }: PreviewReply) =>
 async function preview(given: object, filter = 'n >= 0', mayRead = () => true): Promise<PreviewReply> {
   const request = { ...cel(filter), max_records: 100, ...given } as PreviewRequest;
   const asker = { ...cliAsker(PROCESS_CLOCK), mayRead };
-  const reply = await explainRange<PreviewReply>(stage.runtime.runner, ['preview', request], asker, signal);
+  const reply = await explainRange<PreviewReply>(
+    stage.runtime.runner,
+    ['preview', request],
+    asker,
+    new AbortController().signal,
+  );
   expectSchema(PreviewReplySchema, reply);
   return reply;
 }
@@ -78,7 +83,9 @@ it('says how much it saw, and names the partition of each example', async () => 
 });
 
 it('fetches once from each partition of a wide topic, and crosses a long gap in few steps', async () => {
+  const warned = vi.spyOn(process, 'emitWarning');
   const wide = await preview({ ...stage.topic(filled(...Array<number>(70).fill(3))), max_examined: 70 });
+  expect(warned, 'of too many listeners').not.toHaveBeenCalled();
   expect(wide.sample).toMatchObject({ partitions_examined: 70 });
   expect(stage.asked.filter((asked) => asked.startsWith('Fetch'))).toHaveLength(70);
   expect(stage.asked.length).toBeLessThan(80);

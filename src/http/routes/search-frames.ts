@@ -6,11 +6,22 @@
  */
 import type { Problem } from '../../core/error-codes.js';
 import { problemDocument } from '../../wire/problem.js';
-import type { SearchFrame } from '../../wire/browse/search.js';
+import type { SearchFrame, SearchRequest } from '../../wire/browse/search.js';
 import type { PartitionReport, SearchEnd, SearchStatus } from '../../search/query.js';
 
 /** The most partitions that a message names. The frame lists them all. */
 const NAMED_PARTITIONS_MAX = 20;
+
+/** A time of today in seconds or milliseconds, read as microseconds, lies in the first months of 1970. */
+export function timeWarnings(request: SearchRequest): Pick<SearchFrame<'begin'>, 'warnings'> {
+  const warnings = (['since', 'until'] as const).flatMap((name) => {
+    const us = request[name]?.timestamp ?? 0;
+    if (us < 1e9 || us >= 1e13) return [];
+    const hint = `\`${name}\` is in microseconds, so it means ${new Date(us / 1000).toISOString()}. Multiply milliseconds by 1,000.`;
+    return { pointer: '', reason: 'time_in_1970', hint };
+  });
+  return warnings.length === 0 ? {} : { warnings };
+}
 
 export function progressFrame(status: SearchStatus, continuation: string): SearchFrame<'progress'> {
   const { totals, shareRead, reachedUs, histogram } = status;

@@ -28,7 +28,7 @@ import { cutWhenNotTaken, FrameStream } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { type Call, route } from '../route.js';
 import { SATELLITES } from './openapi-examples.js';
-import { inRequest, lastFrame, partitionsOf, progressFrame } from './search-frames.js';
+import { inRequest, lastFrame, partitionsOf, progressFrame, timeWarnings } from './search-frames.js';
 import { withWarnings } from './warnings.js';
 
 /** The bad records of one reply that get a `detail`. Each costs a task, and a wrong codec makes every record bad. */
@@ -197,7 +197,14 @@ class SearchReply {
     const form = { filter: spec.filters[0]!, schemas: spec.schemas, valueBytesMax, hasRaw: raw, isText };
     this.records = call.runner().recordFrames(form, request.source.topic, call.trace.shard, call.trace.gone);
     const partitions = partitionsOf(ranges, requestId);
-    const frame = { frame: 'begin', request_id: requestId, budgets, policy, partitions } as const;
+    const frame = {
+      frame: 'begin',
+      request_id: requestId,
+      budgets,
+      policy,
+      partitions,
+      ...timeWarnings(request),
+    } as const;
     // As in a scan, a group's readers learn nothing about its filter, and going on costs nothing.
     const isWarned = (request.group ?? request.revision ?? request.continuation) === undefined;
     return isWarned ? withWarnings(call, frame, request, request.source) : frame;

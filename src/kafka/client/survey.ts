@@ -5,6 +5,7 @@
  * Invariant: a broker that is down delays a survey once. After that its part of each answer is missing at once, and the
  * other brokers' parts are still there.
  */
+import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -60,6 +61,8 @@ export class Survey {
   constructor(cluster: Cluster, gone: AbortSignal) {
     this.#cluster = cluster;
     this.#gone = gone;
+    // Each open question adds a listener, and so does each fetch of a sample that follows.
+    setMaxListeners(0, gone);
   }
 
   /** `reached` has the offsets at which a reader goes on. If one is beyond a remembered end, the log is measured again. */

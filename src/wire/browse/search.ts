@@ -22,8 +22,12 @@ const flag = (description: string) => Type.Optional(Type.Boolean({ description }
 const text = (description: string) => Type.Optional(Type.String({ description }));
 const time = (description: string) => Type.Optional(Type.Object({ timestamp: Uint53 }, { ...CLOSED, description }));
 
+const TIME_ADVICE = 'A time is {"timestamp": MICROSECONDS}, counted from 1970.';
+const START_ADVICE = 'A search goes on with "continuation", and starts at "since" or "offsets".';
+
 export const SearchRequestSchema = Type.Object(
   {
+    v: Type.Optional(Type.Literal(1, { description: 'As in a scan, but it may be left out.' })),
     source,
     store,
     broker,
@@ -56,7 +60,7 @@ export const SearchRequestSchema = Type.Object(
     raw: flag('Also send the stored bytes, in `payload_base64` and `key`.'),
     json_as_text: flag('Send `payload` and `key_value` as text, for parsers that round large numbers.'),
   },
-  { ...CLOSED, $id: 'SearchRequest' },
+  { ...CLOSED, $id: 'SearchRequest', 'x-advice': { since: TIME_ADVICE, until: TIME_ADVICE, start: START_ADVICE } },
 );
 export type SearchRequest = Type.Static<typeof SearchRequestSchema>;
 

@@ -227,6 +227,20 @@ describe('a search', () => {
     expect(reply.status).toBe(status);
   });
 
+  it.each([
+    [{ since: '1h' }, 'A time is {"timestamp": MICROSECONDS}'],
+    [{ v: 1, start: { continue: 'A' } }, 'A search goes on with "continuation"'],
+  ])('with %j is told what to send instead', async (members, advice) => {
+    expect(JSON.parse((await post('orders', { ...where('true'), ...members })).text).detail).toContain(advice);
+  });
+
+  it('is warned of a time in milliseconds', async () => {
+    const times = { since: { timestamp: 0 }, until: { timestamp: START_MS } };
+    expect((await frames('orders', { v: 1, ...where('true'), ...times })).begin.warnings).toMatchObject([
+      { reason: 'time_in_1970', hint: expect.stringContaining('`until` is in microseconds, so it means 1970-01-21') },
+    ]);
+  });
+
   it('is refused if the caller takes no NDJSON', async () => {
     expect((await post('orders', where('true'), 'all', { accept: 'application/json' })).status).toBe(406);
   });
@@ -449,6 +463,14 @@ describe('the client', () => {
     const problems: SearchProblem[] = [];
     await found('broken', { filter: cel`n == 5`, onProblem: (problem) => problems.push(problem) });
     expect(problems).toMatchObject([{ offset: 1 }]);
+  });
+
+  it.each([
+    [{ filter: 'n > 1' }, 'cel`'],
+    [{ since: START_MS }, 'Date'],
+    [{ until: new Date('soon') }, 'Date'],
+  ])('says what it needs instead of %j', async (options, advice) => {
+    await expect(found('orders', { filter: cel`true`, ...(options as object) })).rejects.toThrow(advice);
   });
 
   it('runs the example', async () => {
