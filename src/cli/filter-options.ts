@@ -171,7 +171,7 @@ export async function filterPairOf(
 ): Promise<{ readonly a: GivenFilter; readonly b: GivenFilter }> {
   const { where: _where, dialect: dialectOfA, withWhere, ...shared } = options;
   if ((options.with === undefined) === (withWhere === undefined))
-    refuse('invalid_request', 'Give filter B as either --with-where or --with, but not both.');
+    refuse('invalid_request', 'Give filter B in one way: as --with-where EXPRESSION, or as --with FILE.');
   const a = filterOf(options.filter, options);
   const dialect = options.withDialect ?? (withWhere === undefined ? dialectOfA : undefined);
   const b = filterOf(options.with, {

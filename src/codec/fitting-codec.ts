@@ -30,7 +30,7 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): string | un
   if (payload.length === 0 || /^\s*[{["]/.test(Buffer.from(payload.subarray(0, 64)).toString('latin1')))
     return undefined;
   const hasControls = payload.some((byte) => byte < 0x09 || (byte > 0x0d && byte < 0x1b));
-  if (!hasControls && isUtf8(payload, 0, payload.length)) return 'if the payload is plain text, use the codec text';
+  if (!hasControls && isUtf8(payload, 0, payload.length)) return 'if all payloads are plain text, use the codec text';
   return own === 'json'
     ? 'if the payload is Avro or Protobuf, use that codec and list its one schema in schema_refs'
     : undefined;

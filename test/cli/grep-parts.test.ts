@@ -94,6 +94,10 @@ describe('times', () => {
     expect(() => asked('true', options)).toThrow('--since');
   });
 
+  it('show how to write a date', () => {
+    expect(() => microsOf('2026-03-04', '--since')).toThrow('such as 2026-03-04T00:00:00Z');
+  });
+
   it.each([
     ['{"id":1769846400,"ts":1769846400000}', 'timestamp(ts, "ms")'],
     ['{"msg":"a","@timestamp":"2026-01-31T08:00:00Z"}', 'timestamp(payload["@timestamp"])'],
@@ -109,6 +113,7 @@ describe('text', () => {
   it('is offered for a bare word, but not for a condition', () => {
     expect(textOffer(asked('example.com'))).toContain('give -F example.com');
     expect(textOffer(asked('a == 1'))).toBeUndefined();
+    expect(textOffer(asked('payload["a-b"]'))).toBeUndefined();
   });
 
   it('is what -i alone means, unless the argument looks like a condition', () => {
@@ -123,22 +128,28 @@ it('names partitions in ranges', () => {
 });
 
 describe('the line on a terminal', () => {
-  function shownBy(isTTY: boolean, runsMs: number): string[] {
+  function shownBy(isTTY: boolean, runsMs: number, progress: object = {}): string[] {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const written: string[] = [];
     const status = new Status({ isTTY, columns: 31, write: (text) => written.push(String(text)) > 0 }, true);
-    Object.assign(status, { examined: 5000, selected: 1, reached: { timeUs: 1e6, share: 0.5 } });
+    Object.assign(status, { examined: 5000, selected: 1, reached: { timeUs: 1e6, share: 0.5 } }, progress);
     vi.advanceTimersByTime(runsMs);
     status.end('done', false);
     return written;
   }
 
-  it('fits the width, and gives way to a last line', () => {
-    expect(shownBy(true, 600)).toEqual([
+  it('fits the width, is only written if it changes, and gives way to a last line', () => {
+    expect(shownBy(true, 2000)).toEqual([
       '\r\u001b[K1 match in 5,000 records (50%)',
       '\r\u001b[K',
       '1 match in 5,000 records (50%), reached 1970-01-01T00:00:01Z; done\n',
+    ]);
+  });
+
+  it("leaves the line to a pipe's writer until a record comes", () => {
+    expect(shownBy(true, 2000, { examined: 0, selected: 0, reached: undefined })).toEqual([
+      '0 matches in 0 records; done\n',
     ]);
   });
 

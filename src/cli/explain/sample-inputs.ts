@@ -10,7 +10,8 @@ import { rangesOf } from '../../search/ranges.js';
 import { Sample } from '../../search/sample.js';
 import type { Origin, RangeRead } from '../../wire/preview.js';
 import type { CommandOutput } from '../command-output.js';
-import type { GivenFilter } from '../filter-options.js';
+import { schemaText } from '../faults.js';
+import { EXPRESSION_DIALECT, type FilterArguments, type GivenFilter } from '../filter-options.js';
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
 import { type Input, InputList, type Place, type TopicInput } from '../input/list.js';
 import { type InputReader, readInput } from '../input/open.js';
@@ -24,7 +25,7 @@ import { otherTextKind } from '../search/text-kind.js';
 import { warnOf } from '../warnings.js';
 import { type BoundsArguments, boundsOf } from './range.js';
 
-type Options = InputArguments & BoundsArguments & Pick<InputReader, 'question'> & { readonly codec?: string };
+type Options = InputArguments & BoundsArguments & Pick<InputReader, 'question'> & FilterArguments;
 
 const NEVER = new AbortController().signal;
 
@@ -51,7 +52,12 @@ export function sampleInputs<Answer extends RangeRead>(
     // As in `grep`, the filter decides how a text is cut into records.
     const [filter] = filters[0] ?? [];
     const question = filter && (await Payloads.of(engine, filter, deps.schemas));
-    return sampleList(engine, list, { ...options, ...(question && { question, codec: question.filter.codec }) }, plan);
+    return sampleList(
+      engine,
+      list,
+      { ...options, ...(question && { question, codec: question.filter.codec, dialect: question.dialect }) },
+      plan,
+    );
   });
 }
 
@@ -87,8 +93,12 @@ async function sampleList<Answer extends RangeRead>(
     }
   }
   await readNewest(sample, tails);
+  const reply = sample.answer();
+  const isStray = reply.fault?.reason === 'malformed' && schemaText(reply.fault) === '' && notes.length === 0;
+  if (isStray && options.dialect === EXPRESSION_DIALECT)
+    notes.push('A filter with --fault-policy drop goes past such records.');
   const isOfLogs = inputs.every(({ kind }) => kind === 'topic' || kind === 'partition');
-  return { reply: sample.answer(), notes, unit: isOfLogs ? 'partition' : 'input' };
+  return { reply, notes, unit: isOfLogs ? 'partition' : 'input' };
 }
 
 function sizeOf(input: Input | TopicInput): number {

@@ -1,5 +1,5 @@
 /** Turns the file arguments of `grep` and `scan` into inputs: files, standard input, partitions and topics. */
-import { fstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { existsSync, fstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, sep } from 'node:path';
 import type { BrokerSettings } from '../../config/broker-url.js';
@@ -105,6 +105,8 @@ export class InputList {
 
   private addNamed(name: string): void {
     if (/^https?:\/\//.test(name)) refuse('invalid_request', 'This is a web address. Pipe it in with curl -sN.');
+    if (/^[\w.-]+:\d+(\/|$)/.test(name) && !existsSync(name))
+      refuse('not_found', `There is no such file. For a broker, write kafka://${name}`);
     const stats = statSync(name);
     if (stats.isDirectory()) this.addFolder(name, 'winnow');
     else if (stats.isFile()) this.addFile(name, stats);

@@ -61,6 +61,7 @@ export class InputGrep implements InputReader {
   private readonly input: Input | TopicInput;
   private selected = 0;
   private bad = 0;
+  private listed = 0;
   private readonly leftOut: LeftOut = {};
   /** For each reason, the fault that the advice is about. */
   private readonly examples = new Map<string, NamedFault>();
@@ -87,8 +88,8 @@ export class InputGrep implements InputReader {
       await this.fail(thrown);
     }
     stop.abort();
-    if (this.bad > BAD_LISTED_MAX && this.otherKind === undefined)
-      await this.say(`and ${figure(this.bad - BAD_LISTED_MAX)} more that can't be read`);
+    if (this.bad > this.listed && this.otherKind === undefined)
+      await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
     const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
     for (const line of leftOutLines(this.leftOut, advise)) await this.say(line);
     if (this.unasked !== undefined) {
@@ -279,9 +280,14 @@ export class InputGrep implements InputReader {
       await this.say('more bad records follow; from here on they are only counted');
     if (!isListed && reason === 'malformed' && this.examples.has(reason)) return;
     const fault = await explain();
+    // A fault that an option mends, such as a missing registry, is the same for each record.
+    const isRepeat =
+      reason === 'malformed' && fault.detail === this.examples.get(reason)?.detail && this.run.advise(fault) !== '';
     if (wasNotLookedUp(fault) && 'record' in found) (this.unasked ??= { first: found, count: 0 }).count += 1;
     else if (schemaText(this.examples.get(reason) ?? {}) === '') this.examples.set(reason, fault);
-    if (isListed) await this.report(badRecordText(this.placeOf(found), fault));
+    if (!isListed || isRepeat) return;
+    this.listed += 1;
+    await this.report(badRecordText(this.placeOf(found), fault));
   }
 
   private placeOf(found: Found): string {

@@ -38,16 +38,19 @@ export function questionOf(argument: string, options: GrepArguments): Question {
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */
 export function textOffer({ filter: { filter_text: text } }: Question): string | undefined {
-  if (CEL_MARK.test(text) || text === 'true' || text === 'false') return undefined;
+  if (CEL_MARK.test(text) || text.includes('["') || text === 'true' || text === 'false') return undefined;
   return offerOf(text);
 }
 
 /** Throws the refusal of an expression again, with the offer of `-F` if it is about the text. */
 export function refuseExpression(thrown: unknown, { filter, isText }: Question): never {
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
-  const [mistake, ...caret] = thrown.problem.detail.split('\n');
-  if (mistake!.includes('Did you mean `') && CEL_MARK.test(filter.filter_text)) throw thrown;
-  throw new Refusal({ ...thrown.problem, detail: [mistake, offerOf(filter.filter_text), ...caret].join('\n') });
+  const lines = thrown.problem.detail.split('\n');
+  const text = filter.filter_text;
+  // What has no mark of a condition is most likely text.
+  if (!CEL_MARK.test(text)) lines.unshift(offerOf(text));
+  else if (!lines[0]!.includes('Did you mean `')) lines.splice(1, 0, offerOf(text));
+  throw new Refusal({ ...thrown.problem, detail: lines.join('\n') });
 }
 
 function offerOf(text: string): string {

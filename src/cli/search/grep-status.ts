@@ -52,7 +52,8 @@ export class Status {
   private tick(): void {
     this.ticks += 1;
     this.quietTicks += 1;
-    if (this.quietTicks * UPDATE_MS >= QUIET_MS) this.line.showText(this.text());
+    // Until a pipe's first record, its writer may be asking for a password on this line.
+    if (this.quietTicks * UPDATE_MS >= QUIET_MS && (this.examined > 0 || this.reached)) this.line.showText(this.text());
   }
 
   private text(): string {

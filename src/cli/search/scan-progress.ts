@@ -13,7 +13,7 @@ export class ProgressLine {
   private readonly stream: Terminal;
   private readonly startedAt = PROCESS_CLOCK.nowMs();
   private shownAt = Number.NEGATIVE_INFINITY;
-  private isShown = false;
+  private shown: string | undefined;
 
   constructor(stream: Terminal) {
     this.stream = stream;
@@ -34,14 +34,16 @@ export class ProgressLine {
 
   /** Cuts the text to the terminal's width, because a line that wraps can't be taken away. */
   showText(text: string): void {
-    this.isShown = true;
+    // Each write wipes what else is on the line, such as a pager's prompt.
+    if (text === this.shown) return;
+    this.shown = text;
     this.stream.write(`\r\u001b[K${text.slice(0, (this.stream.columns || Infinity) - 1)}`);
   }
 
   /** Takes the line away, so that other output starts on a clean one. */
   clear(): void {
-    if (!this.isShown) return;
-    this.isShown = false;
+    if (this.shown === undefined) return;
+    this.shown = undefined;
     this.stream.write('\r\u001b[K');
   }
 }

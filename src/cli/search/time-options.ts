@@ -32,9 +32,10 @@ export function microsOf(text: string, option: string, nowMs = performance.timeO
   const bytes = Buffer.from(text);
   const time = new Instant();
   if (!parseRfc3339(bytes, 0, bytes.length, time) || time.seconds < 0) {
+    const example = /^2\d{3}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : '2026-01-31T08:00:00Z';
     refuse(
       'invalid_request',
-      `${option} takes a time from 1970 on, such as 2026-01-31T08:00:00Z, not ${JSON.stringify(text)}. ` +
+      `${option} takes a time from 1970 on, such as ${example}, not ${JSON.stringify(text)}. ` +
         'It also takes now, or how long ago: 30s, 15m, 1h30m, 2d, 1w.',
     );
   }

@@ -46,7 +46,7 @@ it("says so if -F can't see the numbers in keys for want of their schema", async
 });
 
 it('offers -F for text that is no expression', async () => {
-  expect(await grep('cust-42', 'app')).toMatchObject({ code: 2, error: expect.stringContaining('give -F cust-42\n') });
+  expect(await grep('cust-42', 'app')).toMatchObject({ code: 2, error: expect.stringMatching(/^.*give -F cust-42\n/) });
   expect((await grep('record.value.id == 1', 'app')).error).toMatch(/Did you mean `id == 1`\?\n(?![^]*-F)/);
 });
 
@@ -76,6 +76,29 @@ it('selects from Avro and its key, and does not take a missing schema for missin
   const advice = expect.stringContaining('give --schema-registry URL');
   expect(await grep('true', 'avro-0', '--count-by', 'status')).toEqual({ code: 2, out: '', error: advice });
   expect(await grep('true', 'avro-0')).toMatchObject({ code: 0, error: advice });
+});
+
+it('says once that records need a registry', async () => {
+  const records = Array.from({ length: 5 }, () => ({ value: Buffer.of(0, 0, 0, 0, 7, 2) }));
+  writeUnder(folder, 'binary.log', kafkaBatch({ records }));
+  const { code, error } = await grep('-F', 'x', 'binary.log');
+  expect([code, error.match(/offset \d|and \d more|--schema-registry/g)]).toEqual([
+    2,
+    ['offset 0', 'and 4 more', '--schema-registry'],
+  ]);
+});
+
+it("advises kafka:// for a broker's address", async () => {
+  expect((await grep('true', 'localhost:9092/t')).error).toContain('write kafka://localhost:9092/t\n');
+});
+
+it('says how a preview gets past a bad line, and how to give diff its second filter', async () => {
+  const preview = ['preview', 'traces', '--where', 'a == 1'];
+  expect((await winnow(preview, '', folder)).error).toContain('with --fault-policy drop');
+  expect((await winnow([...preview, '--fault-policy', 'drop'], '', folder)).out).toContain('2,000 matched');
+  expect((await winnow(['diff', 'app', '--where', 'a', '--where', 'b'], '', folder)).error).toContain(
+    '--with-where EXPRESSION',
+  );
 });
 
 it('lists 20 bad records, and counts the rest', async () => {

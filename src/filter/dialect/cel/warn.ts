@@ -141,12 +141,10 @@ class MistakeWalk {
   private negated(args: readonly CelNode[]): void {
     const field = args.find((arg) => isNamed(arg) && !this.sought.has(canonicalText(arg)));
     if (field === undefined) return;
-    const name = quoted(field);
-    this.warn(
-      field,
-      'not_over_missing',
-      `Without \`${name}\`, this test selects nothing. To select such records, add \`!has(${name}) || …\`.`,
-    );
+    const tests = [];
+    for (let at = field; isNamed(at); at = at.of) tests.unshift(`!has(${quoted(at)}) || `);
+    const hint = `Without \`${quoted(field)}\`, this test selects nothing. To select such records, add \`${tests.join('')}…\`.`;
+    this.warn(field, 'not_over_missing', hint);
   }
 
   /** A plain `has(a.b)` does what people expect, so only a negated or deeper one gets a warning. */

@@ -59,6 +59,11 @@ describe('a warning', () => {
     expect(validated('has(a.b.c)').warnings[0]!.hint).toContain('`has(a.b) && has(a.b.c)`');
   });
 
+  it('gives advice on a missing deep field that gets no warning itself', () => {
+    expect(validated('a.b != 1').warnings[0]!.hint).toContain('`!has(a) || !has(a.b) || …`');
+    expect(warned('!has(a) || !has(a.b) || a.b != 1')).toEqual([]);
+  });
+
   it('says that a large pattern reads shorter texts, also inside a loop', () => {
     expect(validated('a.exists(e, e.matches("x{200}"))').warnings.map(({ reason }) => reason)).toContain(
       'shorter_texts',
