@@ -80,7 +80,7 @@ export function openCursor(
 ): void {
   const segment = spec.segments[index]!;
   const { baseOffset, verifyChecksums, lastOffset = OFFSET_MAX, logStart, aborted } = segment;
-  const { firstOffset, endsBefore, isGapless = false } = segment;
+  const { firstOffset, endsBefore, isGapless = false, lastVisible = lastOffset } = segment;
   const sealed = segment.sealed || SEGMENT_FORMATS[format].isAlwaysSealed;
   const options = {
     partitionId: spec.partitionId,
@@ -96,6 +96,7 @@ export function openCursor(
   };
   const reader = createReader(format, options, () => headOf(source));
   const mayBeTorn = index === spec.segments.length - 1 && !sealed;
-  const named = firstOffset === undefined ? {} : { firstOffset, endsBefore, isNewest: endsBefore === undefined };
+  const named =
+    firstOffset === undefined ? {} : { firstOffset, endsBefore, isNewest: endsBefore === undefined, lastVisible };
   cursor.open(source, reader, { lastOffset, mayBeTorn, wantedFrom, isGapless, ...named }, mark);
 }

@@ -220,7 +220,11 @@ function startOf({ cursor: { resume, end }, from }: Window): StartInput {
 export function endingAt(end: number, segments: readonly SegmentSpec[]): SegmentSpec[] {
   return segments
     .filter((_, at) => (segments[at - 1]?.endsBefore ?? -1) < end)
-    .map((segment) => ({ ...segment, lastOffset: Math.min(segment.lastOffset ?? OFFSET_MAX, end - 1) }));
+    .map(({ lastOffset = OFFSET_MAX, ...segment }) => ({
+      ...segment,
+      lastOffset: Math.min(lastOffset, end - 1),
+      lastVisible: lastOffset,
+    }));
 }
 
 function findingsOf({ cursor, from, to }: Window, pages: readonly PageFrame[]): Finding[] {

@@ -216,12 +216,12 @@ export class BatchFeed {
    */
   #skipsWatermark(): boolean {
     const batch = this.#batch;
-    const { lastOffset, isNewest = false, firstOffset: named = 0 } = this.#options;
+    const { lastVisible = this.#options.lastOffset, isNewest = false, firstOffset: named = 0 } = this.#options;
     const isGapKnown = this.#isAtStart || this.reachedOffset >= 0;
-    if (!isNewest || !isGapKnown || named > lastOffset || batch.lastOffset <= lastOffset) return false;
+    if (!isNewest || !isGapKnown || named > lastVisible || batch.lastOffset <= lastVisible) return false;
     // The last stable offset is the start of a batch, and may follow a gap in a replica of a compacted log.
     const isTransactional = this.#reader.describe?.(this.#loaded.window.bytes, batch).transaction !== undefined;
-    return !isTransactional || batch.firstOffset !== lastOffset + 1;
+    return !isTransactional || batch.firstOffset !== lastVisible + 1;
   }
 
   /** First offset of the batch after this one; −1 if no readable one follows. The reader is left at this batch. */

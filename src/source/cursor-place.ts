@@ -38,6 +38,8 @@ export interface CursorOptions {
   readonly endsBefore?: number | undefined;
   /** True for the newest file in a broker's own folder, which compaction never touches. Default false. */
   readonly isNewest?: boolean;
+  /** The last offset below the high watermark, if `lastOffset` is lower. */
+  readonly lastVisible?: number;
   /** True if the broker leaves no gap between offsets, so that a missing one is damage. Default false. */
   readonly isGapless?: boolean;
   /** Called for every batch, even one without records. `winnow inspect` uses it. */

@@ -172,6 +172,13 @@ longTests('a record that cannot be judged', () => {
 });
 
 describe('the range in a store', () => {
+  it.each(ORDERS)('may end in a gap that compaction left before the last batch: %s', async (order) => {
+    const record = { timeMs: 1000, value: '{"n":1}' };
+    const log = stage.topic([new ModelPartition().append([record]).append([{ ...record, gap: 5000 }])], 'kafka');
+    const { records, end } = await stage.search({ log, filter: ALL, order, offsets: { end: 4000 } });
+    expect([records.map(placeOf), end.isComplete]).toEqual([['0:0'], true]);
+  });
+
   it('begins with the first record, also if a marker follows it', async () => {
     const partition = new ModelPartition().append([{ timeMs: 2000, value: '{"n":0}' }], 'commit');
     const log = stage.topic([partition.append([{ timeMs: 2000, value: '{"n":1}' }])], 'kafka');

@@ -90,6 +90,8 @@ export interface SegmentSpec {
     { readonly inline: number } | { readonly store: string; readonly path: string } | { readonly broker: string };
   readonly baseOffset: number;
   readonly lastOffset?: number;
+  /** The last visible offset of the log, if `lastOffset` only ends a window of it. */
+  readonly lastVisible?: number;
   readonly sealed: boolean;
   readonly verifyChecksums: boolean;
   /** The log's start offset. Records below it count as deleted, even if the segment still has them. */

@@ -400,7 +400,7 @@ longTests('open searches', () => {
     const outcome = { route: 'search', outcome: 'client_gone' };
     await eventually(async () => (await stat(hasty, 'winnow_requests_total', outcome)) === 1);
     await expect(stalled.next('end')).rejects.toThrow('terminated');
-    for (let frames = 0; frames < 2; frames++) await idle.next('progress');
+    for (let seen = 0; seen < 2; seen++) await idle.next('progress');
     idle.leave();
   });
 
