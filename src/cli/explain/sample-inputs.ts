@@ -52,12 +52,8 @@ export function sampleInputs<Answer extends RangeRead>(
     // As in `grep`, the filter decides how a text is cut into records.
     const [filter] = filters[0] ?? [];
     const question = filter && (await Payloads.of(engine, filter, deps.schemas));
-    return sampleList(
-      engine,
-      list,
-      { ...options, ...(question && { question, codec: question.filter.codec, dialect: question.dialect }) },
-      plan,
-    );
+    const asked = question && { question, codec: question.filter.codec, dialect: question.dialect };
+    return sampleList(engine, list, { ...options, ...asked }, plan);
   });
 }
 

@@ -5,7 +5,6 @@
 import { fstatSync } from 'node:fs';
 import { COLOURED_CHARACTERS_MAX } from '../input/limits.js';
 import type { Input, TopicInput } from '../input/list.js';
-import { forEachLeaf, sourcesOf } from '../../filter/ir.js';
 import type { GrepArguments } from './grep-arguments.js';
 import { csvLine, type Row } from './grep-columns.js';
 import type { Payloads } from './payloads.js';
@@ -57,12 +56,9 @@ export class GrepPrinter {
     this.namesInputs = namesInputs || options.withFilename === true;
     this.isColoured =
       options.color === 'auto' ? this.isTerminal && !NO_COLOR && TERM !== 'dumb' : options.color === 'always';
-    forEachLeaf(payloads.filter.root, (leaf) => {
-      for (const source of sourcesOf(leaf)) {
-        if ('path' in source)
-          this.keys.add(JSON.stringify(source.path.findLast((step) => typeof step === 'string') ?? ''));
-      }
-    });
+    for (const source of payloads.sources)
+      if ('path' in source)
+        this.keys.add(JSON.stringify(source.path.findLast((step) => typeof step === 'string') ?? ''));
     if (options.csv === true && paths.length > 0)
       this.csv(options.countBy === undefined ? this.columnNames : ['"count"', ...this.columnNames]);
   }

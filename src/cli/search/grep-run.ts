@@ -68,7 +68,7 @@ export async function runGrep(argument: string, files: readonly string[], option
     else for (const one of greps) await one.read();
     if (run.tally !== undefined) run.printer.tally(run.tally);
     await run.printer.flush();
-    if (!quiet) for (const note of await notesOf(run, argument)) await run.printer.message(note);
+    if (!quiet) for (const note of await notesOf(run)) await run.printer.message(note);
     status.end(stopText(run), hasTopic);
     if (run.outcome.hasTrouble && !(quiet && status.selected > 0)) return EXIT_TROUBLE;
     return status.selected > 0 ? 0 : 1;
@@ -76,8 +76,7 @@ export async function runGrep(argument: string, files: readonly string[], option
 }
 
 /** Says what to know about the result: that it is approximate, that a path is in no record, or why it is empty. */
-async function notesOf(run: Run, argument: string): Promise<string[]> {
-  const { options, question, columns, tally, sample, payloads, status, outcome, limit } = run;
+async function notesOf({ question, columns, tally, sample, payloads, status, outcome, limit }: Run): Promise<string[]> {
   const { examined, selected } = status;
   const notes = columns?.unseenLines() ?? [];
   if (tally !== undefined && tally.error > 0) {
@@ -89,15 +88,9 @@ async function notesOf(run: Run, argument: string): Promise<string[]> {
   if (outcome.isCutShort || limit === 0) return notes;
   if (examined === 0 && (question.sinceUs ?? question.untilUs) !== undefined) return ['that time range has no records'];
   const hasSelected = selected > 0 || question.isInverted;
-  const isInValues = question.isText && options.codec !== 'text';
-  const offer = isInValues
-    ? sample.storedTextHint(argument, options.ignoreCase === true, examined)
-    : textOffer(question);
-  return [
-    ...notes,
-    ...(await sample.hints(payloads, examined, hasSelected)),
-    ...(hasSelected || !offer ? [] : [offer]),
-  ];
+  const offer = question.isText ? sample.storedTextHint(payloads, examined) : textOffer(question);
+  notes.push(...(await sample.hints(payloads, examined, hasSelected)));
+  return hasSelected || offer === undefined ? notes : [...notes, offer];
 }
 
 function stopText({ options, question, outcome, limit }: Run): string {

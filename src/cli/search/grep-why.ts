@@ -24,9 +24,10 @@ export class Sample {
   }
 
   /** For a `-F` that found nothing. A text with quotes is likely stored so, even if the sample doesn't show it. */
-  storedTextHint(text: string, ignoresCase: boolean, examined: number): string | undefined {
-    const sought = new SoughtText({ text, ignoresCase });
-    const mayBeLater = this.records.length < examined && /["\\]/.test(text);
+  storedTextHint({ sources: [source], filter }: Payloads, examined: number): string | undefined {
+    if (source?.from !== 'search' || filter.codec === 'text') return undefined;
+    const sought = new SoughtText(source);
+    const mayBeLater = this.records.length < examined && /["\\]/.test(source.text);
     if (!mayBeLater && !this.records.some(({ payload }) => payload !== null && sought.isIn(payload))) return undefined;
     return '-F skips names, quotes, escapes and bytes. To search the stored text, add --codec text.';
   }
@@ -35,9 +36,6 @@ export class Sample {
   async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<string[]> {
     const { records } = this;
     const name = hasSelected ? undefined : records.map((found) => payloads.missingKeySchema(found)).find(Boolean);
-    const ofKeys = name
-      ? [`it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`]
-      : [];
     const { dialect, filter, regex } = payloads;
     const suspects = (dialectNamed(dialect).suspectsOf?.(filter, regex) ?? []).filter(
       ({ root }) => !hasSelected || (root !== undefined && records.some(({ payload }) => payload?.includes(root))),
@@ -45,6 +43,8 @@ export class Sample {
     const hints = new Hints(suspects, regex);
     for (const found of records) if (!hints.isCleared) hints.add(await payloads.readingOf(found));
     const lines = hints.lines(records.length < examined ? records.length : 'all', hasSelected);
-    return [...ofKeys, ...lines].slice(0, HINTS_MAX);
+    if (name)
+      lines.unshift(`it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`);
+    return lines.slice(0, HINTS_MAX);
   }
 }

@@ -24,6 +24,8 @@ import type { CompilingEngine, LocalDeps } from '../local-engine.js';
 
 export class Payloads {
   readonly filter: LoweredFilter;
+  /** All that the filter reads. */
+  readonly sources: ReturnType<typeof sourcesOf>[number][] = [];
   readonly dialect: string;
   readonly regex: RegexEngine;
   readonly limits: EvaluationLimits;
@@ -50,6 +52,7 @@ export class Payloads {
     const compiler = new ScanCompiler(engine, clock, false, undefined, inFolder, payloadBytesMax, schemaOptions);
     this.decoder = new RecordDecoder(compiler, filter, listed);
     this.filter = this.decoder.filter;
+    forEachLeaf(this.filter.root, (leaf) => this.sources.push(...sourcesOf(leaf)));
     this.dialect = filter.dialect;
     this.regex = compiler.regex;
     this.limits = compiler.limits;
@@ -85,11 +88,7 @@ export class Payloads {
 
   /** Returns the schema that a key names, if the expression decodes keys and has no registry to get it from. */
   missingKeySchema(found: Undecoded): SchemaName | undefined {
-    let decodesKey = false;
-    forEachLeaf(
-      this.filter.root,
-      (leaf) => (decodesKey ||= sourcesOf(leaf).some(({ from }) => from === 'key' || from === 'search')),
-    );
+    const decodesKey = this.sources.some(({ from }) => from === 'key' || from === 'search');
     const datum = decodesKey && this.registry === undefined ? this.decoder.readingOf(found).keyDatum : null;
     // Every small integer of 8 bytes seems to name schema 0.
     return datum?.decoded.ok === false && datum.name !== 0 ? datum.name : undefined;
