@@ -13,7 +13,7 @@ import { HELD_BYTES_MAX, WINDOW_BYTES_MAX, WINDOW_GROWTH, WINDOW_RECORDS_MAX, WI
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
 import { replyOf, sumOf, type WindowRead } from './window-scans.js';
 
-/** A window looks for at least so many findings, whatever the limit. Broken records are among them. */
+/** A window looks for at least so many findings, whatever the limit, and for more once broken records were many. */
 const FINDINGS_MIN = 16;
 
 /** How many cursors after the next one may be read ahead. */
@@ -183,7 +183,8 @@ export class Merge {
 
   /** It leaves some room free, because windows differ. */
   #findingsWanted(cursor: Cursor): number {
-    const missing = Math.max((this.#query.limit ?? Infinity) - this.totals.matched, FINDINGS_MIN);
+    const { matched, broken } = this.totals;
+    const missing = Math.max((this.#query.limit ?? Infinity) - matched, FINDINGS_MIN, broken);
     return Math.min(missing, Math.ceil(this.#roomOf(cursor) / 2 / cursor.bytesPerFinding));
   }
 

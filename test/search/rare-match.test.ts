@@ -1,5 +1,6 @@
 /** A search for the newest of very few matches stops early, and still finds the newest. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { WindowScans } from '../../src/search/window-scans.js';
 import { ModelPartition } from '../support/search/model-partition.js';
 import { cel, SearchStage } from '../support/search/search-stage.js';
 
@@ -26,4 +27,13 @@ it('a recent match in the last partition is found within a small budget', async 
 
 it('a newer match that lies deep in another partition comes first', async () => {
   expect(await newestOf({ '5:5990': 7990, '2:3000': 7991 })).toEqual(['2:3000']);
+});
+
+it('a limit of one match does not make many broken records cost a scan for every few', async () => {
+  const log = stage.topic([new ModelPartition().fill(3000, (n) => ({ timeMs: 2000 + n, value: '{' }))], 'broker');
+  const scans = vi.spyOn(WindowScans.prototype, 'read');
+  onTestFinished(() => scans.mockRestore());
+  const { end } = await stage.search({ log, filter: cel('is'), limit: 1 });
+  expect(end.totals).toMatchObject({ broken: 3000, matched: 0 });
+  expect(scans.mock.calls.length).toBeLessThan(30);
 });

@@ -28,6 +28,8 @@ export function faultOf(error: number): BrokerFault {
       "doesn't let Winnow see a group's offsets. Grant its Kafka user Describe on the group",
       true,
     );
+  if (error === KAFKA_ERRORS.leaderNotAvailable || error === KAFKA_ERRORS.notLeader)
+    return new BrokerFault('has no leader for this partition just now. Try again');
   if (COORDINATOR_ERRORS.includes(error)) return new BrokerFault("isn't ready to tell a group's offsets. Try again");
   return new BrokerFault(`answers with Kafka's error ${error}`);
 }

@@ -5,6 +5,7 @@ export const KAFKA_ERRORS = {
   offsetOutOfRange: 1,
   unknownTopic: 3,
   leaderNotAvailable: 5,
+  notLeader: 6,
   timedOut: 7,
   invalidTopic: 17,
   /** No client expects this from a fetch, so each hands it to the application. */
