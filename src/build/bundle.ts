@@ -7,8 +7,9 @@
  * A library in `devDependencies` is copied into the bundle. One in `dependencies` or `optionalDependencies` is loaded
  * from `node_modules`: that is for libraries with native code or files of their own, and those that few commands need.
  */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'rolldown';
 import { BUNDLE, COMPILED, ROOT } from './paths.js';
 
@@ -19,22 +20,23 @@ interface Part {
   readonly entries: readonly string[];
 }
 
+const GUARD = 'src/guard/guard.js';
+
 /**
  * The command and its workers are CommonJS, which saves each thread the start of Node's ES module loader. They share
  * the filter languages and the codecs, a sixth of the package. They run under different V8 flags, so they may overwrite
- * each other's entry for a shared file in Node's compile cache.
+ * each other's entry for a shared file in Node's compile cache. The guard uses the same files.
  */
 const PARTS: readonly Part[] = [
   {
     name: 'program',
     format: 'cjs',
-    entries: ['src/cli/program.js', 'workers/modules.js', 'src/pool/thread.js', 'workers/scan-worker.js'],
+    entries: ['src/cli/program.js', 'workers/modules.js', 'src/pool/thread.js', 'workers/scan-worker.js', GUARD],
   },
-  // These must share one `Refusal` class, because the client catches the guard's refusals.
   {
     name: 'library',
     format: 'esm',
-    entries: ['src/client/client.js', 'src/guard/guard.js', 'workers/regex-module.js', 'workers/kernel-module.js'],
+    entries: ['src/client/client.js', 'workers/regex-module.js', 'workers/kernel-module.js'],
   },
 ];
 
@@ -79,6 +81,8 @@ export async function writeBundle(): Promise<string[]> {
     });
     sources.push(...output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : [])));
   }
+  const names = Object.keys(await import(pathToFileURL(join(COMPILED, GUARD)).href));
+  writeFileSync(join(BUNDLE, 'guard.js'), `export { ${names.join(', ')} } from './guard.cjs';\n`);
   return sources;
 }
 

@@ -4,7 +4,7 @@
  *
  * `winnow/guard` has a guard that runs the filters. It needs Node, so the application passes it in.
  */
-import { Refusal } from '../core/error-codes.js';
+import type { Refusal } from '../core/error-codes.js';
 import type { Revision } from './change.js';
 import type { Connection } from './connection.js';
 import { PolicyChangedError, ReplyError, WinnowError } from './errors.js';
@@ -46,8 +46,9 @@ export async function guardPage(
   } catch (error) {
     // Try again with the next page: the service may have been down.
     judging.judge = undefined;
-    if (!(error instanceof Refusal)) throw error;
-    const { code, detail } = error.problem;
+    // In the package, the guard has its own copy of the class.
+    if (!(error instanceof Error) || error.name !== 'Refusal') throw error;
+    const { code, detail } = (error as Refusal).problem;
     throw new WinnowError(code, `The local guard cannot judge this group: ${detail}`, { cause: error });
   }
   if (fault === undefined) return;

@@ -127,6 +127,7 @@ it('connections over the limit are closed, the others are served, and a freed pl
 it('a finished reply that its client does not take is cut after the reply time, and not when it was taken', async () => {
   const reply = (): ServerResponse & { isCut: boolean } =>
     Object.assign(new EventEmitter(), {
+      writableEnded: true,
       isCut: false,
       destroy(this: { isCut: boolean }) {
         this.isCut = true;

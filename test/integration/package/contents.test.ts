@@ -73,9 +73,22 @@ it('has a client that imports nothing but its own files, so it loads in a browse
   }
 });
 
-it('gives the client and the guard the same class of refusals', () => {
-  const modules = packed.files.filter(({ path }) => path.endsWith('.js'));
-  expect(modules.filter(({ path }) => /\bRefusal=class\b/.test(read(path)))).toHaveLength(1);
+it("has a client that knows the guard's refusals, although each has its own class for them", async () => {
+  const policy = { digest: 'another', mode: 'filtered', group_id: 1, policy_generation: 1 };
+  const counts = { examined: 0, matched: 0, rejected: 0, unevaluated_count: 0, dropped: 0, unevaluated: [] };
+  const page = { partition_id: 0, generation: '', policy, ...counts, stop: 'end_of_visible' };
+  project.write(
+    'guarded.js',
+    `import { Winnow, WinnowError } from 'winnow/client';
+    import { openLocalGuard } from 'winnow/guard';
+    const winnow = new Winnow({ address: 'http://127.0.0.1', fetch: async () => Response.json(${JSON.stringify(page)}) });
+    const group = winnow.stream('s').topic('t', { store: 'data' }).consumerGroup('g');
+    const guard = await openLocalGuard({ filter: { dialect: 'cel', filter: 'a == 1' } });
+    const error = await group.reader().partition(0).localGuard(guard).build().tryNextPage().catch((thrown) => thrown);
+    console.log(error instanceof WinnowError, error.code, error.message);`,
+  );
+  const { out } = await succeeds(project.run(process.execPath, ['guarded.js']));
+  expect(out).toMatch(/^true conflict The local guard cannot judge this group/);
 });
 
 it('loads no installed library but the thread pool to scan JSON lines', async () => {
