@@ -4,10 +4,13 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { KAFKA_VERSION, kafkaJars, spawnJava } from './kafka-broker.js';
 
-const PROGRAM = new URL('../../integration/kafka/OfficialClient.java', import.meta.url).pathname;
+/** A benchmark runs this file from `dist/`, which has no Java. */
+const TESTS = join(import.meta.dirname, import.meta.url.endsWith('.ts') ? '../..' : '../../../../test');
+const PROGRAM = join(TESTS, 'integration/kafka/OfficialClient.java');
 
 export interface KafkaPartition {
   readonly topic: string;
