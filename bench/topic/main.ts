@@ -3,12 +3,12 @@
  *
  * The sides take turns, and must print the same records. Times are those of the commands, without the broker's.
  */
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 import { KafkaClient } from '../../test/support/kafka/kafka-broker-client.js';
 import { startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
 import { orbitDataset } from '../datasets/orbit.js';
@@ -46,7 +46,8 @@ try {
   await client.createTopic('orbit', {}, Number(values.partitions)).finally(() => client.stop());
   const lines = join(folder, 'orbit.ndjson');
   writeSegmentFile(orbitDataset(), 'ndjson', Number(values.records), lines);
-  execFileSync('kcat', ['-P', '-b', broker.address, '-t', 'orbit', ...PRODUCER, '-l', lines]);
+  // The broker logs each new partition, and stands still unless this process reads its output meanwhile.
+  await promisify(execFile)('kcat', ['-P', '-b', broker.address, '-t', 'orbit', ...PRODUCER, '-l', lines]);
   const grep = `"$0" "$1" grep '${CONDITION}' kafka://${broker.address}/orbit`;
   const sides = [
     { name: '`winnow grep`', script: grep },
