@@ -3,6 +3,8 @@
  * straight to the brokers. If a newer version fails one of these tests, remove that workaround and its note in the guide.
  */
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { loadPlatformatic } from '../../support/consumers/libraries.js';
 import { eventually, Scene, type Topic } from './scene.js';
@@ -65,7 +67,14 @@ it('spends all its retries on the broker that a partition has left', { timeout: 
   const stream = await consumer.consume({ topics: [topic.name], mode: 'earliest' });
   await once(stream, 'data');
   const failed = once(stream, 'error');
+  // The partition leaves once a fetch has chosen its broker. Between two fetches, the library would follow it.
+  const fetch = consumer.fetch.bind(consumer);
+  const held = await new Promise<unknown[]>((resolve) => (consumer.fetch = (...given: unknown[]) => resolve(given)));
+  consumer.fetch = fetch;
   await scene.official.move({ topic: topic.name, nodes: [3 - from!] });
+  const folder = join(scene.brokers[from! - 1]!.dataFolder, `${topic.name}-0`);
+  await expect.poll(() => existsSync(folder), { timeout: TIMEOUT_MS }).toBe(false);
+  fetch(...held);
   const [error] = await failed;
   expect(error.message).toBe('fetch failed 11 times.');
   expect(error.errors.at(-1)).toMatchObject({ errors: [{ apiId: 'NOT_LEADER_OR_FOLLOWER' }] });
