@@ -58,13 +58,13 @@ export class HeaderTape {
   }
 
   /** Like `ProgramDeps.someHeader`. Repeated keys all count. */
-  some(bytes: Uint8Array, start: number, end: number, test: (slots: Slots) => boolean): boolean {
+  some(bytes: Uint8Array, start: number, end: number, keyStart: number, test: (slots: Slots) => boolean): boolean {
     for (let p = start; p < end;) {
       const isNamed = bytes[p] === TEXT_KEY_KIND;
       const keyEnd = p + PREFIX_BYTES + readU32(bytes, p + 1);
       const valueStart = keyEnd + PREFIX_BYTES;
       p = valueStart + readU32(bytes, keyEnd + 1);
-      if (!isNamed || valueStart === end) continue;
+      if (!isNamed || valueStart === keyStart) continue;
       this.reader.readGoodValue(bytes[keyEnd]!, bytes, valueStart, p);
       if (test(this.reader.slots)) return true;
     }

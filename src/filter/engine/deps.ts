@@ -76,8 +76,14 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   /** Returns a schema that reads the payloads of `writer` as `reader` sees them. */
   resolveSchema(writer: Schema, reader: Schema): Schema;
   readonly writeHeadersTape: WriteHeadersTape;
-  /** Tests the value of each header in a valid block, which is in slot 0. It leaves out a value that begins at `end`. */
-  readonly someHeader: (bytes: Uint8Array, start: number, end: number, test: (slots: Slots) => boolean) => boolean;
+  /** Tests the value of each header in a valid block, which is in slot 0. It leaves out the one at `keyStart`. */
+  readonly someHeader: (
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    keyStart: number,
+    test: (slots: Slots) => boolean,
+  ) => boolean;
   /** Returns where the key begins in the header block of a record with MARK_KEY_LAST. It ends with the block. */
   readonly recordKeyStart: (bytes: Uint8Array, start: number, end: number) => number;
   /** Called once; the keys are distinct. */

@@ -26,7 +26,7 @@ export function programInputs(
     ...walkerMakers(kernel),
     portable: walkerMakers(),
     writeHeadersTape: (...block) => headers.writeTape(...block),
-    someHeader: (bytes, start, end, test) => headers.some(bytes, start, end, test),
+    someHeader: (bytes, start, end, keyStart, test) => headers.some(bytes, start, end, keyStart, test),
     recordKeyStart,
     makeHeaders: (keys) => headerReader(keys, kernel),
   };

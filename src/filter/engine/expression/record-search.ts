@@ -113,7 +113,7 @@ export class RecordSearch {
 
   private isInHeaders(keyStart: number): boolean {
     const { bytes, headersStart, headersEnd } = this.record;
-    return this.parts.deps.someHeader(bytes, headersStart, keyStart < 0 ? headersEnd : keyStart, this.isInHeader);
+    return this.parts.deps.someHeader(bytes, headersStart, headersEnd, keyStart, this.isInHeader);
   }
 
   private readonly isInHeader = (slots: Slots): boolean => {
