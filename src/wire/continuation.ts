@@ -327,8 +327,9 @@ export function readSearchToken(keys: readonly Uint8Array[], token: string, fiel
   const detail =
     "The continuation was changed, isn't from a search, or was signed with a key that is not in continuation.keys. " +
     'Send it unchanged, or start a new search.';
-  const bytes = signedBytes(keys.map(searchKeyOf), token) ?? refuse('invalid_request', detail, { field });
-  return bytes.subarray(0, -MAC_BYTES);
+  const bytes =
+    token.length > SEARCH_CONTINUATION_CHARACTERS_MAX ? undefined : signedBytes(keys.map(searchKeyOf), token);
+  return bytes?.subarray(0, -MAC_BYTES) ?? refuse('invalid_request', detail, { field });
 }
 
 /** Another layout of the signed bytes needs another label. */

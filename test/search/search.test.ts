@@ -8,7 +8,7 @@ import { writePlace } from '../../src/search/continuation.js';
 import { Cursor } from '../../src/search/cursor.js';
 import { PARTITIONS_MAX } from '../../src/search/limits.js';
 import type { SearchQuery } from '../../src/search/query.js';
-import { SEARCH_CONTINUATION_CHARACTERS_MAX } from '../../src/wire/continuation.js';
+import { readSearchToken, SEARCH_CONTINUATION_CHARACTERS_MAX, writeSearchToken } from '../../src/wire/continuation.js';
 import { longTest, longTests } from '../support/long-test.js';
 import { Seeded } from '../support/random/seeded.js';
 import { ModelPartition } from '../support/search/model-partition.js';
@@ -332,4 +332,12 @@ describe('admission and grants', () => {
     await expect(events.next()).rejects.toMatchObject({ code: 'invalid_request' });
     expect(stage.asked).toEqual([]);
   });
+});
+
+it('a continuation over the length limit is refused, even if it is signed', () => {
+  const key = new Uint8Array(32);
+  const tokenOf = (bytes: number) => writeSearchToken(key, new Uint8Array(bytes));
+  expect(readSearchToken([key], tokenOf(10), '/continuation')).toHaveLength(10);
+  const long = tokenOf(SEARCH_CONTINUATION_CHARACTERS_MAX);
+  expect(() => readSearchToken([key], long, '/continuation')).toThrow('start a new search');
 });
