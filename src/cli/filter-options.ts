@@ -8,6 +8,7 @@ import { PAYLOAD_CODECS } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
 import { refuseIn } from '../core/text-place.js';
 import type { CelNode } from '../filter/dialect/cel/tree.js';
+import type { FilterTextSpec } from '../scan/plan/spec.js';
 import type { FilterEntryInput } from '../wire/scan-request.js';
 import { countOf, readText } from './command-output.js';
 import { type SchemasArgument, schemasOption } from './schemas-option.js';
@@ -27,13 +28,15 @@ export interface FilterArguments extends SchemasArgument {
   readonly document?: GivenOptions['document'];
   readonly netCompat?: true;
   readonly portable?: true;
+  readonly validate?: GivenOptions['validate'];
 }
 
 /** The members of a filter entry that come from options. */
 type GivenOptions = Pick<
   FilterEntryInput,
   'codec' | 'schema_refs' | 'reader_schema' | 'fault_policy' | 'foreign_policy' | 'document' | 'net_compat' | 'portable'
->;
+> &
+  Pick<FilterTextSpec, 'validate' | 'passesToReport'>;
 export type GivenFilter = GivenOptions & Pick<FilterEntryInput, 'dialect'> & { readonly filter_text: string };
 
 /** The text of a filter that exists already. */
@@ -41,7 +44,7 @@ export type Written = Required<Pick<GivenFilter, 'filter_text' | 'dialect'>>;
 
 /** Adds the filter options and `--schemas` to a command. */
 export function filterOptions(command: Command): Command {
-  return codecOptions(command)
+  return validateOptions(codecOptions(command))
     .option('--where <expression>', `the filter in CEL, instead of a file: 'mode == "safe" && severity >= 2'`)
     .option('--dialect <name>', 'language of a filter file: cel, net, iii or laser (the default)')
     .addOption(
@@ -65,6 +68,15 @@ export function filterOptions(command: Command): Command {
     )
     .option('--portable', 'iii: refuse filters beyond the limits of the language')
     .option('--net-compat', 'net: accept filters that the strict form refuses');
+}
+
+/** Adds `--validate`, and `--fast`, which sets it. */
+export function validateOptions(command: Command): Command {
+  const fast = "reject records that can't match without validating them; short for --validate candidates";
+  const which = 'which records to validate; default: candidates for views and grep -F, otherwise all';
+  return command
+    .addOption(new Option('--fast', fast).implies({ validate: 'candidates' }))
+    .addOption(new Option('--validate <which>', which).choices(['all', 'candidates']));
 }
 
 /** Adds the options that say how payloads are read. */
@@ -120,6 +132,7 @@ export function filterOf(file: string | undefined, options: FilterArguments, pre
     ...(document === undefined ? {} : { document }),
     ...(netCompat === undefined ? {} : { net_compat: netCompat }),
     ...(portable === undefined ? {} : { portable }),
+    ...(options.validate && { validate: options.validate }),
   };
 }
 
@@ -140,7 +153,7 @@ export async function patternsOf(expression: string): Promise<{ pattern: string;
 export function hasOptions(options: FilterArguments): boolean {
   const { dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas } = options;
   const given = [dialect, codec, schemaRef, faultPolicy, foreignPolicy, document, netCompat, portable, schemas];
-  return [...given, options.readerSchema, options.schemaRegistry, options.schemaIdBytes].some(
+  return [...given, options.readerSchema, options.schemaRegistry, options.schemaIdBytes, options.validate].some(
     (value) => value !== undefined,
   );
 }

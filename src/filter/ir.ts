@@ -171,6 +171,8 @@ export interface LoweredFilter {
   readonly faultPolicy: FaultPolicy;
   readonly foreignPolicy: RecordPolicy;
   readonly mismatchPolicy: RecordPolicy;
+  /** If set, a record that can't match may be rejected without being validated. It is no part of the digest. */
+  readonly validate?: 'candidates';
   readonly schemaRefs: readonly number[];
   /** The id of the Avro schema through which the filter sees every payload. */
   readonly readerSchema?: number;

@@ -9,10 +9,14 @@ import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
 export type { DefineRequest };
 
-/** Returns what the catalog saves for a filter: its canonical text and its options, with defaults spelled out. */
+/**
+ * Returns what the catalog saves for a filter: its canonical text and its options, with defaults spelled out.
+ * `validate` is there only if it was given, so that earlier releases can run all other filters.
+ */
 export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter): Definition {
-  const { canonical, digest, options } = compiled;
-  return { dialect: filter.dialect, filter_text: canonical, digest, options, beside: writtenOptions(filter) };
+  const { canonical, digest, options, validate } = compiled;
+  const beside = { ...writtenOptions(filter), ...(filter.validate && { validate }) };
+  return { dialect: filter.dialect, filter_text: canonical, digest, options, beside };
 }
 
 /**

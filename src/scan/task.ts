@@ -258,6 +258,8 @@ export interface DefinedFilter {
   readonly digest: string;
   /** The other options that decide the selection, as the canonical text that continuations are bound to. */
   readonly options: string;
+  /** The value that is in effect. */
+  readonly validate: 'all' | 'candidates';
 }
 
 export interface TestTask {

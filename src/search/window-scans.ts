@@ -137,12 +137,13 @@ export class WindowScans {
   }
 
   #requestOf(partition: number, start: StartInput, members: Partial<ScanRequest>): ScanRequest {
-    const { log, filter, schemas } = this.#query;
+    const { log, filter, schemas, isInverted } = this.#query;
     return {
       v: 1,
       source: log.source,
       partition_id: partition,
-      filters: [{ ...filter, id: 'search' }],
+      // An inverted search delivers what the filter rejects, and a broken record must not pass for that.
+      filters: [{ ...filter, ...(isInverted === true && { validate: 'all' }), id: 'search' }],
       ...(schemas && { schemas }),
       start,
       max_reply_bytes: OFFSET_MAX,

@@ -155,6 +155,13 @@ export const FILTER_MEMBERS = {
   ),
   foreign_policy: Type.Optional(Policy),
   mismatch_policy: Type.Optional(Policy),
+  validate: Type.Optional(
+    words(
+      ['all', 'candidates'],
+      "With `candidates`, a record that can't match is rejected without being validated, which is faster. It is the " +
+        'default of views and searches. A `pass` policy implies `all`.',
+    ),
+  ),
   net_compat: Type.Optional(
     Type.Boolean({
       description: 'Only for the net dialect: also accept filters that its strict form refuses. Default false.',

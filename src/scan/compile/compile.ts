@@ -212,7 +212,7 @@ export class ScanCompiler {
 
   private compileFilters(key: string, entries: readonly FilterEntrySpec[], schemas: SeenSchemas): CompiledFilters {
     const filters = entries.map((entry) =>
-      isUnfiltered(entry.resolved) ? UNFILTERED : this.compileText(entry, schemas),
+      isUnfiltered(entry.resolved) ? UNFILTERED : withValidation(entry, this.compileText(entry, schemas)),
     );
     checkPatterns(filters);
     const stages = new StageClock(this.clock);
@@ -250,10 +250,18 @@ function descriptionOf({ stream, topic, generation, partitionId, filters }: Scan
 }
 
 function filterSetKey({ filters }: ScanSpec, schemas: SeenSchemas): string {
-  const texts = filters.map(({ dialect, strict, filterOptions, text, resolved }) =>
-    isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, filterOptions, text],
+  const texts = filters.map(({ dialect, strict, filterOptions, validate, passesToReport, text, resolved }) =>
+    isUnfiltered(resolved) ? 'unfiltered' : [dialect, strict, filterOptions, validate, passesToReport, text],
   );
   return domainDigest('winnow.filter-set', `${schemas.key}\n${JSON.stringify(texts)}`);
+}
+
+/** Applies the entry's `validate`. A `pass` policy delivers records whatever they hold, so it needs all validated. */
+export function withValidation({ validate, passesToReport }: FilterTextSpec, filter: RunnableFilter): RunnableFilter {
+  const { lowered, digest } = filter;
+  const passes = [lowered.faultPolicy, lowered.foreignPolicy, lowered.mismatchPolicy].includes('pass');
+  if (validate !== 'candidates' || (passes && passesToReport !== true)) return filter;
+  return { digest, lowered: { ...lowered, validate } };
 }
 
 /** True only for a group that, according to the catalog, has no filter. */

@@ -21,7 +21,9 @@ import type { DefineTask, TestTask, ValidateTask } from '../task.js';
 /** A filter with the schemas that it refers to. */
 export type DefineRequest = FilterMembers & Pick<ValidateRequest, 'schemas'>;
 
-type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> & OptionMembers;
+type FilterMembers = Omit<FilterEntryInput, 'id' | 'start' | 'revision' | 'group'> &
+  OptionMembers &
+  Pick<FilterTextSpec, 'passesToReport'>;
 
 /** Plans the filter of the entry at `field`, which is empty for `validate` and `test`. Throws a `Refusal`. */
 export function planFilterText(entry: FilterMembers, field: string): FilterTextSpec {
@@ -51,6 +53,8 @@ export function planFilterText(entry: FilterMembers, field: string): FilterTextS
     dialect: dialect.name,
     text,
     ...(filterOptions === undefined ? {} : { filterOptions }),
+    ...(entry.validate && { validate: entry.validate }),
+    ...(entry.passesToReport && { passesToReport: true }),
     pointer,
     asText,
     ...(entry.expect_digest === undefined ? {} : { expectDigest: entry.expect_digest.toLowerCase() }),

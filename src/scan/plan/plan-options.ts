@@ -19,13 +19,16 @@ const COMMON_MEMBERS = ['codec', 'schema_refs', 'fault_policy', 'foreign_policy'
 const OWN_MEMBERS = ['net_compat', 'document', 'input_schema', 'output_schema', 'portable', 'reader_schema'] as const;
 
 /** The members of an entry, or of a `validate` request, that may appear next to a filter. */
-export type OptionMembers = Pick<ValidateRequest, (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number]>;
+export type OptionMembers = Pick<
+  ValidateRequest,
+  (typeof COMMON_MEMBERS)[number] | (typeof OWN_MEMBERS)[number] | 'validate'
+>;
 
 /** Returns the members that a dialect allows next to its filters. */
 export function optionMembers({ filterOptions }: Dialect): readonly (keyof OptionMembers)[] {
-  if (filterOptions === null) return [];
-  const members = [...COMMON_MEMBERS, ...filterOptions.members];
-  return filterOptions.codecs.includes('avro') ? [...members, 'reader_schema'] : members;
+  if (filterOptions === null) return ['validate'];
+  const ofAvro = filterOptions.codecs.includes('avro') ? (['reader_schema'] as const) : [];
+  return [...COMMON_MEMBERS, ...filterOptions.members, ...ofAvro, 'validate'];
 }
 
 /**

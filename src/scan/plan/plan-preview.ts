@@ -83,7 +83,10 @@ export function planRange(
   };
 }
 
-/** Plans an entry's filter. Its `id` is ignored, and `start` is refused because `from_offset` sets the range. */
+/**
+ * Plans an entry's filter. Its `id` is ignored, and so is `validate`, because a preview is there to find faults.
+ * `start` is refused because `from_offset` sets the range.
+ */
 function planEntry(entry: PreviewEntry, field: string): FilterTextSpec {
   for (const name of ['revision', 'group'] as const) {
     if (entry[name] !== undefined) {
@@ -101,5 +104,5 @@ function planEntry(entry: PreviewEntry, field: string): FilterTextSpec {
       field: `${field}/start`,
     });
   }
-  return planFilterText(entry, field);
+  return planFilterText({ ...entry, validate: 'all' }, field);
 }

@@ -47,7 +47,7 @@ export interface ResolvedEntry {
 export type CatalogName = { readonly group: string } | { readonly revision: NonNullable<FilterEntryInput['revision']> };
 
 /** The members allowed together with `group` or `revision`. The saved filter fixes all others. */
-const ALLOWED_MEMBERS = ['id', 'start', 'expect_digest', 'group', 'revision'];
+const ALLOWED_MEMBERS = ['id', 'start', 'expect_digest', 'validate', 'group', 'revision'];
 
 /**
  * Returns the group or revision that the entry at `field` names, or undefined if it sends its own filter. Throws
@@ -96,13 +96,16 @@ export function planResolvedFilter(
     return { resolved: policy, dialect: '', text: '', pointer, asText: true, strict: false };
   }
   checkExpected(entry, definition.digest, field);
-  const { dialect, text, filterOptions } = savedFilter(definition, pointer);
+  const saved = savedFilter(definition, pointer);
+  const { dialect, text, filterOptions } = saved;
+  const validate = entry.validate ?? saved.validate;
   return {
     resolved: policy,
     savedOptions: definition.options,
     dialect,
     text,
     ...(filterOptions === undefined ? {} : { filterOptions }),
+    ...(validate && { validate }),
     pointer,
     asText: true,
     expectDigest: definition.digest,

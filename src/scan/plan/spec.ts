@@ -49,6 +49,10 @@ export interface FilterEntrySpec {
   readonly text: string;
   /** The options given next to the filter. Absent if the dialect keeps them inside. */
   readonly filterOptions?: FilterOptions;
+  /** As it was given. `withValidation` in `scan/compile/compile.ts` decides whether it holds. */
+  readonly validate?: 'all' | 'candidates';
+  /** True if a `pass` policy only brings broken records to a command that reports them. It doesn't imply `all` then. */
+  readonly passesToReport?: true;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */
   readonly pointer: string;
   /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */
@@ -129,7 +133,4 @@ export interface ScanSpec {
   readonly budgets: Budgets;
 }
 
-export type FilterTextSpec = Pick<
-  FilterEntrySpec,
-  'dialect' | 'text' | 'filterOptions' | 'pointer' | 'asText' | 'expectDigest' | 'strict' | 'savedOptions'
->;
+export type FilterTextSpec = Omit<FilterEntrySpec, 'id' | 'start' | 'resolved'>;
