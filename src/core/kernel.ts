@@ -57,6 +57,9 @@ export interface KernelExports {
   readonly PART_ENDS_BYTES: KernelPlace;
   readonly NEEDLES_AT: KernelPlace;
   readonly NEEDLES_BYTES: KernelPlace;
+  readonly SIEVE_AT: KernelPlace;
+  readonly SIEVE_BYTES: KernelPlace;
+  readonly NAMES_AT: KernelPlace;
   readonly PACKED_AT: KernelPlace;
   readonly PACKED_BYTES: KernelPlace;
   readonly WINDOW_AT: KernelPlace;
@@ -140,6 +143,10 @@ export interface KernelExports {
   printProtobufKey(type: number, key: number): number;
   /** Returns which of the needles in NEEDLES occur in a row's payload: bit `i` for needle `i`. */
   findNeedles(row: number): number;
+  /** Gives MARK_RULED_OUT to those of the first `count` rows that the sieve rules out. */
+  siftRows(count: number): void;
+  /** Copies the naming headers of the block at these addresses to NAMES_AT. Returns their length, or −1. */
+  readNames(start: number, end: number, isStored: number): number;
   /** Returns 1 if the XxHash3-64 of `length` bytes at memory address `at` is `high` × 2^32 + `low`, otherwise 0. */
   hasXxh3(at: number, length: number, high: number, low: number): number;
   /** Folds `length` bytes at `from` into fewer bytes with the same CRC-32C, and returns their address. */
@@ -232,6 +239,15 @@ class BatchMemory {
   }
 }
 
+/** Rules out records while their frames are read (`filter/sieve/`). */
+export interface Sieve {
+  /** For SIEVE_AT, or null while the sieve is off. An image never changes; it is replaced. */
+  readonly image: Uint8Array | null;
+}
+
+/** The image of no sieve. */
+const NO_ENVELOPES = new Uint8Array(4);
+
 /** One instance of the kernel, with views of its memory. */
 export class Kernel {
   readonly exports: KernelExports;
@@ -250,6 +266,7 @@ export class Kernel {
   avroOwner: object | null = null;
   protobufOwner: object | null = null;
   #batches: BatchMemory | null = null;
+  #sieveImage: Uint8Array = NO_ENVELOPES;
 
   constructor(module: WebAssembly.Module) {
     this.exports = new WebAssembly.Instance(module).exports as unknown as KernelExports;
@@ -262,6 +279,14 @@ export class Kernel {
       at: this.exports.TAPE_AT.value,
       cells: this.exports.TAPE_CELLS.value,
     });
+  }
+
+  /** Call it before the kernel makes frames or sifts rows. */
+  useSieve(sieve: Sieve | null): void {
+    const image = sieve?.image ?? NO_ENVELOPES;
+    if (image === this.#sieveImage) return;
+    new Uint8Array(this.buffer, this.exports.SIEVE_AT.value, this.exports.SIEVE_BYTES.value).set(image);
+    this.#sieveImage = image;
   }
 
   /** Made for the first segment that needs it. */

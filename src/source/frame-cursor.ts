@@ -13,7 +13,7 @@
  * positions are valid until the following `next`. After END, TORN or DAMAGED, `next` keeps returning that status.
  * Damage is a status; only a failing store throws (a `Refusal`).
  */
-import type { Kernel } from '../core/kernel.js';
+import type { Kernel, Sieve } from '../core/kernel.js';
 import { BATCH_BYTES_MAX } from '../core/limits/limits.js';
 import { MARKS } from '../core/record/record-marks.js';
 import type { BatchReader } from '../segment/batch.js';
@@ -78,6 +78,12 @@ export class FrameCursor {
    */
   readAheadBytes = Number.POSITIVE_INFINITY;
 
+  /**
+   * Marks the records that no filter can match, whose bytes may then be missing. `open` sets it to null. A change
+   * doesn't affect frames that were read ahead.
+   */
+  sieve: Sieve | null = null;
+
   /** Bytes that a crash left behind in this segment and that were skipped. */
   skippedBytes = 0;
 
@@ -95,6 +101,7 @@ export class FrameCursor {
   options: CursorOptions = WHOLE_SEGMENT;
   #previousOffset = -1;
   #isNextReadShort = false;
+  #siftsRows = true;
   #final: CursorStatus = CURSOR_END;
   #isFinal = true;
   readonly #gapless = new GaplessOrder();
@@ -129,6 +136,8 @@ export class FrameCursor {
   #start(source: SegmentSource, reader: FrameReader | BatchReader, options: CursorOptions, mark: CursorMark): void {
     this.#loaded.open(source);
     this.options = options;
+    this.sieve = null;
+    this.#siftsRows = !(reader.unpacks === true && reader.sifts === true);
     const named = mark.position === 0 ? options.firstOffset : undefined;
     this.#gapless.begin(options.isGapless === true && reader.unpacks !== true, named);
     this.#previousOffset = mark.previousOffset;
@@ -239,11 +248,7 @@ export class FrameCursor {
     const loaded = this.#loaded;
     if (this.#previousOffset >= this.options.lastOffset) return this.#finish(CURSOR_END);
     for (;;) {
-      const marks = this.#feed === null ? 0 : MARKS;
-      if (
-        rows.next < rows.count ||
-        rows.read(this.#reader, this.bytes, loaded.at, loaded.end, marks, this.#gapless.isChecked)
-      ) {
+      if (rows.next < rows.count || this.#readRows()) {
         rows.take(frame);
         return this.#accept();
       }
@@ -307,6 +312,18 @@ export class FrameCursor {
     mark.previousOffset = this.#previousOffset;
   }
 
+  #readRows(): boolean {
+    const { rows, kernel, sieve } = this;
+    const { at, end } = this.#loaded;
+    const marks = this.#feed === null ? 0 : MARKS;
+    if (!rows.read(this.#reader, this.bytes, at, end, marks, this.#gapless.isChecked)) return false;
+    if (sieve !== null && this.#siftsRows) {
+      kernel!.useSieve(sieve);
+      kernel!.exports.siftRows(rows.count);
+    }
+    return true;
+  }
+
   #openBatches(reader: BatchReader, mark: CursorMark): void {
     const feed = this.#batches;
     this.#feed = feed;
@@ -323,6 +340,7 @@ export class FrameCursor {
   #fill(feed: BatchFeed): CursorStatus {
     this.rows.forget(this.#reader);
     this.#loaded.window.reserve(0, 0, 0);
+    this.kernel?.useSieve(this.sieve);
     let status = feed.next(this.#loaded.window.bytes, Math.min(this.#loaded.window.capacity, INLINE_CHUNK_BYTES));
     if (feed.needed > 0) {
       this.#loaded.window.reserve(feed.needed, 0, 0);

@@ -21,12 +21,12 @@ const ROWS: usize = <usize>FRAME_ROWS;
 const TIMESTAMP_LOW_AT: usize = FRAMES_AT + ROWS * 8;
 const TIMESTAMP_HIGH_AT: usize = TIMESTAMP_LOW_AT + ROWS * 4;
 const FRAME_START_AT: usize = TIMESTAMP_HIGH_AT + ROWS * 4;
-const PAYLOAD_START_AT: usize = FRAME_START_AT + ROWS * 4;
+export const PAYLOAD_START_AT: usize = FRAME_START_AT + ROWS * 4;
 export const PAYLOAD_END_AT: usize = PAYLOAD_START_AT + ROWS * 4;
 export const FRAME_END_AT: usize = PAYLOAD_END_AT + ROWS * 4;
 const PAYLOAD_REASON_AT: usize = FRAME_END_AT + ROWS * 4;
 export const HEADER_REASON_AT: usize = PAYLOAD_REASON_AT + ROWS;
-const MARKS_AT: usize = HEADER_REASON_AT + ROWS;
+export const MARKS_AT: usize = HEADER_REASON_AT + ROWS;
 
 /**
  * Reads up to `most` frames (at most FRAME_ROWS) from `at`…`end` of the window, and returns how many it read. `marks`

@@ -225,6 +225,15 @@ function readKey(start: usize, end: usize, slot: i32, cell: u32): bool {
   return true;
 }
 
+/** True if the entry whose key and value fields begin at these addresses is valid. Both must lie within the block. */
+export function isEntry(key: usize, value: usize): bool {
+  const keyLength = load<u32>(key, 1);
+  const valueLength = load<u32>(value, 1);
+  const kind = <u32>load<u8>(value);
+  if (<u32>load<u8>(key) != TEXT || kind == 0 || !isFieldLength(keyLength) || !isFieldLength(valueLength)) return false;
+  return isText(key + PREFIX_BYTES, keyLength) && isValue(kind, value + PREFIX_BYTES, valueLength);
+}
+
 function isFieldLength(length: u32): bool {
   return length - 1 < FIELD_BYTES_MAX;
 }

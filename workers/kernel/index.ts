@@ -50,6 +50,8 @@ export {
   ROW_ANSWERS_BYTES,
   ROW_IMAGE_AT,
   ROW_IMAGE_BYTES,
+  SIEVE_AT,
+  SIEVE_BYTES,
   TAPE_AT,
   TAPE_BYTES,
   TAPE_CELLS,
@@ -78,5 +80,6 @@ export { walkProtobuf } from './protobuf/protobuf';
 export { printProtobufKey } from './protobuf/protobuf-maps';
 export { beginProtobufValue, writeProtobufTape, writeProtobufTapePart } from './protobuf/protobuf-tape';
 export { judgeRows } from './row-filters';
+export { NAMES_AT, readNames, siftRows } from './sieve/sieve';
 export { unpackSnappy } from './snappy';
 export { hasXxh3 } from './xxh3';

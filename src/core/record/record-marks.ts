@@ -11,6 +11,8 @@ export const MARK_ODD_HEADERS = 2;
 export const MARK_KEY_LAST = 4;
 /** The broker kept no timestamp for the record; the field is 0. */
 export const MARK_NO_TIMESTAMP = 8;
+/** No filter of the pass can match the record (`filter/sieve/`). Its frame has the right sizes, but may lack the bytes. */
+export const MARK_RULED_OUT = 16;
 
 /** All marks. */
-export const MARKS = MARK_NULL_PAYLOAD | MARK_ODD_HEADERS | MARK_KEY_LAST | MARK_NO_TIMESTAMP;
+export const MARKS = MARK_NULL_PAYLOAD | MARK_ODD_HEADERS | MARK_KEY_LAST | MARK_NO_TIMESTAMP | MARK_RULED_OUT;

@@ -13,7 +13,7 @@
  */
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
-import type { FrameTable } from '../../core/kernel.js';
+import type { FrameTable, Sieve } from '../../core/kernel.js';
 import { pathKey } from '../../core/record/path.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
@@ -104,6 +104,13 @@ export interface Program {
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number;
   /** How many evaluations the last `skipRejected` made on the records that it skipped. */
   readonly evaluatedInSkipping: number;
+  /**
+   * Returns the sieve for a pass in which only these filters are ever active (by default all), or null if they have
+   * none. `select` gives no candidates for a record that it ruled out. Call it for each task.
+   */
+  sieveFor(filters?: readonly number[]): Sieve | null;
+  /** How many records of the last `select` (0 or 1) or `skipRejected` were rejected without being validated. */
+  readonly unvalidated: number;
 }
 
 /** A program that also shows its values and truths, for columns. */
@@ -391,6 +398,12 @@ class FilterProgram implements InspectableProgram {
 
   get work(): number {
     return this.record.work;
+  }
+
+  readonly unvalidated = 0;
+
+  sieveFor(): Sieve | null {
+    return null;
   }
 
   get evaluatedInSkipping(): number {

@@ -1,0 +1,157 @@
+/**
+ * Rules out records that no filter of the pass can match, before they are parsed (docs/architecture.md).
+ *
+ * The probes depend on how a record is encoded. So a record is ruled out only if the host has approved its *envelope*:
+ * the headers that name a codec or a schema, and the bytes that the payload begins with.
+ * `src/filter/sieve/image.ts` writes these at SIEVE_AT. Legs are given by their distance from there, or 0 for none:
+ *
+ *     head      envelopes u32 (0 turns the sieve off) | depth to validate to u32, or 0 | most payload bytes u32 |
+ *               most header bytes u32 | leg for the header block u32 | length of its shortest number u32 | unused × 8
+ *     envelope  allowed bytes after the prefix, a bit each × 32 | first leg u32 | second leg u32 | length of the prefix
+ *               u32 | length of the naming headers u32 | prefix × 80 | naming headers × 256
+ */
+import { copySpan } from '../byte-spans';
+import { FRAME_END_AT, MARKS_AT, PAYLOAD_END_AT, PAYLOAD_START_AT } from '../frames';
+import { isEntry } from '../headers';
+import { mapPayload } from '../json/json-bitmaps';
+import { SIEVE_AT, WINDOW_AT } from '../layout';
+import { mayHold } from './legs';
+
+/** `src/core/record/record-marks.ts`. */
+export const MARK_RULED_OUT: u8 = 16;
+
+const ENVELOPES: usize = SIEVE_AT + 32;
+const ENVELOPE_BYTES: usize = 384;
+const PREFIX: usize = 48;
+const NAMES: usize = 128;
+const NAMES_BYTES_MAX: usize = 256;
+
+/** One in so many records that aren't validated is let through, so that a wrong codec shows. It costs 1 ns a record. */
+const SAMPLE_EVERY: u32 = 1024;
+let unvalidated: u32 = 0;
+
+/** Kind and length in front of every header key and value. */
+const FIELD_PREFIX: usize = 5;
+
+/** The naming headers that `readNames` found. */
+export const NAMES_AT: usize = memory.data(<i32>NAMES_BYTES_MAX + 16, 16);
+
+export function isSifting(): bool {
+  return load<u32>(SIEVE_AT) != 0;
+}
+
+/** False if `rulesOut` needs only those headers for which `isNamingKey` is true. */
+export function siftsAllHeaders(): bool {
+  return load<u32>(SIEVE_AT, 16) != 0;
+}
+
+/** Marks those of the first `count` rows of the frame table that are ruled out. */
+export function siftRows(count: i32): void {
+  if (!isSifting()) return;
+  for (let row: usize = 0; row < <usize>count; row++) {
+    const payload = WINDOW_AT + <usize>load<u32>(row << 2, PAYLOAD_START_AT);
+    const headers = WINDOW_AT + <usize>load<u32>(row << 2, PAYLOAD_END_AT);
+    const end = WINDOW_AT + <usize>load<u32>(row << 2, FRAME_END_AT);
+    if (rulesOut(payload, headers, headers, end, true))
+      store<u8>(row, load<u8>(row, MARKS_AT) | MARK_RULED_OUT, MARKS_AT);
+  }
+}
+
+/**
+ * Takes addresses. The header block is that of a plain frame. `isStored` is true if it comes from a file as it is, and
+ * so may be malformed.
+ */
+export function rulesOut(payload: usize, end: usize, headers: usize, headersEnd: usize, isStored: bool): bool {
+  if (end - payload > <usize>load<u32>(SIEVE_AT, 8)) return false;
+  const envelope = envelopeOf(payload, end, readNames(headers, headersEnd, isStored));
+  if (envelope == 0) return false;
+  const datum = payload + <usize>load<u32>(envelope, 40);
+  if (holds(load<u32>(envelope, 32), datum, end) && holds(load<u32>(envelope, 36), datum, end)) return false;
+  if (siftsAllHeaders() && mayBeInHeaders(headers, headersEnd)) return false;
+  const depth = load<i32>(SIEVE_AT, 4);
+  if (depth == 0) return ++unvalidated % SAMPLE_EVERY != 0;
+  return (load<u8>(datum) & 0xdf) == 0x5b && mapPayload(datum, end, depth);
+}
+
+function holds(leg: u32, start: usize, end: usize): bool {
+  return leg == 0 || mayHold(SIEVE_AT + <usize>leg, start, end);
+}
+
+/** True for `agdx.ct`, `agdx.sid` and the keys in `src/core/record/schema-headers.ts`, and for a few others. */
+export function isNamingKey(key: usize): bool {
+  const head = load<u32>(key);
+  const more = load<u16>(key, 4);
+  if (head == 0x78646761) return more == 0x632e || more == 0x732e; // agdx.c, agdx.s
+  return head == 0x61765f5f || head == 0x656b5f5f || (head == 0x63697061 && more == 0x7275); // __va, __ke, apicur
+}
+
+/** Copies the naming headers of a block to NAMES_AT. Returns their length, or −1 if the block is malformed or they are too long. */
+export function readNames(at: usize, end: usize, isStored: bool): i32 {
+  let length: usize = 0;
+  while (at < end) {
+    const value = pastField(at, end);
+    const next = pastField(value, end);
+    if (next > end || (isStored && !isEntry(at, value))) return -1;
+    if (isNamingKey(at + FIELD_PREFIX)) {
+      if (next - at > NAMES_BYTES_MAX - length) return -1;
+      copySpan(NAMES_AT + length, at, next - at);
+      length += next - at;
+    }
+    at = next;
+  }
+  return <i32>length;
+}
+
+/** Returns more than `end` if the field doesn't fit. */
+function pastField(at: usize, end: usize): usize {
+  return at + FIELD_PREFIX + min(<usize>load<u32>(at, 1), end - min(at, end));
+}
+
+/** Returns the approved envelope of the record, or 0. */
+function envelopeOf(payload: usize, end: usize, namesLength: i32): usize {
+  const past = ENVELOPES + <usize>load<u32>(SIEVE_AT) * ENVELOPE_BYTES;
+  for (let envelope = ENVELOPES; envelope < past; envelope += ENVELOPE_BYTES) {
+    const prefixLength = <usize>load<u32>(envelope, 40);
+    if (load<i32>(envelope, 44) != namesLength || prefixLength >= end - payload) continue;
+    const byte = <usize>load<u8>(payload + prefixLength);
+    if ((((<usize>load<u8>(envelope + (byte >> 3))) >> (byte & 7)) & 1) == 0) continue;
+    if (isSame(envelope + PREFIX, payload, prefixLength) && isSame(envelope + NAMES, NAMES_AT, <usize>namesLength))
+      return envelope;
+  }
+  return 0;
+}
+
+function isSame(one: usize, other: usize, length: usize): bool {
+  for (let at: usize = 0; at < length; at += 16) {
+    const differs = ~i8x16.bitmask(i8x16.eq(v128.load(one + at), v128.load(other + at)));
+    if (<usize>ctz(differs) < min<usize>(16, length - at)) return false;
+  }
+  return true;
+}
+
+/**
+ * True if a `search` may find its text in the key or a header. It may also be in a number that a header has in binary,
+ * or in a key that is read with a schema.
+ */
+function mayBeInHeaders(start: usize, end: usize): bool {
+  if (end - start > <usize>load<u32>(SIEVE_AT, 12)) return true;
+  for (let at = start; at < end;) {
+    const value = pastField(at, end);
+    const kind = load<u8>(value);
+    const length = load<u32>(value, 1);
+    const printedMax: u32 = kind < 4 ? 0 : kind < 14 ? 3 * length + 1 : kind < 16 ? 32 : 0;
+    if (printedMax >= load<u32>(SIEVE_AT, 20) || namesKeySchema(at + FIELD_PREFIX, value + FIELD_PREFIX, length))
+      return true;
+    at = pastField(value, end);
+  }
+  return start < end && holds(load<u32>(SIEVE_AT, 16), start, end);
+}
+
+/** True for a header that names the key's schema, and for a key that begins like a prefix and is no small long. */
+function namesKeySchema(key: usize, value: usize, length: u32): bool {
+  const head = load<u32>(key);
+  if (head == 0x656b5f5f || (head == 0x63697061 && load<u8>(key, 9) == 0x6b)) return true; // __ke, apic…k
+  if (head != 0x6b66616b || length < 5) return false; // kafk
+  const first = load<u8>(value);
+  return first == 1 || first == 0xc3 || (first == 0 && (length > 8 || load<u32>(value, 1) != 0));
+}
