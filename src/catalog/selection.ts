@@ -25,6 +25,17 @@ export function allowsMoreSchemas(before: Definition, after: Definition): boolea
   return to.listed.size === 0 || (from.listed.size > 0 && [...from.listed].every((schema) => to.listed.has(schema)));
 }
 
+/** Returns what a filter with these `options` does if `validate` is asked of it. A `pass` policy implies `all`. */
+export function validationOf(options: Definition['options'], validate: unknown): 'all' | 'candidates' {
+  const [, fault, foreign, mismatch] = JSON.parse(options) as Options;
+  return validate === 'candidates' && ![fault, foreign, mismatch].includes('pass') ? validate : 'all';
+}
+
+/** Returns the revision as a view runs it. */
+export function inView<Saved extends Definition>(revision: Saved): Saved {
+  return { ...revision, beside: { validate: 'candidates', ...revision.beside } };
+}
+
 /** As `optionsOf` in `scan/compile/compile.ts` writes them. */
 type Options = [
   codec: string,

@@ -40,6 +40,8 @@ export interface ScanPage {
   readonly dropped: number;
   /** Those of `rejected` and `dropped` that the filter didn't say no to, by reason. Undefined if there are none. */
   readonly leftOut?: LeftOut | undefined;
+  /** With `validate: 'candidates'`: those of `rejected` that weren't validated. Undefined if there are none. */
+  readonly unvalidated?: number | undefined;
   /** The warnings of `validate`, on the first page of a filter that the request brought. */
   readonly warnings?: readonly Warning[] | undefined;
   readonly examinedBytes: number;
@@ -92,6 +94,7 @@ export function pageOf(wire: WirePage, wanted: Wanted): ScanPage {
     unevaluatedCount: wire.unevaluated_count,
     dropped: wire.dropped,
     leftOut: wire.left_out,
+    unvalidated: wire.unvalidated,
     examinedBytes: wire.examined_bytes,
     nextScanOffset: wire.next_scan_offset,
     safeAckOffset: wire.safe_ack_offset,

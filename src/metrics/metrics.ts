@@ -33,6 +33,7 @@ export interface SliceFigures {
   /** By reason name. */
   readonly faults: Readonly<Record<string, number>>;
   readonly leftOut: Readonly<Record<string, number>>;
+  readonly unvalidated: number;
   readonly stagesMs: Readonly<Record<'read' | 'decode' | 'evaluate' | 'encode', number>>;
   readonly compileMs: number;
   readonly filterCacheHits: number;
@@ -109,6 +110,7 @@ export class Metrics {
     for (const [reason, count] of Object.entries(figures.faults)) this.add('record_faults_total', { reason }, count);
     for (const [reason, count] of Object.entries(figures.leftOut))
       this.add('records_left_out_total', { reason }, count);
+    this.add('records_unvalidated_total', {}, figures.unvalidated);
     this.add('bytes_examined_total', {}, figures.bytesExamined);
     this.add('bytes_returned_total', {}, figures.bytesReturned);
     this.add('bytes_avoided_total', {}, figures.bytesExamined - figures.bytesReturned);

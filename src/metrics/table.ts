@@ -113,6 +113,7 @@ export const METRICS = {
   records_left_out_total: counter('Records of scans and fetches that were left out although no filter said no', {
     reason: SHOWN_REASONS,
   }),
+  records_unvalidated_total: counter('Records of scans and fetches that were rejected without being validated'),
   bytes_examined_total: counter('Stored frame bytes of examined pairs'),
   bytes_returned_total: counter('Stored frame bytes of delivered pairs'),
   bytes_avoided_total: counter('Stored frame bytes examined and not delivered'),

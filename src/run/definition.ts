@@ -4,6 +4,7 @@
  * entry and goes through the same checks.
  */
 import type { Definition } from '../catalog/catalog.js';
+import { validationOf } from '../catalog/selection.js';
 import { writtenOptions, type DefineRequest } from '../scan/plan/plan-filter.js';
 import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
@@ -14,8 +15,11 @@ export type { DefineRequest };
  * `validate` is there only if it was given, so that earlier releases can run all other filters.
  */
 export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter): Definition {
-  const { canonical, digest, options, validate } = compiled;
-  const beside = { ...writtenOptions(filter), ...(filter.validate && { validate }) };
+  const { canonical, digest, options } = compiled;
+  const beside = {
+    ...writtenOptions(filter),
+    ...(filter.validate && { validate: validationOf(options, filter.validate) }),
+  };
   return { dialect: filter.dialect, filter_text: canonical, digest, options, beside };
 }
 

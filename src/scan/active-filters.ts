@@ -48,7 +48,9 @@ const FARTHEST_BYTES = 8;
 /** The rest of the last record's stamp. */
 const LAST_FINGERPRINT = 9;
 const LAST_TIMESTAMP = 10;
-const CELLS = 11;
+/** Those of RECORDS that weren't validated. */
+const UNVALIDATED = 11;
+const CELLS = 12;
 
 export class ActiveFilters {
   /** The number of active filters. */
@@ -65,6 +67,7 @@ export class ActiveFilters {
   /** Per filter: the totals up to which it is settled, and the totals at which its budgets run out. */
   private readonly settledRecords: Float64Array;
   private readonly settledBytes: Float64Array;
+  private readonly settledUnvalidated: Float64Array;
   private readonly lastRecords: Float64Array;
   private readonly lastBytes: Float64Array;
   readonly waiting: WaitingFilters;
@@ -87,6 +90,7 @@ export class ActiveFilters {
     this.isActive = new Uint8Array(count);
     this.settledRecords = new Float64Array(count);
     this.settledBytes = new Float64Array(count);
+    this.settledUnvalidated = new Float64Array(count);
     this.lastRecords = new Float64Array(count);
     this.lastBytes = new Float64Array(count);
     for (let filter = 0; filter < count; filter++) {
@@ -193,12 +197,13 @@ export class ActiveFilters {
 
   /**
    * Advances the totals by `records` and `bytes`, ending at `frame`. Every active filter rejected these records, unless
-   * `take` was called for it on the last one.
+   * `take` was called for it on the last one. `unvalidated` of them weren't validated.
    */
-  passed(frame: Frame, place: FramePlace, records: number, bytes: number): void {
+  passed(frame: Frame, place: FramePlace, records: number, bytes: number, unvalidated = 0): void {
     const { pass } = this;
     pass[RECORDS]! += records;
     pass[BYTES]! += bytes;
+    pass[UNVALIDATED]! += unvalidated;
     pass[LAST_OFFSET] = frame.offset;
     pass[LAST_SEGMENT] = place.segment;
     pass[LAST_POSITION] = place.position;
@@ -343,6 +348,10 @@ export class ActiveFilters {
     const { counters } = context;
     counters.rejected += records;
     counters.bytesExamined += bytes;
+    const unvalidated = pass[UNVALIDATED]! - this.settledUnvalidated[filter]!;
+    this.settledUnvalidated[filter] = pass[UNVALIDATED]!;
+    table.countUnvalidated(filter, unvalidated);
+    counters.unvalidated += unvalidated;
   }
 
   private stop(filter: number, ending: Ending): void {
@@ -361,6 +370,7 @@ export class ActiveFilters {
     this.program.setActive(filter, true);
     this.settledRecords[filter] = pass[RECORDS]!;
     this.settledBytes[filter] = pass[BYTES]!;
+    this.settledUnvalidated[filter] = pass[UNVALIDATED]!;
     this.lastRecords[filter] = pass[RECORDS]! + budgets.examined - table.examined(filter);
     this.lastBytes[filter] = pass[BYTES]! + budgets.examinedBytes - table.examinedBytes(filter);
     this.trackBudgets(filter);

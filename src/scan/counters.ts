@@ -22,6 +22,7 @@ export function noCounters(): SliceCounters {
     skippedByIndex: 0,
     faults: {},
     leftOut: {},
+    unvalidated: 0,
     stagesMs: { read: 0, decode: 0, evaluate: 0, encode: 0 },
     compileMs: 0,
     filterCacheHits: 0,

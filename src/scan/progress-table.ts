@@ -51,9 +51,9 @@ const STAMP_FINGERPRINT = 17;
 const STAMP_TIMESTAMP = 18;
 /** The hint's proof, NO_PROOF, or MOVED if the hint has changed since the last page. */
 const HINT_PROOF = 19;
-/** The counts for the response, then the same for the open page: six, and one for each reason to leave a record out. */
+/** The counts for the response, then the same for the open page: seven, and one for each reason to leave a record out. */
 const COUNTS = 20;
-const COUNTS_LENGTH = 6 + (REASON_NAMES.length - 1);
+const COUNTS_LENGTH = 7 + (REASON_NAMES.length - 1);
 const PAGE_COUNTS = COUNTS + COUNTS_LENGTH;
 const COLUMNS = PAGE_COUNTS + COUNTS_LENGTH;
 
@@ -67,8 +67,9 @@ export const UNEVALUATED = 3;
 export const DROPPED = 4;
 const EXAMINED = 0;
 const EXAMINED_BYTES = 5;
+const UNVALIDATED = 6;
 /** Plus a reason, which is at least 1. */
-const LEFT_OUT = 5;
+const LEFT_OUT = 6;
 
 export type CountColumn = typeof MATCHED | typeof REJECTED_COUNT | typeof UNEVALUATED | typeof DROPPED;
 
@@ -210,6 +211,12 @@ export class ProgressTable {
     this.cells[filter * COLUMNS + PAGE_COUNTS + LEFT_OUT + reason]! += 1;
   }
 
+  /** Notes that so many of the rejected records weren't validated. */
+  countUnvalidated(filter: number, records: number): void {
+    this.cells[filter * COLUMNS + COUNTS + UNVALIDATED]! += records;
+    this.cells[filter * COLUMNS + PAGE_COUNTS + UNVALIDATED]! += records;
+  }
+
   /** Returns the offset at which a continuation resumes, or −1. */
   nextOffset(filter: number): number {
     return this.cells[filter * COLUMNS + NEXT_OFFSET]!;
@@ -347,6 +354,7 @@ export class ProgressTable {
       unevaluated_count: cells[at + UNEVALUATED]!,
       dropped: cells[at + DROPPED]!,
       ...(leftOut && { left_out: leftOut }),
+      ...(cells[at + UNVALIDATED]! > 0 && { unvalidated: cells[at + UNVALIDATED]! }),
       examined_bytes: cells[at + EXAMINED_BYTES]!,
     };
   }

@@ -145,7 +145,7 @@ export class RecordLoop {
         else if (reason !== NO_REASON) activeFilters.leaveOut(filter, reason);
         control.evaluatedOn(frame.frameEnd - frame.frameStart, program.work);
       }
-      activeFilters.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart);
+      activeFilters.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart, program.unvalidated);
     }
     if (control.isCheckDue) this.setReadAhead();
     return taking > 0;
@@ -229,7 +229,7 @@ export class RecordLoop {
     const evaluated = program.evaluatedInSkipping;
     context.counters.skippedByIndex += activeFilters.activeCount * count - evaluated;
     this.noteFrame();
-    activeFilters.passed(cursor.frame, this.place, count, bytes);
+    activeFilters.passed(cursor.frame, this.place, count, bytes, program.unvalidated);
     if (evaluated > 0) control.evaluated(evaluated);
     if (control.isCheckDue) this.setReadAhead();
     return true;

@@ -82,6 +82,7 @@ export interface FilterTotals {
   unevaluated_count: number;
   dropped: number;
   left_out?: LeftOut;
+  unvalidated?: number;
   examined_bytes: number;
 }
 
@@ -164,7 +165,7 @@ export interface PageOut {
   readonly bytes: Uint8Array;
   readonly stop: StopName;
   readonly fault?: PageFault | undefined;
-  readonly counts: { readonly examined: number; readonly leftOut?: LeftOut };
+  readonly counts: { readonly examined: number; readonly unvalidated?: number; readonly leftOut?: LeftOut };
   /** The page's `safe_ack_offset` and `log_identity`, if it has both. */
   readonly end?: { readonly offset: number; readonly logIdentity: string };
 }
@@ -187,6 +188,8 @@ export interface SliceCounters {
   faults: Record<string, number>;
   /** The part of `rejected` and `dropped` that no filter said no to, by reason. */
   leftOut: Record<string, number>;
+  /** The part of `rejected` that wasn't validated. */
+  unvalidated: number;
   /** Milliseconds by stage. */
   stagesMs: { read: number; decode: number; evaluate: number; encode: number };
   compileMs: number;
@@ -258,8 +261,6 @@ export interface DefinedFilter {
   readonly digest: string;
   /** The other options that decide the selection, as the canonical text that continuations are bound to. */
   readonly options: string;
-  /** The value that is in effect. */
-  readonly validate: 'all' | 'candidates';
 }
 
 export interface TestTask {

@@ -124,6 +124,8 @@ export class Merge {
       const { leftOut } = this.totals;
       this.totals.examined += examined;
       this.totals.examinedBytes += bytes;
+      for (const { unvalidated } of pages)
+        if (unvalidated !== undefined) this.totals.unvalidated = (this.totals.unvalidated ?? 0) + unvalidated;
       if (replyOf(this.#query) === 'count') this.totals.matched += sumOf(pages, 'matched');
       for (const [reason, count] of pages.flatMap((page) => Object.entries(page.left_out ?? {})))
         leftOut[reason] = (leftOut[reason] ?? 0) + count;

@@ -64,6 +64,8 @@ export interface SearchTotals {
   deleted: number;
   /** As in a page. Broken records are not among them. */
   leftOut: LeftOut;
+  /** As in a page. */
+  unvalidated?: number;
 }
 
 export interface SearchStatus {

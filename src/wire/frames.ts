@@ -8,7 +8,7 @@
 import Type from 'typebox';
 import { PagePolicySchema } from './policy.js';
 import { STOP_NAMES } from '../core/stop-names.js';
-import { BudgetsSchema, LeftOutSchema, PageFaultSchema } from './page.js';
+import { BudgetsSchema, LeftOutSchema, PageFaultSchema, UNVALIDATED_MEMBER } from './page.js';
 import { Uint53, words } from './primitives.js';
 import { ProblemSchema } from './problem.js';
 import { WARNINGS_MEMBER } from './warnings.js';
@@ -43,6 +43,7 @@ export const TotalsSchema = Type.Object({
   unevaluated_count: Uint53,
   dropped: Uint53,
   left_out: Type.Optional(LeftOutSchema),
+  ...UNVALIDATED_MEMBER,
   examined_bytes: Uint53,
 });
 

@@ -3,7 +3,7 @@
  */
 import Type from 'typebox';
 import { GroupObjectSchema } from './catalog.js';
-import { FAULT_SCHEMA_MEMBERS, LeftOutSchema } from './page.js';
+import { FAULT_SCHEMA_MEMBERS, LeftOutSchema, UNVALIDATED_MEMBER } from './page.js';
 import { Uint53 } from './primitives.js';
 
 const Figure = (description: string) => Type.Optional(Type.Integer({ minimum: 0, description }));
@@ -70,8 +70,11 @@ const REPLICA_MEMBERS = {
   waiting: Type.Optional(
     Type.Array(PartitionWaitSchema, { description: "The partitions that wait in this replica's Kafka listener." }),
   ),
-  examined: Figure("With `left_out`: the records that this replica has judged under the group's present policy."),
+  examined: Figure(
+    'With `left_out` or `unvalidated`: the records that this replica has judged under the present policy.',
+  ),
   left_out: Type.Optional(LeftOutSchema),
+  ...UNVALIDATED_MEMBER,
   mostly_left_out: Type.Optional(
     Type.Literal(true, { description: 'All or nearly all of the recent records were left out.' }),
   ),

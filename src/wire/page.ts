@@ -42,6 +42,15 @@ export const LeftOutSchema = Type.Unsafe<LeftOut>({
 });
 export type LeftOut = Record<string, number>;
 
+export const UNVALIDATED_MEMBER = {
+  unvalidated: Type.Optional(
+    Type.Integer({
+      minimum: 1,
+      description: 'With `validate: candidates`: the rejected records that were not validated.',
+    }),
+  ),
+} as const;
+
 /** Details for the stops `fault`, `oversized_record` and `corrupt`. The members present depend on the stop. */
 export const PageFaultSchema = Type.Object({
   offset: Type.Optional(Uint53),
@@ -121,6 +130,7 @@ const PAGE_MEMBERS = {
   unevaluated_count: Uint53,
   dropped: Uint53,
   left_out: Type.Optional(LeftOutSchema),
+  ...UNVALIDATED_MEMBER,
   examined_bytes: Uint53,
   next_scan_offset: Type.Optional(Uint53),
   safe_ack_offset: Type.Optional(Uint53),

@@ -52,6 +52,7 @@ export const ViewStatusSchema = Type.Object(
     ...ViewObjectSchema.properties,
     address: Type.String({ description: 'The `HOST:PORT` at which consumers read the view.' }),
     revision: Type.Optional(Type.Object(RevisionSchema.properties, { description: 'Requires `filter:read`.' })),
+    validate: Type.Optional(words(['all', 'candidates'], 'The value that is in effect. A deleted view has none.')),
     saved_filter: Type.Optional(
       Type.String({ description: "With `revision`: its filter's name, if it is a saved one." }),
     ),

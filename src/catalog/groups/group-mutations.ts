@@ -70,7 +70,8 @@ export async function configureGroup(change: Change, asked: Asked<'configure_gro
  * Returns the revision to bind, or undefined if the binding stays. `row` is missing for an identity that is yet to
  * begin. A new definition is saved in the key's own filter, so this must be the last step that can refuse.
  *
- * A binding with the same selection stays, even to another revision. `replace` binds exactly what is asked for.
+ * A binding with the same selection stays, even to another revision, unless its `validate` differs. `replace` binds
+ * exactly what is asked for.
  */
 export async function chooseFilter(
   change: Change,
@@ -82,7 +83,12 @@ export async function chooseFilter(
   const wanted =
     'definition' in use ? encodeDefinition(use.definition) : await readBindable(sql, use.filter_id, use.revision);
   if (row !== undefined && !replace) await refuseOtherSelection(sql, row, wanted);
-  const fits = ({ beside }: Definition): boolean => named_codec === undefined || beside['codec'] === named_codec;
+  const { validate } = wanted.definition.beside;
+  // A consumer that sends its filter at each start, without `validate`, must not undo what an administrator chose.
+  const setsValidate = validate !== undefined || replace === true || 'filterId' in wanted;
+  const fits = ({ beside }: Definition): boolean =>
+    (named_codec === undefined || beside['codec'] === named_codec) &&
+    (!setsValidate || beside['validate'] === validate);
   const binding = row?.ran?.selection === wanted.selection ? row.group.binding : undefined;
   if (binding !== undefined && fits(await readRevision(sql, binding.filter_id, binding.revision))) {
     const isAsked =
@@ -270,7 +276,7 @@ export async function setBinding(
     identity,
   );
   // A fault names its revision, so it would otherwise count again if the group came back to that.
-  if (ran?.selection !== to.selection)
+  if (ran?.selection !== to.selection || (await changesValidate(change.sql, group, to)))
     await change.sql.run('UPDATE group_faults SET is_reset = 1 WHERE identity = ?', identity);
   return {
     ...group,
@@ -283,6 +289,11 @@ export async function setBinding(
     },
     changed_at: changedAt,
   };
+}
+
+async function changesValidate(sql: Sql, { binding }: GroupObject, to: Bindable): Promise<boolean> {
+  const before = binding && (await readRevision(sql, binding.filter_id, binding.revision));
+  return before?.beside['validate'] !== to.definition.beside['validate'];
 }
 
 async function clearBinding(change: Change, { group, identity }: GroupRow): Promise<GroupObject> {

@@ -10,6 +10,7 @@ import type { GroupKey, Policy } from '../catalog.js';
 import type { Sql } from '../db/database.js';
 import { checkIdentity, refuseMissing } from './groups.js';
 import { groupRowOf, integerOf, revisionOf } from '../rows.js';
+import { inView } from '../selection.js';
 
 /** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
 const SELECT_POLICY = `SELECT g.*, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
@@ -35,5 +36,5 @@ export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: stri
       `Revision ${revision.revision} of filter ${revision.filter_id} is paused. Resume it to read again.`,
     );
   }
-  return { ...about, mode: 'filtered', revision };
+  return { ...about, mode: 'filtered', revision: isViewKey(key) ? inView(revision) : revision };
 }

@@ -85,7 +85,7 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
 
 /** The lines that a status adds to `winnow group show` and `winnow view show`. */
 export function statusMembers(status: Figures, subject: Subject): Member[] {
-  const { listener, partitions, waiting = [], left_out: leftOut } = status;
+  const { listener, partitions, waiting = [], left_out: leftOut, examined, unvalidated } = status;
   const members: Member[] = [];
   if (listener !== undefined) {
     members.push(
@@ -98,12 +98,13 @@ export function statusMembers(status: Figures, subject: Subject): Member[] {
     for (const { partition_id, offset } of listener.last_offsets)
       members.push(['judged', `partition ${partition_id} up to ${offset}`]);
   }
+  if (unvalidated !== undefined) members.push(['validated', `${examined! - unvalidated} of ${examined} examined`]);
   if (leftOut !== undefined) {
     const { counts, faults } = leftOutText(leftOut);
     // A few broken records, such as one that was skipped, are no sign of a wrong codec.
     const isTelling = ({ reason }: NamedFault): boolean => reason !== 'malformed' || status.mostly_left_out === true;
     members.push(
-      ['left out', `${counts} (of ${status.examined} examined)`],
+      ['left out', `${counts} (of ${judgedText(status)})`],
       ...groupAdvice(faults.filter(isTelling), undefined, subject).map(adviceMember),
     );
   }
@@ -121,6 +122,11 @@ export function statusMembers(status: Figures, subject: Subject): Member[] {
   return members;
 }
 
+/** The records among which a broken one would have been found. */
+function judgedText({ examined, unvalidated }: Figures): string {
+  return unvalidated === undefined ? `${examined} examined` : `${examined! - unvalidated} validated`;
+}
+
 function adviceMember(advice: string): Member {
   return ['', advice];
 }
@@ -128,7 +134,7 @@ function adviceMember(advice: string): Member {
 /** The problems that `winnow kafka check` reports, each with its advice. */
 export function readerProblems(status: Figures, subject: Subject): string[] {
   const { kind, title, topic } = subject;
-  const { partitions, waiting = [], examined, left_out = {}, mostly_left_out } = status;
+  const { partitions, waiting = [], left_out = {}, mostly_left_out } = status;
   const problems: string[] = [];
   for (const { partition_id: partition, stuck, last_fault: fault } of partitions) {
     if (!stuck || fault === undefined) continue;
@@ -149,7 +155,7 @@ export function readerProblems(status: Figures, subject: Subject): string[] {
   if (mostly_left_out === true) {
     const { counts, faults } = leftOutText(left_out);
     problems.push(
-      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${examined} examined: ${counts}). ${groupAdvice(faults, undefined, subject).join(' ')}`,
+      `${title} misses nearly all recent records of ${topic}, because its filter can't judge them (of ${judgedText(status)}: ${counts}). ${groupAdvice(faults, undefined, subject).join(' ')}`,
     );
   }
   return problems;

@@ -179,6 +179,7 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
             ...group,
             examined: status?.examined,
             left_out: status?.left_out,
+            unvalidated: status?.unvalidated,
             lag: status?.offsets_in_kafka && status.lag,
           }),
         ]
@@ -240,7 +241,8 @@ async function configure(
   options: ConfigureArguments,
 ): Promise<GroupObject> {
   const { replace = false, saved } = options;
-  const before = replace && saved === undefined ? await group.info() : undefined;
+  const keepsText = replace || (options.validate !== undefined && !hasFilter(file, options));
+  const before = keepsText && saved === undefined ? await group.info() : undefined;
   const present = before?.binding && (await group.filter().get()).revision;
   const filter = await chosenFilter(filters, file, options, present);
   const how = { replace, ...(before && { ifChangedAt: before.changed_at }) };

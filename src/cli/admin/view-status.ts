@@ -36,9 +36,11 @@ function stateText(view: ViewObject & Partial<ViewStatus>): string {
 
 /** What a view is and what is wrong with it, then `more`. */
 export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: readonly Member[] = []): string[] {
-  const { name, topic, revision, saved_filter, problems = [] } = view;
+  const { name, topic, revision, saved_filter, validate, problems = [] } = view;
   const resume = resumeHint(view);
-  const options = Object.entries(revision?.beside ?? {}).map(([option, value]) => `${option}=${String(value)}`);
+  const options = Object.entries({ ...revision?.beside, ...(validate && { validate }) }).map(
+    ([option, value]) => `${option}=${String(value)}`,
+  );
   return memberLines([
     ['view', name],
     ['topic', topic],

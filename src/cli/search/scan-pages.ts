@@ -4,6 +4,7 @@
  * Invariant: the report's counts are the sums over all pages, so examined = matched + rejected + unevaluated + dropped.
  */
 import { type Problem, Refusal } from '../../core/error-codes.js';
+import { brokenOf } from '../../core/record/fault-advice.js';
 import type { EndFrame, ProgressFrame } from '../../wire/frames.js';
 import type { LeftOut, PageFrame } from '../../wire/page.js';
 import { addLeftOut, type Adviser, leftOutLines, schemaText, SERVICE_ADVISER, withAdvice } from '../faults.js';
@@ -23,6 +24,7 @@ export class ScanReport {
   unevaluated = 0;
   dropped = 0;
   readonly leftOut: LeftOut = {};
+  unvalidated = 0;
   examinedBytes = 0;
   nextScanOffset: number | undefined;
   tornBytes = 0;
@@ -44,6 +46,10 @@ export class ScanReport {
     ];
     if (this.dropped > 0)
       lines.push('  With the fault policy stop, the scan says what is wrong with the first dropped record.');
+    // Only `validate: candidates` rejects a broken record.
+    if (brokenOf(this.leftOut) > this.dropped)
+      lines.push('  The codec may be wrong. With --validate all and the fault policy stop, the scan says why.');
+    if (this.unvalidated > 0) lines.push(`${figure(this.unvalidated)} of the rejected records were not validated`);
     if (this.tornBytes > 0) lines.push(`the file ends in an unfinished frame of ${figure(this.tornBytes)} bytes`);
     if (this.trouble !== undefined) lines.push(withAdvice(this.trouble, this.fault, advise));
     return lines;
@@ -115,6 +121,7 @@ export class PageSink implements LiveSink {
     report.unevaluated += page.unevaluated_count;
     report.dropped += page.dropped;
     addLeftOut(report.leftOut, page.left_out);
+    report.unvalidated += page.unvalidated ?? 0;
     report.examinedBytes += page.examined_bytes;
     if (page.next_scan_offset !== undefined) report.nextScanOffset = page.next_scan_offset + shift;
     report.tornBytes = page.torn_bytes ?? 0;

@@ -127,6 +127,11 @@ export function groupAdvice(
   return [...advice, `To leave out all such records, run ${change('--fault-policy drop')}.`, skipHint];
 }
 
+/** Counts the records that only validation finds. Under `validate: candidates`, there may be more of them. */
+export function brokenOf({ malformed = 0, too_deep = 0 }: Readonly<Record<string, number>>): number {
+  return malformed + too_deep;
+}
+
 /** For example `12 foreign_codec, 1 malformed`, and those reasons as faults to advise on. */
 export function leftOutText(leftOut: Readonly<Record<string, number>>): { counts: string; faults: NamedFault[] } {
   const sorted = Object.entries(leftOut).toSorted(([, a], [, b]) => b - a);

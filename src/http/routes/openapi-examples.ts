@@ -136,7 +136,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
       name: 'laser',
       versions: [1],
       codecs: [...COMMON_CODECS, 'headers_only'],
-      beside: [],
+      beside: ['validate'],
       limits: {
         canonical_bytes_max: 8192,
         nodes_max: 128,
@@ -155,7 +155,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
       name: 'net',
       versions: [1],
       codecs: ['json'],
-      beside: ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy', 'net_compat'],
+      beside: ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy', 'net_compat', 'validate'],
       limits: { canonical_bytes_max: 8192, filter_objects_max: 1024, text_depth_max: 127 },
     },
     {
@@ -173,6 +173,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
         'output_schema',
         'portable',
         'reader_schema',
+        'validate',
       ],
       limits: {
         source_bytes_max: 16384,
@@ -190,7 +191,15 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
       name: 'cel',
       versions: [1],
       codecs: ['auto', ...CODEC_NAMES.filter((codec) => codec !== 'auto')],
-      beside: ['codec', 'schema_refs', 'fault_policy', 'foreign_policy', 'mismatch_policy', 'reader_schema'],
+      beside: [
+        'codec',
+        'schema_refs',
+        'fault_policy',
+        'foreign_policy',
+        'mismatch_policy',
+        'reader_schema',
+        'validate',
+      ],
       limits: {
         ...CEL_LIMITS,
         header_key_bytes_max: 256,

@@ -5,6 +5,8 @@
  * Invariant: an `end` frame never stops with `end_of_range` if a partition couldn't be read. That is an `error`.
  */
 import type { Problem } from '../../core/error-codes.js';
+import { LEFT_OUT_SHARE_HIGH } from '../../core/limits/status-limits.js';
+import { brokenOf, faultAdvice } from '../../core/record/fault-advice.js';
 import { problemDocument } from '../../wire/problem.js';
 import type { SearchFrame, SearchRequest } from '../../wire/browse/search.js';
 import type { PartitionReport, SearchEnd, SearchStatus } from '../../search/query.js';
@@ -23,12 +25,24 @@ export function timeWarnings(request: SearchRequest): Pick<SearchFrame<'begin'>,
   return warnings.length === 0 ? {} : { warnings };
 }
 
+/** Under `validate: candidates`, a broken record that can't match gets no `problem` frame, so a wrong codec needs one. */
+export function codecProblem({ totals }: SearchStatus): Problem | undefined {
+  const broken = brokenOf(totals.leftOut);
+  const validated = totals.examined - (totals.unvalidated ?? 0);
+  if (broken === 0 || broken < LEFT_OUT_SHARE_HIGH * validated) return undefined;
+  const advice = `${faultAdvice({ reason: 'malformed' })} With "validate": "all", the search reports each broken record.`;
+  return {
+    code: 'conflict',
+    detail: `${broken} of the ${validated} records that were validated are broken. ${advice}`,
+  };
+}
+
 export function progressFrame(status: SearchStatus, continuation: string): SearchFrame<'progress'> {
   const { totals, shareRead, reachedUs, histogram } = status;
-  const { examined, examinedBytes, matched, broken, deleted, leftOut } = totals;
+  const { examined, examinedBytes, leftOut, ...counts } = totals;
   return {
     frame: 'progress',
-    totals: { examined, examined_bytes: examinedBytes, matched, broken, deleted, left_out: leftOut },
+    totals: { examined, examined_bytes: examinedBytes, ...counts, left_out: leftOut },
     ...(shareRead !== undefined && { share_read: shareRead }),
     ...(reachedUs !== undefined && { reached_timestamp: reachedUs }),
     ...(histogram && {

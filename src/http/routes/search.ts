@@ -28,7 +28,7 @@ import { cutWhenNotTaken, FrameStream } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { type Call, route } from '../route.js';
 import { SATELLITES } from './openapi-examples.js';
-import { inRequest, lastFrame, partitionsOf, progressFrame, timeWarnings } from './search-frames.js';
+import { codecProblem, inRequest, lastFrame, partitionsOf, progressFrame, timeWarnings } from './search-frames.js';
 import { withWarnings } from './warnings.js';
 
 /** The bad records of one reply that get a `detail`. Each costs a task, and a wrong codec makes every record bad. */
@@ -96,6 +96,7 @@ class SearchReply {
   private readonly budgets: SearchFrame<'begin'>['budgets'];
   private records!: RecordFrames;
   private detailsLeft: number;
+  private watchesCodec = false;
   private progressDueAtMs = -Infinity;
 
   constructor(call: Call, request: SearchRequest) {
@@ -145,7 +146,11 @@ class SearchReply {
     const mayPreview = request.histogram === true && request.group !== undefined ? topicAccess(trace, log) : () => true;
     return {
       log,
-      filter: Object.fromEntries(Object.entries(request).filter(([name]) => FILTER_NAMES.has(name))),
+      filter: {
+        // A saved filter runs as it was saved.
+        ...((request.group ?? request.revision) === undefined && { validate: 'candidates' }),
+        ...Object.fromEntries(Object.entries(request).filter(([name]) => FILTER_NAMES.has(name))),
+      },
       ...(schemas && { schemas }),
       order,
       offsets,
@@ -163,6 +168,11 @@ class SearchReply {
 
   private async *framesOf(event: SearchEvent): AsyncGenerator<SearchFrame | Written, void, void> {
     const { trace, clock } = this.call;
+    const ofCodec = this.watchesCodec && 'totals' in event ? codecProblem(event) : undefined;
+    if (ofCodec !== undefined) {
+      this.watchesCodec = false;
+      yield { problem: ofCodec };
+    }
     switch (event.kind) {
       case 'begin':
         return yield await this.begin(event);
@@ -196,6 +206,7 @@ class SearchReply {
     const { max_value_bytes: valueBytesMax = VALUE_BYTES_DEFAULT, raw = false, json_as_text: isText = false } = request;
     const form = { filter: spec.filters[0]!, schemas: spec.schemas, valueBytesMax, hasRaw: raw, isText };
     this.records = call.runner().recordFrames(form, request.source.topic, call.trace.shard, call.trace.gone);
+    this.watchesCodec = form.filter.validate === 'candidates';
     const partitions = partitionsOf(ranges, requestId);
     const frame = {
       frame: 'begin',

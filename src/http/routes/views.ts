@@ -6,6 +6,7 @@
  */
 import type { FilterUse, Mutation, Outcome } from '../../catalog/catalog.js';
 import { checkTopicName, checkView } from '../../catalog/naming.js';
+import { inView, validationOf } from '../../catalog/selection.js';
 import type { ViewName, ViewObject, ViewTopics } from '../../catalog/views/view.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import type { Action } from '../../config/permission.js';
@@ -216,12 +217,14 @@ async function statusesOf(call: Call, views: readonly ViewObject[]): Promise<wir
   await call.groupMonitor?.saved();
   const measured = async (view: ViewObject) => {
     const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
+    const runs = progress?.revision && inView(progress.revision);
     const revision = may(call, 'filter:read', view) && progress?.revision;
     const filter = revision && (await call.catalog().filter(revision.filter_id));
     return {
       ...view,
       address: address(),
       ...(revision && { revision }),
+      ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
       ...(filter && !filter.owner_view && { saved_filter: filter.name }),
       ...(await lags.ofView(progress, view)),
     };

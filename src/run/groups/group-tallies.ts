@@ -16,7 +16,7 @@ import {
   WAIT_AGE_MS_MAX,
 } from '../../core/limits/status-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { groupAdvice, leftOutText, type NamedFault } from '../../core/record/fault-advice.js';
+import { brokenOf, groupAdvice, leftOutText, type NamedFault } from '../../core/record/fault-advice.js';
 import { kindOf, namesOf } from '../../core/view-key.js';
 import type { GroupFault, GroupStatus, PartitionWait, ViewFigures } from '../../wire/group-status.js';
 import type { LeftOut } from '../../wire/page.js';
@@ -26,34 +26,52 @@ export type Warn = (fields: object, message: string) => void;
 /** What one page or fetch did for a group. */
 export interface ReadCounts {
   readonly examined: number;
+  readonly unvalidated?: number;
   readonly leftOut?: Readonly<LeftOut> | undefined;
 }
 
 class Tally {
   examined = 0;
+  unvalidated = 0;
   readonly leftOut: LeftOut = {};
-  /** Of the recent records, from 0 to 1. */
-  share = 0;
+  /** Of the recent records, the share that was left out. Of the recent ones that were validated, the broken share. */
+  #leftOutShare = 0;
+  #brokenShare = 0;
   /** True from the warning about the share until the share is low again. */
   isAlarmed = false;
   logDueAtMs = -Infinity;
   /** By partition. */
   readonly waits = new Map<number, { readonly wait: PartitionWait; readonly seenAtMs: number }>();
 
+  /** From 0 to 1. The records that weren't validated are taken to be like those that were. */
+  get share(): number {
+    return this.unvalidated === 0 ? this.#leftOutShare : Math.max(this.#leftOutShare, this.#brokenShare);
+  }
+
   /** Returns the number of records that were left out. */
-  add({ examined, leftOut = {} }: ReadCounts): number {
+  add({ examined, unvalidated = 0, leftOut = {} }: ReadCounts): number {
     let added = 0;
     for (const [reason, count] of Object.entries(leftOut)) {
       if (this.leftOut[reason] === undefined) this.logDueAtMs = -Infinity;
       this.leftOut[reason] = (this.leftOut[reason] ?? 0) + count;
       added += count;
     }
-    // Old records fade, or a million good ones would hide a producer that changed its format today.
-    const before = Math.min(this.examined, Math.max(LEFT_OUT_RECENT_RECORDS - examined, 0));
-    this.share = (this.share * before + added) / (before + examined);
+    this.#leftOutShare = recentShare(this.#leftOutShare, this.examined, added, examined);
+    const validated = this.examined - this.unvalidated;
+    this.#brokenShare = recentShare(this.#brokenShare, validated, brokenOf(leftOut), examined - unvalidated);
     this.examined += examined;
+    this.unvalidated += unvalidated;
     return added;
   }
+}
+
+/**
+ * Returns the `share` of `seen` records after `more` have come, with `part` of them in it. Old records fade, or a
+ * million good ones would hide a producer that changed its format today.
+ */
+function recentShare(share: number, seen: number, part: number, more: number): number {
+  const before = Math.min(seen, Math.max(LEFT_OUT_RECENT_RECORDS - more, 0));
+  return more === 0 ? share : (share * before + part) / (before + more);
 }
 
 export class GroupTallies {
@@ -78,12 +96,13 @@ export class GroupTallies {
     if (added === 0 || (!isAlarming && (tally.isAlarmed || nowMs < tally.logDueAtMs))) return;
     tally.isAlarmed = isAlarming;
     tally.logDueAtMs = nowMs + LEFT_OUT_REPEAT_MS;
-    const { examined, leftOut } = tally;
+    const { examined, unvalidated, leftOut } = tally;
     const kind = kindOf(reader.group);
     this.#warn(
       {
         ...namesOf(reader.group),
         examined,
+        ...(unvalidated > 0 && { unvalidated }),
         left_out: { ...leftOut },
         advice: groupAdvice(leftOutText(leftOut).faults, undefined, { kind }).join(' '),
       },
@@ -120,13 +139,14 @@ export class GroupTallies {
     const explained = <One extends { last_fault?: GroupFault }>(one: One): One =>
       one.last_fault === undefined ? one : { ...one, last_fault: this.withFacts(group, one.last_fault) };
     const tally = this.#tallies.get(keyOf(group, group.identity.group_id, group.policy_generation)) ?? new Tally();
-    const { examined, leftOut, share, waits } = tally;
+    const { examined, unvalidated, leftOut, share, waits } = tally;
     const sinceMs = this.#clock.nowMs() - WAIT_AGE_MS_MAX;
     const waiting = [...waits.values()].flatMap(({ wait, seenAtMs }) => (seenAtMs > sinceMs ? [wait] : []));
     return {
       ...explained(status),
       partitions: status.partitions.map(explained),
       ...(Object.keys(leftOut).length === 0 ? {} : { examined, left_out: { ...leftOut } }),
+      ...(unvalidated > 0 && { examined, unvalidated }),
       ...(share < LEFT_OUT_SHARE_HIGH ? {} : { mostly_left_out: true }),
       ...(waiting.length === 0 ? {} : { waiting: waiting.toSorted((a, b) => a.partition_id - b.partition_id) }),
     };

@@ -257,7 +257,7 @@ function filterSetKey({ filters }: ScanSpec, schemas: SeenSchemas): string {
 }
 
 /** Applies the entry's `validate`. A `pass` policy delivers records whatever they hold, so it needs all validated. */
-export function withValidation({ validate, passesToReport }: FilterTextSpec, filter: RunnableFilter): RunnableFilter {
+function withValidation({ validate, passesToReport }: FilterTextSpec, filter: RunnableFilter): RunnableFilter {
   const { lowered, digest } = filter;
   const passes = [lowered.faultPolicy, lowered.foreignPolicy, lowered.mismatchPolicy].includes('pass');
   if (validate !== 'candidates' || (passes && passesToReport !== true)) return filter;

@@ -20,7 +20,7 @@ import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { type EvaluationLimits, type LoweredFilter, readsPayload } from '../../filter/ir.js';
 import type { ExplainNode, ExplanationReply, TestReply, ValidateReply } from '../../wire/filter-request.js';
-import { optionsOf, type ScanCompiler, withValidation } from './compile.js';
+import { optionsOf, type ScanCompiler } from './compile.js';
 import { sharedDecoders } from './payload-decoders.js';
 import type { DefinedFilter, DefineTask, TestTask, ValidateTask } from '../task.js';
 import { readTestRecord } from './test-record.js';
@@ -61,8 +61,7 @@ function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning
 export function defineFilter(compiler: ScanCompiler, { filter, schemas }: DefineTask): DefinedFilter {
   const seen = compiler.schemaCache.seenBy(schemas);
   const { lowered, canonical, digest } = compiler.compileText(filter, seen);
-  const { validate = 'all' } = withValidation(filter, { lowered, digest }).lowered;
-  return { canonical, digest, options: optionsOf(filter, lowered, seen), validate };
+  return { canonical, digest, options: optionsOf(filter, lowered, seen) };
 }
 
 /** Evaluates a filter on one record and explains the verdict. Throws a `Refusal` for a bad schema, filter or record. */

@@ -21,8 +21,9 @@ import type { FetchPassEnd, FetchJob, FetchJobResult } from './fetch-task.js';
 export interface FetchPlace {
   readonly cursor: FrameCursor;
   readonly fetched: DataView;
-  /** The records that were judged before the current one. */
+  /** The records that were judged before the current one, and how many of them weren't validated. */
   examined: number;
+  unvalidated: number;
 }
 
 type Terms = Pick<FetchJob, 'from' | 'skips' | 'room' | 'isFirst' | 'keepsCodec'>;
@@ -39,6 +40,7 @@ export class FetchOutput {
   /** Where the last step ended. */
   private lastOffset: number;
   private examinedBefore = 0;
+  private unvalidatedBefore = 0;
   private leftOutBefore = 0;
   /** Of the open step. */
   private lastKept = -1;
@@ -85,6 +87,8 @@ export class FetchOutput {
     this.batches.close(fetchedAt);
     this.steps.push(fetchedAt, lastOffset, this.batches.length, this.lastKept);
     this.steps.push(examined - this.examinedBefore, this.matched, this.unevaluated, this.dropped, this.leftOut.length);
+    this.steps.push(this.place.unvalidated - this.unvalidatedBefore);
+    this.unvalidatedBefore = this.place.unvalidated;
     this.leftOutBefore = this.leftOut.length;
     this.lastOffset = lastOffset;
     this.examinedBefore = examined;

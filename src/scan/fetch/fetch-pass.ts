@@ -61,6 +61,7 @@ class FetchPass implements FetchPlace {
   readonly cursor: FrameCursor;
   readonly fetched: DataView;
   examined = 0;
+  unvalidated = 0;
   /** In the order of the job's filters. */
   readonly outputs: readonly FetchOutput[];
   private readonly leader: FetchOutput;
@@ -192,6 +193,7 @@ class FetchPass implements FetchPlace {
       control.evaluatedOn(frameBytes);
     }
     this.examined += 1;
+    this.unvalidated += program.unvalidated;
   }
 
   private begin(): void {
@@ -228,6 +230,7 @@ class FetchPass implements FetchPlace {
     control.evaluated(program.evaluatedInSkipping);
     cursor.takeRows(count);
     this.examined += count;
+    this.unvalidated += program.unvalidated;
     return true;
   }
 }

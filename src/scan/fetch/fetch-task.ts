@@ -53,7 +53,8 @@ export const STEP_UNEVALUATED = 6;
 export const STEP_DROPPED = 7;
 /** Where its pairs end in `FetchJobResult.leftOut`. */
 export const STEP_LEFT_OUT_END = 8;
-export const STEP_CELLS = 9;
+export const STEP_UNVALIDATED = 9;
+export const STEP_CELLS = 10;
 
 /** What one filter made of a job. */
 export interface FetchJobResult {

@@ -282,7 +282,8 @@ export class FilterPager {
     });
     table.closePage(index, offsets.next_scan_offset ?? -1);
     const end = logIdentity === undefined ? {} : { end: { offset: last, logIdentity } };
-    const tally = { examined: counts.examined, ...(counts.left_out && { leftOut: counts.left_out }) };
+    const { examined, unvalidated, left_out: leftOut } = counts;
+    const tally = { examined, ...(unvalidated && { unvalidated }), ...(leftOut && { leftOut }) };
     context.pages.push({ filter: index, bytes, stop: ending.stop, fault: ending.fault, counts: tally, ...end });
     counters.stagesMs.encode += context.nowMs() - startedAtMs;
   }

@@ -87,6 +87,8 @@ export interface SegmentSpec {
   readonly firstOffset?: number;
   /** True if the broker leaves no gap between offsets, so that a missing one is damage. */
   readonly isGapless?: boolean;
+  /** See `ReaderOptions.numbersLines`. Only a command sets it. */
+  readonly numbersLines?: boolean | undefined;
   /** The position of the frame or batch to begin at. Only for a scan's first segment. Defaults to 0. */
   readonly startsAt?: number;
   /** An index into `SliceTask.inline`, a path under a store's root, or a broker that sends the log in chunks. */

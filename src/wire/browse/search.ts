@@ -4,7 +4,7 @@
  * A complete stream ends with exactly one `end` or `error` frame. A stream without one was cut off.
  */
 import Type from 'typebox';
-import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema, LeftOutSchema, RecordSchema } from '../page.js';
+import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema, LeftOutSchema, RecordSchema, UNVALIDATED_MEMBER } from '../page.js';
 import { PagePolicySchema } from '../policy.js';
 import { Budget, CLOSED, Uint53, words } from '../primitives.js';
 import { ProblemSchema } from '../problem.js';
@@ -84,6 +84,7 @@ const STATUS_MEMBERS = {
     broken: Uint53,
     deleted: Uint53,
     left_out: LeftOutSchema,
+    ...UNVALIDATED_MEMBER,
   }),
   share_read: Type.Optional(Type.Number({ minimum: 0, maximum: 1, description: 'By offsets, over all replies.' })),
   reached_timestamp: Type.Optional(Type.Number({ description: 'The time that the search has come to.' })),
