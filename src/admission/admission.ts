@@ -50,9 +50,9 @@ export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: 
     }),
     inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inline_bytes_max, queue: ADMISSION_QUEUE_MAX }),
     tasks: new FairSemaphore({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),
-    // The queue fits every running scan and every task, so it is never full.
+    // The queue fits every running scan, every task and a build of columns, so it is never full.
     turns: new FairSemaphore(
-      { ...anyShard, units: caps.workers, queue: caps.scans_total + ADMISSION_QUEUE_MAX },
+      { ...anyShard, units: caps.workers, queue: caps.scans_total + ADMISSION_QUEUE_MAX + 1 },
       onTurnsAwaited,
     ),
   };

@@ -1,14 +1,15 @@
 /**
- * Builds the blocks that scans have missed, with workers that have nothing else to do.
+ * Builds the blocks that scans have missed: with workers that have nothing else to do, or else in a small share of the
+ * workers' time. A busy service needs columns most.
  *
  * Invariants:
- * - One block is built at a time, and a build never waits for a turn. So a scan waits for one block at most.
+ * - One block is built at a time, and it takes its turn like a slice. So a slice waits for one block at most.
  * - The gap between two slices or pages of a scan doesn't count as idle.
  * - A build that lacks schemas fetches them without a turn, and runs once more. If it can't, no block is kept.
  * - Shutdown doesn't wait for a build.
  */
 import type { WantedBlock } from '../scan/columns/exchange.js';
-import { BUILD_FETCH_MS_MAX, BUILD_IDLE_MS } from './limits.js';
+import { BUILD_FETCH_MS_MAX, BUILD_IDLE_MS, BUILD_SHARE } from './limits.js';
 import { Refusal } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
 import { compileMsOf } from '../run/compile-time.js';
@@ -29,14 +30,16 @@ export interface BuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | 'clock' | '
   readonly stopped: AbortSignal;
 }
 
-/** No request can name this shard. With a deadline in the past, the semaphore grants a turn at once or not at all. */
-const SPARE_TURN = { shard: '(columns)', units: 1, deadlineAtMs: -Infinity } as const;
+/** No request can name this shard. */
+const SHARD = '(columns)';
 
 export class BackgroundBuilds {
   private readonly deps: BuildDeps;
   private queue = new BuildQueue();
   /** When scans last needed every worker. */
   private crowdedAtMs = -Infinity;
+  /** From when on a build may wait for a turn. The builds so far are then within their share. */
+  private dueAtMs = -Infinity;
   /** Set from the moment that work is planned until it pauses. */
   private timer: NodeJS.Timeout | undefined;
   private running = 0;
@@ -57,7 +60,7 @@ export class BackgroundBuilds {
     wanted: readonly WantedBlock[],
   ): void {
     const { turns, workers, clock, cache } = this.deps;
-    if (turns.used - turns.holdersOf(SPARE_TURN.shard) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
+    if (turns.used - turns.holdersOf(SHARD) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
     for (const { segment, columnsKey, ...block } of wanted) {
       const task = { kind: 'block', scanKey, spec, segment, block } as const;
       const build = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
@@ -77,8 +80,10 @@ export class BackgroundBuilds {
   }
 
   private async work(): Promise<void> {
-    while (this.queue.size > 0 && this.deps.clock.nowMs() - this.crowdedAtMs >= BUILD_IDLE_MS) {
-      const release = await this.spareTurn();
+    while (this.queue.size > 0) {
+      const nowMs = this.deps.clock.nowMs();
+      const isDue = nowMs >= this.dueAtMs;
+      const release = isDue || nowMs - this.crowdedAtMs >= BUILD_IDLE_MS ? await this.turn(isDue) : undefined;
       if (release === undefined) break;
       const build = this.queue.take((queued) => this.isUseful(queued));
       if (build === undefined) release();
@@ -88,10 +93,11 @@ export class BackgroundBuilds {
     this.plan();
   }
 
-  /** Returns what gives the turn back, or undefined if no worker is spare. */
-  private async spareTurn(): Promise<(() => void) | undefined> {
+  /** Returns what gives the turn back, or undefined if the service stops, or no worker is spare and it may not wait. */
+  private async turn(mayWait: boolean): Promise<(() => void) | undefined> {
     const { turns, clock, stopped } = this.deps;
-    const turn = await acquire(turns, SPARE_TURN, clock, stopped);
+    const ask = { shard: SHARD, units: 1, deadlineAtMs: mayWait ? Infinity : -Infinity };
+    const turn = await acquire(turns, ask, clock, stopped);
     return turn === null || 'refusal' in turn ? undefined : () => void turn.permit.release(clock.nowMs());
   }
 
@@ -124,7 +130,7 @@ export class BackgroundBuilds {
       if (thrown instanceof Refusal) return undefined;
       throw thrown;
     }
-    const release = await this.spareTurn();
+    const release = await this.turn(true);
     return release && this.run(build, release, met);
   }
 
@@ -133,11 +139,13 @@ export class BackgroundBuilds {
     releaseTurn: () => void,
     met?: MetSchemas,
   ): Promise<WorkerReply<BlockReply>> {
-    const { pool, metrics, clock } = this.deps;
+    const { pool, metrics, clock, workers } = this.deps;
     const startMs = clock.nowMs();
     const reply = await pool.run<BlockReply>({ ...task, answers: met?.answers }, compileMs + (met?.compileMs ?? 0));
     releaseTurn();
-    metrics.recordBackgroundBuild(clock.nowMs() - startMs);
+    const tookMs = clock.nowMs() - startMs;
+    this.dueAtMs = startMs + tookMs / (BUILD_SHARE * workers);
+    metrics.recordBackgroundBuild(tookMs);
     return reply;
   }
 }

@@ -40,5 +40,8 @@ export const BUILD_PLANS_BYTES_MAX = 8 * MIB;
 /** How long a worker must have been spare before it builds. A consumer asks for its next page sooner than that. */
 export const BUILD_IDLE_MS = 25;
 
+/** The most that builds take of the workers' time while scans need all of it. A build costs about one read. */
+export const BUILD_SHARE = 0.1;
+
 /** How long a background build waits for the schema registry. The other builds wait behind it, but no scan does. */
 export const BUILD_FETCH_MS_MAX = 5_000;
