@@ -33,7 +33,8 @@ export async function timeFetches(stage: Stage, topic: string, group: string, ba
       read: () => undefined,
     });
     for (let batch = 0; batch < batches; batch += 1) {
-      const fromOffset = batch * BATCH_RECORDS;
+      // Backwards, because the listener asks the broker for more batches once a client reads on.
+      const fromOffset = (batches - 1 - batch) * BATCH_RECORDS;
       const fetch = batchesFrom({ topic, topicId: '', partition: 0, isCommitted: false }, fromOffset, FETCH_BYTES);
       for (const side of batch % 2 === 0 ? (['direct', 'through'] as const) : (['through', 'direct'] as const)) {
         const startMs = performance.now();

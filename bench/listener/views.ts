@@ -80,7 +80,8 @@ function askMetadata(stage: Stage, count: number): Promise<number> {
 function fetchBatches(stage: Stage, count: number): Promise<number> {
   const view = { topic: 'view-0', topicId: '', partition: 0, isCommitted: false };
   return repeat(stage, count, async (connection, batch) => {
-    const reply = await connection.ask(batchesFrom(view, batch * BATCH_RECORDS, FETCH_BYTES));
+    // Backwards, because the listener asks the broker for more batches once a client reads on.
+    const reply = await connection.ask(batchesFrom(view, (count - 1 - batch) * BATCH_RECORDS, FETCH_BYTES));
     if (!('records' in reply) || reply.error !== 0) throw new Error(`A fetch returned Kafka error ${reply.error}`);
     return reply.records;
   });

@@ -47,6 +47,11 @@ export interface FetchCall {
    * reply to a later `forward` can't wait for memory, so ask for no more than the room there.
    */
   room(bytes: number): Promise<number>;
+  /**
+   * Returns how many of these bytes the next `forward` may ask for although the client hasn't. It never waits, and is 0
+   * when others need the memory. Call it at most once.
+   */
+  spare(bytes: number): number;
   /** Returns the address under which clients reach that broker through the listener. */
   advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress>;
   /**

@@ -47,6 +47,13 @@ export const BASE_TRUSTED_MS = 100;
 export const ROOM_SHARE_MAX = 1 / 16;
 export const ROOM_BYTES_MIN = KIB * KIB;
 
+/**
+ * Fetches that ask the broker for more than their clients did may fill this share of `kafka.buffer_max`, so that no other
+ * reply waits for them. Each gets at most a part of what is left of it, so that many get some: 8 MiB by default.
+ */
+export const SPARE_SHARE = 1 / 2;
+export const SPARE_PART = 1 / 8;
+
 /** How long Metadata waits for the catalog before it uses the last known views, in ms. A sound catalog takes about 1. */
 export const VIEWS_CONFIRM_MS_MAX = 500;
 

@@ -9,7 +9,7 @@
  * - Whoever holds memory here never waits for more here, so no two wait for each other.
  * - Small messages never wait and aren't counted. A connection has at most two of them here.
  */
-import { SMALL_MESSAGE_BYTES } from './limits.js';
+import { SMALL_MESSAGE_BYTES, SPARE_PART, SPARE_SHARE } from './limits.js';
 
 /** The memory of one message. */
 export interface PooledBuffer {
@@ -33,6 +33,8 @@ export class MessageMemory {
   private counted = 0;
   /** The part of `counted` that is room for bytes that don't exist yet. */
   private reserved = 0;
+  /** Spare bytes that were asked of a peer, and haven't arrived. */
+  private expected = 0;
 
   constructor(bytesMax: number, messageBytesMax: number) {
     this.arena = new SharedArrayBuffer(Math.max(bytesMax, messageBytesMax));
@@ -83,6 +85,18 @@ export class MessageMemory {
         },
       );
     });
+  }
+
+  /** Returns how many of these bytes can be spared. Call `arrived` with that number when they have come, or never will. */
+  expect(wanted: number): number {
+    const free = this.waiters.size > 0 ? 0 : this.bytesMax * SPARE_SHARE - this.counted - this.expected;
+    const bytes = Math.floor(Math.max(Math.min(wanted, free * SPARE_PART), 0));
+    this.expected += bytes;
+    return bytes;
+  }
+
+  arrived(bytes: number): void {
+    this.expected -= bytes;
   }
 
   /** Counts bytes that exist already. Call the result once, when they are gone. */

@@ -79,6 +79,7 @@ export class Relay {
   private request: Request | undefined;
   private reply: PooledBuffer | undefined;
   private room: { readonly bytes: number; giveBack(): void } | undefined;
+  private spare = 0;
   private progress: Progress | undefined;
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
@@ -161,6 +162,7 @@ export class Relay {
       message.release();
       this.reply?.release();
       this.room?.giveBack();
+      this.endSpare();
       this.request = this.reply = this.room = undefined;
       this.isOnlyReplyLeft = false;
     }
@@ -212,7 +214,7 @@ export class Relay {
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', request: Request): Promise<readonly Uint8Array[]> {
-    const { settings, cluster, readers, topicIds, handleFetch } = this.context;
+    const { settings, cluster, readers, replies, topicIds, handleFetch } = this.context;
     const { version, clientId, body } = request;
     const ask: AskTopics = (...question) => this.askTopics(request, ...question);
     this.isOnlyReplyLeft = kind === 'Fetch';
@@ -229,6 +231,7 @@ export class Relay {
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
       // A share group loses a delivery of each acquired record that doesn't fit.
       room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
+      spare: (bytes) => (this.spare = replies.expect(bytes)),
       advertised: cluster.advertised,
       forward: (changed) => this.forward(request, changed),
     });
@@ -274,6 +277,7 @@ export class Relay {
     this.isOnlyReplyLeft = true;
     this.endIfAbandoned();
     this.reply = await this.readReply(broker, request);
+    this.endSpare();
     const body = replyBody(request, this.reply.bytes);
     this.learn(request, groups);
     return body;
@@ -297,6 +301,11 @@ export class Relay {
     const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
     this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.gone.signal) };
     return this.room.bytes;
+  }
+
+  private endSpare(): void {
+    this.context.replies.arrived(this.spare);
+    this.spare = 0;
   }
 
   private send(parts: readonly Uint8Array[]): Promise<void> {

@@ -19,6 +19,7 @@ import type { FilteringOptions } from '../filtering/options.js';
 import type { Selections } from '../filtering/selections.js';
 import type { Closed, Warnings } from '../filtering/warnings.js';
 import { advertise } from '../replies.js';
+import { FetchSizes } from './fetch-sizes.js';
 import { keyOf, readFetchReply, readFetchRequest, writeFetchReply, writeFetchRequest } from './messages.js';
 import type { Answered, FetchedPartition } from './messages.js';
 import { PartitionTurns } from './partition-turns.js';
@@ -64,9 +65,9 @@ export class Fetches {
       .filter((one) => !isPaused(one));
     const { taken, mayWait } = fetching.turns.toAsk(awake.flatMap((one) => routed(one, guessed)));
     const waitMs = taken.length < request.partitions.length ? Math.min(request.waitMs, PAUSE_MS) : request.waitMs;
-    const sent = new Map(taken.map((one) => [keyOf(one.sent), one.sent]));
+    const sent = new Set(taken.map((one) => keyOf(one.sent)));
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
-    const changed = { ...request, waitMs: mayWait ? waitMs : 0, partitions: [...sent.values()] };
+    const changed = { ...request, waitMs: mayWait ? waitMs : 0, ...fetching.sizes.toAsk(fetching, taken) };
     const reply = readFetchReply(await timed.forward(writeFetchRequest(changed, version)), version);
     const answers = new Map(reply.partitions.map((one) => [keyOf(one), one]));
     for (const key of answers.keys()) if (!sent.has(key)) throw new BrokenMessage('a partition that was not asked for');
@@ -144,7 +145,12 @@ export class Fetches {
 
   #connectionOf({ gone }: FetchCall): Connection {
     let connection = this.#connections.get(gone);
-    connection ??= { turns: new PartitionTurns(), stretches: new RejectedStretches(), filled: new Set() };
+    connection ??= {
+      turns: new PartitionTurns(),
+      stretches: new RejectedStretches(),
+      sizes: new FetchSizes(),
+      filled: new Set(),
+    };
     this.#connections.set(gone, connection);
     return connection;
   }

@@ -11,6 +11,7 @@
 import type { Problem } from '../../core/error-codes.js';
 import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../kafka/protocol/fields.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../kafka/protocol/messages.js';
@@ -20,6 +21,7 @@ import { problemWait, schemaWait, stopOf } from '../filtering/group-stops.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import type { Filtered, Selection, Selections } from '../filtering/selections.js';
 import type { Warnings } from '../filtering/warnings.js';
+import type { FetchSizes } from './fetch-sizes.js';
 import type { AskedPartition, FetchedPartition, FetchRequest } from './messages.js';
 import type { PartitionTurns } from './partition-turns.js';
 import { markerFor, type RejectedStretches } from './progress.js';
@@ -31,6 +33,7 @@ export interface Fetching {
   readonly request: FetchRequest;
   readonly turns: PartitionTurns;
   readonly stretches: RejectedStretches;
+  readonly sizes: FetchSizes;
   /** The topics that have been seen to hold records. */
   readonly filled: Set<string>;
 }
@@ -128,16 +131,18 @@ export class FetchServing {
   }
 
   async #fill(fetching: Fetching, selected: readonly Selected[], served: Served): Promise<void> {
-    const { call, turns } = fetching;
-    const { fetchFilter, metrics } = this.#options;
-    const bytesFetched = selected.reduce((sum, [{ fetched }]) => sum + fetched.records.length, 0);
+    const { call, request, turns, sizes } = fetching;
+    const { fetchFilter, metrics, clock } = this.#options;
+    const weights = selected.reduce((sum, [chunk]) => sum + weightOf(chunk), 0);
     const room = await roomFor(fetching, selected);
-    // Records can grow when they lose their compression. Each partition gets the share that it had in the broker's reply.
-    const filterRequests = selected.flatMap(([chunk, selection]) => {
-      const share = Math.floor(room * (chunk.fetched.records.length / bytesFetched));
-      return selection.is === 'filtered' ? [filterRequestOf(fetching, chunk, selection, share)] : [];
-    });
+    const shareOf = (chunk: Chunk): number =>
+      Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
+    const filterRequests = selected.flatMap(([chunk, selection]) =>
+      selection.is === 'filtered' ? [filterRequestOf(fetching, chunk, selection, shareOf(chunk))] : [],
+    );
+    const startedAtMs = clock.nowMs();
     const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
+    const tookMs = clock.nowMs() - startedAtMs;
     let bytesServed = 0;
     const add = ({ key, asked }: Chunk, partition: FetchedPartition): boolean => {
       const { length } = partition.records;
@@ -149,12 +154,18 @@ export class FetchServing {
       return true;
     };
     for (const [chunk, selection] of selected) {
-      const { fetched } = chunk;
-      if (selection.is === 'filtered') {
-        const filtered = results.next().value!;
-        if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem, selection);
-        else if (add(chunk, withRecords(fetched, filtered.records))) this.#note(fetching, chunk, selection, filtered);
-      } else if (add(chunk, fetched)) metrics.fetches.recordUnfiltered(fetched.records.length);
+      const { key, asked, fetched } = chunk;
+      if (selection.is !== 'filtered') {
+        const records = cutTo(Math.min(asked.bytesMax, request.bytesMax), fetched.records);
+        if (add(chunk, { ...fetched, records })) metrics.fetches.recordUnfiltered(records.length);
+        continue;
+      }
+      const filtered = results.next().value!;
+      if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem, selection);
+      else if (add(chunk, withRecords(fetched, filtered.records))) {
+        sizes.note(key, filtered, shareOf(chunk), tookMs);
+        this.#note(fetching, chunk, selection, filtered);
+      }
     }
   }
 
@@ -199,11 +210,26 @@ async function roomFor({ call, request }: Fetching, selected: readonly Selected[
   return Math.min(await call.room(bytes), bytes);
 }
 
+/**
+ * Records can grow when they lose their compression, so partitions share the room by what the broker has sent. What it
+ * sent beyond the client's limit doesn't count, or a partition with few matches would take the room of the others.
+ */
+function weightOf({ asked, fetched }: Chunk): number {
+  return Math.min(fetched.records.length, Math.max(asked.bytesMax, 1));
+}
+
+/** The broker may have been asked for more than `bytesMax`. Like a broker, this leaves the first batch whole. */
+function cutTo(bytesMax: number, records: Uint8Array): Uint8Array {
+  if (records.length <= bytesMax) return records;
+  const batches = new FetchedBatches(records, []);
+  return batches.bytes.length === 0 ? records : records.subarray(0, Math.max(bytesMax, batches.endOf(0)));
+}
+
 function filterRequestOf(
   { call, request }: Fetching,
   { asked, sent, fetched }: Chunk,
   { common, stops }: Filtered,
-  share: number,
+  bytesMax: number,
 ): FetchFilterRequest {
   return {
     ...common,
@@ -213,7 +239,7 @@ function filterRequestOf(
     from: Number(sent.offset),
     aborted: request.isCommitted ? fetched.aborted : undefined,
     skips: stops?.skipsIn(asked.index),
-    bytesMax: Math.max(Math.min(asked.bytesMax, share), 0),
+    bytesMax,
     marker: markerFor(call, request),
   };
 }

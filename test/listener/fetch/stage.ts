@@ -72,6 +72,7 @@ export class FetchStage {
   software: string | undefined = 'apache-kafka-java';
   /** What `kafka.buffer_max` leaves for one reply. */
   roomBytes = Infinity;
+  spareBytes = Infinity;
   isBaseReplaced = false;
   whileBrokerWaits: () => unknown = () => undefined;
   /** Added to each partition of the broker's reply. */
@@ -208,6 +209,7 @@ export class FetchStage {
       learnTopics: async () => undefined,
       isBaseReplaced: async () => this.isBaseReplaced,
       room: async (bytes) => Math.min(bytes, this.roomBytes),
+      spare: (bytes) => Math.min(bytes, this.spareBytes),
       advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),
       forward: async (body) => {
         this.forwarded.push(requests.read(Buffer.from(body), version));
