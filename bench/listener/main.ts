@@ -3,12 +3,14 @@
  * CPU time of both processes, and the time added to a fetch. The sides take turns, and must keep the same offsets.
  *
  * Options: `--records N` and `--rounds N`. `--views N` measures views instead (`views.ts`), up to that many.
+ * `--against DIR` compares with the build in another checkout instead (`against.ts`).
  */
 import { parseArgs } from 'node:util';
 import { figure } from '../../src/cli/terminal-text.js';
 import { spreadOf } from '../harness.js';
 import { missingForKafka } from '../java-consumer.js';
 import { processNanoseconds, usageOf } from '../macro/process-usage.js';
+import { compareBuilds } from './against.js';
 import { timeFetches } from './latency.js';
 import { BATCH_RECORDS, type Consumed, onStage, type Stage } from './stage.js';
 import { printHead, printRow, ratioOf } from './table.js';
@@ -31,17 +33,21 @@ interface Round {
 
 const { values: options } = parseArgs({
   options: {
-    records: { type: 'string', default: '100000' },
-    rounds: { type: 'string', default: '3' },
+    records: { type: 'string' },
+    rounds: { type: 'string' },
+    against: { type: 'string' },
     views: { type: 'string' },
   },
 });
-const [records, rounds] = [Number(options.records), Number(options.rounds)];
+// Java tells its CPU time in steps of 10 ms, and a comparison of builds has the time for finer figures.
+const usual = options.against === undefined ? { records: 100_000, rounds: 3 } : { records: 300_000, rounds: 7 };
+const [records, rounds] = [Number(options.records ?? usual.records), Number(options.rounds ?? usual.rounds)];
 if (!(records >= 1000 && rounds >= 1)) throw new Error('Give at least 1000 records and 1 round.');
 const missing = usageOf(process.pid) === null ? "Measuring the listener's CPU time needs Linux." : missingForKafka();
 if (missing !== '') throw new Error(missing);
 
 await onStage(records, async (stage) => {
+  if (options.against !== undefined) return compareBuilds(stage, records, rounds, options.against);
   if (options.views !== undefined) return compareViews(stage, records, rounds, Number(options.views));
   console.log(`${figure(records)} records. CPU time is in nanoseconds per record of the topic.\n`);
   printHead([

@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Winnow } from '../../src/client/winnow.js';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import type * as Client from '../../src/client/winnow.js';
 import { freePorts, startKafkaBroker } from '../../test/support/kafka/kafka-broker.js';
 import { orbitDataset } from '../datasets/orbit.js';
 import { writeSegmentFile } from '../datasets/write.js';
@@ -17,12 +18,12 @@ export interface Stage {
   readonly broker: string;
   readonly listener: string;
   readonly servicePid: number;
-  /** The same broker behind another service, which has a catalog of its own. */
-  withNewService(): Promise<Stage>;
+  /** The same broker behind another service, which has a catalog of its own. `dist` is the folder of another build. */
+  withNewService(dist?: string): Promise<Stage>;
   /** Writes the change records to a new topic of one partition. */
   fill(topic: string, codec: string): Promise<void>;
   /** Gives a group the filter that selects this share of the records. */
-  filter(topic: string, group: string, percent: number): Promise<void>;
+  filter(topic: string, group: string, percent: number, validate?: 'all' | 'candidates'): Promise<void>;
   /** Creates a view with that filter, and returns the filter's text. */
   view(topic: string, name: string, percent: number): Promise<string>;
   /** Reads a topic from start to end. With `percent`, the consumer itself selects that share. */
@@ -53,18 +54,21 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
     started.push(consumer, broker);
     const lines = join(folder, 'records.ndjson');
     writeSegmentFile(orbitDataset(), 'ndjson', records, lines);
-    const withNewService = async (): Promise<Stage> => {
+    const withNewService = async (dist = fileURLToPath(new URL('../..', import.meta.url))): Promise<Stage> => {
       const [port, nodePort] = await freePorts(2);
       const listener = `127.0.0.1:${port}`;
-      const service = await startService({
+      const settings = {
         ...PATIENT_SETTINGS,
         WINNOW_CATALOG_FILE: join(folder, `catalog-${port}.db`),
         WINNOW_KAFKA_LISTEN: listener,
         WINNOW_KAFKA_BROKER: broker.address,
         WINNOW_KAFKA_PORTS: `1=${nodePort}`,
-      });
+      };
+      const service = await startService(settings, [], join(dist, 'src/cli/main.js'));
       started.push(service);
-      const winnow = new Winnow({ address: service.address });
+      // A service may not understand a newer client.
+      const client: typeof Client = await import(pathToFileURL(join(dist, 'src/client/winnow.js')).href);
+      const winnow = new client.Winnow({ address: service.address });
       return {
         broker: broker.address,
         listener,
@@ -73,8 +77,8 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
         async fill(topic, codec) {
           await consumer.ask(`fill ${topic} ${codec} ${lines} ${BATCH_RECORDS}`);
         },
-        async filter(topic, group, percent) {
-          const filter = filterOf(percent);
+        async filter(topic, group, percent, validate) {
+          const filter = { ...filterOf(percent), ...(validate && { validate }) };
           await winnow.stream('kafka').topic(topic).consumerGroup(group).create({ filter });
         },
         async view(topic, name, percent) {

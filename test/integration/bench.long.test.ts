@@ -86,6 +86,12 @@ it('the consumer keeps the same records alone and behind the listener', { timeou
   expect(latencies).toHaveLength(4);
 });
 
+it('two builds of the listener deliver the same records', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['--records', '1000', '--rounds', '1', '--against', join(DIST, '..')];
+  const { out } = await runBuilt([join(DIST, 'bench/listener/main.js'), ...small], BENCHMARKS_MS_MAX);
+  expect(out.match(/\| [0-9a-f]{8} \|$/gm)).toHaveLength(4);
+});
+
 it('grep finds in a topic what kcat and jq find', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '5000', '--rounds', '1'];
   const { out } = await runBuilt([join(DIST, 'bench/topic/main.js'), ...small], BENCHMARKS_MS_MAX);
