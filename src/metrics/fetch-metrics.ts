@@ -17,6 +17,7 @@ interface FetchFilterFigures {
   readonly records: Uint8Array;
   readonly lastOffset: number;
   readonly counts: Readonly<Record<'examined' | 'matched' | 'unevaluated' | 'dropped' | 'bytesExamined', number>> & {
+    readonly unvalidated: number;
     readonly leftOut: Readonly<Record<string, number>>;
   };
 }
@@ -70,6 +71,7 @@ export class FetchMetrics {
       this.#add('kafka_faults_total', { outcome }, counts[outcome]);
     for (const [reason, count] of Object.entries(counts.leftOut))
       this.#add('records_left_out_total', { reason }, count);
+    this.#add('records_unvalidated_total', {}, counts.unvalidated);
     if (group === undefined) return;
     const key = keyOf(group);
     const before = this.#groups.get(key);

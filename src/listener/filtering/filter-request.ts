@@ -40,6 +40,8 @@ export interface FilterCounts {
   readonly dropped: number;
   /** The records that were dropped, skipped, or rejected for a reason. */
   readonly leftOut: Readonly<LeftOut>;
+  /** Rejected records that weren't validated. */
+  readonly unvalidated: number;
   /** The size of the fetched batches that were read. */
   readonly bytesExamined: number;
 }

@@ -13,6 +13,7 @@ import {
   STEP_LEFT_OUT_END,
   STEP_MATCHED,
   STEP_UNEVALUATED,
+  STEP_UNVALIDATED,
   type FetchPassEnd,
   type FetchJob,
   type FetchJobResult,
@@ -54,6 +55,7 @@ export class FilterRun {
     unevaluated: 0,
     dropped: 0,
     leftOut: {} as LeftOut,
+    unvalidated: 0,
     bytesExamined: 0,
   };
 
@@ -198,6 +200,7 @@ export class FilterRun {
     counts.matched += steps[step + STEP_MATCHED]!;
     counts.unevaluated += steps[step + STEP_UNEVALUATED]!;
     counts.dropped += steps[step + STEP_DROPPED]!;
+    counts.unvalidated += steps[step + STEP_UNVALIDATED]!;
     const start = step === 0 ? 0 : steps[step - STEP_CELLS + STEP_LEFT_OUT_END]!;
     for (let at = start; at < steps[step + STEP_LEFT_OUT_END]!; at += 2) {
       const reason = REASON_NAMES[leftOut[at]!]!;
