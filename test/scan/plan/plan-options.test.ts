@@ -21,9 +21,9 @@ const RICH = dialectWith({
 });
 
 describe('what stands beside a filter', () => {
-  test('is nothing where the language keeps everything inside', () => {
+  test('is only `validate` where the language keeps its options inside', () => {
     expect(planOptions(INSIDE, {}, '/a')).toBeUndefined();
-    expect(optionMembers(INSIDE)).toEqual([]);
+    expect(optionMembers(INSIDE)).toEqual(['validate']);
   });
 
   test('is by default the first codec, the fault policy of the language, and reject', () => {
