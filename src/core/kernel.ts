@@ -75,7 +75,7 @@ export interface KernelExports {
    */
   readFrames(at: number, end: number, most: number, marks: number, checks?: number): number;
   /** Like `readFrames`, for `ndjson` lines. Their offsets count up from `firstOffset`. */
-  readLines(at: number, end: number, most: number, firstOffset: number): number;
+  readLines(at: number, end: number, most: number, firstOffset: number, numbersLines?: boolean): number;
   /**
    * Reads the header blocks of `count` rows, starting at `first`, into the header slots. The header image has the keys.
    */

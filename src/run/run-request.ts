@@ -2,7 +2,7 @@
 import type { Permit } from '../admission/fair-semaphore.js';
 import type { Problem } from '../core/error-codes.js';
 import type { ReaderPlace } from '../core/same-log.js';
-import type { ReplyEncoding } from '../scan/plan/spec.js';
+import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import type { BrokerLog } from './broker-log.js';
 import type { CheckOwner, ResolvedEntries } from './groups/policies.js';
@@ -46,7 +46,11 @@ export interface RunRequest {
    * The bytes of the request's only file to read. The record at `start` has the file's `base_offset`. The wire has no
    * such member, because a service couldn't trust the positions.
    */
-  readonly span?: { readonly start: number; readonly end: number; readonly identity: string } | undefined;
+  readonly span?:
+    | ({ readonly start: number; readonly end: number; readonly identity: string } & Pick<SegmentSpec, 'numbersLines'>)
+    | undefined;
+  /** Lets a command invert the verdicts. */
+  readonly search?: ScanSpec['search'];
 }
 
 /** A request for which the runner takes the slot. */

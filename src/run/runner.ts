@@ -205,7 +205,7 @@ export class Runner {
    * don't fit before the scan's deadline.
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
-    const { slot, request, span, mayRead, isCounted } = run;
+    const { slot, request, span, search, mayRead, isCounted } = run;
     const { policies, brokers } = this.options;
     const resolved =
       run.resolved ??
@@ -228,10 +228,15 @@ export class Runner {
       (request.broker === undefined
         ? undefined
         : await openBrokerLog(brokers, request.broker, request, needsEnd, gone));
-    const segments = plan.spec.segments.map((segment) =>
-      span ? { ...segment, startsAt: span.start, listed: { length: span.end, identity: span.identity } } : segment,
-    );
-    const spec = { ...plan.spec, segments, ...(log && { log: log.state }), ...(run.wantsWarnings && { warns: true }) };
+    const listed = span && { length: span.end, identity: span.identity };
+    const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
+    const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));
+    const more = {
+      ...(log && { log: log.state }),
+      ...(search && { search }),
+      ...(run.wantsWarnings && { warns: true }),
+    };
+    const spec = { ...plan.spec, segments, ...more };
     if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log);
     const { planned, inlinePermit } = await this.place({ ...plan, spec }, slot.shard, gone);
     return { planned: { ...planned, mayRead, isCounted, log: log?.reading }, inlinePermit };

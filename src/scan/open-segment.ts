@@ -86,6 +86,7 @@ export function openCursor(
     partitionId: spec.partitionId,
     baseOffset,
     sealed,
+    numbersLines: segment.numbersLines,
     verifyChecksums,
     isGapless,
     kernel: cursor.kernel,

@@ -110,6 +110,11 @@ export interface ReaderOptions {
   readonly baseOffset: number;
   /** `ndjson`: a last line without a newline is a record only in a sealed segment. */
   readonly sealed: boolean;
+  /**
+   * `ndjson`: reads lines as `winnow grep` shows them. Blank lines take an offset too, a byte order mark is dropped before
+   * any line, and a frame keeps the carriage return after its payload.
+   */
+  readonly numbersLines?: boolean | undefined;
   /** Verify checksums that are set. */
   readonly verifyChecksums: boolean;
   /**
@@ -153,6 +158,8 @@ export interface FrameReader {
   readonly framesAhead: number;
   /** If those frames are lines: the offset of the line with ordinal 0. Absent if they are plain `iggy` frames. */
   readonly firstLineOffset?: number;
+  /** See `ReaderOptions`. If true, `ordinal` counts blank lines too. */
+  readonly numbersLines?: boolean;
   /** Which checksums the kernel must verify in those frames. */
   readonly checks: ChecksumRule;
   /** After `readPrefix`: highest offset the prefix announces, 0…2^53−1 (`iggy_polled`); −1 if there is none. */

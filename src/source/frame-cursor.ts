@@ -415,6 +415,8 @@ export class FrameCursor {
   }
 
   #finish(status: CursorStatus): CursorStatus {
+    // Blank lines at the end have offsets too, and the next span's follow them.
+    if (this.#reader.numbersLines === true) this.#previousOffset = this.#reader.firstLineOffset! + this.#ordinal - 1;
     this.#isFinal = true;
     this.#final = status;
     return status;

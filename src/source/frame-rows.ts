@@ -18,6 +18,7 @@ export class FrameRows {
   readonly #kernel: Kernel | undefined;
   /** True if the rows are lines. Line ends and blank lines then lie between them. */
   #areLines = false;
+  #numbersLines = false;
 
   constructor(kernel: Kernel | undefined) {
     this.#kernel = kernel;
@@ -31,13 +32,14 @@ export class FrameRows {
     if (bytes !== kernel?.window) return false;
     const most = Math.min(reader.framesAhead, kernel.frames.rows, this.most);
     if (most === 0) return false;
-    const { firstLineOffset } = reader;
+    const { firstLineOffset, ordinal, numbersLines = false } = reader;
+    this.#numbersLines = numbersLines;
     this.#areLines = firstLineOffset !== undefined;
     // A line that outgrows the ordinary window is left to the reader, which checks its length.
     const count =
       firstLineOffset === undefined
         ? kernel.exports.readFrames(at, end, most, marks, reader.checks)
-        : kernel.exports.readLines(at, Math.min(end, at + WINDOW_BYTES), most, firstLineOffset + reader.ordinal);
+        : kernel.exports.readLines(at, Math.min(end, at + WINDOW_BYTES), most, firstLineOffset + ordinal, numbersLines);
     this.count = isGapless ? untilGap(count, kernel.frames) : count;
     kernel.frames.begin(this.count);
     return this.count > 0;
@@ -83,6 +85,7 @@ export class FrameRows {
     frame.payloadEnd = frame.headersStart = table.payloadEnds[row]!;
     frame.headersEnd = frame.frameEnd = table.frameEnds[row]!;
     frame.next = this.#areLines ? pastLineEnd(this.#kernel!.window, frame.frameEnd) : frame.frameEnd;
+    if (this.#numbersLines) frame.frameEnd = frame.next - 1;
     frame.marks = table.marks[row]!;
   }
 }

@@ -12,23 +12,27 @@ import { WINDOW_AT } from './layout';
 
 const LINE_FEED: u8 = 0x0a;
 const CARRIAGE_RETURN: u8 = 0x0d;
+const BYTE_ORDER_MARK_START: u8 = 0xef;
 
 /** Most white space before a line's text, blank lines included. The host checks the clock while it skips more. */
 const SPACE_BYTES_MAX: i32 = 256;
 
 /**
  * Reads up to `most` lines (at most FRAME_ROWS) from `at`…`end` of the window, and returns how many it read. The first
- * gets `firstOffset`. A row covers its line without the `\n` or `\r\n`.
+ * gets `firstOffset`. A row covers its line without the `\n` or `\r\n`. With `numbersLines`, it also stops before a
+ * blank line and a byte order mark.
  */
-export function readLines(at: i32, end: i32, most: i32, firstOffset: f64): i32 {
+export function readLines(at: i32, end: i32, most: i32, firstOffset: f64, numbersLines: bool): i32 {
   let row: i32 = 0;
   for (; row < most; row++) {
     const spaceEnd = min(end, at + SPACE_BYTES_MAX);
+    const start = at;
     let text = at;
     for (; text < spaceEnd && isSpace(byteAt(text)); text++) {
       if (byteAt(text) == LINE_FEED) at = text + 1;
     }
     if (text == spaceEnd) break;
+    if (numbersLines && (at > start || byteAt(at) == BYTE_ORDER_MARK_START)) break;
     const feed = findLineFeed(text, end);
     if (feed >= end) break;
     storeLine(row, firstOffset + <f64>row, at, feed - i32(byteAt(feed - 1) == CARRIAGE_RETURN));

@@ -131,7 +131,7 @@ async function readFirst(
     async lines(chunks) {
       for await (const chunk of chunks) {
         const stop = (await read(chunk.place))?.stop;
-        const first = chunk.isAsWritten && chunk.lines[0] === 1 && options.codec !== 'text' && String(chunk.text(0));
+        const first = chunk.next && chunk.lines[0] === 1 && options.codec !== 'text' && String(chunk.text(0));
         // `fields` and most fault policies go on after a bad line.
         if (first && !isJson(first) && (stop === 'fault' || hasPrefix(first)))
           notes = [otherTextKind(chunk.bytes) ?? []].flat();

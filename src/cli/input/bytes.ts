@@ -3,6 +3,7 @@ import { createReadStream, open, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { addAbortSignal, Readable } from 'node:stream';
 import { promisify } from 'node:util';
+import type { SegmentSource } from '../../source/segment-source.js';
 import { CHUNK_BYTES, STEP_BYTES } from './limits.js';
 
 export type Bytes = AsyncGenerator<Buffer, void, void>;
@@ -19,6 +20,17 @@ async function streamOf(path: string): Promise<Readable> {
     return createReadStream(path, { highWaterMark: stats.size > STEP_BYTES ? CHUNK_BYTES : STEP_BYTES });
   // A file read that waits on a pipe can't be cancelled, and would keep the process from ending.
   return new Socket({ fd: await promisify(open)(path, 'r'), writable: false });
+}
+
+/** Reads an open file from `start` to its end, which may move meanwhile. The first steps are short, for early matches. */
+export async function* bytesFrom(file: SegmentSource, start: number): Bytes {
+  for (let position = start; ;) {
+    const room = Buffer.allocUnsafe(Math.min(Math.max(position - start, STEP_BYTES), CHUNK_BYTES));
+    const length = file.read(position, room, 0, room.length);
+    if (length === 0) return;
+    position += length;
+    yield room.subarray(0, length);
+  }
 }
 
 /** Reads until the first bytes are enough or the stream ends. Returns them, and the stream from its start. */

@@ -18,14 +18,20 @@ export type LineChunks = AsyncGenerator<LineChunk, void, void>;
 /** The writer schema that an input brings itself. */
 type OwnSchemas = Pick<ScanRequest, 'schemas'>;
 
+/** The start of a line in a stream. */
+export interface LinePlace {
+  readonly position: number;
+  readonly line: number;
+}
+
 /** Some records of an input. Whatever their form in the input was, each is one line of `bytes`. */
 export class LineChunk {
   readonly bytes: Buffer;
   readonly firstOffset: number;
   /** The line of the input on which each record starts. Blank lines have a number, but aren't records. */
   readonly lines: readonly number[];
-  /** True if `bytes` are the input's own lines, so that `otherTextKind` can tell what the input is. */
-  isAsWritten = false;
+  /** Where the next line starts. Set only if `bytes` are the input's own lines. */
+  next: LinePlace | undefined;
   protected readonly starts: readonly number[];
 
   constructor(bytes: Buffer, firstOffset: number, lines: readonly number[], starts: readonly number[]) {
@@ -53,12 +59,17 @@ export class LineChunk {
 }
 
 /** An unfinished line waits for its end. It counts if a sealed stream ends, but not if the stream fails. */
-export async function* lineChunks(source: Bytes, baseOffset: number, isSealed: boolean): LineChunks {
+export async function* lineChunks(
+  source: Bytes,
+  baseOffset: number,
+  isSealed: boolean,
+  { position, line }: LinePlace = { position: 0, line: 1 },
+): LineChunks {
   let offset = baseOffset;
-  let line = 1;
   let open: Buffer[] = [];
   let openBytes = 0;
   function* chunksOf(all: Buffer): Generator<LineChunk> {
+    position += all.length;
     for (let bytes = all; bytes.length > 0;) {
       if (hasMark(bytes, 0)) bytes = bytes.subarray(MARK_BYTES);
       const lines: number[] = [];
@@ -75,10 +86,10 @@ export async function* lineChunks(source: Bytes, baseOffset: number, isSealed: b
         at = end + 1;
       }
       const chunk = new LineChunk(bytes.subarray(0, at), offset, lines, starts);
-      chunk.isAsWritten = true;
+      bytes = bytes.subarray(at);
+      chunk.next = { position: position - bytes.length, line };
       offset += lines.length;
       if (lines.length > 0) yield chunk;
-      bytes = bytes.subarray(at);
     }
   }
   for await (const bytes of source) {

@@ -3,8 +3,10 @@ import { basename, dirname } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
 import { recogniseFormat } from '../../segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../segment/head.js';
+import { openFile } from '../../source/files/stored-file.js';
+import type { SegmentSource } from '../../source/segment-source.js';
 import { countOf } from '../command-output.js';
-import { type Bytes, bytesOf, gathered, peek } from './bytes.js';
+import { type Bytes, bytesFrom, bytesOf, gathered, peek } from './bytes.js';
 import { followed } from './follow.js';
 import { formOf, type Question } from './json-form.js';
 import { valueChunks } from './json-values.js';
@@ -17,13 +19,20 @@ import { withSpooled } from './spool.js';
 import { unpacked } from './unpack.js';
 import { fromUtf16 } from './utf16.js';
 
+/** An open file whose bytes are the text itself, so that workers can read its lines too. */
+export interface PlainFile {
+  readonly source: SegmentSource;
+  readonly store: string;
+  readonly path: string;
+}
+
 export interface InputReader {
   /** What the records are judged by, which decides whether a lone array is split. Without it, objects are wanted. */
   readonly question?: Question | undefined;
   /** True if offsets must count lines, as in a store. Other layouts of JSON and Avro files are then not read. */
   readonly keepsLines?: boolean;
   /** Is called again each time a followed file was rotated. */
-  lines(chunks: AsyncIterable<LineChunk>): Promise<void>;
+  lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void>;
   /** Takes the failure of a followed file that was rotated inside a record. Its successor is then read. */
   passOver?(thrown: unknown): Promise<void>;
   /** `file` is the segment, if the log is a single one. */
@@ -41,7 +50,7 @@ export async function readInput(
 ): Promise<void> {
   if (input.kind === 'unreadable') return refuse('not_found', input.why);
   if (input.kind === 'partition') return reader.log(input.place, { mayGrow: true });
-  const readChunks = (bytes: Bytes): Promise<void> => reader.lines(chunksOf(bytes, options, reader));
+  const readChunks = (bytes: Bytes): Promise<void> => reader.lines(chunksOf(gathered(bytes), options, reader));
   const { path } = input;
   const stored = input.kind === 'file' ? headOfFile(path) : undefined;
   if (input.kind === 'file' && stored !== undefined && !['gzip', 'zstd'].includes(wrappingOf(stored) ?? '')) {
@@ -49,7 +58,11 @@ export async function readInput(
       const unsealed = options.unsealed === true || options.follow === true;
       return reader.log(placeOf(path, { ...options, unsealed }, { store: input.store }), { mayGrow: true, file: path });
     }
-    if (options.follow !== true) return readChunks(bytesOf(path, signal));
+    if (options.follow !== true) {
+      const source = openFile(path);
+      const file = wrappingOf(stored) === undefined ? { source, store: input.store, path: basename(path) } : undefined;
+      return reader.lines(chunksOf(bytesFrom(source, 0), options, reader), file).finally(() => source.close());
+    }
     while (!signal.aborted) {
       let isRotated = false;
       // By its name, because that may be a link that rotation moves.
@@ -85,8 +98,8 @@ export async function* chunksOf(
   const [head, all] = await peek(source, (bytes) => bytes.length >= MAGIC_BYTES || bytes.includes('\n'));
   const encoding = wrappingOf(headOf(head));
   if (encoding === 'avro' && !keepsLines)
-    return yield* (await import('./avro-file.js')).avroChunks(gathered(all), baseOffset, isSealed);
-  const text = gathered(encoding?.startsWith('utf-16') ? fromUtf16(all, encoding === 'utf-16be', isSealed) : all);
+    return yield* (await import('./avro-file.js')).avroChunks(all, baseOffset, isSealed);
+  const text = encoding?.startsWith('utf-16') ? fromUtf16(all, encoding === 'utf-16be', isSealed) : all;
   const isJson = [undefined, 'auto', 'json'].includes(options.codec);
   if (options.skipPrefix === true)
     return yield* withoutPrefixes(lineChunks(text, baseOffset, isSealed), isJson, isSealed);

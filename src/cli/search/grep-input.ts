@@ -1,15 +1,16 @@
 /** Searches one input of `winnow grep`: prints its matches, and reports what can't be read. */
 import { type Problem, problemOf, Refusal, refuse } from '../../core/error-codes.js';
-import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
+import { brokenOf, type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
 import { wasNotLookedUp } from '../../core/record/not-looked-up.js';
 import { REASON_NAMES } from '../../core/record/verdict.js';
 import type { SearchProblem } from '../../search/query.js';
 import type { LeftOut } from '../../wire/page.js';
 import { addLeftOut, type Adviser, leftOutLines, schemaText } from '../faults.js';
 import { transactionNotes, unsealedHints } from '../input/file-hints.js';
-import type { LineChunk } from '../input/lines.js';
+import { bytesFrom } from '../input/bytes.js';
+import { type LineChunk, type LineChunks, lineChunks } from '../input/lines.js';
 import { type Input, logOf, type Place, type TopicInput } from '../input/list.js';
-import { type InputReader, readInput } from '../input/open.js';
+import { type InputReader, type PlainFile, readInput } from '../input/open.js';
 import { troubleText } from '../input/trouble.js';
 import { figure, partitionsText } from '../terminal-text.js';
 import type { GrepArguments } from './grep-arguments.js';
@@ -17,6 +18,7 @@ import type { Columns } from './grep-columns.js';
 import type { GrepPrinter } from './grep-print.js';
 import { type Question, timeAdvice } from './grep-question.js';
 import { type Findings, type Found, foundOf, type Log, refuseEarly, type Search } from './grep-search.js';
+import { mayReadSpans, readSpans } from './grep-spans.js';
 import type { Status } from './grep-status.js';
 import type { Tally } from './grep-tally.js';
 import type { Sample } from './grep-why.js';
@@ -51,6 +53,8 @@ const NO_WAY_BACK =
 
 const NO_RECORDS = "there are no records. If this is a view, give the address of Winnow's Kafka listener.";
 
+const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
+
 /** What a search couldn't read, apart from single records. */
 type Gap = Exclude<SearchProblem, { reason: string }>;
 
@@ -62,6 +66,8 @@ export class InputGrep implements InputReader {
   private selected = 0;
   private bad = 0;
   private listed = 0;
+  /** True if validation found a broken record that can't match. Under `--fast` that is no bad record. */
+  private hasSampledBroken = false;
   private readonly leftOut: LeftOut = {};
   /** For each reason, the fault that the advice is about. */
   private readonly examples = new Map<string, NamedFault>();
@@ -92,6 +98,7 @@ export class InputGrep implements InputReader {
       await this.say(`and ${figure(this.bad - this.listed)} more that can't be read`);
     const advise: Adviser = (fault) => this.run.advise(this.examples.get(fault.reason) ?? fault);
     for (const line of leftOutLines(this.leftOut, advise)) await this.say(line);
+    if (this.hasSampledBroken) await this.say(`  ${(this.bad === 0 && this.otherKind) || ONLY_SAMPLED}`);
     if (this.unasked !== undefined) {
       const { count, first } = this.unasked;
       const where = input.kind === 'topic' ? ` on partition ${first.partition}` : '';
@@ -106,7 +113,7 @@ export class InputGrep implements InputReader {
   }
 
   /** Chunks are judged side by side and printed in order. Printing never waits for the next chunk to arrive. */
-  async lines(chunks: AsyncIterable<LineChunk>): Promise<void> {
+  async lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void> {
     const { options, search, sample, workers, printer } = this.run;
     if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
     if (this.isOpen) await printer.message(`${this.input.name}: the file was rotated; reading from its start`);
@@ -114,7 +121,7 @@ export class InputGrep implements InputReader {
     const printing: Promise<void>[] = [];
     let isFirst = true;
     try {
-      for await (const chunk of chunks) {
+      for await (const chunk of file && mayReadSpans(this.run) ? this.withSpans(chunks, file, printing) : chunks) {
         if (isFirst) await this.beginLines(chunk);
         isFirst = false;
         for (let at = 0; at < chunk.lines.length && !sample.isFull; at++) sample.add(chunk.record(at));
@@ -149,10 +156,23 @@ export class InputGrep implements InputReader {
       for (const note of await transactionNotes(file, 0, Infinity)) await this.say(note);
   }
 
+  /** Once the sample is full, workers read the rest of the file. Yields the chunks before that, and what they leave. */
+  private async *withSpans(chunks: AsyncIterable<LineChunk>, file: PlainFile, printing: Promise<void>[]): LineChunks {
+    const { run, stop } = this;
+    for await (const chunk of chunks) {
+      yield chunk;
+      if (!run.sample.isFull || chunk.next === undefined || chunk.next.position >= file.source.length) continue;
+      await printing.at(-1);
+      const rest = await readSpans(run, file, chunk.next, (findings) => this.takeChunk(findings), stop.signal);
+      if (stop.signal.aborted) return;
+      return yield* lineChunks(bytesFrom(file.source, rest.position), 0, run.options.unsealed !== true, rest);
+    }
+  }
+
   private async beginLines(chunk: LineChunk): Promise<void> {
     const { options, question, payloads, printer, status } = this.run;
     status.reached = undefined;
-    if (chunk.isAsWritten && options.codec !== 'text') this.otherKind = otherTextKind(chunk.bytes);
+    if (chunk.next !== undefined && options.codec !== 'text') this.otherKind = otherTextKind(chunk.bytes);
     if ((question.sinceUs ?? question.untilUs) === undefined) return;
     const advice = timeAdvice(question, (await payloads.readable(chunk.record(0))).json);
     if (question.sinceUs !== undefined) {
@@ -162,8 +182,12 @@ export class InputGrep implements InputReader {
     await printer.message(`${this.input.name}: --until has no effect, because this input has no times. ${advice}`);
   }
 
-  private async takeChunk({ found, examined, leftOut, failure }: Findings): Promise<void> {
-    this.run.status.examined += examined;
+  private async takeChunk({ found, counted = 0, examined, unvalidated, leftOut, failure }: Findings): Promise<void> {
+    const { status } = this.run;
+    this.selected += counted;
+    status.selected += counted;
+    status.examined += examined;
+    status.unvalidated += unvalidated;
     if (!this.stop.signal.aborted) this.leaveOut(leftOut);
     await this.take(found);
     if (failure !== undefined) throw failure;
@@ -176,15 +200,16 @@ export class InputGrep implements InputReader {
     const order = options.newest === true ? 'newest' : 'oldest';
     const query = { order, follow, countsOnly, limit: limit === Infinity ? undefined : limit } as const;
     const gaps: Gap[] = [];
-    const counted = { examined: 0, matched: 0 };
+    const counted = { examined: 0, matched: 0, unvalidated: 0 };
     for await (const event of search.log(log, query, this.stop.signal)) {
       if (event.kind === 'begin') this.isOpen = true;
       else if (event.kind === 'records') await this.take(event.records.map((record) => foundOf(record, undefined)));
       else if (event.kind !== 'problem') {
-        const { examined, matched, leftOut } = event.totals;
+        const { examined, matched, unvalidated = 0, leftOut } = event.totals;
+        status.unvalidated += unvalidated - counted.unvalidated;
         status.examined += examined - counted.examined;
         if (countsOnly) status.selected += matched - counted.matched;
-        Object.assign(counted, { examined, matched });
+        Object.assign(counted, { examined, matched, unvalidated });
         status.reached = { timeUs: event.reachedUs, share: follow ? undefined : event.shareRead };
         // Otherwise they wait for the end, so that one message names them all.
         if (follow || options.strict === true) await this.reportGaps(gaps.splice(0));
@@ -201,6 +226,7 @@ export class InputGrep implements InputReader {
       } else if (countsOnly) {
         status.examined -= counted.examined;
         status.selected -= counted.matched;
+        status.unvalidated -= counted.unvalidated;
         return this.search(log, follow, false);
       } else {
         const { partition, offset, record = { partition, offset, timestamp: 0 }, reason } = event;
@@ -265,6 +291,7 @@ export class InputGrep implements InputReader {
 
   /** With `-v`, records with a field of another type are printed. */
   private leaveOut(leftOut: LeftOut): void {
+    this.hasSampledBroken ||= brokenOf(leftOut) > 0;
     if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
   }
 

@@ -32,8 +32,10 @@ export function questionOf(argument: string, options: GrepArguments): Question {
   const untilUs = until === undefined ? undefined : Number(microsOf(until, '--until'));
   if ((sinceUs ?? -1) >= (untilUs ?? Infinity))
     refuse('invalid_request', `--since ${since} is not before --until ${until}, so no record lies between them.`);
-  const filter = filterOf(undefined, { ...options, where, faultPolicy: 'pass', foreignPolicy: 'pass' });
-  return { filter, isText, isInverted: options.invertMatch === true, sinceUs, untilUs };
+  const isInverted = options.invertMatch === true;
+  const validate = isInverted ? 'all' : (options.validate ?? (isText ? 'candidates' : 'all'));
+  const given = filterOf(undefined, { ...options, where, validate, faultPolicy: 'pass', foreignPolicy: 'pass' });
+  return { filter: { ...given, passesToReport: true }, isText, isInverted, sinceUs, untilUs };
 }
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */

@@ -23,14 +23,17 @@ export type Found = { readonly payload: Buffer | null; readonly fault?: string |
   | { readonly record: LogRecord; readonly partition?: number | undefined }
 );
 
-/** The result of one chunk of lines. */
+/** The result of some lines. */
 export interface Findings {
   readonly found: Iterable<Found>;
+  /** The matches that were only counted, and are not in `found`. */
+  readonly counted?: number;
   readonly examined: number;
-  /** The records that were left out and are not in `found`: those with a field of another type. */
+  readonly unvalidated: number;
+  /** The records that were left out and are not in `found`: those with a field of another type, or broken non-matches. */
   readonly leftOut: LeftOut;
   /** Why the chunk ended early. */
-  readonly failure: Error | undefined;
+  readonly failure?: Error | undefined;
 }
 
 export type Log = SearchQuery['log'];
@@ -38,7 +41,7 @@ export type Log = SearchQuery['log'];
 const EVERY_RECORD = filterOf(undefined, { where: 'true', faultPolicy: 'pass' });
 
 export class Search {
-  private readonly engine: LocalEngine;
+  readonly engine: LocalEngine;
   private readonly question: Question;
 
   constructor(engine: LocalEngine, question: Question) {
@@ -68,6 +71,7 @@ export class Search {
     const delivered = pages.flatMap(({ offsets = [] }) => offsets);
     const faults = new Map(pages.flatMap((page) => page.unevaluated.map(({ offset, reason }) => [offset, reason])));
     const examined = pages.reduce((sum, page) => sum + page.examined, 0);
+    const unvalidated = pages.reduce((sum, page) => sum + (page.unvalidated ?? 0), 0);
     const leftOut = {};
     for (const page of pages) addLeftOut(leftOut, page.left_out);
     if (failure === undefined && examined !== chunk.lines.length)
@@ -82,7 +86,7 @@ export class Search {
           yield Object.assign(chunk.record(index), { offset, fault });
       }
     }
-    return { found: found(), examined, leftOut, failure };
+    return { found: found(), examined, unvalidated, leftOut, failure };
   }
 
   /** `more` adds to the question, or replaces a part of it. */

@@ -11,6 +11,7 @@ export class Status {
   examined = 0;
   selected = 0;
   bad = 0;
+  unvalidated = 0;
   /** Of the log that is being read: the time that the search has reached, and the share of its range, from 0 to 1. */
   reached: { readonly timeUs: number | undefined; readonly share: number | undefined } | undefined;
   private readonly terminal: Terminal;
@@ -57,12 +58,13 @@ export class Status {
   }
 
   private text(): string {
-    const { examined, selected, bad, reached } = this;
+    const { examined, selected, bad, unvalidated, reached } = this;
     const time = timeOf(BigInt(reached?.timeUs ?? 0))?.replace(/\.\d+/, '');
     return (
       `${figure(selected)} ${selected === 1 ? 'match' : 'matches'} in ${figure(examined)} ` +
       `${examined === 1 ? 'record' : 'records'}${reached?.share === undefined ? '' : ` (${percent(reached.share, 1)})`}` +
-      `${bad > 0 ? `, ${figure(bad)} bad` : ''}${time === undefined ? '' : `, reached ${time}`}`
+      `${bad > 0 ? `, ${figure(bad)} bad` : ''}${unvalidated > 0 ? `, ${figure(unvalidated)} not validated` : ''}` +
+      `${time === undefined ? '' : `, reached ${time}`}`
     );
   }
 }

@@ -1,7 +1,7 @@
 /** `winnow grep EXPRESSION [FILE…]` prints the records that a CEL expression selects. */
 import { type Command, Option } from 'commander';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
-import { codecOptions } from '../filter-options.js';
+import { codecOptions, validateOptions } from '../filter-options.js';
 import type { GrepArguments } from './grep-arguments.js';
 import { prefixOption, segmentOptions } from '../input/segment-argument.js';
 import { untilOption } from './time-options.js';
@@ -15,6 +15,7 @@ Files and pipes:
   winnow grep -m 3 true fleet.ndjson        # see what the records look like
   winnow grep 'mode == "safe" && battery.percent < 20' fleet.ndjson
   winnow grep -c 'has(refund) && items.exists(i, i.qty > 10)' orders/*.gz
+  winnow grep --fast 'user.id == 42' big.ndjson   # parse only the lines that may match
   winnow grep -iF timeout app.log           # text anywhere in a record
   winnow grep 'labels["app-name"] == "web"' app.ndjson   # a name with odd characters
   winnow grep 'level == "error"' logs/ --select ts,user.id,msg --csv
@@ -84,7 +85,7 @@ export function register(program: Command): void {
         .choices(['auto', 'always', 'never'])
         .default('auto'),
     );
-  segmentOptions(prefixOption(codecOptions(command)))
+  segmentOptions(prefixOption(validateOptions(codecOptions(command))))
     .addHelpText('after', EXAMPLES)
     .action(async (expression: string, files: string[], options: GrepArguments) => {
       const { runGrep } = await import('./grep-run.js');

@@ -3,7 +3,7 @@
  *
  * Invariant: every span but the first begins with a whole, short line whose text starts with an ASCII character. A scan
  * that starts there meets no byte order mark and no damage before its first record, so it reads what a scan of the
- * whole file would.
+ * whole file would. A scan that numbers lines treats them all alike, so `textSpans` cuts before any line.
  */
 import { CUT_SEARCH_BYTES, CUT_STRIDE_BYTES, SPAN_STRIDES } from './span-limits.js';
 import type { SegmentSource } from '../../source/segment-source.js';
@@ -20,14 +20,28 @@ export interface LineSpan {
 const BEFORE_PLAIN_LINE = /\n[ \t]*[!-~][^\n]*\n/;
 
 /** Yields spans that cover the file, in order. There is at least one. The file is read only as they are asked for. */
-export function* lineSpans(source: SegmentSource, strideBytes: number = CUT_STRIDE_BYTES): Generator<LineSpan, void> {
+export function lineSpans(source: SegmentSource, strideBytes: number = CUT_STRIDE_BYTES): Generator<LineSpan, void> {
+  return spansOf(source, 0, strideBytes, BEFORE_PLAIN_LINE);
+}
+
+/** The same from the line at `from` on, for a scan that numbers lines. */
+export function textSpans(source: SegmentSource, from: number, strideBytes: number): Generator<LineSpan, void> {
+  return spansOf(source, from, strideBytes, /\n/);
+}
+
+function* spansOf(
+  source: SegmentSource,
+  from: number,
+  strideBytes: number,
+  lineFeed: RegExp,
+): Generator<LineSpan, void> {
   const { length, identity } = source;
-  let end = 0;
+  let end = from;
   do {
     const start = end;
     let lineBytesMax = 0;
     while (end < length && end - start < strideBytes * SPAN_STRIDES) {
-      const cut = nextCut(source, end, strideBytes);
+      const cut = nextCut(source, end, strideBytes, lineFeed);
       lineBytesMax = Math.max(lineBytesMax, cut - end);
       end = cut;
     }
@@ -36,11 +50,11 @@ export function* lineSpans(source: SegmentSource, strideBytes: number = CUT_STRI
 }
 
 /** Returns a place to cut at least one stride after `from`, or the end of the file. */
-function nextCut(source: SegmentSource, from: number, strideBytes: number): number {
+function nextCut(source: SegmentSource, from: number, strideBytes: number, lineFeed: RegExp): number {
   for (let at = from + strideBytes; at < source.length; at += strideBytes) {
     for (const searchBytes of CUT_SEARCH_BYTES) {
       const bytes = Buffer.allocUnsafe(Math.min(searchBytes, source.length - at));
-      const found = bytes.toString('latin1', 0, source.read(at, bytes, 0, bytes.length)).search(BEFORE_PLAIN_LINE);
+      const found = bytes.toString('latin1', 0, source.read(at, bytes, 0, bytes.length)).search(lineFeed);
       if (found >= 0) return at + found + 1;
     }
   }

@@ -9,6 +9,7 @@ import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { RunRequest } from '../../run/run-request.js';
 import type { ScanSink } from '../../run/sink.js';
 import type { EndFrame, ErrorFrame } from '../../wire/frames.js';
+import { decodeMsgpack } from '../../wire/msgpack.js';
 import type { PageFrame } from '../../wire/page.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
 import { SCAN_THREADS_MAX } from './span-limits.js';
@@ -32,7 +33,9 @@ const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 /** The stops that are no trouble: the end of one response, or of what was asked for. */
 export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
 
-export interface Reading extends Pick<RunRequest, 'request' | 'span'> {
+export interface Reading extends Pick<RunRequest, 'request' | 'span' | 'search'> {
+  /** Defaults to JSON. MessagePack has the records' bytes as they are. */
+  readonly encoding?: RunRequest['encoding'];
   /** Gets the frames as they come, in place of the response's `pages`. */
   readonly sink?: LiveSink;
 }
@@ -85,23 +88,24 @@ function inTurn<T>(send: () => Promise<T>): Promise<T> {
 /** Runs one request, until `gone` aborts. Throws its refusal. */
 export async function respond(
   { runner, clock }: LocalEngine,
-  { request, span, sink }: Reading,
+  { sink, encoding = 'json', ...reading }: Reading,
   gone: AbortSignal = new AbortController().signal,
 ): Promise<ScanResponse> {
   const response: ScanResponse = { pages: [], ends: [] };
+  const parse = <T>(frame: Uint8Array): T => (encoding === 'json' ? parseFrame(frame) : (decodeMsgpack(frame) as T));
   const frames: ScanSink = {
     begin: (frame) => sink?.begin?.(frame),
-    page: (frame) => (sink ? sink.page(frame) : void response.pages.push(parseFrame(frame))),
+    page: (frame) => (sink ? sink.page(frame) : void response.pages.push(parse(frame))),
     progress: (frame) => sink?.progress?.(frame),
-    end: (frame) => void (response.ends = parseFrame<EndFrame>(frame).filters),
-    error: (frame) => void (response.failure = new Refusal(parseFrame<ErrorFrame>(frame).problem)),
+    end: (frame) => void (response.ends = parse<EndFrame>(frame).filters),
+    error: (frame) => void (response.failure = new Refusal(parse<ErrorFrame>(frame).problem)),
     get isDrained() {
       return sink?.isDrained ?? true;
     },
     drained: async () => sink?.drained?.(),
   };
   const wantsWholePages = sink?.wantsWholePages ?? true;
-  await runner.run({ request, span, wantsWholePages, encoding: 'json', framed: true }, cliAsker(clock), frames, gone);
+  await runner.run({ ...reading, wantsWholePages, encoding, framed: true }, cliAsker(clock), frames, gone);
   return response;
 }
 

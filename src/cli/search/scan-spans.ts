@@ -41,7 +41,7 @@ export async function readSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
   try {
     while (sink.left > 0) {
       // Lines before `--from` must not be judged. After it, one span more than threads keeps all of them busy.
-      const readsAhead = firstOffset >= from && !mayReadOffsets(request);
+      const readsAhead = firstOffset >= from && !mayReadOffsets(request.filters);
       while (queue.length <= (readsAhead ? threads : 0)) {
         const { done, value: span } = spans.next();
         if (done === true) break;
@@ -67,7 +67,7 @@ export async function readSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
  * True if a filter might read `record.offset`, which is not known ahead. Filters are only compiled in workers, so this
  * looks for the name `record`, which CEL can write in no other way.
  */
-function mayReadOffsets({ filters }: ScanRequest): boolean {
+export function mayReadOffsets(filters: readonly Omit<ScanRequest['filters'][number], 'id'>[]): boolean {
   return filters.some(
     ({ dialect, filter, filter_text: text = JSON.stringify(filter) }) =>
       dialect === EXPRESSION_DIALECT && /record\b/.test(text),

@@ -1,4 +1,4 @@
-/** Limits on how `winnow scan` shares a file of lines between threads, each with its reason. */
+/** Limits on how `winnow scan` and `winnow grep` share a file of lines between threads, each with its reason. */
 
 const MIB = 1024 * 1024;
 
@@ -7,6 +7,12 @@ export const CUT_STRIDE_BYTES = 4 * MIB;
 
 /** Strides in a span. A span of 32 MiB takes about 50 ms, so the 2 ms that start its scan don't matter. */
 export const SPAN_STRIDES = 8;
+
+/** `winnow grep` holds a span's matches as objects. So short lines get a stride of about this many lines. */
+export const STRIDE_LINES = 8192;
+
+/** It also gives up a span with more pages, which would be four times as many lines as expected. */
+export const SPAN_PAGES_MAX = 256;
 
 /** How many bytes are searched for a cut: few at first, then enough for two lines of the default payload limit. */
 export const CUT_SEARCH_BYTES: readonly number[] = [4096, 64 * 1024, 2 * MIB];

@@ -49,7 +49,7 @@ export function pastLineEnd(bytes: Uint8Array, frameEnd: number): number {
 
 /** Makes a reader of lines. */
 export function ndjsonReader(options: ReaderOptions): FrameReader {
-  return new NdjsonReader(options.baseOffset, options.sealed);
+  return new NdjsonReader(options);
 }
 
 class NdjsonReader implements FrameReader {
@@ -62,12 +62,14 @@ class NdjsonReader implements FrameReader {
   readonly announcedOffset = -1;
   ordinal = 0;
   readonly firstLineOffset: number;
+  readonly numbersLines: boolean;
   readonly #sealed: boolean;
   /** The buffer of the last search, and a view of its filled part. */
   #whole: Uint8Array | null = null;
   #filled: Uint8Array = new Uint8Array(0);
 
-  constructor(baseOffset: number, sealed: boolean) {
+  constructor({ baseOffset, sealed, numbersLines = false }: ReaderOptions) {
+    this.numbersLines = numbersLines;
     this.firstLineOffset = baseOffset;
     this.#sealed = sealed;
   }
@@ -86,16 +88,18 @@ class NdjsonReader implements FrameReader {
   }
 
   read(bytes: Uint8Array, at: number, end: number, left: number, frame: Frame): FrameStatus {
-    if (this.ordinal === 0 && hasByteOrderMark(bytes, at, end)) return skipped(frame, at + 3);
     let lineStart = at;
     let textStart = at;
     for (; textStart < end; textStart += 1) {
       const byte = bytes[textStart]!;
       if (byte === LINE_FEED) {
         lineStart = textStart + 1;
+        if (this.numbersLines) this.ordinal += 1;
         if (lineStart - at >= SKIP_BYTES_MAX) return skipped(frame, lineStart);
       } else if (byte !== SPACE && byte !== TAB && byte !== CARRIAGE_RETURN) break;
     }
+    const mayHaveMark = this.numbersLines || (this.ordinal === 0 && lineStart === at);
+    if (mayHaveMark && hasByteOrderMark(bytes, lineStart, end)) return skipped(frame, lineStart + 3);
     frame.frameStart = lineStart;
     const found = textStart < end ? findByte.call(this.#upTo(bytes, end), LINE_FEED, textStart) : -1;
     if (found >= 0) return this.#take(bytes, lineStart, found, true, frame);
@@ -127,7 +131,7 @@ class NdjsonReader implements FrameReader {
     frame.offset = offset;
     frame.timestampHigh = 0;
     frame.timestampLow = 0;
-    frame.frameEnd = end;
+    frame.frameEnd = this.numbersLines ? lineEnd : end;
     frame.payloadStart = start;
     frame.payloadEnd = end;
     frame.headersStart = end;
