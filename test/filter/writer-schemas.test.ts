@@ -84,6 +84,7 @@ function judged(
   const deps: ProgramDeps<TestSchema> = {
     ...programInputs(cachedRegexEngine, LIMITS),
     resolveSchema: never,
+    mayHideText: () => true,
     makeSchemaWalker: (_codec, _paths, _limits, schemas) =>
       walkerOf(
         schemas.map(({ id }) => id),

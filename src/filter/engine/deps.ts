@@ -75,6 +75,11 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   makeNameReader(rules: NameRules, finder: SchemaFinder<Schema>): NameReader<Schema>;
   /** Returns a schema that reads the payloads of `writer` as `reader` sees them. */
   resolveSchema(writer: Schema, reader: Schema): Schema;
+  /**
+   * Returns false only if every text or key at or below `path` (null: anywhere) that contains `text` lies whole in the
+   * payload, right after its length.
+   */
+  mayHideText(writer: Schema, reader: Schema | undefined, path: Path | null, text: string): boolean;
   readonly writeHeadersTape: WriteHeadersTape;
   /** Tests the value of each header in a valid block, which is in slot 0. It leaves out the one at `keyStart`. */
   readonly someHeader: (

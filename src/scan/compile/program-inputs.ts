@@ -2,6 +2,7 @@
  * Connects filter programs to the payload walkers and header readers, which `filter/` knows only as interfaces.
  */
 import { walkerMakers, type WriterSchema } from '../../codec/codecs.js';
+import { mayHideText } from '../../codec/hidden-texts.js';
 import type { Kernel } from '../../core/kernel.js';
 import { ValueTape } from '../../core/record/value-tape.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
@@ -25,6 +26,7 @@ export function programInputs(
     tape,
     ...walkerMakers(kernel),
     portable: walkerMakers(),
+    mayHideText,
     writeHeadersTape: (...block) => headers.writeTape(...block),
     someHeader: (bytes, start, end, keyStart, test) => headers.some(bytes, start, end, keyStart, test),
     recordKeyStart,
