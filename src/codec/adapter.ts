@@ -30,7 +30,6 @@ import type { DecoderLimits, SchemaWalker } from './walker.js';
 
 export class Adapter implements SchemaWalker {
   readonly slots: Slots;
-  readonly lacksNeedles = false;
   unescaped: Uint8Array = new Uint8Array(0);
   readonly meanings: MeaningTable['meanings'];
   private readonly table: MeaningTable;

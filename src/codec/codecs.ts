@@ -34,7 +34,7 @@ import type { SchemaFinder, SchemaSource } from './schema-source.js';
 import { decodeText } from './text/decode.js';
 import { TextWalker } from './text/walker.js';
 import type { PayloadDecoder } from './value.js';
-import type { DecoderLimits, NameRules, NeedleSearch, PayloadWalker, SchemaWalker } from './walker.js';
+import type { DecoderLimits, NameRules, PayloadWalker, SchemaWalker } from './walker.js';
 
 /** A compiled schema. Its `family` is the name of its codec. */
 export type WriterSchema = AvroSchema | ProtobufSchema;
@@ -46,11 +46,8 @@ type WalkerArguments = [paths: readonly Path[], limits: DecoderLimits];
 interface PlainRow {
   /** The obvious decoder, which builds the whole value. */
   readonly decode: PayloadDecoder;
-  /** The walker that uses the WebAssembly kernel. It may ignore the needles. Without one, the adapter walks. */
-  readonly KernelWalker?: new (
-    kernel: Kernel,
-    ...wanted: [...WalkerArguments, needleSearch: NeedleSearch | null]
-  ) => PayloadWalker;
+  /** The walker that uses the WebAssembly kernel. Without one, the adapter walks. */
+  readonly KernelWalker?: new (kernel: Kernel, ...wanted: WalkerArguments) => PayloadWalker;
   /** A walker that needs no kernel. */
   readonly Walker?: new (...wanted: WalkerArguments) => PayloadWalker;
 }
@@ -175,17 +172,12 @@ export function walkerMakers(kernel?: Kernel) {
   return {
     resolveSchema,
     makeNameReader: (rules: NameRules, finder: SchemaFinder<WriterSchema>) => new SchemaPrefix(rules, finder),
-    makeWalker(
-      codec: PlainCodec,
-      paths: readonly Path[],
-      limits: DecoderLimits,
-      needleSearch: NeedleSearch | null = null,
-    ): PayloadWalker {
+    makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits): PayloadWalker {
       const { decode, KernelWalker, Walker }: PlainRow = TABLE[codec];
       if (Walker !== undefined) return new Walker(paths, limits);
       return kernel === undefined || KernelWalker === undefined
         ? new Adapter(paths, limits, [decode])
-        : new KernelWalker(kernel, paths, limits, needleSearch);
+        : new KernelWalker(kernel, paths, limits);
     },
     makeSchemaWalker(
       codec: SchemaCodec,

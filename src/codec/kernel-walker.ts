@@ -13,7 +13,6 @@ import type { SchemaWalker } from './walker.js';
 
 export abstract class KernelWalker implements SchemaWalker {
   readonly slots: Slots;
-  lacksNeedles = false;
   unescaped: Uint8Array = new Uint8Array(0);
   protected readonly kernel: Kernel;
   /** The index of the chosen schema. */
@@ -38,7 +37,6 @@ export abstract class KernelWalker implements SchemaWalker {
   walk(bytes: Uint8Array, start: number, end: number): Reason {
     this.isAdapted = bytes !== this.window;
     if (!this.isAdapted) return this.walkWindow(start, end);
-    this.lacksNeedles = false;
     this.disown();
     this.adapter.chooseSchema(this.schema);
     return this.adapter.walk(bytes, start, end);

@@ -26,23 +26,6 @@ export interface DecoderLimits {
   readonly entryLists?: readonly string[];
 }
 
-/** Non-empty UTF-8 strings. A condition can only be true if the payload contains at least one of them. */
-export type Needles = readonly Uint8Array[];
-
-/**
- * Lets a walker skip filling the slots of a valid payload that no filter can match. For example, a filter that requires
- * `table` to equal "orders" can't match a payload that doesn't contain the bytes `orders`.
- *
- * Each reader of the slots offers a choice of conditions that it requires. A payload of at most `payloadBytesMax` bytes
- * *lacks the needles* if every reader has a condition whose needles are all absent and can't be hidden in `\u` escapes.
- * Needles contain no byte that JSON can escape in any other way.
- */
-export interface NeedleSearch {
-  readonly payloadBytesMax: number;
-  /** The conditions of each reader, at least one each. */
-  readonly choices: readonly (readonly Needles[])[];
-}
-
 /** Judges filters on all payloads that a walker read in one go. `workers/kernel/row-filters.ts` has both layouts. */
 export interface RowJudge {
   readonly rowAnswers: Int32Array;
@@ -64,11 +47,6 @@ export interface PayloadWalker {
   readonly slots: Slots;
   /** The output of `unescape`. Read this property after each call, because a longer string replaces the buffer. */
   readonly unescaped: Uint8Array;
-  /**
-   * True after a successful `walk` if the payload lacks the needles of the walker's `NeedleSearch`. The slots are then
-   * undefined. A walker doesn't have to detect such payloads, and never reports one if it was given no search.
-   */
-  readonly lacksNeedles: boolean;
   /** What the typed values in its slots mean. Only walkers with schemas have any. */
   readonly meanings?: MeaningTable['meanings'];
   /**

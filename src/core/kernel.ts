@@ -55,8 +55,6 @@ export interface KernelExports {
   readonly PART_CELLS: KernelPlace;
   readonly PART_ENDS_AT: KernelPlace;
   readonly PART_ENDS_BYTES: KernelPlace;
-  readonly NEEDLES_AT: KernelPlace;
-  readonly NEEDLES_BYTES: KernelPlace;
   readonly SIEVE_AT: KernelPlace;
   readonly SIEVE_BYTES: KernelPlace;
   readonly NAMES_AT: KernelPlace;
@@ -82,8 +80,6 @@ export interface KernelExports {
   readHeaders(first: number, count: number): void;
   /** Like `readHeaders`, but for one slot. Other keys are ignored. */
   readHeader(first: number, count: number, slot: number): void;
-  /** Returned instead of a reason: the payload is valid but contains none of the needles. Its slots aren't filled. */
-  readonly LACKS_NEEDLES: KernelPlace;
   /**
    * Walks the JSON payloads of `count` rows, starting at `first`, for the paths in PATH_IMAGE. Sets `payloadReasons`
    * and fills rows 0, 1, … of PATH_SLOTS.
@@ -141,8 +137,6 @@ export interface KernelExports {
   readonly writeProtobufTapePart: (base: number) => number;
   /** Writes the integer or boolean map key at address `key` as text to PROTOBUF_KEY, and returns its length. */
   printProtobufKey(type: number, key: number): number;
-  /** Returns which of the needles in NEEDLES occur in a row's payload: bit `i` for needle `i`. */
-  findNeedles(row: number): number;
   /** Gives MARK_RULED_OUT to those of the first `count` rows that the sieve rules out. */
   siftRows(count: number): void;
   /** Copies the naming headers of the block at these addresses to NAMES_AT. Returns their length, or −1. */
@@ -239,7 +233,7 @@ class BatchMemory {
   }
 }
 
-/** Rules out records while their frames are read (`filter/sieve/`). */
+/** Rules out records while their frames are read (`filter/engine/sieve/`). */
 export interface Sieve {
   /** For SIEVE_AT, or null while the sieve is off. An image never changes; it is replaced. */
   readonly image: Uint8Array | null;

@@ -82,10 +82,6 @@ class TimedWalker implements PayloadWalker {
     return this.walker.memberOrder;
   }
 
-  get lacksNeedles(): boolean {
-    return this.walker.lacksNeedles;
-  }
-
   get unescaped(): Uint8Array {
     return this.walker.unescaped;
   }

@@ -25,8 +25,6 @@ export {
   HEADER_SLOTS_BYTES,
   JSON_TEXT_AT,
   JSON_TEXT_BYTES,
-  NEEDLES_AT,
-  NEEDLES_BYTES,
   PACKED_AT,
   PACKED_BYTES,
   PART_AT,
@@ -69,13 +67,12 @@ export { beginCborValue, writeCborTape, writeCborTapePart } from './cbor/cbor-ta
 export { foldCrc32c } from './crc32c';
 export { readFrames } from './frames';
 export { readHeader, readHeaders } from './headers';
-export { LACKS_NEEDLES, walkJson } from './json/json';
+export { walkJson } from './json/json';
 export { beginJsonValue, writeJsonTape, writeJsonTapePart } from './json/json-tape';
 export { unescapeJson } from './json/json-unescape';
 export { writeKafkaRecords } from './kafka-records';
 export { readLines } from './lines';
 export { unpackLz4 } from './lz4';
-export { findNeedles } from './needles';
 export { walkProtobuf } from './protobuf/protobuf';
 export { printProtobufKey } from './protobuf/protobuf-maps';
 export { beginProtobufValue, writeProtobufTape, writeProtobufTapePart } from './protobuf/protobuf-tape';

@@ -91,12 +91,8 @@ const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
 const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
-/** The strings that the needle search looks for (see `needles.ts`). */
-export const NEEDLES_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
-export const NEEDLES_BYTES: usize = 4 * KIB;
-
-/** What the sieve looks for (see `sieve/sieve.ts`), sized for `src/filter/sieve/limits.ts`. */
-export const SIEVE_AT: usize = NEEDLES_AT + NEEDLES_BYTES;
+/** What the sieve looks for (see `sieve/sieve.ts`), sized for `src/filter/engine/sieve/limits.ts`. */
+export const SIEVE_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const SIEVE_BYTES: usize = 320 * KIB;
 
 /**

@@ -8,6 +8,7 @@
  */
 import type { FrameTable, Kernel } from '../../core/kernel.js';
 import type { Path } from '../../core/record/path.js';
+import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import { SLOT_BYTES, Slots } from '../../core/record/slots.js';
 import { NO_REASON, type Reason } from '../../core/record/verdict.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
@@ -16,9 +17,8 @@ import { pathImage } from '../kernel-paths.js';
 import { KernelWalker } from '../kernel-walker.js';
 import { PathTrie } from '../path-trie.js';
 import { TapeParts } from '../tape-parts.js';
-import type { DecoderLimits, NeedleSearch, RowJudge } from '../walker.js';
+import type { DecoderLimits, RowJudge } from '../walker.js';
 import { decodeJson } from './decode.js';
-import { KernelNeedles } from './kernel-needles.js';
 
 /** Most records and bytes per call. They bound the work that is wasted when a scan stops. A set of rows is one word. */
 const ROWS_AHEAD_MAX = 32;
@@ -33,8 +33,6 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   private hasRowAnswers = false;
   private readonly frames: FrameTable;
   private readonly image: Uint8Array;
-  private readonly needles: KernelNeedles;
-  private readonly lacksNeedlesReason: number;
   /** Where the kernel unescapes strings. */
   private readonly text: Uint8Array;
   /** Made for the first value that needs it. */
@@ -49,7 +47,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   /** How many rows to walk next time. */
   private ahead = 1;
 
-  constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits, needleSearch: NeedleSearch | null = null) {
+  constructor(kernel: Kernel, paths: readonly Path[], limits: DecoderLimits) {
     const { exports, buffer } = kernel;
     const count = paths.length;
     const rowsThatFit = Math.floor(exports.PATH_SLOTS_BYTES.value / (SLOT_BYTES * Math.max(count, 1)));
@@ -60,8 +58,6 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     super(kernel, new Adapter(paths, limits, [decodeJson], slots));
     this.frames = kernel.frames;
     this.image = image;
-    this.needles = new KernelNeedles(kernel, needleSearch);
-    this.lacksNeedlesReason = exports.LACKS_NEEDLES.value;
     this.text = new Uint8Array(buffer, exports.JSON_TEXT_AT.value, exports.JSON_TEXT_BYTES.value);
     this.rowImage = new Int32Array(buffer, exports.ROW_IMAGE_AT.value, exports.ROW_IMAGE_BYTES.value / 4);
     this.rowAnswers = new Int32Array(buffer, exports.ROW_ANSWERS_AT.value, exports.ROW_ANSWERS_BYTES.value / 4);
@@ -82,9 +78,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   protected walkWindow(start: number, end: number): Reason {
     if (this.kernel.pathOwner !== this) this.load(this.image);
     const { frames } = this;
-    const reason = frames.isPayload(start, end) ? this.walkRow(frames.row) : this.walkAlone(start, end);
-    this.lacksNeedles = reason === this.lacksNeedlesReason;
-    return this.lacksNeedles ? NO_REASON : (reason as Reason);
+    return (frames.isPayload(start, end) ? this.walkRow(frames.row) : this.walkAlone(start, end)) as Reason;
   }
 
   protected unescapeWindow(start: number, end: number): number {
@@ -131,7 +125,6 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     payloadStarts[row] = start;
     payloadEnds[row] = end;
     this.kernel.exports.walkJson(row, 1);
-    this.needles.noteWalked(row, 1);
     payloadStarts[row] = rowStart;
     payloadEnds[row] = rowEnd;
     this.forgetRows();
@@ -144,11 +137,12 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     const { frames } = this;
     const isWorthMore = this.used === this.past - this.first;
     this.ahead = isWorthMore ? Math.min(this.ahead * 2, this.slots.rows) : Math.max(this.used, 1);
-    let count = Math.min(this.ahead, frames.count - row);
+    const most = Math.min(this.ahead, frames.count - row);
+    let count = 1;
+    while (count < most && (frames.marks[row + count]! & MARK_RULED_OUT) === 0) count += 1;
     const from = frames.payloadStarts[row]!;
     while (count > 1 && frames.payloadEnds[row + count - 1]! - from > BYTES_AHEAD_MAX) count >>= 1;
     this.kernel.exports.walkJson(row, count);
-    this.needles.noteWalked(row, count);
     this.hasRowAnswers = false;
     this.first = row;
     this.past = row + count;
@@ -160,7 +154,6 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   private load(image: Uint8Array): void {
     const { kernel } = this;
     new Uint8Array(kernel.buffer).set(image, kernel.exports.PATH_IMAGE_AT.value);
-    this.needles.load();
     kernel.pathOwner = this;
     this.hasRowImage = false;
     this.forgetRows();

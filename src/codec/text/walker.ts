@@ -12,7 +12,6 @@ import type { DecoderLimits, PayloadWalker } from '../walker.js';
 
 export class TextWalker implements PayloadWalker {
   readonly slots: Slots;
-  readonly lacksNeedles = false;
   unescaped: Uint8Array = new Uint8Array(0);
   private readonly maxPayloadBytes: number;
   /** Paths are sorted, so the empty one has slot 0. */

@@ -52,7 +52,7 @@ import { areAlike, NULL, Operand, orderOf } from './expression/operand.js';
 import { comparedAs, isNamed } from './expression/typed-operands.js';
 import { incomparable, type Test, type TypedReader } from './leaf-tests.js';
 import { NumberPlaces, TextTable } from './literal-table.js';
-import type { SlotSource, Texts } from './record.js';
+import { FAULTED, type SlotSource, type Texts } from './record.js';
 import { type CellTest, classOf, equalsTest, hasElement, orderAt } from './values.js';
 
 /** A comparison that accepts any value except a missing one. */
@@ -96,7 +96,7 @@ export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf,
   const { slots } = source;
   const { kinds } = slots;
   return () => {
-    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (!source.isReady && !source.load()) return FAULTED;
     const index = slots.base + slot;
     const kind = kinds[index]!;
     if (kind >= SLOT_TYPED) return typed.at(slots, index);
@@ -118,7 +118,7 @@ export function containsTest(
   const { slots } = source;
   const { kinds } = slots;
   return () => {
-    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (!source.isReady && !source.load()) return FAULTED;
     if (kinds[slots.base + slot] !== SLOT_ARRAY) return otherwise();
     return hasElement(tape, source.texts, cellOf(), literal) ? MATCH : NO_MATCH;
   };
@@ -137,7 +137,7 @@ function textEqualityTest(
   const { kinds, starts, ends } = slots;
   const length = wanted.length;
   return () => {
-    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (!source.isReady && !source.load()) return FAULTED;
     const index = slots.base + slot;
     const kind = kinds[index]!;
     if (kind !== SLOT_STRING) {

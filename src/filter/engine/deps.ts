@@ -4,14 +4,7 @@
  */
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import type { SchemaFamily } from '../../codec/value.js';
-import type {
-  DecoderLimits,
-  NameReader,
-  NameRules,
-  NeedleSearch,
-  PayloadWalker,
-  SchemaWalker,
-} from '../../codec/walker.js';
+import type { DecoderLimits, NameReader, NameRules, PayloadWalker, SchemaWalker } from '../../codec/walker.js';
 import type { PlainCodec } from '../../core/codecs.js';
 import type { Path } from '../../core/record/path.js';
 import type { Slots } from '../../core/record/slots.js';
@@ -55,14 +48,9 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   readonly tape: ValueTape;
   /**
    * Creates a walker for a codec without schemas. Called once per codec and depth limit. The paths are distinct and
-   * sorted by `comparePaths`. The walker may ignore the needles.
+   * sorted by `comparePaths`.
    */
-  makeWalker(
-    codec: PlainCodec,
-    paths: readonly Path[],
-    limits: DecoderLimits,
-    needleSearch?: NeedleSearch | null,
-  ): PayloadWalker;
+  makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits): PayloadWalker;
   /** Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. */
   makeSchemaWalker(
     codec: SchemaFamily,

@@ -78,7 +78,7 @@ export function keyValues<Schema extends FamilySchema>(
       const end = record.headersEnd;
       const start = deps.recordKeyStart(record.bytes, record.headersStart, end);
       names.name = NO_ID;
-      const reason = end - start > limits.maxPayloadBytes ? TOO_LARGE : (reading.read(start, end) as Reason);
+      const reason = end - start > limits.maxPayloadBytes ? TOO_LARGE : reading.read(start, end);
       key.state = reason === NO_REASON ? 'structured' : 'unstructured';
       return (fault = isKeyFault(reason, names.name, finder.options.hasRegistry) ? reason : NO_REASON);
     },

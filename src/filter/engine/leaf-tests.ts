@@ -2,7 +2,7 @@
  * Compiles presence tests, coerced comparisons and text matches into closures over slots
  * (docs/contract/laser-filter.md §3). Plain comparisons are in `compare-tests.ts`.
  *
- * A test returns a truth, or else FAULTED or LACKS_NEEDLES, which every parent node returns at once. As much as
+ * A test returns a truth, or else FAULTED, which every parent node returns at once. As much as
  * possible is prepared at compile time, and a test allocates nothing.
  */
 import {
@@ -28,10 +28,10 @@ import type { RegexEngine } from '../text/regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import { NULL, type Operand, TEXT } from './expression/operand.js';
 import { byName } from './expression/typed-operands.js';
-import { type LACKS_NEEDLES, FAULTED, type SlotSource, type Texts } from './record.js';
+import { FAULTED, type SlotSource, type Texts } from './record.js';
 
-/** FAULTED and LACKS_NEEDLES are not truths: they end the evaluation of the filter. */
-export type TestResult = Truth | typeof FAULTED | typeof LACKS_NEEDLES;
+/** FAULTED is no truth: it ends the evaluation of the filter. */
+export type TestResult = Truth | typeof FAULTED;
 
 /** Evaluates one node of a filter on the current record. */
 export type Test = () => TestResult;
@@ -51,14 +51,14 @@ export function presenceTest(source: SlotSource, slot: number, leaf: PresenceLea
   const whenThere = leaf.wanted ? MATCH : NO_MATCH;
   const whenMissing = leaf.wanted ? NO_MATCH : MATCH;
   return () => {
-    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (!source.isReady && !source.load()) return FAULTED;
     return (kinds[slots.base + slot]! & SLOT_PLAIN) === SLOT_MISSING ? whenMissing : whenThere;
   };
 }
 
 /** Returns the same truth for every payload that can be read. */
 export function constantTest(source: SlotSource, { truth }: ConstantLeaf): Test {
-  return () => (source.isReady || source.load() ? truth : source.whyNotLoaded());
+  return () => (source.isReady || source.load() ? truth : FAULTED);
 }
 
 export function textTest(
@@ -79,7 +79,7 @@ export function textTest(
     return FAULTED;
   };
   return () => {
-    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (!source.isReady && !source.load()) return FAULTED;
     const index = slots.base + slot;
     const kind = kinds[index]!;
     if (kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED)
@@ -110,7 +110,7 @@ export function coerceTest(source: SlotSource, slot: number, leaf: CoerceLeaf): 
   const op = opCode(leaf.op);
   const count = leaf.literals.length;
   return () => {
-    if (!source.isReady && !source.load()) return source.whyNotLoaded();
+    if (!source.isReady && !source.load()) return FAULTED;
     const index = slots.base + slot;
     const kind = kinds[index];
     if (kind === SLOT_MISSING) return undecided.missing;

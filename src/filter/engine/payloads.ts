@@ -8,19 +8,18 @@
  * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
  */
 import type { SchemaFinder } from '../../codec/schema-source.js';
-import type { NeedleSearch } from '../../codec/walker.js';
 import { needsSchema, type PlainCodec } from '../../core/codecs.js';
 import { comparePaths, type Path, pathKey } from '../../core/record/path.js';
 import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../core/record/schema-headers.js';
 import { Slots } from '../../core/record/slots.js';
-import { NO_REASON, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
+import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../core/record/verdict.js';
 import { forEachLeaf, limitsFor, type LoweredFilter, readsLeniently, readsNames, sourcesOf } from '../ir.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
-import { needleSearchOf } from './needles.js';
 import { PayloadValues, type Walk, walkBy } from './payload-values.js';
-import { NO_NEEDLES, type ProgramRecord, type ReadResult, SlotSource } from './record.js';
+import { type ProgramRecord, SlotSource } from './record.js';
 import { SchemaReading } from './schema-reading.js';
 import { SchemaWalks } from './schema-walks.js';
+import { ANY_BYTE, type Envelope } from './sieve/envelope.js';
 
 export interface Payload {
   readonly source: SlotSource;
@@ -29,6 +28,8 @@ export interface Payload {
   readonly values: PayloadValues;
   /** Knows the schema of the loaded payload. Null if the filters don't look for one. */
   readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName' | 'lacksSchemas'> | null;
+  /** Returns null if the current record has no payload, is foreign, or has headers or a schema that can't be read. */
+  envelope(): Envelope | null;
 }
 
 /** What the readings of one program have in common. */
@@ -53,7 +54,6 @@ export function payloadKey(filter: LoweredFilter): string {
 export function payloadSources<Schema extends FamilySchema>(
   filters: readonly LoweredFilter[],
   setting: ReadingSetting<Schema>,
-  usesNeedles: boolean,
 ): ReadonlyMap<string, Payload> {
   const { record, deps, finder } = setting;
   const payloads = new Map<string, Payload>();
@@ -63,7 +63,7 @@ export function payloadSources<Schema extends FamilySchema>(
     if (codec === 'headers_only') continue;
     const paths = wantedPaths(readers);
     const slots = new Map(paths.map((path, slot) => [pathKey(path), slot]));
-    const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, setting, usesNeedles);
+    const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, setting);
     const views = groupBy(readers, (reader) => {
       const { maxPayloadBytes, maxDepth, isTyped } = limitsFor(reader, deps.limits);
       return `${maxPayloadBytes} ${maxDepth} ${isTyped} ${reader.readerSchema} ${JSON.stringify(reader.entryLists)}`;
@@ -82,7 +82,7 @@ export function payloadSources<Schema extends FamilySchema>(
         const named = readsNames(reader)
           ? new SchemaReading(reader, { ...parts, names: deps.makeNameReader(reader, finder) })
           : null;
-        const reading = (): ReadResult => {
+        const reading = (): Reason => {
           const { payloadStart: start, payloadEnd: end } = record;
           if (end - start > limits.maxPayloadBytes) return TOO_LARGE;
           return named === null ? readJson!(start, end) : named.read(start, end);
@@ -90,7 +90,13 @@ export function payloadSources<Schema extends FamilySchema>(
         const contentType = reader.heedsHeaders ? (reader.codec as typeof codec) : null;
         const source = new SlotSource(values.slots, values.texts, reading, contentType, values);
         values.sources.push(source);
-        payloads.set(key, { source, slots, values, named });
+        const envelope = (): Envelope | null => {
+          const { bytes, payloadStart: datumStart, payloadEnd } = record;
+          if (!record.hasHeaders() || source.isForeign) return null;
+          const found = named === null ? { encoding: codec, datumStart, allows: ANY_BYTE } : named.envelope();
+          return found && found.datumStart < payloadEnd && found.allows[bytes[found.datumStart]!] ? found : null;
+        };
+        payloads.set(key, { source, slots, values, named, envelope });
       }
     }
   }
@@ -119,40 +125,29 @@ function plainReadings<Schema extends FamilySchema>(
   readers: readonly LoweredFilter[],
   paths: readonly Path[],
   { record, deps }: ReadingSetting<Schema>,
-  usesNeedles: boolean,
 ) {
   const depths = new Set(readers.map((reader) => limitsFor(reader, deps.limits).maxDepth));
   const least = Math.min(...depths);
   const areAllLenient = readers.every(readsLeniently);
   const walks = new Map<string, Walk>();
-  const walkOf = (maxDepth: number, isLenient: boolean, search: NeedleSearch | null = null): Walk => {
-    const key = `${maxDepth} ${isLenient} ${search === null}`;
+  const walkOf = (maxDepth: number, isLenient: boolean): Walk => {
+    const key = `${maxDepth} ${isLenient}`;
     // Of the readers of JSON, only `auto` is lenient.
     const rules = isLenient && { isLenient, ...(codec === 'json' && { allowsNonFinite: true }) };
     const limits = { maxPayloadBytes: deps.limits.maxPayloadBytes, maxDepth, ...rules };
-    if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits, search)));
+    if (!walks.has(key)) walks.set(key, walkBy(deps.makeWalker(codec, paths, limits)));
     return walks.get(key)!;
   };
-  const first = walkOf(least, areAllLenient, usesNeedles ? needleSearchOf(readers) : null);
+  const first = walkOf(least, areAllLenient);
   const values = new PayloadValues(record, deps.tape, first.walker.slots, first.walker);
-  let withoutNeedles: Walk | undefined;
-  const mayFindBesidePayload = (): boolean => {
-    const { searches, headersStart, headersEnd } = record;
-    if (headersStart === headersEnd) return false;
-    for (let at = 0; at < searches.length; at++) if (searches[at]!.mayFindBesidePayload()) return true;
-    return false;
-  };
   const readingOf = (reader: LoweredFilter) => {
     const { maxDepth } = limitsFor(reader, deps.limits);
     const own =
       maxDepth === least && readsLeniently(reader) === areAllLenient ? first : walkOf(maxDepth, readsLeniently(reader));
     const hasOtherRules = readsLeniently(reader) !== areAllLenient;
-    return (start: number, end: number): ReadResult => {
+    return (start: number, end: number): Reason => {
       const reason = values.read(first, start, end);
-      if (reason === TOO_DEEP || (hasOtherRules && reason !== NO_REASON)) return values.read(own, start, end);
-      if (reason !== NO_REASON || !first.walker.lacksNeedles) return reason;
-      if (!mayFindBesidePayload()) return NO_NEEDLES;
-      return values.read((withoutNeedles ??= walkOf(least, areAllLenient)), start, end);
+      return reason === TOO_DEEP || (hasOtherRules && reason !== NO_REASON) ? values.read(own, start, end) : reason;
     };
   };
   return { values, readingOf };

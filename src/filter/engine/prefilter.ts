@@ -13,8 +13,6 @@
  * - The value is missing, null or of another kind: filters that a later fault or mismatch could deliver it to are
  *   evaluated. If it is of another kind, so are the filters that count that as a mismatch.
  *
- * A payload that lacks the needles (see `needles.ts`) needs no fallback, because no filter that reads it can match.
- *
  * The index reads a payload only if evaluation would read it too, or if that is cheaper than testing the headers for
  * every filter. It allocates nothing per record.
  */
@@ -196,7 +194,7 @@ export class EqualityIndex {
   private askPayload(branch: Branch): void {
     const { source } = branch;
     if (source.isReady || source.load()) this.follow(branch);
-    else if (this.record.fault !== NO_REASON) this.add(branch.filters);
+    else this.add(branch.filters);
   }
 
   private follow(branch: Branch): void {

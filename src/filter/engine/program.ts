@@ -13,8 +13,9 @@
  */
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
-import type { FrameTable, Sieve } from '../../core/kernel.js';
+import type { FrameTable, Kernel, Sieve } from '../../core/kernel.js';
 import { pathKey } from '../../core/record/path.js';
+import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../core/record/truth.js';
 import {
@@ -27,9 +28,11 @@ import {
   type Outcome,
   outcome,
   type Reason,
+  reasonOf,
   REJECTED,
   SELECTED,
   TYPE_MISMATCH,
+  verdictOf,
 } from '../../core/record/verdict.js';
 import {
   forEachLeaf,
@@ -54,9 +57,11 @@ import { coerceTest, constantTest, presenceTest, type Test, type TestResult, tex
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex, type PlaceOf } from './prefilter.js';
 import type { ProgramPlaces } from './value-reader.js';
-import { LACKS_NEEDLES, FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
+import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { rowImage } from './row-image.js';
 import { NOT_JUDGED, RowSelector } from './row-selector.js';
+import { ProgramSieves } from './sieve/program-sieves.js';
+import type { PassSieve } from './sieve/sieve.js';
 import { needsTape, TapeTests } from './tape-tests.js';
 
 /** Compiled filters that are evaluated on one record at a time. */
@@ -80,9 +85,8 @@ export interface Program {
     entry?: LogEntry,
   ): void;
   /**
-   * Evaluates filter `i` on the current record and returns the packed verdict and reason. A payload that lacks the
-   * needles (see `needles.ts`) is rejected without a reason, even if a full evaluation would have found a type
-   * mismatch.
+   * Evaluates filter `i` on the current record and returns the packed verdict and reason. With `validate: "candidates"`,
+   * a fault in a record that lacks the filter's probes (see `sieve/`) is only the reason of a rejection.
    */
   evaluate(i: number): Outcome;
   /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
@@ -130,8 +134,8 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly finder?: SchemaFinder<Schema>;
   /** If false, `select` returns every active filter. Defaults to true; tests compare both settings. */
   readonly isIndexed?: boolean;
-  /** If false, walkers search for no needles. Defaults to true; tests and benchmarks compare both settings. */
-  readonly usesNeedles?: boolean;
+  /** The kernel that its sieves run in. Without one it has none. */
+  readonly kernel?: Kernel | undefined;
   /**
    * If true, a rejection has a reason only if `left_out` counts it (see `../requirement.ts`). Scans need that. By
    * default the reason is the one that explanations show.
@@ -147,7 +151,7 @@ export function compileProgram<Schema extends FamilySchema>(
     schemas = new Map(),
     finder = finderOf(schemas),
     isIndexed = true,
-    usesNeedles = true,
+    kernel,
     isCounting = false,
   }: ProgramOptions<Schema> = {},
 ): InspectableProgram {
@@ -163,7 +167,7 @@ export function compileProgram<Schema extends FamilySchema>(
   );
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
   const setting = { record, deps, finder, keySlots };
-  const payloads = payloadSources(filters, setting, usesNeedles);
+  const payloads = payloadSources(filters, setting);
   let key: KeyValues | undefined;
   const keyOf = (filter: LoweredFilter): KeyValues => (key ??= keyValues(filter, keyPaths, setting));
   const payloadOf = (filter: LoweredFilter): Payload => {
@@ -196,6 +200,7 @@ export function compileProgram<Schema extends FamilySchema>(
     compiled,
     indexOf(filters.keys()),
     image === null ? null : new RowSelector(record, image, filters.length, indexOf),
+    new ProgramSieves(filters, payloadOf, record, deps, kernel),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
   );
 }
@@ -326,8 +331,6 @@ class RunnableFilter {
     switch (truth) {
       case MATCH:
         return outcome(SELECTED, NO_REASON);
-      case LACKS_NEEDLES:
-        return outcome(REJECTED, NO_REASON);
       case FAULTED:
         return this.faultOutcome(record.fault);
       default:
@@ -355,6 +358,10 @@ class FilterProgram implements InspectableProgram {
   private readonly filters: readonly RunnableFilter[];
   private readonly index: EqualityIndex;
   private readonly rows: RowSelector | null;
+  private readonly sieves: ProgramSieves;
+  /** That of the current pass. */
+  private sieve: PassSieve | null = null;
+  unvalidated = 0;
 
   constructor(
     record: ProgramRecord,
@@ -362,8 +369,10 @@ class FilterProgram implements InspectableProgram {
     filters: readonly RunnableFilter[],
     index: EqualityIndex,
     rows: RowSelector | null,
+    sieves: ProgramSieves,
     places: ProgramPlaces,
   ) {
+    this.sieves = sieves;
     this.places = places;
     this.record = record;
     this.sources = sources;
@@ -391,7 +400,11 @@ class FilterProgram implements InspectableProgram {
   }
 
   select(): number {
-    const { index, rows } = this;
+    const { index, rows, sieve } = this;
+    if (sieve !== null) {
+      if (this.ruleOut(sieve, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
+      sieve.letThrough();
+    }
     const count = rows === null ? NOT_JUDGED : rows.select(index.candidates);
     return count === NOT_JUDGED ? index.select() : count;
   }
@@ -400,10 +413,9 @@ class FilterProgram implements InspectableProgram {
     return this.record.work;
   }
 
-  readonly unvalidated = 0;
-
-  sieveFor(): Sieve | null {
-    return null;
+  sieveFor(filters?: readonly number[]): Sieve | null {
+    this.unvalidated = 0;
+    return (this.sieve = this.sieves.of(filters));
   }
 
   get evaluatedInSkipping(): number {
@@ -411,9 +423,23 @@ class FilterProgram implements InspectableProgram {
   }
 
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
-    const { index, rows } = this;
+    const { index, rows, sieve } = this;
+    if (sieve !== null) {
+      // Take a run of rows that are ruled out, or a run of others.
+      const { marks } = frames;
+      const mark = marks[from]! & MARK_RULED_OUT;
+      let past = from + 1;
+      while (past < end && (marks[past]! & MARK_RULED_OUT) === mark) past += 1;
+      index.evaluations = 0;
+      if (this.ruleOut(sieve, mark === 0 ? 0 : past - from) > 0) return past - from;
+      end = past;
+    }
     if (!(rows ?? index).maySkipRejected) return 0;
-    if (rows === null && index.asksHeadersOnly) return index.skipRejected(frames, bytes, from, end) - from;
+    if (rows === null && index.asksHeadersOnly) {
+      const count = index.skipRejected(frames, bytes, from, end) - from;
+      sieve?.passed(count, 0);
+      return count;
+    }
     const { payloadStarts, payloadEnds, frameEnds, marks } = frames;
     let row = from;
     for (; row < end; row++) {
@@ -422,6 +448,12 @@ class FilterProgram implements InspectableProgram {
       if (this.select() > 0) break;
     }
     return row - from;
+  }
+
+  private ruleOut(sieve: PassSieve, count: number): number {
+    this.unvalidated = sieve.validates ? 0 : count;
+    sieve.passed(count, count);
+    return count;
   }
 
   begin(
@@ -456,6 +488,8 @@ class FilterProgram implements InspectableProgram {
       if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
     }
     record.mismatch = false;
-    return filter.outcomeOf(filter.test(), record);
+    const result = filter.outcomeOf(filter.test(), record);
+    const isExcused = verdictOf(result) === FAULT && this.sieves.excuses(i, reasonOf(result));
+    return isExcused ? outcome(REJECTED, reasonOf(result)) : result;
   }
 }

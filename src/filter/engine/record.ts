@@ -29,6 +29,9 @@ export interface LogEntry {
   readonly timestampLow: number;
 }
 
+/** Keeps a count a small integer. */
+export const COUNT_MASK = 2 ** 30 - 1;
+
 const UNREAD = 0;
 const READ = 1;
 const BROKEN = 2;
@@ -41,7 +44,7 @@ export class ProgramRecord {
   mismatch = false;
   /** The work of expressions since a caller set it to 0. It stops at `FILTER_WORK_MAX`, so it stays a small integer. */
   work = 0;
-  /** Why the last test or `SlotSource.load` failed. NO_REASON if the payload only lacks the needles. */
+  /** Why the last test or `SlotSource.load` failed. */
   fault: Reason = NO_REASON;
   /** The codec code in the last `agdx.ct` header, or −1 if there is none. */
   contentType = -1;
@@ -58,8 +61,8 @@ export class ProgramRecord {
   /** The partition of the records, or −1 if they have none. */
   partition = -1;
   readonly headerSlots: Slots;
-  /** The program's distinct searches. Needles speak only for the payload, so each of these can overrule them. */
-  readonly searches: { readonly name: string; mayFindBesidePayload(): boolean }[] = [];
+  /** How often a payload was read, within COUNT_MASK. */
+  payloadReads = 0;
   /** The serial number of the record whose whole header block will probably be needed. */
   private wholeSerial = 0;
   private hasOddHeaders = false;
@@ -204,8 +207,6 @@ export class Texts {
 
 /** The record can't be evaluated. The reason is in `record.fault`. */
 export const FAULTED = 3;
-/** The payload is valid, but has none of the needles (see `needles.ts`), so the filter can't match. */
-export const LACKS_NEEDLES = 4;
 
 /** Returns a bit for each `agdx.ct` code that is foreign to the codec (docs/contract/laser-filter.md §4). */
 function foreignCodes(codec: PayloadCodec): number {
@@ -213,13 +214,8 @@ function foreignCodes(codec: PayloadCodec): number {
   return [...CONTENT_TYPE_NAMES].reduce((bits, [code, name]) => (own.includes(name) ? bits : bits | (1 << code)), 0);
 }
 
-export type ReadResult = Reason | typeof NO_NEEDLES;
-
 /** Reads the payload as one group of filters sees it. The slots are filled only if the result is NO_REASON. */
-export type Reading = () => ReadResult;
-
-/** The result of reading a payload that lacks the needles. It differs from every `Reason`. */
-export const NO_NEEDLES = -1;
+export type Reading = () => Reason;
 
 /**
  * The slots of the record's headers, or of its payload as one group of filters reads it. A leaf may only use them if
@@ -235,7 +231,7 @@ export class SlotSource {
   private readonly foreignCodes: number;
   private readonly values: { readonly isPlain: boolean } | undefined;
   /** Why this record's payload can't be loaded, or NO_REASON if that isn't known. */
-  private failure: ReadResult = NO_REASON;
+  private failure: Reason = NO_REASON;
 
   /** `read` is null for headers, which have no `values`. `codec` is null if the content type is ignored. */
   constructor(
@@ -259,6 +255,12 @@ export class SlotSource {
     return this.values?.isPlain === true;
   }
 
+  /** True if the record's content type names another codec. It must have been read. */
+  get isForeign(): boolean {
+    const { contentType } = this.record;
+    return contentType >= 0 && ((this.foreignCodes >> contentType) & 1) === 1;
+  }
+
   /** Forgets the previous record. */
   begin(): void {
     this.isReady = this.read === null;
@@ -267,7 +269,7 @@ export class SlotSource {
 
   /**
    * Fills the slots from the payload, checking its content type, size, schema and bytes in that order. Returns false if
-   * the slots can't be used; `whyNotLoaded` then says why. The caller must already have read the headers that the
+   * the slots can't be used; `record.fault` then says why. The caller must already have read the headers that the
    * filter needs.
    *
    * A null payload is not a fault in any codec, whatever its headers say. Every path is simply missing.
@@ -279,16 +281,11 @@ export class SlotSource {
       this.isReady = true;
       return true;
     }
-    const isForeign = record.contentType >= 0 && ((this.foreignCodes >> record.contentType) & 1) === 1;
-    const result = isForeign ? FOREIGN_CODEC : this.failure === NO_REASON ? this.read!() : this.failure;
+    record.payloadReads = (record.payloadReads + 1) & COUNT_MASK;
+    const result = this.isForeign ? FOREIGN_CODEC : this.failure === NO_REASON ? this.read!() : this.failure;
     this.failure = result;
     this.isReady = result === NO_REASON;
-    record.fault = result === NO_NEEDLES ? NO_REASON : result;
+    record.fault = result;
     return this.isReady;
-  }
-
-  /** Returns the result of a test after `load` has returned false. */
-  whyNotLoaded(): typeof FAULTED | typeof LACKS_NEEDLES {
-    return this.failure === NO_NEEDLES ? LACKS_NEEDLES : FAULTED;
   }
 }

@@ -3,8 +3,8 @@
  *
  * For each filter the kernel says that it rejects the row, selects it, or is undecided. Only undecided filters run
  * their closures. The answers are used only if the payload loads just as an evaluation would load it. A record that is
- * broken, foreign, a tombstone, read with a schema or behind a prefix, without the needles or not in a batch goes to the
- * equality index, so no policy is applied here.
+ * broken, foreign, a tombstone, read with a schema or behind a prefix, or not in a batch goes to the equality index,
+ * so no policy is applied here.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import type { EqualityIndex } from './prefilter.js';

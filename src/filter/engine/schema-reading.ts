@@ -21,8 +21,9 @@ import {
 } from '../../core/record/verdict.js';
 import type { FamilySchema } from './deps.js';
 import type { PayloadValues } from './payload-values.js';
-import type { ProgramRecord, ReadResult } from './record.js';
+import type { ProgramRecord } from './record.js';
 import type { SchemaWalks } from './schema-walks.js';
+import { ANY_BYTE, CONTAINER_START, type Envelope, NEITHER_PREFIX_NOR_JSON, NO_PREFIX } from './sieve/envelope.js';
 
 const OPEN_OBJECT = 0x7b;
 const OPEN_ARRAY = 0x5b;
@@ -37,7 +38,7 @@ export interface ReadingParts<Schema extends FamilySchema> {
   readonly values: PayloadValues;
   readonly walks: SchemaWalks<Schema>;
   /** Null if the codec is `avro` or `protobuf`. */
-  readonly readJson: ((start: number, end: number) => ReadResult) | null;
+  readonly readJson: ((start: number, end: number) => Reason) | null;
 }
 
 export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
@@ -66,18 +67,55 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
   }
 
   /** Reads `record.bytes` at `start`…`end`. */
-  read(start: number, end: number): ReadResult {
+  read(start: number, end: number): Reason {
     const { record, readJson } = this.parts;
     this.isLookedUp = false;
     if (readJson !== null) {
       if (this.isJsonOnly) return readJson(this.jsonStart(start, end), end);
       if (firstToken(record.bytes, start, end) === OPEN_OBJECT) {
         const result = readJson(start, end);
-        if (result <= NO_REASON) return result;
+        if (result === NO_REASON) return result;
       }
       record.expectHeaders();
     }
     return record.hasHeaders() ? this.readNamed(start, end) : MALFORMED;
+  }
+
+  /**
+   * Says how `read` takes every payload with the current record's envelope, without reading one. Returns null if it has
+   * no schema for them. The headers must be valid.
+   */
+  envelope(): Envelope | null {
+    const { record, names, headers, walks, readJson } = this.parts;
+    const { bytes, payloadStart: start, payloadEnd: end } = record;
+    const { codec, findsSchemas = false, isLenient = false } = this.rules;
+    if (this.isJsonOnly) {
+      const datumStart = this.jsonStart(start, end);
+      const allows = datumStart > start ? CONTAINER_START : codec === 'json' ? ANY_BYTE : NO_PREFIX;
+      return {
+        encoding: 'json',
+        datumStart,
+        allows: codec === 'auto' && this.lacksSchemas() ? CONTAINER_START : allows,
+      };
+    }
+    const inHeader = findsSchemas ? names.readHeaders(bytes, record.headerSlots, headers) : MISSING_SCHEMA;
+    let schema: Schema | null | Reason = readJson === null ? MISSING_SCHEMA : null;
+    let datumStart = start;
+    if (record.schemaId !== NO_ID) schema = names.schemaOf(record.schemaId);
+    else if (inHeader !== MISSING_SCHEMA) schema = inHeader === NO_REASON ? names.resolve(bytes) : inHeader;
+    else if (isLenient && names.readPrefix(bytes, start, end))
+      [schema, datumStart] = [names.resolve(bytes), names.datumStart];
+    else if (this.onlyId !== NO_ID) schema = names.schemaOf(this.onlyId);
+    if (typeof schema === 'number' || (schema !== null && walks.of(schema) === null)) return null;
+    if (schema === null) return { encoding: 'json', datumStart, allows: datumStart > start ? ANY_BYTE : NO_PREFIX };
+    const bare = readJson !== null ? NEITHER_PREFIX_NOR_JSON : isLenient ? NO_PREFIX : ANY_BYTE;
+    return {
+      encoding: schema.family,
+      schema,
+      reader: walks.reader,
+      datumStart,
+      allows: datumStart > start ? ANY_BYTE : bare,
+    };
   }
 
   /** True if these bytes or the headers name a schema. A small long doesn't count, though it seems to name schema 0. */
@@ -116,7 +154,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     return NO_REASON;
   }
 
-  private readNamed(start: number, end: number): ReadResult {
+  private readNamed(start: number, end: number): Reason {
     const { record, names, headers, isKey, readJson } = this.parts;
     const { findsSchemas = false, isLenient = false } = this.rules;
     const id = isKey ? NO_ID : record.schemaId;
@@ -126,25 +164,25 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     if (inHeader === MALFORMED) return MALFORMED;
     if (isLenient && names.readPrefix(record.bytes, start, end)) return this.readBehindPrefix(start, end);
     const bare = this.readBare(start, end);
-    if (bare <= NO_REASON || readJson === null) return bare;
+    if (bare === NO_REASON || readJson === null) return bare;
     const json = readJson(start, end);
-    return json <= NO_REASON || bare === MISSING_SCHEMA_FAULT ? json : bare;
+    return json === NO_REASON || bare === MISSING_SCHEMA_FAULT ? json : bare;
   }
 
   /** Reads a record that has `agdx.sid`. A prefix counts only if the payload is no valid datum of that schema. */
-  private readById(id: number, start: number, end: number): ReadResult {
+  private readById(id: number, start: number, end: number): Reason {
     const { names, record } = this.parts;
     const schema = names.schemaOf(id);
     if (schema === UNKNOWN_SCHEMA && this.rules.schemaRefs.length > 0) return SCHEMA_NOT_ALLOWED;
     const bare = this.readWith(schema, start, end);
-    if (bare <= NO_REASON || typeof schema === 'number') return bare;
+    if (bare === NO_REASON || typeof schema === 'number') return bare;
     if (this.rules.isLenient !== true || !names.readPrefix(record.bytes, start, end)) return bare;
     const framed = this.readWith(names.resolve(record.bytes), names.datumStart, end);
-    const counts = framed <= NO_REASON || framed === TOO_LARGE || framed === TOO_DEEP || framed === SCHEMA_PENDING;
+    const counts = framed === NO_REASON || framed === TOO_LARGE || framed === TOO_DEEP || framed === SCHEMA_PENDING;
     return counts ? framed : bare;
   }
 
-  private readBehindPrefix(start: number, end: number): ReadResult {
+  private readBehindPrefix(start: number, end: number): Reason {
     const { names, record, readJson } = this.parts;
     const schema = names.resolve(record.bytes);
     if (schema !== UNKNOWN_SCHEMA || this.hasRegistry) return this.readWith(schema, names.datumStart, end);
@@ -155,18 +193,18 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     const jsonStart = this.jsonStart(start, end);
     if (readJson === null || this.rules.schemaRefs.length > 0 || jsonStart === start) return schema;
     const json = readJson(jsonStart, end);
-    return json <= NO_REASON ? json : schema;
+    return json === NO_REASON ? json : schema;
   }
 
   /** Reads a record that names no schema with the one that the filter lists. */
-  private readBare(start: number, end: number): ReadResult {
+  private readBare(start: number, end: number): Reason {
     if (this.rules.findsSchemas !== true) return MISSING_SCHEMA;
     const schema = this.parts.names.schemaOf(this.onlyId);
     return typeof schema === 'number' ? MISSING_SCHEMA_FAULT : this.readWith(schema, start, end);
   }
 
   /** `schema` is what `names` has just returned. */
-  private readWith(schema: Schema | null | Reason, start: number, end: number): ReadResult {
+  private readWith(schema: Schema | null | Reason, start: number, end: number): Reason {
     if (typeof schema === 'number') return schema;
     const { names, values, walks, readJson } = this.parts;
     const walk = schema && walks.of(schema);

@@ -26,7 +26,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
   private readonly paths: readonly Path[];
   private readonly limits: DecoderLimits;
   private readonly makers: WalkerMakers<Schema>;
-  private readonly reader: Schema | null;
+  readonly reader: Schema | undefined;
   private readonly listed = new Map<Schema, Walk>();
   /** Weak, so that a program keeps no schema alive that its worker has forgotten. */
   private met = new WeakMap<Schema, Walk | null>();
@@ -48,7 +48,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
       return found.schema;
     };
     const readerId = filters[0]?.readerSchema;
-    this.reader = readerId === undefined ? null : schemaOf(readerId);
+    this.reader = readerId === undefined ? undefined : (schemaOf(readerId) ?? undefined);
     const byFamily = new Map<SchemaFamily, Set<Schema>>();
     for (const { codec, schemaRefs } of filters) {
       for (const schema of schemaRefs.map(schemaOf)) {
@@ -85,7 +85,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
   }
 
   private asSeen(writer: Schema): Schema {
-    return this.reader === null ? writer : this.makers.resolveSchema(writer, this.reader);
+    return this.reader === undefined ? writer : this.makers.resolveSchema(writer, this.reader);
   }
 }
 

@@ -34,7 +34,7 @@ import { hasName, innerCell } from './expression/typed-operands.js';
 import type { Test, TypedReader } from './leaf-tests.js';
 import { valuesKey } from './payload-values.js';
 import type { Payload } from './payloads.js';
-import type { ProgramRecord, Texts } from './record.js';
+import { FAULTED, type ProgramRecord, type Texts } from './record.js';
 import { type CellTest, elementAt, lastUnder, type MemberKey, memberKey, NOWHERE } from './values.js';
 
 /** Equals no epoch of a tape, so it marks a cached cell as not yet set. */
@@ -128,7 +128,7 @@ export class TapeTests {
     }
     const test = this.cellTest(leaf, texts);
     return () => {
-      if (!source.isReady && !source.load()) return source.whyNotLoaded();
+      if (!source.isReady && !source.load()) return FAULTED;
       return test(cellOf()) ? MATCH : NO_MATCH;
     };
   }

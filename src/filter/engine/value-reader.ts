@@ -5,7 +5,7 @@ import type { ValueTape } from '../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../core/record/verdict.js';
 import { EVERYTHING, judgesHeaders, type LoweredFilter, type ValueSource } from '../ir.js';
 import type { Payload } from './payloads.js';
-import { LACKS_NEEDLES, NO_NEEDLES, type SlotSource, type Texts } from './record.js';
+import type { SlotSource, Texts } from './record.js';
 
 /** The headers that the value depends on are malformed. */
 export const BROKEN_HEADERS = -2;
@@ -49,13 +49,12 @@ export class ValueReader {
   }
 
   /** Reads what the program hasn't read yet. The value may be used only if this returns NO_REASON. */
-  read(): Reason | typeof BROKEN_HEADERS | typeof NO_NEEDLES {
+  read(): Reason | typeof BROKEN_HEADERS {
     const { source } = this;
     const { record } = source;
     if (this.needsAllHeaders ? !record.hasHeaders() : this.needsContentType && !record.isContentTypeJudged())
       return BROKEN_HEADERS;
-    if (source.isReady || source.load()) return NO_REASON;
-    return source.whyNotLoaded() === LACKS_NEEDLES ? NO_NEEDLES : record.fault;
+    return source.isReady || source.load() ? NO_REASON : record.fault;
   }
 
   /** The value's index in `slots`. */

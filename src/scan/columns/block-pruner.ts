@@ -47,7 +47,7 @@ export function compileConditions<Schema extends FamilySchema>(
   return compileProgram(
     conditions.map(({ filter }) => filter),
     overValues,
-    { isIndexed: false, usesNeedles: false },
+    { isIndexed: false },
   );
 }
 

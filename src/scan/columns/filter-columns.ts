@@ -15,7 +15,7 @@ export interface FilterColumns {
   /** Null if columns can't help these filters. */
   plan(): ColumnPlan | null;
   conditions(): InspectableProgram;
-  /** A program of the filters without the needle search, which would hide values. */
+  /** A program of the filters without the index. */
   builder(): InspectableProgram;
 }
 
@@ -35,9 +35,7 @@ export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<
     places,
     plan,
     conditions: once(() => compileConditions(plan()!, deps)),
-    builder: once(() =>
-      compileProgram(filters, deps, { schemas, ...(finder && { finder }), isIndexed: false, usesNeedles: false }),
-    ),
+    builder: once(() => compileProgram(filters, deps, { schemas, ...(finder && { finder }), isIndexed: false })),
   };
 }
 

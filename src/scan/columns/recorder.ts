@@ -2,7 +2,6 @@
 import { BLOCK_COLUMNS_MAX, BLOCK_FRAME_BYTES_MAX, BLOCK_ROWS_MAX } from './limits.js';
 import { NO_REASON } from '../../core/record/verdict.js';
 import { BROKEN_HEADERS, type ProgramPlaces, ValueReader } from '../../filter/engine/value-reader.js';
-import { NO_NEEDLES } from '../../filter/engine/record.js';
 import type { Frame } from '../../segment/frame.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, encodeBlock } from './block.js';
 import { Dictionary } from './dictionary.js';
@@ -91,7 +90,7 @@ export class BlockRecorder {
     for (let at = 0; at < columns.length; at++) {
       const { reader, detail, dictionary, codes } = columns[at]!;
       const result = reader.read();
-      if (result === NO_NEEDLES || dictionary.size >= this.valuesMax) return false;
+      if (dictionary.size >= this.valuesMax) return false;
       if (result === NO_REASON) {
         writer.write(reader, detail);
         codes.push(dictionary.codeOf(writer.bytes, writer.length));

@@ -145,7 +145,6 @@ function needsShared(tape: ValueTape, cell: number, texts: Texts): boolean {
 /** A walker whose payloads are encoded values. Its one slot is the whole value. */
 export class KeptValues implements PayloadWalker {
   readonly slots = new Slots(1);
-  readonly lacksNeedles = false;
   readonly memberOrder = 'lost';
   readonly unescaped = new Uint8Array(0);
   /** Those of the current value. */

@@ -225,7 +225,7 @@ export class ScanCompiler {
         makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),
         makeSchemaWalker: (...wanted) => stages.timedBySchema(inputs.makeSchemaWalker(...wanted)),
       },
-      { isIndexed: this.isIndexed, isCounting: true, finder: schemas },
+      { isIndexed: this.isIndexed, isCounting: true, finder: schemas, kernel: this.kernel },
     );
     const columns = filterColumns({
       key,

@@ -1,11 +1,10 @@
 /**
  * The entry point of the JSON kernel (docs/contract/laser-filter.md §5). For each payload in a batch, it validates the
- * bytes (`json-bitmaps.ts`), searches for needles (`workers/kernel/needles.ts`) and fills the slots (`json-values.ts`).
+ * bytes (`json-bitmaps.ts`) and fills the slots (`json-values.ts`).
  */
 import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';
 import { findValues, hasComma } from './json-values';
-import { lacksNeedles } from '../needles';
 import { depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
 
 // Reasons: `src/core/record/verdict.ts`.
@@ -13,9 +12,6 @@ const NO_REASON: u8 = 0;
 const MALFORMED: u8 = 6;
 const TOO_LARGE: u8 = 7;
 const TOO_DEEP: u8 = 8;
-
-/** Returned instead of a reason: the payload is valid but contains no needle, so its slots were not filled. */
-export const LACKS_NEEDLES: i32 = 253;
 
 // Columns of the frame table: `src/core/kernel.ts`.
 const PAYLOAD_STARTS: usize = FRAMES_AT + <usize>FRAME_ROWS * 20;
@@ -42,7 +38,6 @@ function walkOne(start: usize, end: usize, row: usize): u8 {
   if (root == end) return MALFORMED;
   if ((load<u8>(root) & 0xdf) != 0x5b) return walkScalar(root, end, row) ? NO_REASON : faultOf(root, end);
   if (!mapPayload(root, end, depthMax())) return faultOf(root, end);
-  if (lacksNeedles(start, end)) return <u8>LACKS_NEEDLES;
   fillRow(root, row);
   return NO_REASON;
 }

@@ -1,10 +1,10 @@
 /**
- * Searches bytes for the probes of one leg. `src/filter/sieve/probes.ts` says what a probe is, and has the obvious
+ * Searches bytes for the probes of one leg. `src/filter/engine/sieve/probes.ts` says what a probe is, and has the obvious
  * search. This one may answer "yes" more often than that one, but never less often.
  *
  * One probe is found by two of its bytes, at 64 places at a time. Several are found by three bytes each (the Teddy
  * algorithm): tables indexed by the halves of a byte give the buckets of probes that may have it there.
- * `src/filter/sieve/image.ts` writes a leg as:
+ * `src/filter/engine/sieve/image.ts` writes a leg as:
  *
  *     leg    probes u32 | hider u32 | the places of the two bytes u32 u32, equal if Teddy is used | Teddy's six tables |
  *            for each `\u` escape, whether it may hide a probe u8 × 256 | probes

@@ -3,7 +3,7 @@
  *
  * The probes depend on how a record is encoded. So a record is ruled out only if the host has approved its *envelope*:
  * the headers that name a codec or a schema, and the bytes that the payload begins with.
- * `src/filter/sieve/image.ts` writes these at SIEVE_AT. Legs are given by their distance from there, or 0 for none:
+ * `src/filter/engine/sieve/image.ts` writes these at SIEVE_AT. Legs are given by their distance from there, or 0 for none:
  *
  *     head      envelopes u32 (0 turns the sieve off) | depth to validate to u32, or 0 | most payload bytes u32 |
  *               most header bytes u32 | leg for the header block u32 | length of its shortest number u32 | unused × 8
@@ -65,11 +65,11 @@ export function rulesOut(payload: usize, end: usize, headers: usize, headersEnd:
   if (end - payload > <usize>load<u32>(SIEVE_AT, 8)) return false;
   const envelope = envelopeOf(payload, end, readNames(headers, headersEnd, isStored));
   if (envelope == 0) return false;
-  const datum = payload + <usize>load<u32>(envelope, 40);
-  if (holds(load<u32>(envelope, 32), datum, end) && holds(load<u32>(envelope, 36), datum, end)) return false;
+  if (holds(load<u32>(envelope, 32), payload, end) && holds(load<u32>(envelope, 36), payload, end)) return false;
   if (siftsAllHeaders() && mayBeInHeaders(headers, headersEnd)) return false;
   const depth = load<i32>(SIEVE_AT, 4);
   if (depth == 0) return ++unvalidated % SAMPLE_EVERY != 0;
+  const datum = payload + <usize>load<u32>(envelope, 40);
   return (load<u8>(datum) & 0xdf) == 0x5b && mapPayload(datum, end, depth);
 }
 

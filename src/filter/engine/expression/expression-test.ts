@@ -83,7 +83,7 @@ export function expressionTest(filter: LoweredFilter, leaf: ExpressionLeaf, part
   const key = inKey.length === 0 ? null : parts.keyOf(filter);
   const term = key === null ? compiled : withKey;
   return () => {
-    if (payload !== null && !payload.isReady && !payload.load()) return payload.whyNotLoaded();
+    if (payload !== null && !payload.isReady && !payload.load()) return FAULTED;
     for (let at = 0; at < loads.length; at++) if ((record.fault = loads[at]!()) !== NO_REASON) return FAULTED;
     for (let at = 0; at < known.length; at++) known[at] = null;
     for (let place = 0; place < searches.length; place++) {

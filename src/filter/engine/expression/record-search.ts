@@ -16,7 +16,7 @@ import type { ProgramDeps } from '../deps.js';
 import type { KeyValues } from '../key-values.js';
 import type { TestResult } from '../leaf-tests.js';
 import type { Payload } from '../payloads.js';
-import { FAULTED, LACKS_NEEDLES, type ProgramRecord } from '../record.js';
+import { FAULTED, type ProgramRecord } from '../record.js';
 import { FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
 import { CONVERSIONS, printed, printWork, shownAs } from './term-operations.js';
 import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
@@ -44,7 +44,6 @@ export interface SearchParts {
 }
 
 export class RecordSearch {
-  readonly name: string;
   private readonly sought: SoughtText;
   private readonly workMax: number;
   private readonly parts: SearchParts;
@@ -72,8 +71,6 @@ export class RecordSearch {
     this.run = runOn(parts.deps.tape);
     this.inPayload = () => (this.isInValue(payload(), 0) ? YES : NO);
     this.inKey = () => (this.isInValue(key(), 0) ? YES : NO);
-    this.name = `${input.ignoresCase} ${input.text}`;
-    if (!this.record.searches.some(({ name }) => name === this.name)) this.record.searches.push(this);
   }
 
   /** The whole header block must be valid. */
@@ -82,7 +79,6 @@ export class RecordSearch {
     const { source } = this.payload;
     this.doubt = NO_REASON;
     if (!source.isReady && !source.load()) {
-      if (source.whyNotLoaded() === LACKS_NEEDLES) return LACKS_NEEDLES;
       if (record.fault === SCHEMA_PENDING || record.fault === TOO_LARGE) return FAULTED;
       if (record.fault !== MALFORMED || this.payload.named?.lacksSchemas() === true) this.doubt = record.fault;
     }
@@ -92,17 +88,6 @@ export class RecordSearch {
     record.work = Math.min(record.work + this.workMax - this.workLeft, FILTER_WORK_MAX);
     record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.doubt;
     return record.fault !== NO_REASON ? FAULTED : isFound ? MATCH : NO_MATCH;
-  }
-
-  /** Returns false if the headers and the key can give neither a match nor a fault. */
-  mayFindBesidePayload(): boolean {
-    const { record } = this;
-    if (!record.hasHeaders()) return false;
-    // No byte of the block costs more than `PRINT_WORK`.
-    this.workLeft = this.workMax - (record.payloadEnd - record.payloadStart);
-    if (PRINT_WORK * (record.headersEnd - record.headersStart) > this.workLeft) return true;
-    const keyStart = this.keyStart();
-    return this.isInHeaders(keyStart) || (keyStart >= 0 && this.mayBeInKey(keyStart));
   }
 
   /** Returns −1 if the record has no key. */
