@@ -143,8 +143,8 @@ export interface KernelExports {
   readNames(start: number, end: number, isStored: number): number;
   /** Returns 1 if the XxHash3-64 of `length` bytes at memory address `at` is `high` × 2^32 + `low`, otherwise 0. */
   hasXxh3(at: number, length: number, high: number, low: number): number;
-  /** Folds `length` bytes at `from` into fewer bytes with the same CRC-32C, and returns their address. */
-  foldCrc32c(from: number, length: number): number;
+  /** Returns the CRC-32C of the bytes at these addresses, as a signed number. */
+  crc32c(from: number, end: number): number;
   /**
    * Unpacks `length` bytes of LZ4 frames at address `from` into at most `capacity` bytes at address `into`. Returns the
    * length of the output, or an error code (`segment/kafka/lz4.ts`).
@@ -157,6 +157,17 @@ export interface KernelExports {
    * The batch fields say which records (`segment/kafka/batch-records.ts`).
    */
   writeKafkaRecords(at: number, end: number): number;
+  /** Does the same for a run of whole batches at the addresses `at`…`end`: see `workers/kernel/kafka-batches.ts`. */
+  writeKafkaBatches(
+    at: number,
+    end: number,
+    room: number,
+    offset: number,
+    offsetEnd: number,
+    oddAttributes: number,
+    unpackedMax: number,
+    checksChecksums: boolean,
+  ): number;
 }
 
 /**

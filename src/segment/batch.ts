@@ -68,6 +68,15 @@ export interface BatchReader {
   /** Reads the batch that starts at `bytes[at]`. The arguments and statuses are those of `FrameReader.read`. */
   read(bytes: Uint8Array, at: number, end: number, left: number, batch: Batch): FrameStatus;
 
+  /**
+   * Lets the kernel read a run of whole batches from `bytes[at, end)`, and write their records to the first `room` bytes
+   * of its window. Returns the size of the frames, which may be 0. A run has only batches that `read`, `unpack` and
+   * `write` would accept, with a record for each offset from `offset` on, all below `offsetEnd`.
+   */
+  writeRun?(bytes: Uint8Array, at: number, end: number, room: number, offset: number, offsetEnd: number): number;
+  /** Sets `next` and `lastOffset` for the batch of the last run that starts at `bytes[at]`. */
+  readInRun?(bytes: Uint8Array, at: number, batch: Batch): void;
+
   /** Describes the batch that `read` saw last; absent if batches are single records. */
   describe?(bytes: Uint8Array, batch: Batch): BatchDetails;
 

@@ -2,8 +2,7 @@
  * Checksums of stored bytes: XxHash3-64 for Iggy, CRC-32C and CRC-32 for Kafka. Only this file uses the hash libraries.
  *
  * A library call for XxHash3 takes at least 0.4 µs, as long as reading a small record, and allocates a view and a
- * bigint. The kernel takes a tenth of that, so `Checksums` uses it for bytes in the kernel's memory. CRC-32C runs once
- * per batch and takes 0.15 µs for 640 bytes.
+ * bigint. The kernel takes a tenth of that, so `Checksums` uses it for bytes in the kernel's memory.
  */
 import type { Kernel } from '../core/kernel.js';
 import { nativeLibrary } from './native-library.js';
@@ -24,17 +23,10 @@ export function hasXxh3(bytes: Uint8Array, start: number, end: number, high: num
   return Number(hash & 0xffff_ffffn) === low && Number(hash >> 32n) === high;
 }
 
-/** The kernel folds a span to this many bytes plus its length modulo 16 (`workers/kernel/crc32c.ts`). */
-const FOLDED_BYTES = 209 * 16;
-/** Folding a shorter span saves no time. */
-const FOLD_BYTES_MIN = 8 * 1024;
-
 /** Returns the unsigned CRC-32C (Castagnoli) of `bytes[start, end)`. Long spans in the kernel's memory are faster. */
 export function crc32cOf(bytes: Uint8Array, start: number, end: number, kernel?: Kernel): number {
-  const length = end - start;
-  if (length < FOLD_BYTES_MIN || bytes.buffer !== kernel?.buffer) return crc().crc32c(bytes.subarray(start, end));
-  const folded = kernel.exports.foldCrc32c(bytes.byteOffset + start, length);
-  return crc().crc32c(new Uint8Array(kernel.buffer, folded, FOLDED_BYTES + (length % 16)));
+  if (bytes.buffer !== kernel?.buffer) return crc().crc32c(bytes.subarray(start, end));
+  return kernel.exports.crc32c(bytes.byteOffset + start, bytes.byteOffset + end) >>> 0;
 }
 
 /** CRC-32 (as in gzip) of `bytes[start, end)`, u32. */

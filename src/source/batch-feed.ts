@@ -2,12 +2,14 @@
  * Unpacks stored batches into plain frames for the frame cursor (`segment/batch.ts`, `segment/plain-frame.ts`).
  *
  * The feed has its own window of stored bytes, because one batch may fill the cursor's window many times. For example,
- * a batch of 300 KiB that unpacks to 3 MiB is read once and written in three parts.
+ * a batch of 300 KiB that unpacks to 3 MiB is read once and written in three parts. Small batches are
+ * the other way round: the kernel writes a whole run of them at once, and the feed follows the cursor through it.
  *
  * Invariants: a batch that ends below the first wanted offset is skipped without unpacking. The caller stops after END,
  * TORN or DAMAGED. Only decompression libraries allocate per batch.
  */
 import type { Kernel } from '../core/kernel.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
 import { Batch, type BatchReader } from '../segment/batch.js';
 import {
   FRAME_CORRUPT,
@@ -59,6 +61,10 @@ export class BatchFeed {
   written = 0;
   /** After `next`: the size of the next frame if it didn't fit, otherwise 0. */
   needed = 0;
+  /** A run takes only batches that end at or before this position. Within a run there is no FEED_SKIPPED. */
+  runEnd = Number.POSITIVE_INFINITY;
+  /** The last offset of the current batch if that is part of a run, otherwise infinity. */
+  lastInBatch = Number.POSITIVE_INFINITY;
 
   readonly #kernel: Kernel | undefined;
   /** Stored bytes; made with the first segment that needs them. */
@@ -90,6 +96,7 @@ export class BatchFeed {
     this.#options = options;
     this.#hasChecked = false;
     this.skippedBytes = 0;
+    this.runEnd = Number.POSITIVE_INFINITY;
     if (reader.prefixBytes > 0 && !this.#readPrefix()) return false;
     this.seek(mark);
     if (this.position <= source.length) return true;
@@ -101,6 +108,7 @@ export class BatchFeed {
   seek(mark: CursorMark): void {
     this.#wantedFrom = Math.max(this.#options.wantedFrom ?? 0, mark.previousOffset + 1);
     this.#isUnpacked = false;
+    this.lastInBatch = Number.POSITIVE_INFINITY;
     this.hasBegun = this.#isResumed = mark.ordinal > 0;
     this.#isAtStart = mark.position === 0 && !this.#isResumed;
     this.reachedOffset = mark.previousOffset;
@@ -128,14 +136,15 @@ export class BatchFeed {
     return this.#loaded.source.length - this.position;
   }
 
-  /** Writes the next frames to `into[0, end)`: see `written` and `needed`. */
-  next(into: Uint8Array, end: number): FeedStatus {
+  /** Writes the next frames to `into[0, end)`, or a run to `into[0, room)`: see `written` and `needed`. */
+  next(into: Uint8Array, end: number, room: number = end): FeedStatus {
     this.written = 0;
     this.needed = 0;
     if (this.#isUnpacked) return this.#write(into, end);
-    switch (this.#readBatch()) {
+    if (this.lastInBatch < Number.POSITIVE_INFINITY) return this.#leaveBatch();
+    switch (this.#readBatch(into === this.#kernel?.window ? room : 0)) {
       case FRAME_OK:
-        return this.#take(into, end);
+        return this.written > 0 ? FEED_FRAMES : this.#take(into, end);
       case FRAME_SKIPPED:
         if (this.#loaded.base + this.#batch.next === this.#loaded.source.length && this.#lacksFirst) {
           return this.#damage(this.#batch.fault, this.position);
@@ -153,11 +162,20 @@ export class BatchFeed {
     }
   }
 
-  /** Loads the whole next batch into the window and parses its header. */
-  #readBatch(): FrameStatus {
+  /** Call it with the offset of the cursor's frame. In a run, it moves on to that frame's batch. */
+  followRun(offset: number): void {
+    while (offset > this.lastInBatch) {
+      this.#leaveBatch();
+      this.#enterBatchOfRun();
+    }
+  }
+
+  /** Loads the whole next batch into the window and parses its header. With `runRoom`, it may write a run instead. */
+  #readBatch(runRoom = 0): FrameStatus {
     const batch = this.#batch;
     batch.expectedOffset = this.#expectedOffset;
     for (;;) {
+      if (runRoom > 0 && this.#writeRun(runRoom)) return FRAME_OK;
       const left = this.#loaded.left;
       const status = this.#reader.read(this.#loaded.window.bytes, this.#loaded.at, this.#loaded.end, left, batch);
       this.position = this.#loaded.base + batch.start;
@@ -167,6 +185,29 @@ export class BatchFeed {
       batch.fault = 'shrunk';
       return FRAME_CORRUPT;
     }
+  }
+
+  /** Returns true if it wrote a run. Batches that follow on and stay within these offsets can't be out of place. */
+  #writeRun(room: number): boolean {
+    const { firstOffset: named = 0, lastOffset, endsBefore = OFFSET_MAX, onBatch } = this.#options;
+    const offset = this.reachedOffset + 1;
+    if (this.#isAtStart || offset < Math.max(named, this.#wantedFrom) || onBatch !== undefined) return false;
+    const { window, base, at, end } = this.#loaded;
+    const runEnd = Math.max(at, Math.min(end, this.runEnd - base));
+    const offsetEnd = Math.min(lastOffset + 1, endsBefore);
+    this.written = this.#reader.writeRun?.(window.bytes, at, runEnd, room, offset, offsetEnd) ?? 0;
+    if (this.written === 0) return false;
+    this.#hasChecked = true;
+    this.#isResumed = false;
+    this.#enterBatchOfRun();
+    return true;
+  }
+
+  #enterBatchOfRun(): void {
+    this.#reader.readInRun!(this.#loaded.window.bytes, this.#loaded.at, this.#batch);
+    this.lastInBatch = this.#batch.lastOffset;
+    this.batchPosition = this.position;
+    this.hasBegun = true;
   }
 
   #take(into: Uint8Array, end: number): FeedStatus {
@@ -286,6 +327,7 @@ export class BatchFeed {
     this.position = this.#loaded.base + next;
     this.reachedOffset = Math.max(this.reachedOffset, lastOffset);
     this.hasBegun = false;
+    this.lastInBatch = Number.POSITIVE_INFINITY;
     return FEED_SKIPPED;
   }
 

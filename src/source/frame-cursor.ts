@@ -193,6 +193,19 @@ export class FrameCursor {
     return this.#feed !== null;
   }
 
+  /**
+   * How many records of the current batch are left, if it was read in a run with others. Otherwise it is infinity, and
+   * CURSOR_SKIPPED follows the batch's last record.
+   */
+  get leftInBatch(): number {
+    return this.#batches.lastInBatch - this.#previousOffset;
+  }
+
+  /** Makes sure that CURSOR_SKIPPED comes before any batch that ends after `position`. It holds until `open`. */
+  endRunsAt(position: number): void {
+    this.#batches.runEnd = position;
+  }
+
   /** The cursor leaves out the records below this offset. */
   get shownFrom(): number {
     return this.#feed === null ? 0 : (this.options.wantedFrom ?? 0);
@@ -341,7 +354,8 @@ export class FrameCursor {
     this.rows.forget(this.#reader);
     this.#loaded.window.reserve(0, 0, 0);
     this.kernel?.useSieve(this.sieve);
-    let status = feed.next(this.#loaded.window.bytes, Math.min(this.#loaded.window.capacity, INLINE_CHUNK_BYTES));
+    const { bytes, capacity } = this.#loaded.window;
+    let status = feed.next(bytes, Math.min(capacity, INLINE_CHUNK_BYTES), capacity);
     if (feed.needed > 0) {
       this.#loaded.window.reserve(feed.needed, 0, 0);
       status = feed.next(this.#loaded.window.bytes, feed.needed);
@@ -379,6 +393,7 @@ export class FrameCursor {
     this.offsetBefore = this.#previousOffset;
     this.#previousOffset = frame.offset;
     this.#loaded.at = frame.next;
+    this.#feed?.followRun(frame.offset);
     return CURSOR_FRAME;
   }
 

@@ -9,10 +9,13 @@
  *     next record, and the end of the last, from the start of the memory | records left | offset before the next |
  *     lowest and highest offset of the batch | lowest wanted offset | base timestamp | timestamp of all records, or −1
  *
+ * A record that the sieve rules out gets its frame, but its payload isn't copied.
+ *
  * Invariant: up to 16 bytes outside the records may be loaded, but they never affect the result.
  */
 import { copySpan } from './byte-spans';
 import { BATCH_FIELDS_AT, WINDOW_AT } from './layout';
+import { isSifting, MARK_RULED_OUT, rulesOut } from './sieve/sieve';
 import { isText } from './texts';
 
 const HEADER_BYTES: usize = 64;
@@ -66,6 +69,35 @@ let at: usize = 0;
 let to: usize = 0;
 let marks: u64 = 0;
 
+/**
+ * Writes all `count` records at the addresses `start`…`end`, which have the offsets from `first` on, to the addresses
+ * `frame`…`outEnd`. Returns the end of the last frame, or 0 if the host has to read the batch.
+ */
+export function writeWholeBatch(
+  start: usize,
+  end: usize,
+  first: i64,
+  count: i32,
+  timestamp: i64,
+  isLogAppendTime: bool,
+  frame: usize,
+  outEnd: usize,
+): usize {
+  if (<u64>timestamp > <u64>TIMESTAMP_MAX) return 0;
+  at = start;
+  for (let delta = 0; delta < count; delta++) {
+    const recordBytes = readInt();
+    if (at > end || <usize>recordBytes > end - at) return 0;
+    const recordEnd = at + <usize>recordBytes;
+    at++;
+    const own = timestamp + readLong();
+    if (readInt() != delta) return 0;
+    if (!writeRecord(frame, outEnd, recordEnd, first + <i64>delta, isLogAppendTime ? timestamp : own)) return 0;
+    frame = to;
+  }
+  return at == end ? frame : 0;
+}
+
 /** Writes the next records to `start`…`end` of the window. Returns the end of the last frame. */
 export function writeKafkaRecords(start: i32, end: i32): i32 {
   let next = <usize>field(0);
@@ -90,10 +122,7 @@ export function writeKafkaRecords(start: i32, end: i32): i32 {
     const offset = first + <i64>readInt();
     if (offset <= before || offset > last) break;
     if (offset >= from) {
-      if (<u64>timestamp > <u64>TIMESTAMP_MAX) break;
-      if (!writeRecord(frame, outEnd, recordEnd)) break;
-      store<u64>(frame, offset, 24);
-      store<u64>(frame, timestamp * 1000, 32);
+      if (!writeRecord(frame, outEnd, recordEnd, offset, timestamp)) break;
       frame = to;
     }
     next = recordEnd;
@@ -107,7 +136,8 @@ export function writeKafkaRecords(start: i32, end: i32): i32 {
 }
 
 /** Writes the value, headers and key at `at` to the frame. Returns false if they are invalid or may not fit. */
-function writeRecord(frame: usize, outEnd: usize, recordEnd: usize): bool {
+function writeRecord(frame: usize, outEnd: usize, recordEnd: usize, offset: i64, timestamp: i64): bool {
+  if (<u64>timestamp > <u64>TIMESTAMP_MAX) return false;
   const keyBytes = readInt();
   const key = at;
   if (!skipField(keyBytes, recordEnd)) return false;
@@ -121,12 +151,9 @@ function writeRecord(frame: usize, outEnd: usize, recordEnd: usize): bool {
   if (frame > outEnd || most > outEnd - frame) return false;
 
   marks = valueBytes < 0 ? MARK_NULL_PAYLOAD : 0;
-  to = frame + HEADER_BYTES;
-  if (valueBytes > 0) {
-    copySpan(to, value, <usize>valueBytes);
-    to += <usize>valueBytes;
-  }
-  const payloadEnd = to;
+  const payloadBytes = <usize>max(valueBytes, 0);
+  const payloadEnd = frame + HEADER_BYTES + payloadBytes;
+  to = payloadEnd;
   for (; headers > 0; headers--) if (!writeHeader(recordEnd)) return false;
   if (at != recordEnd) return false;
   if (keyBytes >= 0) {
@@ -135,11 +162,24 @@ function writeRecord(frame: usize, outEnd: usize, recordEnd: usize): bool {
     writeField(RAW, key, keyBytes);
     marks |= MARK_KEY_LAST;
   }
-  for (let i: usize = 0; i < HEADER_BYTES; i += 16) v128.store(frame + i, i64x2.splat(0));
+  if (isSifting() && rulesOut(value, value + payloadBytes, payloadEnd, to, false)) marks |= MARK_RULED_OUT;
+  else copyExactly(frame + HEADER_BYTES, value, payloadBytes);
+  v128.store(frame, i64x2.splat(0));
+  store<u64>(frame, 0, 16);
+  store<u64>(frame, offset, 24);
+  store<u64>(frame, timestamp * 1000, 32);
+  store<u64>(frame, 0, 40);
   store<u32>(frame, <u32>(to - payloadEnd), 48);
-  store<u32>(frame, <u32>(payloadEnd - frame - HEADER_BYTES), 52);
+  store<u32>(frame, <u32>payloadBytes, 52);
   store<u64>(frame, marks, 56);
   return true;
+}
+
+/** Like `copySpan`, but keeps what follows the target. */
+function copyExactly(target: usize, from: usize, length: usize): void {
+  const following = v128.load(target + length);
+  copySpan(target, from, length);
+  v128.store(target + length, following);
 }
 
 function writeHeader(recordEnd: usize): bool {

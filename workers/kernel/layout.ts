@@ -136,8 +136,12 @@ export const WINDOW_BYTES: usize = 65 * 1024 * KIB;
 export const UNPACKED_AT: usize = WINDOW_AT + WINDOW_BYTES + 64;
 export const UNPACKED_BYTES: usize = 8192 * KIB;
 
+/** The same for a batch in a run (`kafka-batches.ts`). The host keeps the content of UNPACKED for the next slice. */
+export const RUN_AT: usize = UNPACKED_AT + UNPACKED_BYTES + 64;
+export const RUN_BYTES: usize = 512 * KIB;
+
 /** Scratch space for `crc32c.ts`, small enough to stay in the L1 cache. */
-export const FOLD_AT: usize = UNPACKED_AT + UNPACKED_BYTES + 64;
+export const FOLD_AT: usize = RUN_AT + RUN_BYTES + 64;
 export const FOLD_BYTES: usize = 16 * KIB;
 
 /** The progress through a Kafka batch, shared between the host and `kafka-records.ts`. */

@@ -114,6 +114,7 @@ class FetchPass implements FetchPlace {
     this.open();
     let end: FetchPassEnd | null = null;
     do {
+      if (cursor.leftInBatch === 0) this.step();
       if (this.isQuiet && this.skipRejected()) continue;
       const status = cursor.next();
       if (status === CURSOR_FRAME) {
@@ -220,7 +221,7 @@ class FetchPass implements FetchPlace {
   private skipRejected(): boolean {
     const { cursor, control, program } = this;
     const { table, next: from } = cursor.rows;
-    const ahead = cursor.rowsAhead;
+    const ahead = Math.min(cursor.rowsAhead, cursor.leftInBatch);
     if (table === null || ahead === 0) return false;
     const end = control.rowsUntilCheck(table, from, from + ahead);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;

@@ -68,6 +68,7 @@ class KafkaReader implements BatchReader {
   readonly batchBytesMin = MESSAGE_BYTES_MIN;
   readonly announcedOffset = -1;
   readonly hasUncheckedOffsets = true;
+  readonly sifts = true;
   readonly describe = describeKafkaBatch;
   needed = 0;
   fault: FrameFault = '';
@@ -147,6 +148,29 @@ class KafkaReader implements BatchReader {
     const seen = Math.min(behind + HEAD_BYTES, left);
     if (seen > end - at) return needs(batch, seen);
     return isZero(bytes, at + behind, at + seen) ? unfinished(bytes, at + seen, batch) : corrupt(batch, fault);
+  }
+
+  writeRun(bytes: Uint8Array, at: number, end: number, room: number, offset: number, offsetEnd: number): number {
+    const { kernel } = this.#unpacked;
+    if (bytes !== kernel?.packed || offset < this.#logStart) return 0;
+    const { byteOffset } = bytes;
+    const oddAttributes = this.#aborted === null ? CONTROL_BIT : CONTROL_BIT | TRANSACTIONAL_BIT;
+    return kernel.exports.writeKafkaBatches(
+      byteOffset + at,
+      byteOffset + end,
+      room,
+      offset,
+      offsetEnd,
+      oddAttributes,
+      this.#batchBytesMax,
+      this.#checksChecksums,
+    );
+  }
+
+  readInRun(bytes: Uint8Array, at: number, batch: Batch): void {
+    const view = this.#views.of(bytes);
+    batch.next = at + LENGTH_COUNTS_FROM + view.getInt32(at + LENGTH_AT);
+    batch.lastOffset = readLong(view, at) + view.getInt32(at + LAST_OFFSET_DELTA_AT);
   }
 
   /** The faults that a half-written batch can have. */

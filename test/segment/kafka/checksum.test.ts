@@ -1,5 +1,5 @@
 /**
- * The CRC-32C of long batches, which the kernel folds first, against the library's over all bytes.
+ * The kernel's CRC-32C against the library's.
  */
 import { expect, it } from 'vitest';
 import { crc32cOf } from '../../../src/segment/checksum.js';

@@ -8,7 +8,7 @@ import { compressFrameSync, compressSync as compressLz4Block } from 'lz4-napi';
 import { compressSync as compressSnappy } from 'snappy';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { drainKafka } from '../../support/kafka/kafka-drain.js';
-import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
+import { kafkaBatch, type KafkaRecordInput, snappyInBlocks } from '../../support/kafka/kafka-writer.js';
 import { longTests } from '../../support/long-test.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -25,15 +25,6 @@ function pieces(bytes: Uint8Array, length: number): Uint8Array[] {
   return Array.from({ length: Math.ceil(bytes.length / length) }, (_, index) =>
     bytes.subarray(index * length, (index + 1) * length),
   );
-}
-
-/** Java's framing: blocks of 32 KiB. */
-function xerial(bytes: Uint8Array): Uint8Array {
-  const blocks = pieces(bytes, 32 * 1024).flatMap((piece) => {
-    const block = compressSnappy(piece);
-    return [u32(block.length).reverse(), block];
-  });
-  return Buffer.concat([Buffer.from('82534e41505059000000000100000001', 'hex'), ...blocks]);
 }
 
 /** An LZ4 frame of blocks that reach into the ones before, with checksums and a content size that nobody needs. */
@@ -74,7 +65,7 @@ const FORMS: readonly (readonly [string, number, (records: Uint8Array) => Uint8A
   ['gzip', 1, gzip],
   ['gzip in two members', 1, inTwo(gzip)],
   ['a raw block of snappy', 2, (bytes) => compressSnappy(Buffer.from(bytes))],
-  ['snappy in the framing of Java', 2, xerial],
+  ['snappy in the framing of Java', 2, snappyInBlocks],
   ['lz4', 3, lz4],
   ['lz4 in two frames', 3, inTwo(lz4)],
   ['lz4 with linked blocks, sizes and checksums', 3, linkedLz4],

@@ -3,6 +3,7 @@
  * the compression codec.
  */
 import { crc32, crc32c } from '@node-rs/crc32';
+import { compressSync as compressSnappy } from 'snappy';
 
 export interface KafkaRecordInput {
   /** Default: the one after the record before. */
@@ -87,6 +88,16 @@ export function kafkaMessage(
     bigEndian(BigInt(crc32(content)), 4),
     content,
   ]);
+}
+
+/** Compresses with Snappy in Java's framing. */
+export function snappyInBlocks(bytes: Uint8Array, blockBytes = 32 * 1024): Uint8Array {
+  const parts: Uint8Array[] = [Buffer.from('82534e41505059000000000100000001', 'hex')];
+  for (let at = 0; at < bytes.length; at += blockBytes) {
+    const block = compressSnappy(bytes.subarray(at, at + blockBytes));
+    parts.push(bigEndian(BigInt(block.length), 4), block);
+  }
+  return Buffer.concat(parts);
 }
 
 /** A zig-zag varint. */

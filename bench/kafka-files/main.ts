@@ -1,0 +1,131 @@
+/**
+ * `node dist/bench/kafka-files/main.js OTHER` times scans of Kafka's files in this build and in the built checkout OTHER.
+ *
+ * Both run the worker's own code in one process, verify checksums, and take turns in every round. A ratio is OTHER's CPU
+ * time divided by this build's. OTHER always validates every record.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { compressFrameSync } from 'lz4-napi';
+import { compressSync } from 'snappy';
+import { packZstd } from '../../src/segment/kafka/zstd.js';
+import { kafkaBatch, type KafkaBatchInput } from '../../test/support/kafka/kafka-writer.js';
+import { type FilterDocument, selectivityFilter } from '../datasets/orbit-filters.js';
+import { orbitDataset } from '../datasets/orbit.js';
+import { type CaseResult, measure, type Sides, toMarkdown } from '../harness.js';
+import { sliceSide } from '../slices.js';
+
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    records: { type: 'string', default: '50000' },
+    batch: { type: 'string', default: '25' },
+    rounds: { type: 'string', default: '11' },
+    only: { type: 'string', default: '' },
+  },
+});
+if (positionals.length !== 1) throw new Error('give the folder of another built checkout');
+const other: { sliceSide: typeof sliceSide } = await import(
+  pathToFileURL(resolve(positionals[0]!, 'dist/bench/slices.js')).href
+);
+
+const CODECS = {
+  none: [0, (bytes) => bytes],
+  gzip: [1, (bytes) => gzipSync(bytes)],
+  snappy: [2, (bytes) => compressSync(bytes)],
+  lz4: [3, (bytes) => compressFrameSync(Buffer.from(bytes))],
+  zstd: [4, (bytes) => packZstd(bytes)!],
+} satisfies Record<string, KafkaBatchInput['codec']>;
+
+interface Scan {
+  readonly codec: keyof typeof CODECS;
+  readonly hasHeaders?: true;
+  readonly title: string;
+  readonly filter: FilterDocument;
+  /** The least ratios with `candidates` and with `all`. */
+  readonly bars: { readonly candidates?: number; readonly all?: number };
+}
+
+const FEW = { title: '5 %', filter: selectivityFilter(5) };
+const NEGATION = { ...FEW.filter, expr: { not: selectivityFilter(95).expr } };
+const BY_HEADER = {
+  ...FEW.filter,
+  codec: 'headers_only',
+  expr: { header: { key: 'unit', op: 'eq', value: { kind: 'string', value: 'unit-7' } } },
+};
+const NO_LOSS = { candidates: 0.95 };
+const SCANS: readonly Scan[] = [
+  { ...FEW, codec: 'none', bars: { candidates: 4, all: 1.6 } },
+  { ...FEW, codec: 'lz4', bars: { candidates: 2.7, all: 1.6 } },
+  { ...FEW, codec: 'snappy', bars: { candidates: 2.7, all: 1.6 } },
+  { ...FEW, codec: 'zstd', bars: { candidates: 1.5, all: 1.25 } },
+  { ...FEW, codec: 'gzip', bars: { candidates: 1.5, all: 1.25 } },
+  { ...FEW, codec: 'none', hasHeaders: true, bars: { candidates: 4, all: 1.6 } },
+  { codec: 'none', title: '100 %', filter: selectivityFilter(100), bars: NO_LOSS },
+  { codec: 'none', title: 'a negation', filter: NEGATION, bars: NO_LOSS },
+  { codec: 'none', hasHeaders: true, title: 'a header filter', filter: BY_HEADER, bars: NO_LOSS },
+];
+const SEGMENT = { format: 'kafka', verify_checksums: true } as const;
+const WARMUPS = 4;
+
+const dataset = orbitDataset();
+const values = Array.from({ length: Number(options.records) }, (_, index) => dataset.record(index).payload);
+const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-kafka-files-'));
+const logs = new Map<string, string>();
+try {
+  const results: CaseResult[] = [];
+  for (const scan of SCANS) {
+    for (const [validate, bar] of Object.entries(scan.bars)) {
+      const name = `Kafka file (${logName(scan)}), ${scan.title}, ${validate}`;
+      if (name.includes(options.only)) results.push(await compare(name, scan, validate, bar));
+    }
+  }
+  console.log(toMarkdown(results));
+} finally {
+  rmSync(folder, { recursive: true });
+}
+
+function compare(name: string, scan: Scan, validate: string, bar: number): Promise<CaseResult> {
+  const log = logOf(scan);
+  const entry = { dialect: 'laser', filter_text: JSON.stringify(scan.filter), validate };
+  const sides = (): Sides => [
+    sliceSide('kernel', 'this', log, [entry], SEGMENT),
+    other.sliceSide('kernel', 'other', log, [scan.filter], SEGMENT),
+  ];
+  const size = () => ({ records: values.length, bytes: values.reduce((sum, { length }) => sum + length, 0) });
+  const one = { name, engine: 'kernel', ratio: 'speedup', bar, isOneThread: true, size, sides } as const;
+  return measure(one, Number(options.rounds), WARMUPS);
+}
+
+function logName({ codec, hasHeaders }: Scan): string {
+  return hasHeaders ? `${codec}, with a key and three headers` : codec;
+}
+
+/** Writes the scan's log, unless an earlier scan has, and returns its path. */
+function logOf(scan: Scan): string {
+  const name = logName(scan);
+  if (logs.has(name)) return logs.get(name)!;
+  const records = values.map((value, index) => ({ value, ...(scan.hasHeaders && keyAndHeaders(index)) }));
+  const batches: Uint8Array[] = [];
+  for (let first = 0; first < records.length; first += Number(options.batch)) {
+    const batch = records.slice(first, first + Number(options.batch));
+    batches.push(kafkaBatch({ baseOffset: first, records: batch, codec: CODECS[scan.codec] }));
+  }
+  const path = join(folder, `${logs.size}.log`);
+  writeFileSync(path, Buffer.concat(batches));
+  logs.set(name, path);
+  return path;
+}
+
+function keyAndHeaders(index: number) {
+  const headers = [
+    ['event.type', 'satellite.changed'],
+    ['unit', `unit-${index % 20}`],
+    ['trace', index.toString(16).padStart(32, '0')],
+  ] as const;
+  return { key: `satellite-${index % 5000}`, headers };
+}

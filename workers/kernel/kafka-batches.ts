@@ -1,0 +1,130 @@
+/**
+ * Reads a run of ordinary Kafka batches in one call: it verifies their checksums, unpacks them, and writes their records
+ * to the window as plain frames. `src/segment/kafka/layout.ts` documents a batch's header.
+ *
+ * A batch is ordinary if it has magic 2, is packed with LZ4, Snappy or not at all, and has a visible record for each
+ * offset, from the one after the batch before. So the last frame of a run ends a batch, and each frame's offset says
+ * which batch it is from.
+ *
+ * It never reports errors. It stops before any other batch, and before one that is damaged or doesn't fit. No frame of
+ * that batch counts, and the host's reader handles it.
+ */
+import { crc32c } from './crc32c';
+import { writeWholeBatch } from './kafka-records';
+import { RUN_AT, RUN_BYTES, WINDOW_AT } from './layout';
+import { unpackLz4 } from './lz4';
+import { unpackSnappy } from './snappy';
+
+const LENGTH_AT: usize = 8;
+const LENGTH_COUNTS_FROM: usize = 12;
+const MAGIC_AT: usize = 16;
+const CRC_AT: usize = 17;
+const ATTRIBUTES_AT: usize = 21;
+const LAST_OFFSET_DELTA_AT: usize = 23;
+const BASE_TIMESTAMP_AT: usize = 27;
+const MAX_TIMESTAMP_AT: usize = 35;
+const RECORD_COUNT_AT: usize = 57;
+const RECORDS_AT: usize = 61;
+
+const CODEC_BITS: u32 = 7;
+const LOG_APPEND_TIME_BIT: u32 = 8;
+const NONE: u32 = 0;
+const SNAPPY: u32 = 2;
+const LZ4: u32 = 3;
+
+/**
+ * A larger batch gains nothing from a run. A slice often ends inside it, and only the host keeps what it has unpacked
+ * for the next slice. Producers fill 16 KiB by default.
+ */
+const BATCH_BYTES_MAX: usize = 32 * 1024;
+/** A run ends with the batch that brings its frames to this size. They should stay in the L2 cache. */
+const FRAMES_BYTES_ENOUGH: usize = 64 * 1024;
+
+/**
+ * Reads batches from the addresses `at`…`end`, and returns how many bytes of frames it wrote, at most `room`. They begin
+ * at `offset` and stay below `offsetEnd`. It stops at a batch with one of `oddAttributes`, and at one that unpacks to
+ * more than `unpackedMax` bytes.
+ */
+export function writeKafkaBatches(
+  at: usize,
+  end: usize,
+  room: usize,
+  offset: f64,
+  offsetEnd: f64,
+  oddAttributes: u32,
+  unpackedMax: usize,
+  checksChecksums: bool,
+): usize {
+  let first = <i64>offset;
+  let frame = WINDOW_AT;
+  while (at + RECORDS_AT <= end && frame - WINDOW_AT < FRAMES_BYTES_ENOUGH) {
+    const length = <usize>readInt(at + LENGTH_AT);
+    if (length < RECORDS_AT - LENGTH_COUNTS_FROM || length > min(end - at - LENGTH_COUNTS_FROM, BATCH_BYTES_MAX)) break;
+    const next = at + LENGTH_COUNTS_FROM + length;
+    const attributes = <u32>load<u8>(at, ATTRIBUTES_AT + 1);
+    const codec = attributes & CODEC_BITS;
+    const count = readInt(at + RECORD_COUNT_AT);
+    if (load<u8>(at, MAGIC_AT) != 2 || (attributes & oddAttributes) != 0) break;
+    if (codec != NONE && codec != SNAPPY && codec != LZ4) break;
+    if (count <= 0 || readInt(at + LAST_OFFSET_DELTA_AT) != count - 1) break;
+    if (readLong(at) != first || first + <i64>count > <i64>offsetEnd) break;
+    if (checksChecksums && crc32c(at + ATTRIBUTES_AT, next) != <u32>readInt(at + CRC_AT)) break;
+
+    let records = at + RECORDS_AT;
+    let recordsEnd = next;
+    if (codec != NONE) {
+      const unpacked = unpack(codec, records, next, min(unpackedMax, RUN_BYTES));
+      if (unpacked < 0) break;
+      records = RUN_AT;
+      recordsEnd = RUN_AT + <usize>unpacked;
+    }
+    const isLogAppendTime = (attributes & LOG_APPEND_TIME_BIT) != 0;
+    const timestamp = readLong(at + (isLogAppendTime ? MAX_TIMESTAMP_AT : BASE_TIMESTAMP_AT));
+    const written = writeWholeBatch(
+      records,
+      recordsEnd,
+      first,
+      count,
+      timestamp,
+      isLogAppendTime,
+      frame,
+      WINDOW_AT + room,
+    );
+    if (written == 0) break;
+    frame = written;
+    first += <i64>count;
+    at = next;
+  }
+  return frame - WINDOW_AT;
+}
+
+/** How Java's Snappy library begins its blocks (`src/segment/kafka/snappy.ts`), and the size of that header. */
+const SNAPPY_FRAMING: u64 = ((<u64>0x00595050) << 32) | 0x414e5382;
+const SNAPPY_FRAMING_BYTES: usize = 16;
+
+/** Unpacks `at`…`end` to RUN_AT. Returns the length, which is at most `capacity`, or a negative number. */
+function unpack(codec: u32, at: usize, end: usize, capacity: usize): i32 {
+  if (codec == LZ4) return unpackLz4(at, end - at, RUN_AT, capacity);
+  if (end - at < SNAPPY_FRAMING_BYTES || load<u64>(at) != SNAPPY_FRAMING) {
+    return unpackSnappy(at, end - at, RUN_AT, capacity);
+  }
+  let total: usize = 0;
+  for (at += SNAPPY_FRAMING_BYTES; at < end;) {
+    const blockBytes = <usize>readInt(at);
+    at += 4;
+    if (at > end || blockBytes > end - at) return -1;
+    const length = unpackSnappy(at, blockBytes, RUN_AT + total, capacity - total);
+    if (length < 0) return length;
+    total += <usize>length;
+    at += blockBytes;
+  }
+  return <i32>total;
+}
+
+function readInt(at: usize): i32 {
+  return bswap<i32>(load<i32>(at));
+}
+
+function readLong(at: usize): i64 {
+  return bswap<i64>(load<i64>(at));
+}
