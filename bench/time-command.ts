@@ -38,7 +38,8 @@ export function printTimes(title: string, sides: readonly { name: string; runs: 
   }
 }
 
-function cell(figures: readonly number[]): string {
+/** For example `1.20 (1.10–1.40)`. */
+export function cell(figures: readonly number[]): string {
   const { median, min, max } = spreadOf(figures);
   return `${median.toFixed(2)} (${min.toFixed(2)}–${max.toFixed(2)})`;
 }

@@ -9,50 +9,23 @@ import { NdjsonPrinter } from '../../src/cli/search/scan-print.js';
 import { ProgressLine } from '../../src/cli/search/scan-progress.js';
 import { BUDGETS, EVERYTHING } from '../../src/cli/search/responses.js';
 import { readSpans } from '../../src/cli/search/scan-spans.js';
-import { loadConfig } from '../../src/config/load.js';
-import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { ScanPool } from '../../src/pool/scan-pool.js';
-import { NO_METRICS } from '../../src/run/run-metrics.js';
-import { startRuntime } from '../../src/runtime.js';
 import { openFile } from '../../src/source/files/stored-file.js';
 import type { ScanRequest } from '../../src/wire/scan-request.js';
 import { winnow } from '../support/command.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { workerModules } from '../support/kernel.js';
+import { startLocalEngine } from '../support/local-engine.js';
 import { linesFilter, randomLines } from '../support/random/random-lines.js';
-import { KEYS } from '../support/scan/scan-harness.js';
 import { Seeded } from '../support/random/seeded.js';
-import { TEST_SETTINGS } from '../support/test-settings.js';
 
 /** Small enough that the longest random line is too large for a reply. */
 const REPLY_BYTES = 4096;
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-spans-'));
 const file = join(folder, 'lines');
-const config = loadConfig('', TEST_SETTINGS);
-const runtime = await startRuntime({
-  config: { ...config, stores: { file: { folder } } },
-  workers: 2,
-  modules: workerModules,
-  schemas: [],
-  continuationKeys: KEYS,
-  metrics: NO_METRICS,
-  startPool: (options, warmUp) =>
-    ScanPool.start(
-      {
-        ...options,
-        workerUrl: new URL('../../dist/workers/scan-worker.js', import.meta.url),
-        threadUrl: new URL('../../dist/src/pool/thread.js', import.meta.url),
-        onRestart: (reason) => expect.unreachable(reason),
-        onFault: (fault) => expect.unreachable(fault.message),
-      },
-      warmUp,
-    ),
-});
-const engine = { runner: runtime.runner, clock: PROCESS_CLOCK, replyBytesMax: REPLY_BYTES };
+const { engine, close } = await startLocalEngine(folder, REPLY_BYTES);
 
 afterAll(async () => {
-  await runtime.close();
+  await close();
   rmSync(folder, { recursive: true });
 });
 

@@ -13,12 +13,11 @@ import { type Input, logOf, type Place, type TopicInput } from '../input/list.js
 import { type InputReader, type PlainFile, readInput } from '../input/open.js';
 import { troubleText } from '../input/trouble.js';
 import { figure, partitionsText } from '../terminal-text.js';
-import type { GrepArguments } from './grep-arguments.js';
 import type { Columns } from './grep-columns.js';
 import type { GrepPrinter } from './grep-print.js';
-import { type Question, timeAdvice } from './grep-question.js';
-import { type Findings, type Found, foundOf, type Log, refuseEarly, type Search } from './grep-search.js';
-import { mayReadSpans, readSpans } from './grep-spans.js';
+import { timeAdvice } from './grep-question.js';
+import { type Findings, type Found, foundOf, type Log, refuseEarly } from './grep-search.js';
+import { mayReadSpans, readSpans, type SpanRun } from './grep-spans.js';
 import type { Status } from './grep-status.js';
 import type { Tally } from './grep-tally.js';
 import type { Sample } from './grep-why.js';
@@ -26,10 +25,7 @@ import type { Payloads } from './payloads.js';
 import { otherTextKind } from './text-kind.js';
 
 /** What the inputs of one run share. */
-export interface Run {
-  readonly options: GrepArguments;
-  readonly question: Question;
-  readonly search: Search;
+export interface Run extends SpanRun {
   readonly payloads: Payloads;
   readonly columns: Columns | undefined;
   readonly tally: Tally | undefined;
@@ -37,9 +33,6 @@ export interface Run {
   readonly status: Status;
   readonly sample: Sample;
   readonly advise: Adviser;
-  readonly workers: number;
-  /** The most records to select from each input. */
-  readonly limit: number;
   readonly outcome: Record<'hasTrouble' | 'isCutShort' | 'hasMetLimit' | 'hasToldOfRegistry', boolean>;
   stopAll(): void;
 }
@@ -114,14 +107,15 @@ export class InputGrep implements InputReader {
 
   /** Chunks are judged side by side and printed in order. Printing never waits for the next chunk to arrive. */
   async lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void> {
-    const { options, search, sample, workers, printer } = this.run;
+    const { options, question, columns, search, sample, workers, printer } = this.run;
     if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
     if (this.isOpen) await printer.message(`${this.input.name}: the file was rotated; reading from its start`);
     this.isOpen = true;
     const printing: Promise<void>[] = [];
+    const hasSpans = mayReadSpans(question, columns?.names);
     let isFirst = true;
     try {
-      for await (const chunk of file && mayReadSpans(this.run) ? this.withSpans(chunks, file, printing) : chunks) {
+      for await (const chunk of file && hasSpans ? this.withSpans(chunks, file, printing) : chunks) {
         if (isFirst) await this.beginLines(chunk);
         isFirst = false;
         for (let at = 0; at < chunk.lines.length && !sample.isFull; at++) sample.add(chunk.record(at));

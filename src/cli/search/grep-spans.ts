@@ -9,20 +9,26 @@ import type { PageFrame } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { LinePlace } from '../input/lines.js';
 import type { PlainFile } from '../input/open.js';
-import type { Run } from './grep-input.js';
-import type { Findings, Found } from './grep-search.js';
+import type { GrepArguments } from './grep-arguments.js';
+import type { Question } from './grep-question.js';
+import type { Findings, Found, Search } from './grep-search.js';
 import { type LineSpan, textSpans } from './line-spans.js';
 import { BUDGETS, respond } from './responses.js';
 import { mayReadOffsets } from './scan-spans.js';
 import { CUT_STRIDE_BYTES, SPAN_PAGES_MAX, STRIDE_LINES } from './span-limits.js';
 
-type SpanRun = Pick<Run, 'options' | 'question' | 'search' | 'workers' | 'limit'>;
+export interface SpanRun {
+  readonly options: GrepArguments;
+  readonly question: Question;
+  readonly search: Search;
+  readonly workers: number;
+  /** The most records to select from each input. */
+  readonly limit: number;
+}
 
 /** False if `record.offset` may be wanted, which doesn't count blank lines. */
-export function mayReadSpans({ question, columns }: Run): boolean {
-  return (
-    (question.isText || !mayReadOffsets([question.filter])) && !columns?.names.some((name) => /^record\b/.test(name))
-  );
+export function mayReadSpans(question: Question, paths: readonly string[] = []): boolean {
+  return (question.isText || !mayReadOffsets([question.filter])) && !paths.some((path) => /^record\b/.test(path));
 }
 
 /** Hands the findings from `from` on to `take`, in order, until `stop` aborts. Returns the first line that is left. */
@@ -101,7 +107,8 @@ function findingsOf(page: PageFrame, linesBefore: number): Findings {
   const { records, matched, examined, unvalidated = 0, left_out: leftOut = {} } = page;
   const counts = { examined, unvalidated, leftOut };
   if (records === undefined || Array.isArray(records)) return { found: [], counted: matched, ...counts };
-  const bytes = records.bytes as Buffer;
+  const { buffer, byteOffset, length } = records.bytes as Uint8Array;
+  const bytes = Buffer.from(buffer, byteOffset, length);
   const faults = new Map(page.unevaluated.map(({ offset, reason }) => [offset, reason]));
   const found = records.offsets.map((offset, at): Found => {
     const payload = bytes.subarray(records.positions[at], records.positions[at + 1]);

@@ -1,0 +1,132 @@
+/** Workers that read the spans of a file find what `winnow grep` finds when it cuts the lines itself. */
+import { appendFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { bytesFrom } from '../../src/cli/input/bytes.js';
+import { type LinePlace, lineChunks } from '../../src/cli/input/lines.js';
+import { questionOf } from '../../src/cli/search/grep-question.js';
+import { type Findings, Search } from '../../src/cli/search/grep-search.js';
+import { readSpans } from '../../src/cli/search/grep-spans.js';
+import { openFile } from '../../src/source/files/stored-file.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { startLocalEngine } from '../support/local-engine.js';
+import { randomLines } from '../support/random/random-lines.js';
+import { Seeded } from '../support/random/seeded.js';
+import { newFolder, removeFolders } from '../support/scan/column-store.js';
+
+const folder = newFolder();
+const file = join(folder, 'lines');
+const { engine, close } = await startLocalEngine(folder, 1024 * 1024);
+
+afterAll(async () => {
+  await close();
+  removeFolders();
+});
+
+interface Way {
+  /** Without it, the command reads every line itself. */
+  readonly strideBytes?: number;
+  /** Is called after each page of a span. */
+  readonly meanwhile?: () => void;
+  readonly replyBytesMax?: number;
+}
+
+/** `rest` is the first line that the workers left to the command. */
+async function grep(expression: string, given: object, { strideBytes, meanwhile, ...limits }: Way) {
+  const options = { color: 'never', messages: true, count: false, unsealed: false, ...given } as const;
+  const question = questionOf(expression, options);
+  const search = new Search({ ...engine, ...limits }, question);
+  const seen = { lines: [] as string[], matched: 0, examined: 0 };
+  const take = async ({ found, counted = 0, examined }: Findings): Promise<void> => {
+    seen.matched += counted;
+    seen.examined += examined;
+    for (const one of found) {
+      if (one.fault === undefined) seen.matched += 1;
+      if (one.fault !== undefined || !options.count)
+        seen.lines.push(`${'line' in one && one.line} ${one.fault} ${one.payload}`);
+    }
+  };
+  const source = openFile(file);
+  let rest: LinePlace = { position: 0, line: 1 };
+  if (strideBytes !== undefined) {
+    const run = { options, question, search, workers: 2, limit: Infinity };
+    const takePage = (findings: Findings) => take(findings).then(meanwhile);
+    rest = await readSpans(
+      run,
+      { source, store: 'file', path: 'lines' },
+      rest,
+      takePage,
+      new AbortController().signal,
+      strideBytes,
+    );
+  }
+  for await (const chunk of lineChunks(bytesFrom(source, rest.position), 0, !options.unsealed, rest))
+    await take(await search.lines(chunk));
+  source.close();
+  return { seen, rest };
+}
+
+const QUESTIONS: readonly (readonly [string, object])[] = [
+  ['a == 1', {}],
+  ['a == 1', { validate: 'candidates' }],
+  ['a == 1', { invertMatch: true }],
+  ['true', {}],
+  ['a', { fixedStrings: true }],
+  ['payload.startsWith("{") && payload.endsWith("1}")', { codec: 'text' }],
+];
+
+describe('the spans of a file', FUZZ_SUITE, () => {
+  it('give the same lines, numbers, bytes and faults in random files, and leave only an unfinished line', async () => {
+    const random = new Seeded(fuzzSeed(4));
+    for (let round = 0; round < fuzzScale(300); round += 1) {
+      const bytes = randomLines(random, random.pick([0, 10, 300]));
+      writeFileSync(file, bytes);
+      const [expression, asked] = random.pick(QUESTIONS);
+      const options = { ...asked, count: random.chance(0.4), unsealed: random.chance(0.3) };
+      const { seen, rest } = await grep(expression, options, { strideBytes: 1 + (bytes.length >> random.below(6)) });
+      expect(seen, `round ${round}`).toEqual((await grep(expression, options, {})).seen);
+      expect(bytes.indexOf('\n', rest.position), `round ${round}`).toBe(-1);
+    }
+  });
+
+  const LINES = '{"a":1}\r\n\n\ufeff{"a":2}\n \n'.repeat(100);
+
+  it('leave the rest to the command from a line that may be too long for a page', async () => {
+    writeFileSync(file, `${LINES}{"a":1,"b":"${'x'.repeat(500)}"}\n${LINES}`);
+    const { seen, rest } = await grep('a == 1', {}, { strideBytes: 50, replyBytesMax: 400 });
+    expect(seen).toEqual((await grep('a == 1', {}, {})).seen);
+    expect(rest.line).toBeGreaterThan(300);
+    expect(rest.line).toBeLessThanOrEqual(401);
+  });
+
+  it('go on in the old file if it is replaced', async () => {
+    writeFileSync(file, LINES);
+    const wanted = await grep('a == 1', {}, {});
+    const meanwhile = (): void => {
+      writeFileSync(`${file}.new`, LINES.replaceAll('2', '1'));
+      renameSync(`${file}.new`, file);
+    };
+    expect((await grep('a == 1', {}, { strideBytes: 20, meanwhile })).seen).toEqual(wanted.seen);
+  });
+
+  it('finish a line that was half written, and read what was appended', async () => {
+    writeFileSync(file, `${LINES}{"a"`);
+    const more = [`:1}\n${LINES}`];
+    const { seen } = await grep(
+      'a == 1',
+      {},
+      { strideBytes: 50, meanwhile: () => appendFileSync(file, more.pop() ?? '') },
+    );
+    expect(seen).toEqual((await grep('a == 1', {}, {})).seen);
+    expect(seen.matched).toBe(201);
+  });
+
+  it('end where the file was cut', async () => {
+    writeFileSync(file, LINES);
+    const meanwhile = () => truncateSync(file, Buffer.byteLength(LINES) / 2);
+    expect((await grep('a == 1', {}, { strideBytes: 10, meanwhile })).seen).toMatchObject({
+      matched: 50,
+      examined: 100,
+    });
+  });
+});
