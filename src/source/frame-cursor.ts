@@ -267,6 +267,8 @@ export class FrameCursor {
       }
       const left = this.#feed === null ? loaded.left : loaded.end - loaded.at;
       frame.expectedOffset = this.#gapless.expectedAfter(this.#previousOffset);
+      // Only plain frames have marks, and the other readers leave those of the last frame in place.
+      frame.marks = 0;
       const status = this.#reader.read(this.bytes, loaded.at, loaded.end, left, frame);
       switch (status) {
         case FRAME_OK:
