@@ -5,7 +5,7 @@
  * for real, which checks the block and gives the record's stamp. A batch without candidates isn't unpacked for that,
  * unless stamps are needed.
  */
-import type { BlockRows } from './block.js';
+import { type BlockRows, firstRow } from './block.js';
 import { nextRow, rowsInARow, type RowSet } from './block-pruner.js';
 import { CANDIDATES_NEAR_BYTES, CANDIDATES_READ_BYTES_MAX } from './limits.js';
 import { startMark } from '../../source/cursor-place.js';
@@ -144,16 +144,4 @@ export class BlockJumps {
       if (end - positions[first]! > CANDIDATES_READ_BYTES_MAX) return end;
     }
   }
-}
-
-/** Returns the first of `count` rows from which on `isReached` is true, or `count`. */
-function firstRow(count: number, isReached: (row: number) => boolean): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isReached(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

@@ -1,14 +1,15 @@
 /**
  * Finds a block's *candidates*: the rows that some filter may select, or may be unable to judge.
  *
- * Each condition is asked once per distinct value, by the engine's own test. That puts the value in one of four classes:
- * match, no match, unknown, or "ask the record". The classes of 32 rows at a time are then combined by bit operations.
+ * Each condition is asked once per distinct value, or once per run of ranks (`ranked-rows.ts`), by the engine's own test.
+ * That puts the value in one of four classes: match, no match, unknown, or "ask the record". The classes of 32 rows at a
+ * time are then combined by bit operations.
  *
  * Invariant: every filter says no to a row that isn't a candidate. Candidates are evaluated on the record itself, so a
  * column never selects anything, and never gives the reason for which a record is left out.
  */
 import type { Clock } from '../../core/clock.js';
-import { BLOCK_WORK_MS_MAX } from './limits.js';
+import { ANSWERS_KEPT_MAX, BLOCK_WORK_MS_MAX } from './limits.js';
 import { QUICK_WORK_MAX } from '../../core/limits/expression-limits.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../core/limits/limits.js';
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
@@ -18,6 +19,7 @@ import { FAULTED } from '../../filter/engine/record.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, startsOf } from './block.js';
 import { unpackIntegers } from './packed-integers.js';
 import type { ColumnPlan, ConditionTree } from './plan.js';
+import { RankedRows } from './ranked-rows.js';
 import { KeptValues } from './value-bytes.js';
 
 /** A set of rows. Row `r` is bit `r & 31` of word `r >> 5`. */
@@ -68,6 +70,8 @@ interface LoadedColumn {
   readonly codes: Int32Array;
   readonly values: Uint8Array;
   readonly starts: Int32Array;
+  /** Made for the first condition with borders. */
+  ranking?: { readonly order: RankedRows; readonly all: RowSet };
 }
 
 /** The rows on which a node is true, and those on which it is false. */
@@ -78,9 +82,11 @@ interface Truths {
 
 /** What is known of one condition so far. */
 interface Answers extends Truths {
+  /** The rows whose records have to be asked. */
+  readonly open: RowSet;
   readonly tested: RowSet;
-  /** The class of each code, or UNASKED. */
-  readonly classes: Uint8Array;
+  /** The class of each code, or UNASKED. Made for the first code that is asked about. */
+  classes?: Uint8Array;
 }
 
 const UNASKED = 255;
@@ -121,7 +127,11 @@ class BlockPruner {
       let row = -1;
       while ((row = codes.indexOf(CODE_BROKEN_HEADERS, row + 1)) >= 0) candidates[row >> 5]! |= 1 << (row & 31);
     }
-    for (const tree of this.plan.trees) this.addCandidates(this.truthsOf(tree, this.everyRow).yes);
+    for (const tree of this.plan.trees) {
+      if (this.isLate) return this.everyRow;
+      this.addCandidates(this.truthsOf(tree, this.everyRow).yes);
+      this.isLate ||= this.clock.nowMs() > this.endsAtMs;
+    }
     return candidates;
   }
 
@@ -160,12 +170,9 @@ class BlockPruner {
     const { candidates } = this;
     const column = this.columns[this.plan.conditions[condition]!.column]!;
     const { codes } = column;
-    const { yes, no, tested, classes } = (this.answers[condition] ??= {
-      yes: this.noRows(),
-      no: this.noRows(),
-      tested: this.noRows(),
-      classes: new Uint8Array(column.starts.length - 1).fill(UNASKED).fill(FAULTED, 0, CODE_NOT_KEPT + 1),
-    });
+    const answers = this.answers[condition] ?? this.firstAnswers(condition, column);
+    if (condition < ANSWERS_KEPT_MAX) this.answers[condition] = answers;
+    const { yes, no, open, tested } = answers;
     for (let word = 0; word < reached.length; word++) {
       let bits = reached[word]! & ~tested[word]! & ~candidates[word]!;
       tested[word]! |= bits;
@@ -173,15 +180,42 @@ class BlockPruner {
         const place = 31 - Math.clz32(bits);
         const bit = 1 << place;
         const code = codes[word * 32 + place]!;
+        const classes = (answers.classes ??= unasked(column));
         if (classes[code] === UNASKED) classes[code] = this.classOf(condition, column, code);
         const found = classes[code] ?? FAULTED;
         if (found === NO_MATCH) no[word]! |= bit;
         else if (found === MATCH) yes[word]! |= bit;
-        else if (found === FAULTED) candidates[word]! |= bit;
+        else if (found === FAULTED) open[word]! |= bit;
         bits ^= bit;
       }
+      candidates[word]! |= reached[word]! & open[word]!;
     }
-    return { yes, no };
+    return answers;
+  }
+
+  /** Answers for all ranked rows at once, if the condition has borders. */
+  private firstAnswers(condition: number, column: LoadedColumn): Answers {
+    const answers = { yes: this.noRows(), no: this.noRows(), open: this.noRows(), tested: this.noRows() };
+    const { borders, column: at } = this.plan.conditions[condition]!;
+    if (borders === undefined) return answers;
+    if (column.ranking === undefined) {
+      const order = new RankedRows(this.plan.scales[at]!, column.codes, column.values, column.starts);
+      column.ranking = { order, all: flipped(this.noRows(), order.rows) };
+    }
+    const { order, all } = column.ranking;
+    answers.tested.set(all);
+    // PERF: all rows get the class of the longest run, and only those of other classes are touched one by one.
+    let usual: RowSet | undefined;
+    for (const [place, run] of order.runsOf(borders).entries()) {
+      const found = this.classOf(condition, column, column.codes[run[0]!]!);
+      const rows =
+        found === NO_MATCH ? answers.no : found === MATCH ? answers.yes : found === FAULTED ? answers.open : undefined;
+      if (place === 0) (usual = rows)?.set(all);
+      if (rows === usual) continue;
+      if (usual !== undefined) flipped(usual, run);
+      if (rows !== undefined) flipped(rows, run);
+    }
+    return answers;
   }
 
   private classOf(condition: number, { values, starts }: LoadedColumn, code: number): number {
@@ -203,4 +237,14 @@ class BlockPruner {
 
 function negated({ yes, no }: Truths): Truths {
   return { yes: no, no: yes };
+}
+
+/** Flips the bits of `rows` in `set`, and returns it. */
+function flipped(set: RowSet, rows: Int32Array): RowSet {
+  for (let at = 0; at < rows.length; at++) set[rows[at]! >> 5]! ^= 1 << (rows[at]! & 31);
+  return set;
+}
+
+function unasked({ starts }: LoadedColumn): Uint8Array {
+  return new Uint8Array(starts.length - 1).fill(UNASKED).fill(FAULTED, 0, CODE_NOT_KEPT + 1);
 }

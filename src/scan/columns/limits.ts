@@ -25,8 +25,14 @@ export const DICTIONARY_BYTES_MAX = 128 * KIB;
 /** Cells that one lookup in a dictionary may visit, so that values with equal hashes can't make a build quadratic. */
 export const DICTIONARY_PROBES_MAX = 64;
 
-/** Conditions in a scan that uses columns. Each costs up to 3 ns per record; more would cost as much as reading it. */
-export const COLUMN_CONDITIONS_MAX = 256;
+/**
+ * Conditions of a scan that are asked about every value of a column, such as patterns (`ranked-rows.ts` has the others).
+ * Each costs from 3 ns per record; more would cost as much as reading it.
+ */
+export const UNRANKED_CONDITIONS_MAX = 256;
+
+/** Answers that are kept while a block is pruned, in case another filter has the same condition. Each has up to 128 KiB. */
+export const ANSWERS_KEPT_MAX = 256;
 
 /** A scan makes columns itself only if they are this few, with this few values. They then stay in the L1 cache. */
 export const BY_PRODUCT_COLUMNS_MAX = 2;

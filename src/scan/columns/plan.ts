@@ -4,7 +4,7 @@
  * A column's name has everything that its values depend on, and nothing else. So `mode == "safe"` and `mode != "idle"`
  * share a column, but filters with different size limits, schemas or registries don't.
  */
-import { BLOCK_COLUMNS_MAX, BY_PRODUCT_COLUMNS_MAX, COLUMN_CONDITIONS_MAX } from './limits.js';
+import { BLOCK_COLUMNS_MAX, BY_PRODUCT_COLUMNS_MAX, UNRANKED_CONDITIONS_MAX } from './limits.js';
 import { NO_REGISTRY, type SchemaOptions } from '../../codec/schema-source.js';
 import { takesSchemas } from '../../core/codecs.js';
 import { domainDigest } from '../../core/digest.js';
@@ -23,6 +23,7 @@ import {
   schemaIdsOf,
   sourcesOf,
 } from '../../filter/ir.js';
+import { type Border, bordersOf, type Scale, scaleOf } from './ranked-rows.js';
 import type { Detail } from './value-bytes.js';
 
 export interface PlannedColumn {
@@ -36,6 +37,8 @@ export interface PlannedColumn {
 export interface Condition {
   readonly column: number;
   readonly filter: LoweredFilter;
+  /** Undefined if it has to be asked about every value. */
+  readonly borders: readonly Border[] | undefined;
 }
 
 /** Children are in the order of evaluation. `opaque` is a leaf that no single column can answer. */
@@ -47,6 +50,8 @@ export type ConditionTree =
 
 export interface ColumnPlan {
   readonly columns: readonly PlannedColumn[];
+  /** One for each column. */
+  readonly scales: readonly Scale[];
   readonly columnsKey: string;
   readonly conditions: readonly Condition[];
   readonly trees: readonly ConditionTree[];
@@ -61,14 +66,13 @@ export interface SchemaPlaces {
   readonly localKey: string;
 }
 
-/** Returns null if columns can't help: the filters are too many, or one of them has to see every record. */
+/** Returns null if columns can't help: the filters need too many or too costly ones, or one of them has to see every record. */
 export function planColumns(
   filters: readonly LoweredFilter[],
   limits: EvaluationLimits,
   schemaHash: (id: number) => string,
   { options, localKey }: SchemaPlaces = { options: NO_REGISTRY, localKey: '' },
 ): ColumnPlan | null {
-  if (filters.length > COLUMN_CONDITIONS_MAX) return null;
   const columns = new Distinct<PlannedColumn>();
   const conditions = new Distinct<Condition>();
 
@@ -104,16 +108,24 @@ export function planColumns(
     const { readerSchema: _applied, ...rest } = filter;
     return {
       node: 'condition',
-      index: conditions.indexOf(key, { column, filter: { ...rest, ...OVER_KEPT_VALUES, root } }),
+      index: conditions.indexOf(key, {
+        column,
+        filter: { ...rest, ...OVER_KEPT_VALUES, root },
+        borders: bordersOf(root),
+      }),
     };
   }
 
   const trees = filters.map((filter) => treeOf(filter, filter.root));
-  const isSmall = columns.items.length <= BLOCK_COLUMNS_MAX && conditions.items.length <= COLUMN_CONDITIONS_MAX;
+  const unranked = conditions.items.filter(({ borders }) => borders === undefined);
+  const isSmall = columns.items.length <= BLOCK_COLUMNS_MAX && unranked.length <= UNRANKED_CONDITIONS_MAX;
   if (!isSmall || !trees.every(startsWithCondition)) return null;
   const isAtHand = ({ source, detail }: PlannedColumn): boolean => source?.from !== 'header' && detail !== 'whole';
   return {
     columns: columns.items,
+    scales: columns.items.map((_, at) =>
+      scaleOf(conditions.items.flatMap(({ column, borders = [] }) => (column === at ? borders : []))),
+    ),
     columnsKey: columns.items
       .map(({ name }) => name)
       .toSorted()
