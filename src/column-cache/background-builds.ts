@@ -85,7 +85,7 @@ export class BackgroundBuilds {
       const isDue = nowMs >= this.dueAtMs;
       const release = isDue || nowMs - this.crowdedAtMs >= BUILD_IDLE_MS ? await this.turn(isDue) : undefined;
       if (release === undefined) break;
-      const build = this.queue.take((queued) => this.isUseful(queued));
+      const build = this.queue.take(({ task, readBeforeAt }) => this.deps.cache.hasRoomFor(task.block, readBeforeAt));
       if (build === undefined) release();
       else await this.build(build, release);
     }
@@ -99,12 +99,6 @@ export class BackgroundBuilds {
     const ask = { shard: SHARD, units: 1, deadlineAtMs: mayWait ? Infinity : -Infinity };
     const turn = await acquire(turns, ask, clock, stopped);
     return turn === null || 'refusal' in turn ? undefined : () => void turn.permit.release(clock.nowMs());
-  }
-
-  /** False if there is no room, or a scan has made the block since. */
-  private isUseful({ task: { block }, readAt, readBeforeAt }: QueuedBuild): boolean {
-    const { cache } = this.deps;
-    return (cache.lru.find(block)?.scannedAt ?? 0) < readAt && cache.hasRoomFor(block, readBeforeAt);
   }
 
   private async build(build: QueuedBuild, releaseTurn: () => void): Promise<void> {

@@ -19,8 +19,7 @@ export interface BuildRequest {
 }
 
 export interface QueuedBuild extends BuildRequest {
-  /** The read that queued it, and the one before. */
-  readonly readAt: Moment;
+  /** The read before the one that queued it. */
   readonly readBeforeAt: Moment;
 }
 
@@ -56,7 +55,7 @@ export class BuildQueue {
       this.planBytes += spec.byteLength;
     }
     this.holders.set(spec, holders + 1);
-    this.builds.set(key, { ...request, readAt, readBeforeAt });
+    this.builds.set(key, { ...request, readBeforeAt });
   }
 
   /** Takes the oldest build that is still useful, and discards those before it. */

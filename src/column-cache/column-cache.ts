@@ -72,10 +72,9 @@ export class ColumnCache {
     await Promise.race([this.store.settle(), delay(LAST_WRITES_MS_MAX, undefined, { ref: false })]);
   }
 
-  /** Takes note of what a slice did. A block that it made on its way may never be read, so it only gets free space. */
-  note(spec: ScanSpec, { used, made, stale }: ColumnReport): void {
+  /** Takes note of what a slice did. */
+  note(spec: ScanSpec, { used, stale }: ColumnReport): void {
     for (const name of used) this.lru.touch(name);
-    for (const block of made) void this.keep(block, namedFileOf(spec, block.segment)!, 'scan', 0);
     if (stale.length === 0) return;
     this.options.warn(
       { stream: spec.stream, topic: spec.topic, partition_id: spec.partitionId },
@@ -108,7 +107,6 @@ export class ColumnCache {
     if (this.isClosed || !store.isReady) return 'failed';
     if (space > BLOCK_BYTES_MAX || !this.makeRoom(made, space, unusedSince)) return 'full';
     const block = lru.add(made, space, origin);
-    if (by === 'scan') block.scannedAt = block.usedAt;
     this.publishSize();
     if (await store.write(block, made.bytes, origin)) return space;
     if (lru.find(block) === block) this.remove([block], 'unwritten');

@@ -13,8 +13,6 @@ export type Moment = number;
 
 export interface KeptBlock extends BlockName {
   readonly space: number;
-  /** When a scan made it on its way, or 0 if none did. */
-  scannedAt: Moment;
   usedAt: Moment;
 }
 
@@ -82,7 +80,7 @@ export class LruList {
       origin,
       blocks: new Map(),
     };
-    const block = { segmentKey: segment.key, index: name.index, space, scannedAt: 0, usedAt: this.now() };
+    const block = { segmentKey: segment.key, index: name.index, space, usedAt: this.now() };
     this.segments.set(segment.key, segment);
     segment.blocks.set(block.index, block);
     this.byUse.add(block);

@@ -63,7 +63,8 @@ export class ActiveFilters {
   private readonly pages: ReadonlyMap<number, OpenPageState>;
   private readonly pagers: (FilterPager | undefined)[];
   private readonly pass = new Float64Array(CELLS);
-  private readonly isActive: Uint8Array;
+  /** 1 for each active filter, else 0. */
+  readonly isActive: Uint8Array;
   /** Per filter: the totals up to which it is settled, and the totals at which its budgets run out. */
   private readonly settledRecords: Float64Array;
   private readonly settledBytes: Float64Array;

@@ -15,6 +15,7 @@ import { ROWS_UNLIMITED } from '../source/frame-rows.js';
 import { fingerprintOf } from '../source/files/record-stamps.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import type { BlockJumps } from './columns/block-jumps.js';
+import { ANY_FILTER } from './columns/block-pruner.js';
 import { type CheckResult, CHECK_GO_ON, type SliceControl } from './control.js';
 import type { SliceContext } from './pages/filter-pager.js';
 import type { ActiveFilters } from './active-filters.js';
@@ -90,15 +91,14 @@ export class RecordLoop {
       if (blocks?.follow() === true) this.changePace();
       const check = control.check();
       if (check !== CHECK_GO_ON) return check;
-      if (blocks === null ? this.isQuiet && this.skipRejected() : this.skipIn(blocks)) continue;
+      if (blocks?.jumps ? this.jump(blocks, blocks.jumps) : this.isQuiet && this.skipRejected()) continue;
       this.cursorStatus = cursor.next();
       if (this.cursorStatus !== CURSOR_FRAME) return CHECK_GO_ON;
       control.passed(frame.frameEnd - frame.frameStart);
       if (isLocating) {
         this.noteLast();
       } else {
-        const isBegun = this.examine();
-        blocks?.met(isBegun);
+        this.examine(blocks === null ? ANY_FILTER : blocks.met());
         if (!activeFilters.isRunning) return CHECK_GO_ON;
         if (activeFilters.activeCount === 0) this.endBeforeUnwanted();
       }
@@ -115,8 +115,8 @@ export class RecordLoop {
     if (cursor.unpacks && !waiting.waitsForTime && waiting.nextStart > cursor.shownFrom) control.endSlice();
   }
 
-  /** Offers the current record to every active filter. Returns false if there is none. */
-  private examine(): boolean {
+  /** Offers the current record to every active filter. Columns may know that all but the filter `only` say no. */
+  private examine(only: number): void {
     const { activeFilters, program, cursor, control, context } = this.deps;
     const { frame, bytes } = cursor;
     activeFilters.admit(frame);
@@ -129,11 +129,11 @@ export class RecordLoop {
       const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
       program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, frame);
       const { candidates } = program;
-      const count = program.select();
+      const count = only === ANY_FILTER ? program.select() : activeFilters.isActive[only]!;
       context.counters.skippedByIndex += taking - count;
       this.isQuiet = count === 0;
       for (let at = 0; at < count; at += 1) {
-        const filter = candidates[at]!;
+        const filter = only === ANY_FILTER ? candidates[at]! : only;
         if (control.isEnded) {
           this.leaveUnjudged(filter);
           continue;
@@ -145,10 +145,10 @@ export class RecordLoop {
         else if (reason !== NO_REASON) activeFilters.leaveOut(filter, reason);
         control.evaluatedOn(frame.frameEnd - frame.frameStart, program.work);
       }
-      activeFilters.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart, program.unvalidated);
+      const unvalidated = only === ANY_FILTER ? program.unvalidated : 0;
+      activeFilters.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart, unvalidated);
     }
     if (control.isCheckDue) this.setReadAhead();
-    return taking > 0;
   }
 
   /** The next slice offers the current record to this filter, and not to those that have judged it. */
@@ -161,12 +161,6 @@ export class RecordLoop {
     this.awaitsSchema = true;
     this.deps.control.endSlice();
     this.leaveUnjudged(filter);
-  }
-
-  /** Moves past several rejected records at once, if that is possible. A block that is being made needs each one. */
-  private skipIn(blocks: SegmentBlocks): boolean {
-    if (blocks.jumps !== null) return this.jump(blocks, blocks.jumps);
-    return blocks.byProduct === null && this.isQuiet && this.skipRejected();
   }
 
   /**

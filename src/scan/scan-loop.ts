@@ -137,7 +137,6 @@ export class ScanPass {
     switch (this.records.cursorStatus) {
       case CURSOR_SKIPPED:
         control.skipped();
-        if (cursor.skippedBytes > 0) this.records.blocks?.endByProduct();
         break;
       case CURSOR_DAMAGED:
         this.meetDamage();

@@ -126,14 +126,6 @@ it('tries a failing build more and more rarely', async () => {
   expect(triedAt).toEqual([2, 6, 14, 30, 62, 126, 190]);
 });
 
-it('does not build what the scan went on to make itself', async () => {
-  const { scan, started, cache } = open();
-  scan('a', 2, 2);
-  await cache.keep({ ...blockName('a'), ...MADE }, { stream: 's', topic: 't', store: 'data', path: 'a' }, 'scan', 0);
-  await pass(100);
-  expect(started).toEqual([1]);
-});
-
 it('bounds the builds that wait, and the plans that they hold', async () => {
   const { scan, builds } = open();
   for (const path of 'abc') scan(path, 2, 2, BUILD_PLANS_BYTES_MAX / 2);

@@ -19,7 +19,7 @@ import { blockName, newFolder, removeFolders, writeUnder } from '../support/scan
 import { eventually } from '../support/http-service.js';
 import { cacheWith, specOf } from '../support/scan/column-cache-stage.js';
 
-const NOTHING = { used: [], wanted: [], made: [], stale: [], recordsSkipped: 0, bytesSkipped: 0 };
+const NOTHING = { used: [], wanted: [], stale: [], recordsSkipped: 0, bytesSkipped: 0 };
 
 afterEach(() => {
   vi.useRealTimers();

@@ -6,7 +6,7 @@
  * unless stamps are needed.
  */
 import { type BlockRows, firstRow } from './block.js';
-import { nextRow, rowsInARow, type RowSet } from './block-pruner.js';
+import { ANY_FILTER, nextRow, rowsInARow, type RowSet } from './block-pruner.js';
 import { CANDIDATES_NEAR_BYTES, CANDIDATES_READ_BYTES_MAX } from './limits.js';
 import { startMark } from '../../source/cursor-place.js';
 import { CURSOR_FRAME } from '../../source/cursor-status.js';
@@ -21,6 +21,7 @@ export class BlockJumps {
   /** The row that the cursor reads next. */
   row = 0;
   private readonly candidates: RowSet;
+  private readonly filters: Int16Array;
   private readonly cursor: FrameCursor;
   /** The first row above the scan's last visible offset. */
   private readonly visibleEnd: number;
@@ -29,10 +30,11 @@ export class BlockJumps {
   private readonly from = startMark();
   private readonly to = startMark();
 
-  constructor({ rows, candidates }: PrunedBlock, cursor: FrameCursor) {
+  constructor({ rows, candidates, filters }: PrunedBlock, cursor: FrameCursor) {
     const { count, positions, offsets } = rows;
     this.rows = rows;
     this.candidates = candidates;
+    this.filters = filters;
     this.cursor = cursor;
     this.visibleEnd = firstRow(count, (row) => offsets[row]! > cursor.options.lastOffset);
     const { nextPosition, reachedOffset } = cursor;
@@ -44,6 +46,11 @@ export class BlockJumps {
 
   get isOver(): boolean {
     return this.row >= this.visibleEnd;
+  }
+
+  /** The only filter that may not reject the row that was read last, or ANY_FILTER. */
+  get filterOfLast(): number {
+    return this.filters[this.row - 1] ?? ANY_FILTER;
   }
 
   /** Returns the end of the rows from `row` on that every filter rejects, and reads ahead only for what follows them. */

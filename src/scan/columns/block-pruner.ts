@@ -25,6 +25,14 @@ import { KeptValues } from './value-bytes.js';
 /** A set of rows. Row `r` is bit `r & 31` of word `r >> 5`. */
 export type RowSet = Int32Array;
 
+export interface Candidates {
+  readonly candidates: RowSet;
+  /** For each row: the filter that may select it while all others say no, or ANY_FILTER. */
+  readonly filters: Int16Array;
+}
+
+export const ANY_FILTER = -1;
+
 /** Returns the first row of the set from `row` on, or `count` if there is none. */
 export function nextRow(rows: RowSet, row: number, count: number): number {
   for (let word = row >> 5, mask = -1 << (row & 31); word < rows.length; word++, mask = -1) {
@@ -54,7 +62,12 @@ export function compileConditions<Schema extends FamilySchema>(
 }
 
 /** Returns the candidates, or undefined if the block lacks a column. `program` is from `compileConditions`. */
-export function prune(block: Block, plan: ColumnPlan, program: InspectableProgram, clock: Clock): RowSet | undefined {
+export function prune(
+  block: Block,
+  plan: ColumnPlan,
+  program: InspectableProgram,
+  clock: Clock,
+): Candidates | undefined {
   const kept = plan.columns.map(({ name }) => block.columns.find((column) => column.name === name));
   if (!kept.every((column) => column !== undefined)) return undefined;
   const columns = kept.map(({ codes, values, valueLengths }) => ({
@@ -90,10 +103,15 @@ interface Answers extends Truths {
 }
 
 const UNASKED = 255;
+const SETS_AT_ONCE = 32;
 
 class BlockPruner {
+  private readonly count: number;
   private readonly everyRow: RowSet;
+  /** The rows that are candidates of every filter, so that no more is asked about them. */
   private readonly candidates: RowSet;
+  private spare = new Int32Array(0);
+  private spareUsed = 0;
   private readonly answers: (Answers | undefined)[] = [];
   private readonly columns: readonly LoadedColumn[];
   private readonly plan: ColumnPlan;
@@ -110,6 +128,7 @@ class BlockPruner {
     program: InspectableProgram,
     clock: Clock,
   ) {
+    this.count = count;
     this.everyRow = new Int32Array(Math.ceil(count / 32)).fill(-1);
     if (count % 32 !== 0) this.everyRow[count >> 5] = ~(-1 << (count % 32));
     this.candidates = this.noRows();
@@ -120,19 +139,28 @@ class BlockPruner {
     this.endsAtMs = clock.nowMs() + BLOCK_WORK_MS_MAX;
   }
 
-  run(): RowSet {
+  run(): Candidates {
     const { candidates } = this;
     // A malformed header block is a fault before any condition is reached.
     for (const { codes } of this.columns) {
       let row = -1;
       while ((row = codes.indexOf(CODE_BROKEN_HEADERS, row + 1)) >= 0) candidates[row >> 5]! |= 1 << (row & 31);
     }
-    for (const tree of this.plan.trees) {
-      if (this.isLate) return this.everyRow;
-      this.addCandidates(this.truthsOf(tree, this.everyRow).yes);
+    const filters = new Int16Array(this.count).fill(ANY_FILTER);
+    const selected = new Int32Array(candidates.length);
+    for (const [filter, tree] of this.plan.trees.entries()) {
+      if (this.isLate) return { candidates: this.everyRow, filters: filters.fill(ANY_FILTER) };
+      const { yes } = this.truthsOf(tree, this.everyRow);
+      for (let word = 0; word < yes.length; word++) {
+        candidates[word]! |= selected[word]! & yes[word]!;
+        selected[word]! |= yes[word]!;
+        for (let bits = yes[word]!; bits !== 0; bits &= bits - 1)
+          filters[word * 32 + 31 - Math.clz32(bits & -bits)] = filter;
+      }
       this.isLate ||= this.clock.nowMs() > this.endsAtMs;
     }
-    return candidates;
+    for (let row = -1; (row = nextRow(candidates, row + 1, this.count)) < this.count;) filters[row] = ANY_FILTER;
+    return { candidates: selected.map((bits, word) => bits | candidates[word]!), filters };
   }
 
   /** The result holds for the rows in `reached` that aren't candidates. */
@@ -141,7 +169,7 @@ class BlockPruner {
       case 'condition':
         return this.test(tree.index, reached);
       case 'opaque':
-        this.addCandidates(reached);
+        for (let word = 0; word < reached.length; word++) this.candidates[word]! |= reached[word]!;
         return { yes: this.noRows(), no: this.noRows() };
       case 'not':
         return negated(this.truthsOf(tree.child, reached));
@@ -154,16 +182,18 @@ class BlockPruner {
 
   /** As in the engine, a row doesn't reach the children after its first false one. */
   private allOf(children: readonly ConditionTree[], reached: RowSet, turn: (truths: Truths) => Truths): Truths {
-    const undecided = reached.slice();
-    const yes = reached.slice();
+    const [undecided, yes, no] = [this.noRows(), this.noRows(), this.noRows()];
+    undecided.set(reached);
+    yes.set(reached);
     for (const child of children) {
       const truths = turn(this.truthsOf(child, undecided));
       for (let word = 0; word < undecided.length; word++) {
         yes[word]! &= truths.yes[word]!;
+        no[word]! |= undecided[word]! & truths.no[word]!;
         undecided[word]! &= ~truths.no[word]!;
       }
     }
-    return { yes, no: reached.map((bits, word) => bits & ~undecided[word]!) };
+    return { yes, no };
   }
 
   private test(condition: number, reached: RowSet): Truths {
@@ -226,12 +256,14 @@ class BlockPruner {
     return this.program.truthOf(condition);
   }
 
-  private addCandidates(rows: RowSet): void {
-    for (let word = 0; word < rows.length; word++) this.candidates[word]! |= rows[word]!;
-  }
-
+  /** PERF: a typed array of its own takes about a microsecond to make and collect. */
   private noRows(): RowSet {
-    return new Int32Array(this.everyRow.length);
+    const words = this.everyRow.length;
+    if (this.spareUsed + words > this.spare.length) {
+      this.spare = new Int32Array(SETS_AT_ONCE * words);
+      this.spareUsed = 0;
+    }
+    return this.spare.subarray(this.spareUsed, (this.spareUsed += words));
   }
 }
 

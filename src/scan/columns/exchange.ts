@@ -43,7 +43,6 @@ export interface WantedBlock extends ScanBlock {
 export interface ColumnReport {
   readonly used: BlockName[];
   readonly wanted: WantedBlock[];
-  readonly made: MadeBlock[];
   /** The keys of segments whose records differ from their blocks. */
   readonly stale: string[];
   /** The records that were counted without being evaluated, and their bytes. */

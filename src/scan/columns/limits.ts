@@ -34,10 +34,6 @@ export const UNRANKED_CONDITIONS_MAX = 256;
 /** Answers that are kept while a block is pruned, in case another filter has the same condition. Each has up to 128 KiB. */
 export const ANSWERS_KEPT_MAX = 256;
 
-/** A scan makes columns itself only if they are this few, with this few values. They then stay in the L1 cache. */
-export const BY_PRODUCT_COLUMNS_MAX = 2;
-export const BY_PRODUCT_VALUES_MAX = 256;
-
 /**
  * How long a file must have been unchanged before it gets columns. File systems count change times in steps of up to
  * 2 s, so a second change within one step would go unnoticed.
@@ -48,6 +44,7 @@ export const FILE_SETTLED_MS = 2_000;
 export const CANDIDATES_NEAR_BYTES = 8 * KIB;
 export const CANDIDATES_READ_BYTES_MAX = 256 * KIB;
 
-/** What a worker keeps of the blocks that it has tested, at 20 bytes per record. The next page needs them again. */
+/** What a worker keeps of the blocks that it has tested, and what a record takes. The next page needs them again. */
 export const PRUNED_BLOCKS_MAX = 1024;
 export const PRUNED_BYTES_MAX = 16 * MIB;
+export const PRUNED_ROW_BYTES = 22;

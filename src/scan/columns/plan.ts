@@ -4,7 +4,7 @@
  * A column's name has everything that its values depend on, and nothing else. So `mode == "safe"` and `mode != "idle"`
  * share a column, but filters with different size limits, schemas or registries don't.
  */
-import { BLOCK_COLUMNS_MAX, BY_PRODUCT_COLUMNS_MAX, UNRANKED_CONDITIONS_MAX } from './limits.js';
+import { BLOCK_COLUMNS_MAX, UNRANKED_CONDITIONS_MAX } from './limits.js';
 import { NO_REGISTRY, type SchemaOptions } from '../../codec/schema-source.js';
 import { takesSchemas } from '../../core/codecs.js';
 import { domainDigest } from '../../core/digest.js';
@@ -55,8 +55,6 @@ export interface ColumnPlan {
   readonly columnsKey: string;
   readonly conditions: readonly Condition[];
   readonly trees: readonly ConditionTree[];
-  /** True if a scan has these values at hand anyway: there are few, and no header can spare it the payload. */
-  readonly isByProduct: boolean;
 }
 
 /** Where the schemas that records name are found. What a registry has under a name never changes. */
@@ -120,7 +118,6 @@ export function planColumns(
   const unranked = conditions.items.filter(({ borders }) => borders === undefined);
   const isSmall = columns.items.length <= BLOCK_COLUMNS_MAX && unranked.length <= UNRANKED_CONDITIONS_MAX;
   if (!isSmall || !trees.every(startsWithCondition)) return null;
-  const isAtHand = ({ source, detail }: PlannedColumn): boolean => source?.from !== 'header' && detail !== 'whole';
   return {
     columns: columns.items,
     scales: columns.items.map((_, at) =>
@@ -132,7 +129,6 @@ export function planColumns(
       .join(''),
     conditions: conditions.items,
     trees,
-    isByProduct: columns.items.length <= BY_PRODUCT_COLUMNS_MAX && columns.items.every(isAtHand),
   };
 }
 

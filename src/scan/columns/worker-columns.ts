@@ -8,9 +8,9 @@ import { type Block, BLOCK_FORMAT, type BlockRows, decodeBlock, rowsOf } from '.
 import type { BlockName, BlockReader, MadeBlock } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
 import type { BlockRecorder } from './recorder.js';
-import { type RowSet, prune } from './block-pruner.js';
+import { type Candidates, prune } from './block-pruner.js';
 import type { Clock, WallClock } from '../../core/clock.js';
-import { BLOCK_SPAN_BYTES, FILE_SETTLED_MS, PRUNED_BLOCKS_MAX, PRUNED_BYTES_MAX } from './limits.js';
+import { BLOCK_SPAN_BYTES, FILE_SETTLED_MS, PRUNED_BLOCKS_MAX, PRUNED_BYTES_MAX, PRUNED_ROW_BYTES } from './limits.js';
 import { domainDigest } from '../../core/digest.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { VERSION } from '../../core/version.js';
@@ -32,25 +32,12 @@ export interface ColumnDeps {
 /** A segment that may have columns. */
 export type KeyedSegment = Pick<MadeBlock, 'segment' | 'segmentKey' | 'fileVersion'>;
 
-export interface PrunedBlock {
+export interface PrunedBlock extends Candidates {
   readonly rows: BlockRows;
-  readonly candidates: RowSet;
-}
-
-/** A block that a scan is making on its way. */
-export interface ByProduct extends BlockName {
-  readonly filters: FilterColumns;
-  readonly recorder: BlockRecorder;
-  /** The recorder has all records of the block up to this offset. */
-  reachedOffset: number;
 }
 
 export class WorkerColumns {
   readonly spanBytes: number;
-  /** It outlives a slice, in case the next one comes to this worker too. */
-  byProduct: ByProduct | null = null;
-  /** Pairs of a segment and filters whose by-product was given up. The segment's other blocks would fare no better. */
-  readonly costly = new RecentlyUsed<true>(PRUNED_BLOCKS_MAX, PRUNED_BLOCKS_MAX);
   private readonly deps: ColumnDeps;
   private readonly clock: Clock;
   private readonly batchBytesMax: number;
@@ -102,16 +89,11 @@ export class WorkerColumns {
     const known = this.pruned.get(key);
     if (known !== undefined) return known;
     const block = this.stored(name);
-    const candidates = block && prune(block, filters.plan()!, filters.conditions(), this.clock);
-    if (block === undefined || candidates === undefined) return undefined;
-    const rows = rowsOf(block);
-    const parts = [rows.offsets, rows.positions, rows.frameStarts, candidates];
-    this.pruned.set(
-      key,
-      { rows, candidates },
-      parts.reduce((sum, { byteLength }) => sum + byteLength, 0),
-    );
-    return { rows, candidates };
+    const found = block && prune(block, filters.plan()!, filters.conditions(), this.clock);
+    if (block === undefined || found === undefined) return undefined;
+    const pruned = { ...found, rows: rowsOf(block) };
+    this.pruned.set(key, pruned, PRUNED_ROW_BYTES * pruned.rows.count);
+    return pruned;
   }
 
   finish(segment: KeyedSegment, index: number, recorder: BlockRecorder): MadeBlock {

@@ -34,7 +34,7 @@ function staged(bytes = segmentOf(PAYLOADS), segment = {}) {
   const stage = new ColumnStage(folder, 256 * 1024);
   /** Scans, and then builds what was missed. */
   function scan(filter = filterText()) {
-    Object.assign(stage.totals, { skipped: 0, bytesRead: 0, byProducts: 0 });
+    Object.assign(stage.totals, { skipped: 0, bytesRead: 0 });
     const members = { reply: 'offsets', max_examined: 10_000, filters: [{ id: 'f', filter }] };
     const reply = stage.with(requestOf([{ store: 'data', path: 'a.log', sealed: true, ...segment }], members));
     const totals = { ...stage.totals };
@@ -95,12 +95,6 @@ describe('a second scan', () => {
 });
 
 describe('columns', () => {
-  it('are a by-product only if they have few values', () => {
-    const { scan } = staged();
-    expect(scan().byProducts).toBe(6);
-    expect(scan(where('id', 'lt', 'int', 3)).byProducts).toBe(0);
-  });
-
   it('are not made for a segment that may still grow', () => {
     const { stage, scan } = staged(undefined, { sealed: false });
     scan();

@@ -40,7 +40,7 @@ class OracleProgram extends ExplainingProgram {
 export class ColumnStage {
   readonly blocks = new Map<string, Uint8Array>();
   readonly stores: Stores;
-  readonly totals = { skipped: 0, stale: 0, byProducts: 0, bytesRead: 0 };
+  readonly totals = { skipped: 0, stale: 0, bytesRead: 0 };
   /** The time of day. By default every file has settled. */
   unixMs = Infinity;
   /** Set it to mimic a file system whose change times can't be trusted. */
@@ -139,12 +139,10 @@ export class ColumnStage {
   }
 
   private take(report: ColumnReport, { scanKey, spec }: Pick<BlockTask, 'scanKey' | 'spec'>): void {
-    for (const made of report.made) this.blocks.set(keyOf(made), made.bytes.slice());
     for (const block of report.wanted)
       this.wanted.push({ kind: 'block', scanKey, spec, segment: block.segment, block });
     this.totals.skipped += report.recordsSkipped;
     this.totals.stale += report.stale.length;
-    this.totals.byProducts += report.made.length;
   }
 }
 
