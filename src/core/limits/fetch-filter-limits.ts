@@ -29,7 +29,7 @@ export const SHARED_TOPICS_MAX = 64;
 export const SHARED_PARTITIONS_MAX = 4096;
 export const SHARED_READERS_MAX = 128;
 
-/** A reader is expected to fetch the same bytes soon if it is no further behind, and was seen in this time. */
+/** A reader is expected soon if it is no further behind than this or two of the leader's fetches, and was seen in this time. */
 export const SHARED_LAG_BYTES_MAX = 4 * MIB;
 export const SHARED_LAG_MS_MAX = 2000;
 

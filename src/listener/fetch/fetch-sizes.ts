@@ -33,10 +33,14 @@ export class FetchSizes {
 
   /** Returns the limit and the partitions for the broker. Call it once for each request. */
   toAsk({ call, request }: Fetching, taken: readonly Wanted[]): { bytesMax: number; partitions: AskedPartition[] } {
-    const sizes = taken.map((one) => this.#take(one));
+    const sizes = taken.map(({ key, sent }) => {
+      const size = this.#sizes.get(key);
+      this.#sizes.delete(key);
+      return size?.offset === Number(sent.offset) ? size.bytes : 0;
+    });
     const sum = sizes.reduce((all, bytes) => all + bytes, 0) || 1;
-    const wanted = Math.floor(Math.min(sum, WIDE_BYTES_MAX));
-    const partOf = (bytes: number, index: number): number => Math.floor(sizes[index]! * (bytes / sum));
+    const wanted = Math.ceil(Math.min(sum, WIDE_BYTES_MAX));
+    const partOf = (bytes: number, index: number): number => Math.floor((sizes[index]! * bytes) / sum);
     const isMore = wanted > request.bytesMax || taken.some(({ sent }, index) => partOf(wanted, index) > sent.bytesMax);
     const spare = isMore ? call.spare(wanted) : 0;
     const partitions = new Map<string, AskedPartition>();
@@ -49,11 +53,5 @@ export class FetchSizes {
     // Larger partitions must not take the broker's reply past the size that closes the connection.
     const bytesMax = spare > 0 ? Math.max(Math.min(request.bytesMax, FILTERED_BYTES_MAX), spare) : request.bytesMax;
     return { bytesMax, partitions: [...partitions.values()] };
-  }
-
-  #take({ key, sent }: Wanted): number {
-    const size = this.#sizes.get(key);
-    this.#sizes.delete(key);
-    return size?.offset === Number(sent.offset) ? size.bytes : 0;
   }
 }

@@ -30,7 +30,7 @@ import type { TimedCall } from './timed-call.js';
 
 /** By the client's name or id of the topic. */
 type Routes = ReadonlyMap<string, Route>;
-type Connection = Omit<Fetching, 'call' | 'request'>;
+type Connection = Omit<Fetching, 'call' | 'request' | 'confirmed'>;
 
 const ERRORS: Partial<Record<Closed['reason'], number>> = {
   group_unclear: KAFKA_ERRORS.invalidGroupId,
@@ -54,7 +54,7 @@ export class Fetches {
     const request = readFetchRequest(call.body, version);
     // Such a request lists only what changed in a session.
     if (request.sessionEpoch > 0) return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, [], version);
-    const fetching = { call, request, ...this.#connectionOf(call) };
+    const fetching = { call, request, confirmed: this.#options.policies.confirmation(), ...this.#connectionOf(call) };
     const names = request.partitions.map(({ topic }) => topic);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     // The catalog isn't asked yet, because the client may not even have logged in.
@@ -75,7 +75,7 @@ export class Fetches {
     const chunks = taken.flatMap((wanted): Chunk[] => {
       const [route, fetched] = [routes.get(wanted.asked.topic), answers.get(keyOf(wanted.sent))];
       const isRight = route !== undefined && 'source' in route && route.source === wanted.sent.topic;
-      return isRight && fetched !== undefined ? [{ ...wanted, route, fetched }] : [];
+      return isRight && fetched !== undefined ? [{ route, fetched, ...wanted }] : [];
     });
     const served = await this.#serving.serve(fetching, chunks);
     const errors = this.#reportClosed(call, guessed, routes);
@@ -89,7 +89,7 @@ export class Fetches {
       return isOwn && !one.records?.length ? { ...one, highWatermark: offset } : one;
     });
     const endpoints = reply.endpoints && (await advertise(reply.endpoints, call));
-    return writeFetchReply({ ...reply, endpoints }, partitions, version);
+    return writeFetchReply({ throttleMs: reply.throttleMs, error: reply.error, endpoints }, partitions, version);
   }
 
   /**
@@ -97,7 +97,7 @@ export class Fetches {
    * are paused. A topic that has ever held a record is no view, so a known reader needs no catalog for its route.
    */
   async #confirm(fetching: Fetching, awake: readonly Wanted[], answers: readonly FetchedPartition[]): Promise<Routes> {
-    const { call, filled } = fetching;
+    const { call, filled, confirmed } = fetching;
     const { policies, settings } = this.#options;
     const names = awake.map(({ asked }) => asked.topic);
     const routes = this.#route(call, names);
@@ -112,7 +112,7 @@ export class Fetches {
     for (const topic of proofs) filled.add(topic);
     if (names.every((name) => isSure(name, proofs))) return routes;
     try {
-      return this.#route(call, names, await policies.kafkaTopics(settings.stream));
+      return this.#route(call, names, await policies.kafkaTopics(settings.stream, confirmed));
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       // An error such as a change of leader proves nothing, so earlier replies count too.

@@ -9,6 +9,7 @@ import { type Problem, Refusal } from '../../core/error-codes.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { isViewKey, viewKey } from '../../core/view-key.js';
+import type { Confirmation } from '../../run/groups/policies.js';
 import type { FetchFilterRequest } from './filter-request.js';
 import type { Reader } from '../exchange.js';
 import { GroupStops } from './group-stops.js';
@@ -54,15 +55,19 @@ export class Selections {
   }
 
   /** For topics of which the broker has sent records. The catalog learns that the group reads through the listener. */
-  ofFetched(readings: readonly Reading[]): Promise<ReadonlyMap<Reading, Selection>> {
-    return this.#ofEach(readings, true);
+  ofFetched(readings: readonly Reading[], confirmed?: Confirmation): Promise<ReadonlyMap<Reading, Selection>> {
+    return this.#ofEach(readings, true, confirmed);
   }
 
-  async #ofEach(readings: readonly Reading[], isFetched: boolean): Promise<ReadonlyMap<Reading, Selection>> {
+  async #ofEach(
+    readings: readonly Reading[],
+    isFetched: boolean,
+    confirmed = this.#options.policies.confirmation(),
+  ): Promise<ReadonlyMap<Reading, Selection>> {
     const selections = new Map<Reading, Selection>();
     let outage: Selection | undefined;
     for (const reading of new Set(readings)) {
-      const selection = outage ?? (await this.#lookUp(reading, isFetched).catch(asProblem));
+      const selection = outage ?? (await this.#lookUp(reading, isFetched, confirmed).catch(asProblem));
       // Each further topic would wait for the catalog's timeout again.
       if (selection.is === 'problem' && selection.problem.code === 'catalog_unavailable') outage = selection;
       selections.set(reading, selection);
@@ -70,17 +75,20 @@ export class Selections {
     return selections;
   }
 
-  async #lookUp({ reader, topic }: Reading, isFetched: boolean): Promise<Selection> {
+  async #lookUp({ reader, topic }: Reading, isFetched: boolean, confirmed: Confirmation): Promise<Selection> {
     const {
       settings: { stream, compression, require_filter },
       policies,
       groupMonitor,
     } = this.#options;
-    const shared = { stream, topic, keepsCodec: compression === 'keep' };
+    const keepsCodec = compression === 'keep';
     const named = async (filter: string | null): Promise<Selection> =>
       filter === null
         ? { is: 'everything' }
-        : { is: 'filtered', common: { ...shared, entry: await policies.ofFilterNamed(filter) } };
+        : {
+            is: 'filtered',
+            common: { stream, topic, keepsCodec, entry: await policies.ofFilterNamed(filter, confirmed) },
+          };
     if (reader.is === 'named') return named(reader.filter);
     const group = reader.is === 'view' ? viewKey(stream, reader.view.name) : { stream, topic, group: reader.group };
     const unfiltered = async (): Promise<Selection> => {
@@ -88,7 +96,7 @@ export class Selections {
       return require_filter || reader.is === 'view' ? { is: 'problem', problem: NO_FILTER } : { is: 'everything' };
     };
     // A client can name the group '', which must not reach the filter of a view.
-    const found = reader.is === 'group' && isViewKey(group) ? undefined : await policies.ofKafkaGroup(group);
+    const found = reader.is === 'group' && isViewKey(group) ? undefined : await policies.ofKafkaGroup(group, confirmed);
     if (found === undefined) return unfiltered();
     const { entry, generation } = found;
     const noted = { group, generation, policy: entry.policy.group };
@@ -98,7 +106,7 @@ export class Selections {
     const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);
     this.#stops.set(key, stops, 0);
     await stops.refresh();
-    return { is: 'filtered', common: { ...shared, entry }, stops };
+    return { is: 'filtered', common: { stream, topic, keepsCodec, entry }, stops };
   }
 }
 

@@ -183,7 +183,8 @@ function expectedAfter(leader: FilterRun, partition: Partition, nowMs: number): 
   if (leader.hasDenials) return [];
   // Every turn would copy a huge batch again.
   if (batches.endOf(at) - at > SHARED_LAG_BYTES_MAX) return [];
-  const lagMax = (SHARED_LAG_BYTES_MAX / leader.bytesLeft) * (batches.lastOffset + 1 - from);
+  const lagBytes = Math.min(Math.max(2 * batches.bytes.length, SHARED_LAG_BYTES_MAX), SHARED_BYTES_MAX / 2);
+  const lagMax = (lagBytes / leader.bytesLeft) * (batches.lastOffset + 1 - from);
   return [...partition.readers].filter(([id, { filter, next, seenAtMs }]) => {
     const isNear = next === from || (next < from && from - next <= lagMax && nowMs - seenAtMs <= SHARED_LAG_MS_MAX);
     return isNear && id !== readerOf(leader) && !isServed(partition, filter, from);

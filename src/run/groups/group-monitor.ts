@@ -84,7 +84,7 @@ export class GroupMonitor {
       const group = names[filter]!;
       const key = `${source}${policy.group_id} ${policy.policy_generation} ${group}`;
       const reader = { group: { stream, topic, group }, generation, policy };
-      if (place !== undefined) this.#take(key, PLACE_REPEAT_MS, { ...reader, place });
+      if (place !== undefined) this.#take(key, PLACE_REPEAT_MS, { place, ...reader });
       this.tallies.count(reader, counts);
       if (fault === undefined) return;
       const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
@@ -116,7 +116,7 @@ export class GroupMonitor {
 
   /** Takes note that a group reads through the Kafka listener. */
   takeListenerRead(reader: NotedReader): void {
-    this.#take(JSON.stringify(reader), PLACE_REPEAT_MS, { ...reader, place: 'listener' });
+    this.#take(JSON.stringify(reader), PLACE_REPEAT_MS, { place: 'listener', ...reader });
   }
 
   /** Takes note that a group has met a fault, or has passed one. */

@@ -43,6 +43,9 @@ export type ResolvedEntries = ReadonlyMap<number, ResolvedEntry>;
 /** Throws if the caller may not run a saved filter with this owner. The owner is a group, or undefined. */
 export type CheckOwner = (owner: ResolvedEntry['owner']) => void;
 
+/** Returns the catalog's position as of its first call, or null if the catalog didn't answer. */
+export type Confirmation = () => Promise<number | null>;
+
 /** An answer and the catalog position at which it was true, or null if that is unknown. */
 interface Answer {
   readonly entry: ResolvedEntry;
@@ -72,6 +75,12 @@ export class Policies {
     this.cache = new PolicyCache(options.cache, options.clock);
   }
 
+  /** For the lookups of one request to share. */
+  confirmation(): Confirmation {
+    let position: ReturnType<Confirmation> | undefined;
+    return () => (position ??= this.reads.confirm());
+  }
+
   /**
    * Resolves the groups and revisions of a request. A refusal points at the member that caused it: `not_found`,
    * `source_changed`, `revision_disabled`, `conflict` for an archived filter, or `catalog_unavailable` if the catalog
@@ -79,7 +88,7 @@ export class Policies {
    */
   async resolve(request: ScanRequest, checkOwner: CheckOwner = () => undefined): Promise<ResolvedEntries> {
     const resolved = new Map<number, ResolvedEntry>();
-    const confirmed = once(() => this.reads.confirm());
+    const confirmed = this.confirmation();
     const { min_catalog_position: least } = request;
     if (least !== undefined) checkPosition(await confirmed(), Number(least));
     // Thousands of entries may name the same group. Look it up once.
@@ -146,13 +155,12 @@ export class Policies {
    *
    * The key of a view always resolves to a filter. A missing or deleted view is `not_found`.
    */
-  async ofKafkaGroup(key: GroupKey): Promise<{ entry: ResolvedEntry; generation: string } | undefined> {
+  async ofKafkaGroup(
+    key: GroupKey,
+    confirmed = this.confirmation(),
+  ): Promise<{ entry: ResolvedEntry; generation: string } | undefined> {
     const under = async (generation: string) => ({
-      entry: await this.answer(
-        JSON.stringify([key, generation]),
-        () => this.reads.confirm(),
-        () => this.group(key, generation, '', 0),
-      ),
+      entry: await this.answer(JSON.stringify([key, generation]), confirmed, () => this.group(key, generation, '', 0)),
       generation,
     });
     try {
@@ -169,8 +177,8 @@ export class Policies {
    * Returns the views and filtered topics of a stream as they are now, or throws `catalog_unavailable`. It is the same
    * object until the catalog changes, and all callers then share one lookup.
    */
-  async kafkaTopics(stream: string): Promise<KafkaTopics> {
-    const position = (await this.reads.confirm()) ?? (await this.reads.lookUp('', (catalog) => catalog.position()));
+  async kafkaTopics(stream: string, confirmed = this.confirmation()): Promise<KafkaTopics> {
+    const position = (await confirmed()) ?? (await this.reads.lookUp('', (catalog) => catalog.position()));
     const known = this.topicLookups.get(stream);
     if (known !== undefined && known.position >= position) return known.topics;
     const lookup = {
@@ -195,8 +203,7 @@ export class Policies {
   }
 
   /** Resolves the latest revision of a saved filter. */
-  ofFilterNamed(name: string): Promise<ResolvedEntry> {
-    const confirmed = once(() => this.reads.confirm());
+  ofFilterNamed(name: string, confirmed: Confirmation): Promise<ResolvedEntry> {
     return this.answer(JSON.stringify(name), confirmed, async () => {
       // Take the position first, as `revision` does.
       await confirmed();
@@ -212,7 +219,7 @@ export class Policies {
   private ofRevision(
     revision: ResolvedRevision,
     field: string,
-    confirmed: () => Promise<number | null>,
+    confirmed: Confirmation,
     checkOwner: CheckOwner,
   ): Promise<ResolvedEntry> {
     return this.answer(JSON.stringify(revision), confirmed, () =>
@@ -226,7 +233,7 @@ export class Policies {
     needsOffset: boolean,
     request: ScanRequest,
     field: string,
-    confirmed: () => Promise<number | null>,
+    confirmed: Confirmation,
   ): Promise<ResolvedEntry> {
     const { stream, topic, generation = '' } = request.source;
     const key = { stream, topic, group };
@@ -241,11 +248,7 @@ export class Policies {
   }
 
   /** Returns the cached answer if it is still valid, and otherwise looks it up. */
-  private async answer(
-    name: string,
-    confirmed: () => Promise<number | null>,
-    lookUp: () => Promise<Answer>,
-  ): Promise<ResolvedEntry> {
+  private async answer(name: string, confirmed: Confirmation, lookUp: () => Promise<Answer>): Promise<ResolvedEntry> {
     const at = this.cache.has(name) ? await confirmed() : null;
     const kept = at === null ? undefined : this.cache.take(name, at);
     const askedAtMs = this.clock.nowMs();
@@ -267,7 +270,7 @@ export class Policies {
   private async revision(
     { filter_id: id, revision: number }: ResolvedRevision,
     field: string,
-    confirmed: () => Promise<number | null>,
+    confirmed: Confirmation,
     checkOwner: CheckOwner,
   ): Promise<Answer> {
     // Take the position first. If the catalog changes during the lookup, the cached answer then fails confirmation.
@@ -331,10 +334,4 @@ function resolvedRevision({ filter_id, revision, enabled }: Revision, field: str
       field,
     });
   return { filter_id, revision };
-}
-
-/** Returns a function that calls `ask` on first use and then reuses the result. */
-function once<T>(ask: () => Promise<T>): () => Promise<T> {
-  let answer: Promise<T> | undefined;
-  return () => (answer ??= ask());
 }

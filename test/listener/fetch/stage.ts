@@ -132,8 +132,12 @@ export class FetchStage {
     return () => spies.forEach((spy) => spy.mockRestore());
   }
 
+  passTime(ms: number): void {
+    this.#clock.ms += ms;
+  }
+
   endPauses(): void {
-    this.#clock.ms += PAUSE_MS;
+    this.passTime(PAUSE_MS);
     if (this.filtering !== plainFiltering) this.filtering.clock.ms += PAUSE_MS;
   }
 

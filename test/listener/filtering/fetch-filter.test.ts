@@ -219,6 +219,15 @@ describe('sharing', () => {
     expect([passes(), stage.fetchFilter.keptBytes]).toEqual([[2, 2, 2], 0]);
   });
 
+  test('a group that is one large fetch behind still shares', async () => {
+    const { read, passes } = await atTheEnd('n == 1', 'n == 2');
+    const value = JSON.stringify({ n: 2, text: 'a'.repeat(900_000) });
+    const large = (from: number) =>
+      [0, 1, 2, 3, 4, 5].map((n) => kafkaBatch({ baseOffset: from + n, records: [{ value }] }));
+    for (const from of [1, 7]) await read(0, from, large(from));
+    expect(new Set(passes())).toEqual(new Set([2]));
+  });
+
   test("a reader gets nothing from other bytes, even with the same header and in the leader's reused memory", async () => {
     const { stage, groups } = await atTheEnd('n == 1', 'n == 2');
     const records = new Uint8Array(new SharedArrayBuffer(batch(1, '12').length));
