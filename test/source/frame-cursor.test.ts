@@ -4,6 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OFFSET_MAX, WINDOW_BYTES } from '../../src/core/limits/limits.js';
+import { MARK_NULL_PAYLOAD } from '../../src/core/record/record-marks.js';
 import { createReader } from '../../src/segment/formats.js';
 import { NO_HEAD } from '../../src/segment/head.js';
 import { fuzzScale } from '../support/fuzz-mode.js';
@@ -14,6 +15,7 @@ import { CURSOR_DAMAGED, CURSOR_END, CURSOR_FRAME } from '../../src/source/curso
 import { FrameCursor } from '../../src/source/frame-cursor.js';
 import { inlineSource } from '../../src/source/inline.js';
 import { Window } from '../../src/source/window.js';
+import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { newKernel } from '../support/kernel.js';
 import { drain, piecewiseSource } from '../support/segment/segment-drain.js';
 
@@ -27,6 +29,20 @@ function segmentOf(count: number, payloadBytes: (index: number) => number): Uint
     })),
   );
 }
+
+it.each([
+  ['ndjson', Buffer.from('{"a":1}')],
+  ['iggy', segmentOf(1, () => 10)],
+])("doesn't take a record of %s for a tombstone because the cursor has just read one", (format, bytes) => {
+  const cursor = new FrameCursor(new Window());
+  const marksOfFirst = (name, segment) => {
+    cursor.open(inlineSource(segment), createReader(name, READER_OPTIONS, NO_HEAD), WHOLE_SEGMENT, startMark());
+    expect(cursor.next()).toBe(CURSOR_FRAME);
+    return cursor.frame.marks;
+  };
+  expect(marksOfFirst('kafka', kafkaBatch({ records: [{ value: null }] }))).toBe(MARK_NULL_PAYLOAD);
+  expect(marksOfFirst(format, bytes)).toBe(0);
+});
 
 describe('reading through a window', () => {
   it('yields the same records through any window as in place', () => {
