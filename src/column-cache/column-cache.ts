@@ -20,7 +20,7 @@ import type { BlockStore } from './block-store.js';
 import { FolderBlocks, type FoundBlock } from './folder-blocks.js';
 import { type KeptBlock, type KeptSegment, LruList, type Moment } from './lru-list.js';
 import { MemoryBlocks } from './memory-blocks.js';
-import { isForbidden, isUnchanged, type NamedFile, namedFileOf, topicsOf } from './origin.js';
+import { isForbidden, isUnchanged, type NamedFile, topicsOf } from './origin.js';
 import type { ColumnSetup } from './worker-view.js';
 
 export interface ColumnCacheOptions {

@@ -36,8 +36,9 @@ export function buildBlock(
   cursor.readAheadBytes = columns.spanBytes / 8;
   openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0);
 
-  const program = scan.columns.builder();
-  const recorder = new BlockRecorder(plan, program.places);
+  // The cursor has no sieve now, so every record has its bytes and is validated, whatever the filters ask for.
+  const { program } = scan;
+  const recorder = new BlockRecorder(plan, scan.columns.places);
   const made = (): MadeBlock => columns.finish(keyed, index, recorder);
   const endsAtMs = clock.nowMs() + BLOCK_WORK_MS_MAX;
   const { frame } = cursor;

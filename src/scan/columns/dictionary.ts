@@ -21,7 +21,7 @@ export class Dictionary {
     }
   }
 
-  get size(): number {
+  private get size(): number {
     return this.starts.count;
   }
 

@@ -1,8 +1,7 @@
 /** What a set of filters needs to use and make columns. Each part is compiled when it is first needed. */
-import type { SchemaFinder } from '../../codec/schema-source.js';
 import type { FamilySchema, ProgramDeps } from '../../filter/engine/deps.js';
 import type { ProgramPlaces } from '../../filter/engine/value-reader.js';
-import { compileProgram, type InspectableProgram } from '../../filter/engine/program.js';
+import type { InspectableProgram } from '../../filter/engine/program.js';
 import type { LoweredFilter } from '../../filter/ir.js';
 import { type ColumnPlan, planColumns, type SchemaPlaces } from './plan.js';
 import { compileConditions } from './block-pruner.js';
@@ -15,28 +14,19 @@ export interface FilterColumns {
   /** Null if columns can't help these filters. */
   plan(): ColumnPlan | null;
   conditions(): InspectableProgram;
-  /** A program of the filters without the index. */
-  builder(): InspectableProgram;
 }
 
 export interface CompiledParts<Schema extends FamilySchema> extends Pick<FilterColumns, 'key' | 'places'> {
   readonly filters: readonly LoweredFilter[];
   readonly deps: ProgramDeps<Schema>;
-  readonly schemas: ReadonlyMap<number, Schema>;
   readonly schemaHash: (id: number) => string;
-  readonly finder?: SchemaFinder<Schema> & SchemaPlaces;
+  readonly finder?: SchemaPlaces;
 }
 
 export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<Schema>): FilterColumns {
-  const { key, places, filters, deps, schemas, schemaHash, finder } = parts;
+  const { key, places, filters, deps, schemaHash, finder } = parts;
   const plan = once(() => planColumns(filters, deps.limits, schemaHash, finder));
-  return {
-    key,
-    places,
-    plan,
-    conditions: once(() => compileConditions(plan()!, deps)),
-    builder: once(() => compileProgram(filters, deps, { schemas, ...(finder && { finder }), isIndexed: false })),
-  };
+  return { key, places, plan, conditions: once(() => compileConditions(plan()!, deps)) };
 }
 
 function once<Value>(make: () => Value): () => Value {

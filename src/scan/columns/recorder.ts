@@ -21,7 +21,7 @@ interface RecordedColumn {
 const OFFSET_STEP_MAX = 2 ** 31 - 1;
 
 export class BlockRecorder {
-  lastOffset = -1;
+  private lastOffset = -1;
   private lastPosition = 0;
   private firstOffset = 0;
   private firstPosition = 0;
@@ -31,11 +31,9 @@ export class BlockRecorder {
   private readonly frameLengths = new IntegerList();
   private readonly columns: readonly RecordedColumn[];
   private readonly writer = new ValueWriter();
-  private readonly valuesMax: number;
 
-  /** `places` are those of a program of the plan's filters. A column may have up to `valuesMax` codes. */
-  constructor(plan: ColumnPlan, places: ProgramPlaces, valuesMax: number = BLOCK_ROWS_MAX) {
-    this.valuesMax = valuesMax;
+  /** `places` are those of a program of the plan's filters. */
+  constructor(plan: ColumnPlan, places: ProgramPlaces) {
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
       const reader = new ValueReader(places, filter, source);
       return { name, detail, reader, dictionary: new Dictionary(), codes: new IntegerList() };
@@ -51,7 +49,8 @@ export class BlockRecorder {
     const { count } = this;
     const length = frame.frameEnd - frame.frameStart;
     if (count === BLOCK_ROWS_MAX || this.frameBytes > BLOCK_FRAME_BYTES_MAX) return false;
-    if ((count > 0 && frame.offset - this.lastOffset > OFFSET_STEP_MAX) || !this.addCodes()) return false;
+    if (count > 0 && frame.offset - this.lastOffset > OFFSET_STEP_MAX) return false;
+    this.addCodes();
     if (count === 0) {
       this.firstOffset = frame.offset;
       this.firstPosition = position;
@@ -68,11 +67,11 @@ export class BlockRecorder {
 
   /** Encodes the block. It takes over the other columns of the `earlier` one, if that has the same rows. */
   finish(earlier: Block | undefined): Uint8Array {
-    const made = this.columns.map(({ name, codes, dictionary }) => {
-      // A refused record may have left a code in the first columns.
-      codes.count = this.count;
-      return { name, codes: codes.pack(), ...dictionary.pack() };
-    });
+    const made = this.columns.map(({ name, codes, dictionary }) => ({
+      name,
+      codes: codes.pack(),
+      ...dictionary.pack(),
+    }));
     const others = earlier?.frameLengths.count === this.count ? earlier.columns : [];
     const kept = others.filter(({ name }) => made.every((column) => column.name !== name));
     return encodeBlock({
@@ -85,12 +84,11 @@ export class BlockRecorder {
     });
   }
 
-  private addCodes(): boolean {
+  private addCodes(): void {
     const { columns, writer } = this;
     for (let at = 0; at < columns.length; at++) {
       const { reader, detail, dictionary, codes } = columns[at]!;
       const result = reader.read();
-      if (dictionary.size >= this.valuesMax) return false;
       if (result === NO_REASON) {
         writer.write(reader, detail);
         codes.push(dictionary.codeOf(writer.bytes, writer.length));
@@ -98,6 +96,5 @@ export class BlockRecorder {
         codes.push(result === BROKEN_HEADERS ? CODE_BROKEN_HEADERS : CODE_NOT_KEPT);
       }
     }
-    return true;
   }
 }

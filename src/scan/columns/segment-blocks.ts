@@ -3,6 +3,8 @@
  * `BlockJumps`. Where none does, it reports that. A scan makes no block itself, because that takes the values of
  * the records that its sieve spares it.
  */
+import type { Sieve } from '../../core/kernel.js';
+import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import type { ColumnReport } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
 import { startMark, type CursorMark } from '../../source/cursor-place.js';
@@ -38,6 +40,7 @@ export class SegmentBlocks {
   private readonly columns: SliceColumns;
   private readonly segment: KeyedSegment;
   private readonly cursor: FrameCursor;
+  private readonly sieve: Sieve | null;
   private readonly length: number;
   private readonly isFromStart: boolean;
   /** Where the current block's span ends, or 0 before the first call of `follow`. */
@@ -45,13 +48,14 @@ export class SegmentBlocks {
   /** The cursor's place at the last call of `follow`. */
   private readonly before = startMark();
 
-  /** `cursor` has just been opened at `mark`, in a segment of `length` bytes. */
+  /** `cursor` has just been opened at `mark`, in a segment of `length` bytes, and has its sieve. */
   constructor(columns: SliceColumns, segment: KeyedSegment, cursor: FrameCursor, mark: CursorMark, length: number) {
     this.isFromStart = mark.position === 0 && mark.ordinal === 0;
     this.columns = columns;
     this.report = columns.report;
     this.segment = segment;
     this.cursor = cursor;
+    this.sieve = cursor.sieve;
     this.length = length;
   }
 
@@ -61,6 +65,9 @@ export class SegmentBlocks {
     const { jumps } = this;
     if (cursor.nextPosition >= this.end) this.enter();
     if (this.jumps?.isOver === true) this.jumps = null;
+    // Jumps read only candidates, so a sieve would find nothing to rule out.
+    cursor.sieve = this.jumps === null ? this.sieve : null;
+    cursor.endRunsAt(this.jumps === null ? this.end : 0);
     cursor.saveNext(this.before);
     // A build begins at `before`, so that should be near the next block. A batch may be far longer than this margin.
     const isIdle = this.jumps === null && !cursor.unpacks;
@@ -71,7 +78,8 @@ export class SegmentBlocks {
   /** Call it for each record that the cursor reads. Returns the only filter that may not reject it, or ANY_FILTER. */
   met(): number {
     if (this.jumps?.fitsFrame() === false) this.distrust();
-    return this.jumps?.filterOfLast ?? ANY_FILTER;
+    // A frame that was read ahead may lack its bytes. Only the program knows what to do with it.
+    return this.jumps === null || this.cursor.frame.marks & MARK_RULED_OUT ? ANY_FILTER : this.jumps.filterOfLast;
   }
 
   /** Gives up on the segment's columns, because a record wasn't where they said. */

@@ -13,7 +13,6 @@ import {
   type RegistrySchema,
   type SchemaOptions,
 } from '../../codec/schema-source.js';
-import type { WriterSchema } from '../../codec/codecs.js';
 import { type FilterColumns, filterColumns } from '../columns/filter-columns.js';
 import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
@@ -23,7 +22,7 @@ import { PATTERNS_PER_SCAN_MAX, PATTERNS_PER_WORKER_MAX, PAYLOAD_BYTES_MAX } fro
 import { ValueTape } from '../../core/record/value-tape.js';
 import { OPTION_FIELD, type CompiledFilter, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import { compileFilter, dialectNamed } from '../../filter/dialect/dialects.js';
-import { type EvaluationLimits, EVERYTHING, type LoweredFilter, schemaIdsOf } from '../../filter/ir.js';
+import { type EvaluationLimits, EVERYTHING, type LoweredFilter } from '../../filter/ir.js';
 import { compileProgram, type Program } from '../../filter/engine/program.js';
 import { regexesOf } from '../../filter/text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../../filter/text/regex.js';
@@ -232,7 +231,6 @@ export class ScanCompiler {
       places: program.places,
       filters: lowered,
       deps: inputs,
-      schemas: referredSchemas(filters, schemas),
       finder: schemas,
       schemaHash: (id) => schemas.find(id)?.hash ?? '',
     });
@@ -286,12 +284,6 @@ function checkDigest(filter: FilterTextSpec, { digest }: RunnableFilter): void {
 /** Returns the pointer to a sibling of the filter: `/filters/0/filter` and `codec` give `/filters/0/codec`. */
 function optionPointer({ pointer }: FilterTextSpec, name: string): string {
   return pointer.replace(/\/[^/]*$/, `/${name}`);
-}
-
-/** Collects the schemas that the filters refer to. Unknown ids have been refused, and a JSON Schema is left out. */
-function referredSchemas(filters: readonly RunnableFilter[], schemas: SeenSchemas): ReadonlyMap<number, WriterSchema> {
-  const ids = new Set(filters.flatMap(({ lowered }) => schemaIdsOf(lowered)));
-  return new Map([...ids].flatMap((id) => (schemas.find(id) === undefined ? [] : [[id, schemas.find(id)!.schema]])));
 }
 
 function checkPatterns(filters: readonly RunnableFilter[]): void {
