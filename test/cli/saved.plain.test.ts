@@ -204,6 +204,18 @@ describe('winnow group', () => {
       await refused(replace('keep'));
     });
 
+    it("isn't needed to change validate, which a filter without it leaves alone", async () => {
+      const configure = (...more: string[]) => done(['group', 'configure', ...names('fast'), ...more], on('mode'));
+      await done(['group', 'create', ...names('fast'), '-'], on('mode'));
+      await done(['group', 'ack', ...names('fast'), '--partition', '0', '--offset', '4']);
+      await configure('--fast');
+      await configure('-');
+      expect((await filterOf('fast')).beside).toEqual({ validate: 'candidates' });
+      await configure('-', '--validate', 'all');
+      expect((await filterOf('fast')).beside).toEqual({ validate: 'all' });
+      expect(await objects(['group', 'offsets', ...names('fast')])).toEqual([{ partition_id: 0, offset: 4 }]);
+    });
+
     it("doesn't lose the options of another language unasked", async () => {
       await done(['group', 'create', ...names('laser'), '-'], on('mode'));
       expect(await refused(replace('laser', '--where', 'a == 1'))).toContain('Add --reset-options');

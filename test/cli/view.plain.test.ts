@@ -99,6 +99,16 @@ it('change keeps the text and the options that are not repeated', async () => {
   expect(await view('change', '--reset-options')).toMatch(/^filter +a == 2\noptions +codec=auto fault_policy=stop/m);
 });
 
+it('a view validates only candidates, unless it is told otherwise or has a pass policy', async () => {
+  expect(await create()).toContain('validate=candidates');
+  expect(await view('change', '--fault-policy', 'pass')).toContain('validate=all');
+  expect(await view('change', '--fault-policy', 'stop')).toContain('validate=candidates');
+  expect(await view('change', '--validate', 'all')).toContain('validate=all');
+  expect(await create()).toContain('validate=all');
+  expect(await view('change', '--where', 'a == 2')).toContain('validate=all');
+  expect(await view('change', '--fast')).toContain('validate=candidates');
+});
+
 it('change takes a saved filter, and says when the view leaves it', async () => {
   await run('filter', 'register', 'shared', '--where', 'b == 1');
   await create();

@@ -39,7 +39,7 @@ describe('the capabilities', () => {
     };
     expect(dialects).toEqual(['laser', 'net', 'iii', 'cel']);
     expect(details).toMatchObject([
-      { name: 'laser', versions: [1], beside: [], limits: { canonical_bytes_max: 8192 } },
+      { name: 'laser', versions: [1], beside: ['validate'], limits: { canonical_bytes_max: 8192 } },
       { name: 'net', versions: [1], codecs: ['json'], limits: { canonical_bytes_max: 8192 } },
       { name: 'iii', versions: [1], codecs: ['json', 'cbor', 'avro', 'protobuf'] },
       { name: 'cel', versions: [1] },

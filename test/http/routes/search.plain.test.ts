@@ -190,10 +190,26 @@ describe('a search', () => {
   });
 
   it('lists a broken record with what is wrong, and goes on', async () => {
-    const { numbers, problems, last } = await frames('broken', where('n >= 0'));
+    const { numbers, problems, last } = await frames('broken', { ...where('n >= 0'), validate: 'all' });
     expect(numbers).toEqual([0, 2]);
     expect(problems).toMatchObject([{ partition: 0, offset: 1, reason: 'malformed', detail: /^byte \d+/ }]);
     expect(last.totals.broken).toBe(1);
+  });
+
+  it("by default only counts a broken record that can't match, but runs a group's filter as it was saved", async () => {
+    const { problems, last } = await frames('broken', where('name == "Ada"'));
+    expect([problems, last.totals.broken, last.totals.left_out]).toEqual([[], 0, { malformed: 1 }]);
+    expect((await frames('broken', { group: 'even' })).last.totals.broken).toBe(1);
+  });
+
+  it('says once that the codec may be wrong, although it validates few records', async () => {
+    const records = Array.from({ length: 2000 }, () => ({ value: Buffer.of(0xa1, 0x61, 0x6e, 1) }));
+    write('cbor', 0, records);
+    const { problems, last } = await frames('cbor', where('name == "Ada"'));
+    const { unvalidated = 0, left_out } = last.totals;
+    expect([unvalidated > 1000, left_out]).toEqual([true, { malformed: 2000 - unvalidated }]);
+    expect(problems).toMatchObject([{ problem: { detail: expect.stringContaining("filter's codec") } }]);
+    await expect(found('cbor', { filter: cel`name == "Ada"` })).rejects.toThrow("filter's codec");
   });
 
   it('ends with an error that names a damaged partition, after the records of the others', async () => {
@@ -458,10 +474,11 @@ describe('the client', () => {
   });
 
   it('throws after a broken record, unless somebody listens for problems', async () => {
-    await expect(found('broken', { filter: cel`n == 5` })).rejects.toThrow('Partition 0, offset 1: byte');
-    await expect(found('broken', { filter: cel`n == 5`, follow: true })).rejects.toThrow('Partition 0, offset 1');
+    const filter = { ...cel`n == 5`, validate: 'all' } as const;
+    await expect(found('broken', { filter })).rejects.toThrow('Partition 0, offset 1: byte');
+    await expect(found('broken', { filter, follow: true })).rejects.toThrow('Partition 0, offset 1');
     const problems: SearchProblem[] = [];
-    await found('broken', { filter: cel`n == 5`, onProblem: (problem) => problems.push(problem) });
+    await found('broken', { filter, onProblem: (problem) => problems.push(problem) });
     expect(problems).toMatchObject([{ offset: 1 }]);
   });
 

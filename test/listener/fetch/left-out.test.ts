@@ -1,8 +1,10 @@
 /** The counts of records that a filter didn't say no to, and that a client still doesn't get (docs/operations.md). */
 import { expect, it } from 'vitest';
+import { groupSubject, readerProblems } from '../../../src/cli/admin/group-status.js';
 import { LEFT_OUT_RECENT_RECORDS } from '../../../src/core/limits/status-limits.js';
 import { faultAdvice } from '../../../src/core/record/fault-advice.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
+import { kafkaBatch, type KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { batchOf, FetchStage, savedOf, share } from './stage.js';
 
 it('counts by reason in the status, the metrics and one line of the log', async () => {
@@ -70,4 +72,35 @@ it('counts and logs for a client without a group', async () => {
 it('advises a skip only if no schema can mend the record', () => {
   const reasons = ['malformed', 'too_large', 'too_deep', 'unknown_schema', 'missing_schema', 'schema_pending'];
   expect(reasons.filter((reason) => /skip/i.test(faultAdvice({ reason }, 'Skip it.')))).toEqual(reasons.slice(0, 3));
+});
+
+/** The stage's group has the filter `mode == "safe"` with `candidates`, and reads 2,000 such records twice. */
+async function readCandidates(recordOf: (n: number) => KafkaRecordInput): Promise<FetchStage> {
+  const saved = savedOf('mode == "safe"');
+  const stage = await FetchStage.open({ ...saved, beside: { ...saved.beside, validate: 'candidates' } });
+  const records = Array.from({ length: 100 }, (_, n) => recordOf(n));
+  stage.logs = [Buffer.concat(Array.from({ length: 20 }, (_, n) => kafkaBatch({ baseOffset: 100 * n, records })))];
+  // The stage has two workers that take turns, and only one has the kernel.
+  expect([await stage.read(0), await stage.read(0)]).toEqual([[[]], [[]]]);
+  return stage;
+}
+
+it('warns of a wrong codec although few records are validated, and stops no partition', async () => {
+  const stage = await readCandidates(() => ({ value: Buffer.alloc(200, 0xa1) }));
+  const status = await stage.status();
+  const { unvalidated = 0 } = status;
+  expect(status).toMatchObject({ stuck: false, mostly_left_out: true, left_out: { malformed: 4000 - unvalidated } });
+  expect(unvalidated).toBeGreaterThan(1000);
+  expect(await stage.counted('records_unvalidated_total')).toEqual({ undefined: unvalidated });
+  expect(stage.warnings).toMatchObject([{ advice: expect.stringContaining("filter's codec") }]);
+  expect(readerProblems(status, groupSubject(status))).toEqual([
+    expect.stringContaining(`of ${4000 - unvalidated} validated`),
+  ]);
+});
+
+it("doesn't take foreign records for nearly all, although they are nearly all that are validated", async () => {
+  const foreign = { value: 'x', headers: [['agdx.ct', '5']] } satisfies KafkaRecordInput;
+  const status = await (await readCandidates((n) => (n % 2 === 0 ? foreign : { value: '{"mode":"calm"}' }))).status();
+  expect(status).toMatchObject({ examined: 4000, left_out: { foreign_codec: 2000 } });
+  expect(status).not.toHaveProperty('mostly_left_out');
 });

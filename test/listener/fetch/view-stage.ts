@@ -18,6 +18,10 @@ export const KAFKAJS: Library = { version: 11 };
 export const KAFKA_GO: Library = { version: 10, showsMarkers: true };
 export const OLD_PYTHON: Library = { version: 4, showsMarkers: true };
 
+function validatingAll(saved: Definition): Definition {
+  return { ...saved, beside: { ...saved.beside, validate: 'all' } };
+}
+
 export class Log {
   batches: { readonly end: number; readonly bytes: Buffer }[] = [];
   leaderEpoch = 0;
@@ -71,7 +75,10 @@ export class ViewStage {
     return this.topics.get(BASE)!.logs[partition]!;
   }
 
-  /** Creates a view, or changes its filter. The handler hears of it only from the catalog, like another replica. */
+  /**
+   * Creates a view, or changes its filter. The handler hears of it only from the catalog, like another replica. An
+   * expression validates all records, so that every `!` is a fault.
+   */
   async putView(name: string, filter: string | Definition): Promise<void> {
     const { id: base_id, logs } = this.topics.get(BASE)!;
     const exists = this.topics.has(name);
@@ -83,7 +90,7 @@ export class ViewStage {
       topic: BASE,
       base_id,
       topic_id: this.topics.get(name)!.id,
-      use: { definition: typeof filter === 'string' ? savedOf(filter) : filter },
+      use: { definition: typeof filter === 'string' ? validatingAll(savedOf(filter)) : filter },
       ...(exists && { replace: true as const }),
     });
   }

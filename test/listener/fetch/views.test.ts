@@ -7,7 +7,7 @@ import type { Reader } from '../../../src/listener/exchange.js';
 import { GROUP } from '../../support/catalog/catalog-scene.js';
 import { FakeRegistry, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
-import { batchOf, FetchStage, partitionsOf } from './stage.js';
+import { batchOf, FetchStage, partitionsOf, savedOf } from './stage.js';
 import { BASE, JAVA, KAFKAJS, ViewStage } from './view-stage.js';
 
 const ONES = { stream: GROUP.stream, name: 'ones' };
@@ -170,6 +170,24 @@ describe('a view', () => {
     await views.consumer(JAVA, { ones: 2 }).poll();
     const { faults } = (await views.stage.scene.catalog.progress.of(viewKey(GROUP.stream, 'ones')))!;
     expect(faults.get(0)).toMatchObject({ fault: { offset: 1 }, isStuck: false });
+  });
+
+  it("passes a broken record that can't match, unless it validates all, and forgets the stop in between", async () => {
+    const views = await open([]);
+    const [safe, broken] = [{ value: '{"mode":"safe"}' }, { value: '{"mode":' }];
+    views.log().append(kafkaBatch({ records: [safe, broken, safe] }));
+    const change = async (filter: Parameters<ViewStage['putView']>[1]) => {
+      await views.putView('ones', filter);
+      await views.learn();
+      views.stage.endPauses();
+      return (await views.stage.scene.catalog.progress.listenerStops(viewKey(GROUP.stream, 'ones'))).stuck;
+    };
+    await change('mode == "safe"');
+    const consumer = views.consumer(JAVA, { ones: 0 });
+    expect(await consumer.polls(2)).toEqual({ ones: [0] });
+    await change(savedOf('mode == "safe"'));
+    expect(await consumer.polls(1)).toEqual({ ones: [0, 2] });
+    expect(await change('mode == "safe"')).toEqual([]);
   });
 
   it("doesn't hold a read_committed reader at an aborted record that stops another", async () => {
