@@ -39,10 +39,10 @@ export function codecProblem({ totals }: SearchStatus): Problem | undefined {
 
 export function progressFrame(status: SearchStatus, continuation: string): SearchFrame<'progress'> {
   const { totals, shareRead, reachedUs, histogram } = status;
-  const { examined, examinedBytes, leftOut, ...counts } = totals;
+  const { examined, examinedBytes, leftOut, ...others } = totals;
   return {
     frame: 'progress',
-    totals: { examined, examined_bytes: examinedBytes, ...counts, left_out: leftOut },
+    totals: { examined, examined_bytes: examinedBytes, ...others, left_out: leftOut },
     ...(shareRead !== undefined && { share_read: shareRead }),
     ...(reachedUs !== undefined && { reached_timestamp: reachedUs }),
     ...(histogram && {
