@@ -1,13 +1,12 @@
 /**
  * `node dist/bench/kafka-files/main.js OTHER` times scans of Kafka's files in this build and in the built checkout OTHER.
  *
- * Both run the worker's own code in one process, verify checksums, and take turns in every round. A ratio is OTHER's CPU
- * time divided by this build's. OTHER always validates every record.
+ * Each side is a service with one worker and no columns. Both verify checksums, return offsets, and take turns in every
+ * round. A ratio is the CPU time of OTHER's process divided by this build's. OTHER always validates every record.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { compressFrameSync } from 'lz4-napi';
@@ -16,22 +15,21 @@ import { packZstd } from '../../src/segment/kafka/zstd.js';
 import { kafkaBatch, type KafkaBatchInput } from '../../test/support/kafka/kafka-writer.js';
 import { type FilterDocument, selectivityFilter } from '../datasets/orbit-filters.js';
 import { orbitDataset } from '../datasets/orbit.js';
-import { type CaseResult, measure, type Sides, toMarkdown } from '../harness.js';
-import { sliceSide } from '../slices.js';
+import { type CaseResult, Checksum, measure, type Side, type Sides, toMarkdown } from '../harness.js';
+import { processNanoseconds } from '../macro/process-usage.js';
+import { scanBody, ScanClient } from '../macro/scan-client.js';
+import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../service-process.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    records: { type: 'string', default: '50000' },
+    records: { type: 'string', default: '100000' },
     batch: { type: 'string', default: '25' },
-    rounds: { type: 'string', default: '11' },
+    rounds: { type: 'string', default: '9' },
     only: { type: 'string', default: '' },
   },
 });
 if (positionals.length !== 1) throw new Error('give the folder of another built checkout');
-const other: { sliceSide: typeof sliceSide } = await import(
-  pathToFileURL(resolve(positionals[0]!, 'dist/bench/slices.js')).href
-);
 
 const CODECS = {
   none: [0, (bytes) => bytes],
@@ -69,43 +67,66 @@ const SCANS: readonly Scan[] = [
   { codec: 'none', title: 'a negation', filter: NEGATION, bars: NO_LOSS },
   { codec: 'none', hasHeaders: true, title: 'a header filter', filter: BY_HEADER, bars: NO_LOSS },
 ];
-const SEGMENT = { format: 'kafka', verify_checksums: true } as const;
 const WARMUPS = 4;
 
 const dataset = orbitDataset();
 const values = Array.from({ length: Number(options.records) }, (_, index) => dataset.record(index).payload);
 const folder = mkdtempSync(join(tmpdir(), 'winnow-bench-kafka-files-'));
 const logs = new Map<string, string>();
+const services: ServiceProcess[] = [];
 try {
-  const results: CaseResult[] = [];
-  for (const scan of SCANS) {
-    for (const [validate, bar] of Object.entries(scan.bars)) {
-      const name = `Kafka file (${logName(scan)}), ${scan.title}, ${validate}`;
-      if (name.includes(options.only)) results.push(await compare(name, scan, validate, bar));
-    }
-  }
-  console.log(toMarkdown(results));
+  const settings = {
+    ...PATIENT_SETTINGS,
+    WINNOW_STORES_DATA: folder,
+    WINNOW_POOL_WORKERS: '1',
+    WINNOW_COLUMNS_ENABLED: 'false',
+  };
+  services.push(await startService(settings));
+  services.push(await startService(settings, [], join(positionals[0]!, 'dist/src/cli/main.js')));
+  console.log(toMarkdown(await compareAll(services[0]!, services[1]!)));
 } finally {
+  await Promise.all(services.map((service) => service.stop()));
   rmSync(folder, { recursive: true });
 }
 
-function compare(name: string, scan: Scan, validate: string, bar: number): Promise<CaseResult> {
-  const log = logOf(scan);
-  const entry = { dialect: 'laser', filter_text: JSON.stringify(scan.filter), validate };
-  const sides = (): Sides => [
-    sliceSide('kernel', 'this', log, [entry], SEGMENT),
-    other.sliceSide('kernel', 'other', log, [scan.filter], SEGMENT),
-  ];
+async function compareAll(ours: ServiceProcess, theirs: ServiceProcess): Promise<CaseResult[]> {
+  const results: CaseResult[] = [];
   const size = () => ({ records: values.length, bytes: values.reduce((sum, { length }) => sum + length, 0) });
-  const one = { name, engine: 'kernel', ratio: 'speedup', bar, isOneThread: true, size, sides } as const;
-  return measure(one, Number(options.rounds), WARMUPS);
+  for (const scan of SCANS) {
+    for (const [validate, bar] of Object.entries(scan.bars)) {
+      const name = `Kafka file (${logName(scan)}), ${scan.title}, ${validate}`;
+      if (!name.includes(options.only)) continue;
+      const sides = (): Sides => [sideOf('this', ours, scan, { validate }), sideOf('other', theirs, scan, {})];
+      const one = { name, engine: 'kernel', ratio: 'speedup', bar, size, sides } as const;
+      results.push(await measure(one, Number(options.rounds), WARMUPS));
+    }
+  }
+  return results;
+}
+
+function sideOf(name: string, { address, pid }: ServiceProcess, scan: Scan, beside: object): Side {
+  const client = new ScanClient(address);
+  const body = scanBody({
+    segments: [{ store: 'data', path: logOf(scan), format: 'kafka', sealed: true, verify_checksums: true }],
+    filters: [{ id: 'f', filter_text: JSON.stringify(scan.filter), ...beside }],
+    reply: 'offsets',
+  });
+  return {
+    name,
+    now: () => processNanoseconds(pid),
+    async run() {
+      const checksum = new Checksum();
+      for (const { offsets = [] } of await client.scanToEnd(body)) for (const offset of offsets) checksum.add(offset);
+      return checksum.value;
+    },
+  };
 }
 
 function logName({ codec, hasHeaders }: Scan): string {
   return hasHeaders ? `${codec}, with a key and three headers` : codec;
 }
 
-/** Writes the scan's log, unless an earlier scan has, and returns its path. */
+/** Writes the scan's log, unless an earlier scan has, and returns its path in the store. */
 function logOf(scan: Scan): string {
   const name = logName(scan);
   if (logs.has(name)) return logs.get(name)!;
@@ -115,8 +136,8 @@ function logOf(scan: Scan): string {
     const batch = records.slice(first, first + Number(options.batch));
     batches.push(kafkaBatch({ baseOffset: first, records: batch, codec: CODECS[scan.codec] }));
   }
-  const path = join(folder, `${logs.size}.log`);
-  writeFileSync(path, Buffer.concat(batches));
+  const path = `${logs.size}.log`;
+  writeFileSync(join(folder, path), Buffer.concat(batches));
   logs.set(name, path);
   return path;
 }

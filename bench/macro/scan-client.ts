@@ -10,6 +10,7 @@ export interface ReplyFrame {
   readonly frame?: string;
   readonly examined?: number;
   readonly matched?: number;
+  readonly offsets?: readonly number[];
   readonly records?: { readonly offsets: readonly number[]; readonly bytes: Uint8Array };
   readonly filters?: readonly { readonly id: string; readonly stop: string; readonly continuation: string }[];
   readonly stop?: string;
