@@ -34,8 +34,13 @@ const ORBIT = { dataset: orbitDataset(), recordsPerMb: 1660 };
 const CASES: readonly Case[] = [
   {
     ...ORBIT,
-    expression: 'after.mode == "safe"',
-    peers: { path: 'after.mode', text: 'safe', clickhouse: 'after Tuple(mode String)', duckdb: 'STRUCT(mode VARCHAR)' },
+    expression: 'before.mode == "safe"',
+    peers: {
+      path: 'before.mode',
+      text: 'safe',
+      clickhouse: 'before Tuple(mode String)',
+      duckdb: 'STRUCT(mode VARCHAR)',
+    },
   },
   { ...ORBIT, expression: 'source.slot < 500' },
   {
@@ -157,7 +162,7 @@ const START_ROUNDS = 3;
 const [mb, rounds] = [countOf('mb'), countOf('rounds')];
 const folder = mkdtempSync(join(tmpdir(), 'winnow-grep-'));
 try {
-  writeFileSync(join(folder, 'one.ndjson'), '{"after":{"mode":"safe"},"source":{"slot":1},"action":"edited"}\n');
+  writeFileSync(join(folder, 'one.ndjson'), '{"before":{"mode":"safe"},"source":{"slot":1},"action":"edited"}\n');
   for (const [at, one] of CASES.entries()) {
     if (one.dataset !== CASES[at - 1]?.dataset)
       writeSegmentFile(one.dataset, 'ndjson', mb * one.recordsPerMb, join(folder, 'all.ndjson'));

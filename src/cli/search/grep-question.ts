@@ -20,6 +20,9 @@ const { fieldText, literalText } = EXPRESSIONS.writing!;
 /** Every condition but a plain field has one of these. */
 const CEL_MARK = /[=<>!(]|&&|\|\|| in /;
 
+/** A call of any function but these few, which cost little beside validation. */
+const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;
+
 export function questionOf(argument: string, options: GrepArguments): Question {
   const { fixedStrings = false, ignoreCase = false, since, until } = options;
   if (ignoreCase && !fixedStrings && CEL_MARK.test(argument))
@@ -36,6 +39,11 @@ export function questionOf(argument: string, options: GrepArguments): Question {
   const validate = isInverted ? 'all' : (options.validate ?? (isText ? 'candidates' : 'all'));
   const given = filterOf(undefined, { ...options, where, validate, faultPolicy: 'pass', foreignPolicy: 'pass' });
   return { filter: { ...given, passesToReport: true }, isText, isInverted, sinceUs, untilUs };
+}
+
+/** Guesses from the text whether records take no longer than to validate. Threads start before it can be compiled. */
+export function isQuick({ filter, isText }: Question): boolean {
+  return isText ? filter.validate === 'candidates' : !COSTLY_CALL.test(filter.filter_text);
 }
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */

@@ -16,13 +16,13 @@ import type { GrepArguments } from './grep-arguments.js';
 import { columnsOf } from './grep-columns.js';
 import { InputGrep, type Run } from './grep-input.js';
 import { GrepPrinter } from './grep-print.js';
-import { questionOf, refuseExpression, textOffer } from './grep-question.js';
+import { isQuick, questionOf, refuseExpression, textOffer } from './grep-question.js';
 import { Search } from './grep-search.js';
 import { Status } from './grep-status.js';
 import { Tally } from './grep-tally.js';
 import { Sample } from './grep-why.js';
 import { Payloads } from './payloads.js';
-import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from './span-limits.js';
+import { BYTES_PER_THREAD, BYTES_PER_THREAD_IF_QUICK, SCAN_THREADS_MAX } from './span-limits.js';
 
 const WARNINGS_OUTPUT = { ...STANDARD_OUTPUT, error: (line: string) => STANDARD_OUTPUT.error(`winnow grep: ${line}`) };
 
@@ -38,7 +38,8 @@ export async function runGrep(argument: string, files: readonly string[], option
   const inputs = options.newest === true ? list.byTopic() : list.inputs;
   const hasTopic = inputs.some(({ kind }) => kind === 'topic');
   const largest = inputs.reduce((bytes, input) => Math.max(bytes, input.kind === 'file' ? input.bytes : 0), 0);
-  const wanted = hasTopic ? Infinity : 1 + Math.floor(largest / BYTES_PER_THREAD);
+  const bytesEach = isQuick(question) ? BYTES_PER_THREAD_IF_QUICK : BYTES_PER_THREAD;
+  const wanted = hasTopic ? Infinity : 1 + Math.floor(largest / bytesEach);
   const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
   const deps = schemaDepsOf(options);
   return withLocalEngine({ stores, brokers, ...deps, workers }, async (engine) => {

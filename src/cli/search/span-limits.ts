@@ -23,5 +23,8 @@ export const HELD_PAGES_BYTES_MAX = 48 * MIB;
 /** A file gets one more thread for each of these. Starting a thread costs as much as scanning that many bytes. */
 export const BYTES_PER_THREAD = 64 * MIB;
 
+/** The same for `winnow grep` with a quick expression. A thread's start and warm-up cost as much as a third of them. */
+export const BYTES_PER_THREAD_IF_QUICK = 1024 * MIB;
+
 /** Most threads. Eight read over 4 GB/s, which few disks deliver, and each may hold the pages of a span. */
 export const SCAN_THREADS_MAX = 8;
