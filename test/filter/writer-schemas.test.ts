@@ -50,7 +50,6 @@ function walkerOf(ids: readonly number[], walks: number[]): SchemaWalker {
   return {
     slots,
     unescaped: new Uint8Array(0),
-    lacksNeedles: false,
     unescape: () => never(),
     writeTape: () => never(),
     chooseSchema(index) {

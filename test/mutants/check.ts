@@ -16,7 +16,6 @@ import {
 import { blockCases, recordCases } from '../support/filter/cases.js';
 import { runDifferential } from '../support/filter/differential.js';
 import { checkDouble, midpoint, randomDouble } from '../support/codec/double-check.js';
-import { runNeedleDifferential } from '../support/filter/needle-differential.js';
 import { AROUND, MALFORMED_TEXTS, NOT_UTF8, WELL_FORMED_TEXTS } from '../support/codec/json-texts.js';
 import { programOf, shown } from '../support/filter/program.js';
 import { compareWithBlockDecoder, RANDOM_HEADER_KEYS, randomBlock } from '../support/random/random-headers.js';
@@ -126,7 +125,6 @@ runDifferential(1, 2_000);
 documents(new Seeded(2), 6_000);
 headers(new Seeded(3), 6_000);
 numbers(new Seeded(4), 3_000);
-runNeedleDifferential(6, 60);
 runRowDifferential(7, 20);
 runDifferential(5, 18_000);
 console.log('agree');

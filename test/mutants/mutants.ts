@@ -79,30 +79,6 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'if (record.isPayloadNull) return true;',
     },
     {
-      rule: 'one branch of `any` gives no required needle',
-      file: 'src/filter/requirement.ts',
-      from: "if (node.node === 'all') return",
-      to: "if (node.node === 'all' || node.node === 'any') return",
-    },
-    {
-      rule: 'a comparison that ignores case gives no needle',
-      file: 'src/filter/requirement.ts',
-      from: 'leaf.caseInsensitive ||',
-      to: '',
-    },
-    {
-      rule: 'needles never drop a mismatch that should be delivered',
-      file: 'src/filter/engine/needles.ts',
-      from: "mismatchPolicy === 'reject' && !mayFault ? requiredTexts",
-      to: 'mismatchPolicy && !mayFault ? requiredTexts',
-    },
-    {
-      rule: 'needles never drop a match that is written with escapes',
-      file: 'workers/kernel/needles.ts',
-      from: 'if (hasBackslash && occurs(',
-      to: 'if (!hasBackslash && occurs(',
-    },
-    {
       rule: 'null is not missing',
       file: 'src/filter/engine/leaf-tests.ts',
       from: '=== SLOT_MISSING ? whenMissing : whenThere',

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { planColumns } from '../../../src/scan/columns/plan.js';
 import { equalitiesOf } from '../../../src/filter/engine/equality.js';
-import { needleSearchOf } from '../../../src/filter/engine/needles.js';
 import { IS_MISMATCH, Operand } from '../../../src/filter/engine/expression/operand.js';
 import { arithmetic, CONVERSIONS } from '../../../src/filter/engine/expression/term-operations.js';
 import { TextRoom } from '../../../src/filter/engine/expression/term-texts.js';
@@ -131,20 +130,6 @@ describe('shortcuts', () => {
     ['json(a).b == 1 && mode == "safe"', 0],
   ])('the index has for %s %i equalities', (text, count) => {
     expect(equalitiesOf(loweredIn('cel', text)).onPayload).toHaveLength(count);
-  });
-
-  it.each([
-    ['items.exists(i, i.sku == "A-1" && i.qty > 10)', ['"A-1"']],
-    ['"red" in tags', ['"red"']],
-    ['a != b && mode == "safe"', ['"safe"']],
-    ['items.all(i, i.sku == "A-1")', undefined],
-    ['mode.lowerAscii() == "safe"', undefined],
-    ['json(a).mode == "safe"', undefined],
-    ['items.exists(i, record.key == "k")', undefined],
-    ['mode == "safe" && a.all(x, a.all(y, x == y))', undefined],
-  ])('%s has the needles %j', (text, needles) => {
-    const search = needleSearchOf([loweredIn('cel', text)]);
-    expect(search?.choices.flat(2).map((needle) => Buffer.from(needle).toString())).toEqual(needles);
   });
 
   it.each([

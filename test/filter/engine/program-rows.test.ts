@@ -36,7 +36,6 @@ function inRows(inputs: ProgramDeps): ProgramDeps {
       const { slots, turn } = rowsOver(walker.slots);
       return {
         slots,
-        lacksNeedles: false,
         get unescaped() {
           return walker.unescaped;
         },

@@ -24,7 +24,6 @@ export const kernel = newKernel();
 let turn = 0;
 
 class StagedWalker implements SchemaWalker {
-  readonly lacksNeedles = false;
   readonly slots: Slots;
   private readonly walker: SchemaWalker;
 

@@ -119,8 +119,6 @@ export function runDifferential(
       const program = compileProgram(
         oracles.map(({ filter }) => filter),
         engine.programInputs(RANDOM_RECORD_LIMITS),
-        // A needle search leaves out why a policy rejects; `needle-differential.ts` is for it.
-        { usesNeedles: false },
       );
       const fault = firstDifference(program, engine, records, gaps, wanted, random.below(2 ** 31));
       if (fault !== null) throw new Error(`seed ${seed}: ${fault.text}\nfilter  ${texts[fault.filter]!}`);

@@ -12,7 +12,7 @@ export function compareExpressions(seed: number, pairs: number): Record<string, 
   const shares: Record<string, number> = {};
   for (let done = 0; done < pairs;) {
     const codec = random.chance(0.2) ? 'cbor' : 'json';
-    // A lone filter is the most likely to have needles, and only many are judged in batches.
+    // Only many filters are judged in batches.
     const texts = Array.from({ length: random.pick([1, 1, 3, 20]) }, () => randomExpression(random));
     const filters = texts.map((text) =>
       loweredIn('cel', text, { codec, mismatchPolicy: random.pick(['reject', 'reject', 'pass']) }),

@@ -90,7 +90,7 @@ export function compareFilters(
   const gaps = gapsFor(random, records);
   for (const engine of WALKER_ENGINES) {
     for (const isIndexed of [false, true]) {
-      const program = compileProgram(filters, engine.programInputs(limits), { isIndexed, usesNeedles: isIndexed });
+      const program = compileProgram(filters, engine.programInputs(limits), { isIndexed });
       const difference = firstDifference(program, engine, records, gaps, wanted, isIndexed);
       if (difference === null) continue;
       throw new Error(`${difference.text}\n${names[difference.filter]!}, indexed ${isIndexed}`);
@@ -157,7 +157,7 @@ function count(map: Map<string, number>, key: string): void {
 
 /**
  * The first pair that the program judges in another way. Under the index only what it selects is evaluated, and what it
- * leaves out has to be rejected; a needle search leaves out why.
+ * leaves out has to be rejected.
  */
 function firstDifference(
   program: Program,

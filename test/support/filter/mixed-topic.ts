@@ -177,7 +177,7 @@ export function agreedIn(world: World, filters: readonly LoweredFilter[], record
         for (const [at, filter] of order.entries()) {
           const wanted = verdicts[first + index]![filter]!;
           const found = candidates.has(filter) || wanted.startsWith('rejected') ? inWords(outcomes[at]!) : 'skipped';
-          // A payload without the needles is rejected without a look at the types.
+          // A record that fails the filter's requirement is rejected without a look at the types.
           if (found === wanted || (found === 'rejected' && wanted === 'rejected type_mismatch')) continue;
           const { root, spans, codec, schemaRefs } = filters[filter]!;
           const what = `${spans?.get(root)?.text} as ${codec} [${schemaRefs}] on ${JSON.stringify(records[first + index])}`;

@@ -133,7 +133,6 @@ describe('a test against literals', () => {
       const program = compileProgram(
         texts.map((text) => compiled(text).lowered),
         ADAPTER_ENGINE.programInputs(DEFAULT_LIMITS),
-        { usesNeedles: false },
       );
       const general = texts.map(
         (text) => new Evaluator(compiled(`dyn(${text})`).lowered, decodeJson, cachedRegexEngine),

@@ -7,7 +7,6 @@ import { SoughtText } from '../../../../src/filter/text/sought-text.js';
 import { readableJson } from '../../../../src/filter/typed-values.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import { agreedIn, readingIn, SHOP, type TopicRecord } from '../../../support/filter/mixed-topic.js';
-import { runNeedleDifferential } from '../../../support/filter/needle-differential.js';
 import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';
 import { avroSource } from '../../../support/filter/schema-verdicts.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
@@ -67,12 +66,6 @@ describe('random records', FUZZ_SUITE, () => {
       const texts = [`string(payload) == ${JSON.stringify(json)}`, ...sought.map((one) => `search("${one}")`)];
       expect(agreedIn(world, texts.map(filterOf), [record]).verdicts, json).toEqual([texts.map(() => 'selected')]);
     }
-  });
-
-  it('needles change no verdict and no count, also if only a header or the key has the text', () => {
-    const spread = runNeedleDifferential(fuzzSeed(27), fuzzScale(160, 10_000), true);
-    expect(spread.lackingNeedles).toBeGreaterThan(spread.records / 50);
-    expect(spread.selected).toBeGreaterThan(spread.records / 50);
   });
 });
 
