@@ -2,9 +2,10 @@
 import { createReadStream, open, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { addAbortSignal, Readable } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { SegmentSource } from '../../source/segment-source.js';
-import { CHUNK_BYTES, STEP_BYTES } from './limits.js';
+import { CHUNK_BYTES, GATHER_MS, STEP_BYTES } from './limits.js';
 
 export type Bytes = AsyncGenerator<Buffer, void, void>;
 
@@ -57,7 +58,7 @@ export async function peek(source: Bytes, isEnough: (head: Buffer) => boolean): 
   return [head, all()];
 }
 
-/** Reads ahead while the consumer is busy, and yields all that has arrived at once. It never waits for more. */
+/** Reads ahead while the consumer is busy, and yields all that has arrived at once. It pauses after a small part. */
 export async function* gathered(source: Bytes): Bytes {
   const failures: unknown[] = [];
   async function* untilFailure(): Bytes {
@@ -67,6 +68,9 @@ export async function* gathered(source: Bytes): Bytes {
       failures.push(thrown);
     }
   }
-  yield* Readable.from(untilFailure(), { objectMode: false, highWaterMark: CHUNK_BYTES });
+  for await (const bytes of Readable.from(untilFailure(), { objectMode: false, highWaterMark: CHUNK_BYTES })) {
+    yield bytes;
+    if (bytes.length < CHUNK_BYTES / 2) await setTimeout(GATHER_MS);
+  }
   if (failures.length > 0) throw failures[0];
 }

@@ -5,6 +5,9 @@ const KIB = 1024;
 /** Bytes that are gathered for one request while the worker is busy. They take several times the request's own cost. */
 export const CHUNK_BYTES = 4096 * KIB;
 
+/** The time in which a stream gathers bytes if the worker keeps up. Each 64 KiB of a pipe would otherwise be a request. */
+export const GATHER_MS = 10;
+
 /** Bytes that are read or unpacked in one step, so that a small file that unpacks to terabytes takes no more memory. */
 export const STEP_BYTES = 256 * KIB;
 
