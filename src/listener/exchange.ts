@@ -62,7 +62,8 @@ export interface FetchCall {
 }
 
 /**
- * Returns the reply's body in parts. If it rejects, the connection is closed.
+ * Returns the reply's body in parts. If it rejects, the connection is closed. If it has asked for `room`, the parts are
+ * discarded once they are sent.
  * It must not settle while a worker still reads the broker's reply, even if the client is gone.
  */
 export type FetchHandler = (call: FetchCall) => Promise<readonly Uint8Array[]>;

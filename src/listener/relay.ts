@@ -21,6 +21,7 @@ import {
   TRANSFER_STEP_MS_MAX,
 } from './limits.js';
 import { ConnectionFault } from './connection-fault.js';
+import { discard } from './discard.js';
 import type { FetchHandler } from './exchange.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 import { MessageSocket, type Transfer } from './message-socket.js';
@@ -156,7 +157,9 @@ export class Relay {
       if (this.isReplyLost && hasReply(request)) return;
       const parts = await this.answer(request, message);
       if (parts === undefined) return;
+      const isFiltered = this.room !== undefined;
       await this.send([replyHeader(request), ...parts]);
+      if (isFiltered) parts.forEach(discard);
       this.isReplyLost = !this.client.socket.writable;
     } finally {
       message.release();

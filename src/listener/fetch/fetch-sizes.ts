@@ -8,9 +8,12 @@
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { FILTERED_BYTES_MAX } from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import type { FetchCall } from '../exchange.js';
 import type { FilteredRecords } from '../filtering/filter-request.js';
-import { type AskedPartition, keyOf } from './messages.js';
-import type { Fetching, Wanted } from './serving.js';
+import { type AskedPartition, type FetchRequest, keyOf } from './messages.js';
+import type { Entry } from './partition-turns.js';
+
+type Limits = Pick<FetchRequest, 'bytesMax' | 'partitions'>;
 
 /** What the partitions of one fetch may grow to together. The fixed cost is then a few percent of the work. */
 const WIDE_BYTES_MAX = 8 * 1024 * 1024;
@@ -32,7 +35,7 @@ export class FetchSizes {
   }
 
   /** Returns the limit and the partitions for the broker. Call it once for each request. */
-  toAsk({ call, request }: Fetching, taken: readonly Wanted[]): { bytesMax: number; partitions: AskedPartition[] } {
+  toAsk(call: FetchCall, request: FetchRequest, taken: readonly Entry[]): Limits {
     const sizes = taken.map(({ key, sent }) => {
       const size = this.#sizes.get(key);
       this.#sizes.delete(key);

@@ -67,7 +67,7 @@ export class Fetches {
     const waitMs = taken.length < request.partitions.length ? Math.min(request.waitMs, PAUSE_MS) : request.waitMs;
     const sent = new Set(taken.map((one) => keyOf(one.sent)));
     // Even an empty request goes to the broker, which closes a connection that hasn't logged in.
-    const changed = { ...request, waitMs: mayWait ? waitMs : 0, ...fetching.sizes.toAsk(fetching, taken) };
+    const changed = { ...request, waitMs: mayWait ? waitMs : 0, ...fetching.sizes.toAsk(call, request, taken) };
     const reply = readFetchReply(await timed.forward(writeFetchRequest(changed, version)), version);
     const answers = new Map(reply.partitions.map((one) => [keyOf(one), one]));
     for (const key of answers.keys()) if (!sent.has(key)) throw new BrokenMessage('a partition that was not asked for');

@@ -8,7 +8,7 @@
 import { REQUEST_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import { type AskedPartition, keyOf } from './messages.js';
 
-interface Entry {
+export interface Entry {
   /** Names the partition as the client does. */
   readonly key: string;
   /** What the broker is to be asked. */

@@ -148,7 +148,7 @@ export class FetchFilter implements FiltersFetches {
       this.sharing.finish(pass, answer);
       if (answer === undefined) continue;
       if (!('problem' in answer)) {
-        leader.take(answer.results[0]!, answer.end);
+        leader.take(answer.results[0]!, answer.end, pass.followers.size > 0);
         const wanted = answer.end?.wanted;
         if (wanted !== undefined) {
           // Only a worker that knows of a registry wants schemas.

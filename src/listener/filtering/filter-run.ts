@@ -21,6 +21,7 @@ import {
 import type { MetSchemas } from '../../run/fetched-schemas.js';
 import type { LeftOut } from '../../wire/page.js';
 import { sharedCopyOf } from '../../run/slice-driver.js';
+import { discard } from '../discard.js';
 import type { PlannedFilter, FetchProgram } from './planned-filters.js';
 import type { Filtered, FetchFilterRequest } from './filter-request.js';
 import type { SchemaQuestion } from './schema-question.js';
@@ -49,6 +50,8 @@ export class FilterRun {
   /** The position of the batch that the last step read. */
   private lastAt = -1;
   private readonly parts: Uint8Array[] = [];
+  /** The parts that no other run can take. */
+  private readonly ownParts: Uint8Array[] = [];
   private readonly counts = {
     examined: 0,
     matched: 0,
@@ -121,12 +124,13 @@ export class FilterRun {
   }
 
   /** Takes the result of its own job. */
-  take(result: FetchJobResult, end: FetchPassEnd | null): void {
+  take(result: FetchJobResult, end: FetchPassEnd | null, isShared: boolean): void {
     const { steps } = result;
     for (let step = 0; step < steps.length; step += STEP_CELLS) {
       this.count(result, step, this.at + steps[step + STEP_FETCHED_AT]!);
     }
     this.append(result.bytes);
+    if (!isShared) this.ownParts.push(result.bytes);
     this.end = end;
     this.findBatch();
   }
@@ -171,6 +175,7 @@ export class FilterRun {
     if (!this.hasMoved) this.problem = problem;
   }
 
+  /** Call it once. */
   result(): Filtered {
     const { problem, parts, counts, unanswered, lastKept } = this;
     if (problem !== undefined) return { problem };
@@ -178,8 +183,10 @@ export class FilterRun {
     const endsRejected = this.hasMoved && lastKept < lastOffset;
     const closing =
       endsRejected && this.marker ? [this.batches.progressBatch(this.marker, lastOffset, this.lastAt)] : [];
+    const records = Buffer.concat([...parts, ...closing]);
+    this.ownParts.forEach(discard);
     return {
-      records: Buffer.concat([...parts, ...closing]),
+      records,
       lastOffset,
       lastKept,
       leaderEpoch: this.hasMoved ? this.batches.leaderEpochOf(this.lastAt) : -1,

@@ -28,6 +28,7 @@ import {
   type FetchPassReply,
   type FetchJobResult,
 } from '../../scan/fetch/fetch-task.js';
+import { discard } from '../discard.js';
 import { SharedProgram } from './shared-program.js';
 import type { PlannedFilter, PlannedFilters, FetchProgram } from './planned-filters.js';
 import type { FilterRun } from './filter-run.js';
@@ -162,6 +163,7 @@ export class SharedPasses {
     pass.partition.kept.delete(pass);
     this.kept.delete(pass);
     this.bytes -= pass.bytes;
+    discard(pass.judged.bytes);
   }
 
   private sharedProgramOf({ request }: FilterRun): SharedProgram {

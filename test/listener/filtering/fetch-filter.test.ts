@@ -228,6 +228,14 @@ describe('sharing', () => {
     expect(new Set(passes())).toEqual(new Set([2]));
   });
 
+  test('a large result is still there for a follower after the leader has got its own', async () => {
+    const { read, passes } = await atTheEnd('n == 1', 'n == 1');
+    const log = [
+      kafkaBatch({ baseOffset: 1, records: [{ value: JSON.stringify({ n: 1, text: 'a'.repeat(99_000) }) }] }),
+    ];
+    expect([await read(0, 1, log), await read(1, 1, log), passes()]).toEqual([[1], [1], [1]]);
+  });
+
   test("a reader gets nothing from other bytes, even with the same header and in the leader's reused memory", async () => {
     const { stage, groups } = await atTheEnd('n == 1', 'n == 2');
     const records = new Uint8Array(new SharedArrayBuffer(batch(1, '12').length));

@@ -56,6 +56,17 @@ it("batches that grow stay within the bound while many clients don't read, and a
     expect(await offsetsIn({ records })).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
+it('filtered batches are freed once they are sent, but not a part of other memory', async () => {
+  const [own, larger] = [new Uint8Array(MIB).fill(1), new Uint8Array(2 * MIB).fill(1)];
+  const { port } = await listenTo(await MockBroker.start(), {}, async (call) => {
+    await call.room(2 * MIB);
+    return [own, larger.subarray(MIB)];
+  });
+  const reply = await new RawClient(port).ask('Fetch', 4);
+  expect(Buffer.compare(reply!, larger)).toBe(0);
+  await until(() => expect([own.length, larger.length]).toEqual([0, 2 * MIB]));
+});
+
 it('room is given in order, also above the bound, and a client that leaves gives up its place', async () => {
   const memory = new MessageMemory(4 * MIB, 0);
   const [stays, leaves] = [new AbortController(), new AbortController()];
