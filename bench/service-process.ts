@@ -11,6 +11,8 @@ import { fileURLToPath } from 'node:url';
 export interface ServiceProcess {
   readonly address: string;
   readonly pid: number;
+  /** All that it has logged so far. */
+  log(): string;
   stop(): Promise<void>;
 }
 
@@ -46,7 +48,7 @@ export async function startService(
       const entry: unknown = line.startsWith('{') ? JSON.parse(line) : null;
       if (isListening(entry)) {
         child.stdout.resume();
-        return { address: entry.address, pid: child.pid!, stop };
+        return { address: entry.address, pid: child.pid!, log: () => errors.join(''), stop };
       }
     }
   } finally {

@@ -7,7 +7,7 @@ import { framed, requestOf, text } from '../../listener/relay/stage.js';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_VERSIONS } from '../../support/kafka/kafka-broker.js';
-import { eventually, expectReceived, FILTER, isWanted, type Reading, Scene, type Topic } from './scene.js';
+import { eventually, FILTER, isWanted, type Reading, Scene, type Topic } from './scene.js';
 
 /** Batches with some, no and only matches. The log begins and ends with rejected records. */
 const MIXED = `..x.x${'.'.repeat(90)}${'x'.repeat(32)}${'.....x'.repeat(5)}${'.'.repeat(40)}`;
@@ -192,7 +192,7 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
     for (const from of [4, 3, 0]) {
       consumer.records.length = 0;
       consumer.seek(0, from);
-      await expectReceived(
+      await scene.expectReceived(
         [consumer],
         matches.filter(({ offset }) => offset >= from),
       );
@@ -205,8 +205,8 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
       const topic = await filled(`${MIXED}x`, 2);
       const { records } = await scene.log(topic);
       const open = (clientId: string) => scene.open(library, topic, { clientId, assign: topic.partitions });
-      await expectReceived([open('picky')], records.filter(isWanted));
-      await expectReceived([open('greedy')], records);
+      await scene.expectReceived([open('picky')], records.filter(isWanted));
+      await scene.expectReceived([open('greedy')], records);
     },
     ['java', 'librdkafka'],
   );
@@ -244,7 +244,7 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
     async (library) => {
       const topic = await filled('.x..', 2);
       const consumer = scene.open(library, topic, { clientId: `stranger-${library}`, assign: topic.partitions });
-      await expectReceived([consumer], (await scene.log(topic)).records);
+      await scene.expectReceived([consumer], (await scene.log(topic)).records);
     },
     ['java', 'librdkafka'],
   );
@@ -293,7 +293,7 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
         return async () => {
           const { records } = await scene.log(topic, isolation === 'read_committed');
           await scene.expectAcknowledged(group, topic);
-          await expectReceived(members, records.filter(isWanted));
+          await scene.expectReceived(members, records.filter(isWanted));
           return members.flatMap((member) => member.records).length;
         };
       }

@@ -60,6 +60,8 @@ const BROKER_SETTINGS = [
   'broker.session.timeout.ms=6000',
 ];
 
+const LOG_LINES_SHOWN = 20;
+
 export interface SceneOptions extends Omit<KafkaBrokerOptions, 'joins'> {
   /** 1 by default, and at most 3. */
   readonly brokers?: number;
@@ -237,9 +239,23 @@ export class Scene {
     return consumer;
   }
 
+  /** Waits until the consumers have received exactly `records`. A failure says what they and the listener have done. */
+  async expectReceived(consumers: readonly Consumer[], records: readonly ConsumedRecord[]): Promise<void> {
+    const errors = (): string[] => consumers.flatMap((consumer) => consumer.errors);
+    const story = (): string => {
+      const log = this.#service?.log().split('\n').slice(-LOG_LINES_SHOWN) ?? [];
+      return [...consumers.map((consumer) => consumer.describe()), "The listener's log ends with:", ...log].join('\n');
+    };
+    await eventually(() => {
+      if (errors().length === 0) expect(receivedBy(consumers).length, story()).toBeGreaterThanOrEqual(records.length);
+    });
+    expect(errors(), story()).toEqual([]);
+    expect(receivedBy(consumers), story()).toEqual(records);
+  }
+
   /** Waits until the group has committed the end of the log, and its consumers have received exactly `wanted`. */
   async expectRead(group: string, consumers: readonly Consumer[], log: Log, wanted = isWanted): Promise<void> {
-    await expectReceived(consumers, log.records.filter(wanted));
+    await this.expectReceived(consumers, log.records.filter(wanted));
     await this.expectCommitted(group, log.ends);
     expect(receivedBy(consumers)).toEqual(log.records.filter(wanted));
   }
@@ -269,16 +285,4 @@ export class Scene {
 export function receivedBy(consumers: readonly Consumer[]): ConsumedRecord[] {
   const records = consumers.flatMap((consumer) => consumer.records);
   return records.sort((a, b) => a.partition - b.partition || (consumers.length > 1 ? a.offset - b.offset : 0));
-}
-
-export async function expectReceived(
-  consumers: readonly Consumer[],
-  records: readonly ConsumedRecord[],
-): Promise<void> {
-  const errors = (): string[] => consumers.flatMap((consumer) => consumer.errors);
-  await eventually(() => {
-    if (errors().length === 0) expect(receivedBy(consumers).length).toBeGreaterThanOrEqual(records.length);
-  });
-  expect(errors()).toEqual([]);
-  expect(receivedBy(consumers)).toEqual(records);
 }

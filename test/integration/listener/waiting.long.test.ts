@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { winnow } from '../../support/command.js';
 import { LIBRARIES } from '../../support/consumers/driver.js';
-import { eventually, expectReceived, isWanted, Scene, type Topic } from './scene.js';
+import { eventually, isWanted, Scene, type Topic } from './scene.js';
 
 const TIMEOUT_MS = 300_000;
 const STOPPING = { dialect: 'cel', filter: 'level == "alarm"', fault_policy: 'stop' } as const;
@@ -44,7 +44,7 @@ it('every library outlasts a paused filter', { timeout: TIMEOUT_MS }, async () =
   expect(counts()).toEqual([1, 1, 1, 1]);
   for (const group of groups) await setEnabled(topic, group, true);
   const { records } = await scene.log(topic);
-  for (const consumer of consumers) await expectReceived([consumer], records.filter(isWanted));
+  for (const consumer of consumers) await scene.expectReceived([consumer], records.filter(isWanted));
 });
 
 it('a share group outlasts a pause, a fault and a restart', { timeout: TIMEOUT_MS }, async () => {

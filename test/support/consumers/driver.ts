@@ -15,6 +15,8 @@ export interface Consumer {
   readonly records: ConsumedRecord[];
   readonly errors: string[];
   assigned: readonly number[];
+  /** Says what it has done so far, for the message of a failure. */
+  describe(): string;
   seek(partition: number, offset: number): void;
   /** Commits and leaves the group. A second call does nothing. */
   close(): Promise<void>;
@@ -32,6 +34,8 @@ const DEFAULTS = {
   // Long enough for a busy machine. After a crash, kafkajs waits this long for its former self to leave the group.
   sessionMs: 15_000,
 } as const;
+
+const NOTES_SHOWN = 10;
 
 export class Driver {
   readonly #process: ChildProcess;
@@ -55,12 +59,14 @@ export class Driver {
   open(options: ConsumerOptions): Consumer {
     const id = this.#receivers.length;
     const send = (command: Command): void => void this.#process.stdin!.write(`${JSON.stringify({ id, ...command })}\n`);
+    const notes = new Notes();
     let closing: Promise<unknown> | undefined;
     const closed = new Promise<void>((resolve) => {
       this.#receivers.push((report) => {
         if ('record' in report) consumer.records.push(report.record);
         else if ('assigned' in report) consumer.assigned = report.assigned;
         else if ('error' in report) consumer.errors.push(report.error);
+        else if ('note' in report) notes.add(report.note);
         else resolve();
       });
     });
@@ -68,6 +74,11 @@ export class Driver {
       records: [],
       errors: [],
       assigned: [],
+      describe: () => {
+        const { records, assigned, errors } = consumer;
+        const state = `${options.clientId} has ${records.length} records and the partitions [${assigned.join()}]`;
+        return [state, ...errors, ...notes.lines()].join('\n  ');
+      },
       seek: (partition, offset) => send({ do: 'seek', partition, offset }),
       close: async () => {
         if (closing === undefined) send({ do: 'close' });
@@ -81,6 +92,22 @@ export class Driver {
   async stop(): Promise<void> {
     this.#process.kill('SIGKILL');
     await this.#ended;
+  }
+}
+
+/** Counts a consumer's notes. The time of the last one tells a loop that still runs from one that has stopped. */
+class Notes {
+  readonly #seen = new Map<string, { count: number; atMs: number }>();
+
+  add(note: string): void {
+    this.#seen.set(note, { count: (this.#seen.get(note)?.count ?? 0) + 1, atMs: performance.now() });
+  }
+
+  lines(): string[] {
+    return [...this.#seen]
+      .sort(([, a], [, b]) => a.atMs - b.atMs)
+      .slice(-NOTES_SHOWN)
+      .map(([note, { count, atMs }]) => `${count}x, last ${Math.round(performance.now() - atMs)} ms ago: ${note}`);
   }
 }
 

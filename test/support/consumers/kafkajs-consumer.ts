@@ -15,7 +15,8 @@ export async function open(options: Opening, report: (report: Report) => void): 
   const consumer = new Kafka({
     brokers: [options.address],
     clientId: options.clientId,
-    logLevel: logLevel.NOTHING,
+    logLevel: logLevel.WARN,
+    logCreator: () => (entry) => report({ note: `${entry.log.message} ${entry.log['error'] ?? ''}` }),
     connectionTimeout: 10_000,
     retry,
     ...(login && {

@@ -42,8 +42,10 @@ export async function open(options: Opening, report: (report: Report) => void): 
     heartbeatInterval: options.heartbeatMs,
     sessionTimeout: options.sessionMs,
     retries: options.retries,
-    retryDelay: (_client: unknown, operation: string, _attempt: number, _retries: number, error: LibraryError) =>
-      isHopeless(operation, error) ? 0 : RETRY_MS,
+    retryDelay: (_client: unknown, operation: string, _attempt: number, _retries: number, error: LibraryError) => {
+      report({ note: `${operation} is retried: ${reasonsOf(error)}` });
+      return isHopeless(operation, error) ? 0 : RETRY_MS;
+    },
     ...(login && {
       tls: { ca: readFileSync(login.ca) },
       sasl: { mechanism: login.mechanism, username: login.username, password: login.password },
@@ -60,6 +62,9 @@ export async function open(options: Opening, report: (report: Report) => void): 
 
   async function consume(start: object): Promise<{ close(): Promise<void> }> {
     const messages = await consumer.consume({ topics: [topic], fallbackMode: 'earliest', ...start });
+    const positions = (): string => [...messages.offsetsToFetch].map(([key, offset]) => `${key} at ${offset}`).join();
+    messages.on('offsets', () => report({ note: `the stream starts with ${positions()}` }));
+    messages.on('fetch', () => report({ note: `a fetch has ended for ${positions()}` }));
     return messages.on('error', reopen).on('data', (message: Message) => {
       const record = {
         partition: message.partition,

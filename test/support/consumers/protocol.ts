@@ -50,6 +50,8 @@ export type Report =
   | { readonly assigned: readonly number[] }
   /** An error that the library showed to its application. */
   | { readonly error: string }
+  /** Something that the library did without telling its application, such as a retry. It only explains failures. */
+  | { readonly note: string }
   | { readonly closed: true };
 
 /** Every line names its consumer. */
