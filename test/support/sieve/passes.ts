@@ -35,6 +35,7 @@ export interface World {
   readonly folder?: ReadonlyMap<number, SchemaSource>;
   /** Null is a JSON Schema. */
   readonly registry?: ReadonlyMap<number, SchemaSource | null>;
+  readonly payloadBytesMax?: number;
 }
 
 export const guidOf = (id: number): string => `abababab-abab-abab-abab-${id.toString(16).padStart(12, '0')}`;
@@ -125,11 +126,14 @@ export class TrialWorker {
   private readonly registry: World['registry'];
   private readonly asked = new Set<SchemaName>();
 
-  constructor({ folder = new Map(), registry }: World, kernel: Kernel | undefined) {
+  constructor(
+    { folder = new Map(), registry, payloadBytesMax = PAYLOAD_BYTES_MAX }: World,
+    kernel: Kernel | undefined,
+  ) {
     this.registry = registry;
     this.runner = newRunner({
       kernel,
-      payloadBytesMax: PAYLOAD_BYTES_MAX,
+      payloadBytesMax,
       schemas: Array.from(folder, ([id, source]) => ({ id, source, hash: schemaHash(source) })),
       schemaOptions: { hasRegistry: registry !== undefined, idBytes: 4, origin: '' },
     });

@@ -2,7 +2,8 @@
  * Compares scans and fetch passes with the oracle, on random filters and logs.
  *
  * With `all`, everything must be as the oracle says. With `candidates`, the same records must be delivered, and only
- * faults of the payload may go uncounted. Where a filter stops may depend on nothing but that filter and the log.
+ * the payload's faults and mismatches may go uncounted. Which faults stop a filter, or are dropped, may depend on
+ * nothing but that filter and the log.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { PayloadCodec } from '../../../src/core/codecs.js';
@@ -32,10 +33,13 @@ export interface Spread {
 
 const kernel = newKernel();
 
-/** Runs one trial for each seed from `firstSeed` on. Throws an `Error` that names the seed, the filter and a record. */
-export function runSieveTrials(codec: PayloadCodec, firstSeed: number, trials: number): Spread {
+/**
+ * Runs one trial for each seed from `firstSeed` on, until `isEnough`. Throws an `Error` that names the seed, the filter
+ * and a record.
+ */
+export function runSieveTrials(codec: PayloadCodec, firstSeed: number, isEnough: (spread: Spread) => boolean): Spread {
   const spread = { examined: 0, delivered: 0, leftOut: 0, stops: 0, ruledOut: 0 };
-  for (let seed = firstSeed; seed < firstSeed + trials; seed++) runTrial(codec, seed, spread);
+  for (let seed = firstSeed; !isEnough(spread); seed++) runTrial(codec, seed, spread);
   return spread;
 }
 
@@ -53,7 +57,7 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
     if (isAccepted(plain, filter)) filters.push(filter);
   }
   const judged = filters.map((filter) => new Judged(...plain.judge(filter, format, records), records));
-  const stops = new Map<number, PassResult['fault']>();
+  const firstFast = new Map<number, PassResult>();
 
   /** Runs the filters with these indexes in one pass, each with its `validate`. */
   const check = (worker: TrialWorker, way: 'scan' | 'fetch', pass: readonly (readonly [number, string])[]) => {
@@ -62,8 +66,8 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
     return worker[way](entries, segment, bounds).map((result, at) => {
       const [index, validate] = pass[at]!;
       const isFast = validate === 'candidates';
-      if (isFast && !stops.has(index)) stops.set(index, result.fault);
-      const problem = isFast ? judged[index]!.flawOfFast(result, stops.get(index)) : judged[index]!.flawOf(result);
+      if (isFast && !firstFast.has(index)) firstFast.set(index, result);
+      const problem = isFast ? judged[index]!.flawOfFast(result, firstFast.get(index)!) : judged[index]!.flawOf(result);
       if (problem === undefined) return result;
       const where = `${way} of ${format} ${worker === plain ? 'without' : 'with'} the kernel`;
       const others = entries.length > 1 ? `\nall filters: ${JSON.stringify(entries)}` : '';
@@ -98,9 +102,9 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
         together(() => random.pick(['all', 'all', 'candidates'])),
       );
   }
-  // Without the kernel a pass is slow, and it has only the stops to add.
-  const stopping = together(() => 'candidates').filter(([index]) => judged[index]!.firstStop < records.length);
-  if (stopping.length > 0) check(plain, random.pick(ways), stopping);
+  // Without the kernel a pass is slow, and it has only the faults to add.
+  const faulting = together(() => 'candidates').filter(([index]) => judged[index]!.hasFaults);
+  if (faulting.length > 0) check(plain, random.pick(ways), faulting);
 }
 
 function isAccepted(worker: TrialWorker, filter: FilterEntry): boolean {
@@ -118,8 +122,9 @@ const IN_PAYLOAD = ['malformed', 'too_deep', 'too_large', 'type_mismatch'];
 
 /** The oracle's outcomes for one filter, and what follows from them. */
 class Judged {
+  readonly hasFaults: boolean;
   /** The first offset at which the filter stops with `all`, or the length of the log. */
-  readonly firstStop: number;
+  private readonly firstStop: number;
   private readonly filter: LoweredFilter;
   private readonly outcomes: readonly Outcome[];
   private readonly records: readonly LogRecord[];
@@ -128,6 +133,7 @@ class Judged {
     this.filter = filter;
     this.outcomes = outcomes;
     this.records = records;
+    this.hasFaults = outcomes.some((outcome) => verdictOf(outcome) === FAULT);
     this.firstStop = [...records.keys()].find((offset) => this.policyAt(offset) === 'stop') ?? records.length;
   }
 
@@ -137,12 +143,14 @@ class Judged {
     return this.firstDifference(result, wanted) ?? differing(result, wanted);
   }
 
-  /** The same for `candidates`. `stop` is where the filter stopped in another pass. */
-  flawOfFast(result: PassResult, stop: PassResult['fault']): string | undefined {
+  /** The same for `candidates`. `other` is the same filter's result in another pass. */
+  flawOfFast(result: PassResult, other: PassResult): string | undefined {
+    const stop = other.fault;
     if (!isDeepStrictEqual(result.fault, stop)) {
       const offset = Math.min(result.fault?.offset ?? Infinity, stop?.offset ?? Infinity);
       return `stops at ${JSON.stringify(result.fault)}, but otherwise at ${JSON.stringify(stop)}: ${this.shown(offset)}`;
     }
+    if (result.dropped !== other.dropped) return `drops ${result.dropped} faults, but otherwise ${other.dropped}`;
     const end = stop?.offset ?? this.records.length;
     if (stop !== undefined && this.policyAt(end) !== 'stop') return `stops at ${this.shown(end)}`;
     for (let offset = this.firstStop; offset < end; offset++) {

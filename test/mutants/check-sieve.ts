@@ -1,0 +1,16 @@
+/**
+ * What a mutant of the sieve has to survive, in one process without a test runner: the known traps, the kernel's search
+ * against the obvious one, and random scans and fetches against the oracle. Prints `agree` or fails.
+ */
+import { Seeded } from '../support/random/seeded.js';
+import { compareSearches } from '../support/sieve/searches.js';
+import { TRAPS, verdictOn } from '../support/sieve/traps.js';
+import { runSieveTrials } from '../support/sieve/trial.js';
+
+for (const trap of TRAPS) {
+  const verdict = verdictOn(trap);
+  if (verdict !== trap.verdict) throw new Error(`${trap.codec} with ${trap.name}: ${verdict}, not ${trap.verdict}`);
+}
+compareSearches(new Seeded(1), 300);
+for (const codec of ['json', 'auto'] as const) runSieveTrials(codec, 1, ({ examined }) => examined > 30_000);
+console.log('agree');
