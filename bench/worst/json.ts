@@ -4,7 +4,7 @@ import type { WorstCase } from './worst-case.js';
 type Filter = WorstCase['filters'][number];
 
 /** Returns payloads in which `unit` is repeated between `before` and `after`. */
-function repeated(before: string, unit: string, after: string): WorstCase['payload'] {
+export function repeated(before: string, unit: string, after: string): WorstCase['payload'] {
   return (bytes) => {
     const count = Math.floor((bytes - before.length - after.length) / unit.length);
     return Buffer.from(before + unit.repeat(count) + after);

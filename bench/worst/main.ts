@@ -17,6 +17,7 @@ import { AVRO_CASES } from './avro.js';
 import { CBOR_CASES } from './cbor.js';
 import { JSON_CASES } from './json.js';
 import { PROTOBUF_CASES } from './protobuf.js';
+import { SIEVE_CASES } from './sieve.js';
 import type { WorstCase } from './worst-case.js';
 
 const CASES: Record<string, readonly WorstCase[]> = {
@@ -26,7 +27,11 @@ const CASES: Record<string, readonly WorstCase[]> = {
   avro: AVRO_CASES,
 
   protobuf: PROTOBUF_CASES,
+  sieve: SIEVE_CASES,
 };
+
+/** Enough to wake a sieve and to give it its sample. */
+const USUAL_RECORDS = 200;
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -42,25 +47,46 @@ for (const [codec, cases] of Object.entries(CASES)) {
 
 function measure(worst: WorstCase): (string | number)[] {
   const kernel = theKernel();
-  const filters = worst.filters.map(
-    ({ dialect, document }) => compileFilter(dialect, JSON.stringify(document), { strict: true, regex }).lowered,
-  );
+  const filters = worst.filters.map(({ dialect, document }) => {
+    const text = dialect === 'cel' ? String(document) : JSON.stringify(document);
+    const { lowered } = compileFilter(dialect, text, { strict: true, regex });
+    return worst.usual === undefined ? lowered : { ...lowered, validate: 'candidates' as const };
+  });
   const schemas = new Map(worst.schema === undefined ? [] : [[1, compileSchema(worst.schema)]]);
   const inputs = programInputs(regex, { maxPayloadBytes, maxDepth: DEPTH_MAX }, kernel);
-  const program = compileProgram(filters, inputs, { schemas });
+  const program = compileProgram(filters, inputs, { schemas, kernel });
+  const sieve = worst.usual === undefined ? null : program.sieveFor();
   const payload = worst.payload(maxPayloadBytes);
   const headers = encodeHeaders(
     worst.schema === undefined ? [] : [{ key: 'agdx.sid', value: { kind: 'u32', value: 1 } }],
   );
-  kernel.window.set(payload);
-  kernel.window.set(headers, payload.length);
+  const { window, frames } = kernel;
+  const put = (bytes: Uint8Array): void => {
+    window.set(bytes);
+    window.set(headers, bytes.length);
+  };
+  const judge = ({ length }: Uint8Array): Outcome[] => {
+    frames.payloadStarts[0] = frames.marks[0] = 0;
+    frames.payloadEnds[0] = length;
+    frames.frameEnds[0] = length + headers.length;
+    kernel.useSieve(sieve);
+    kernel.exports.siftRows(1);
+    program.begin(window, 0, length, length, length + headers.length, frames.marks[0]);
+    if (sieve !== null) program.select();
+    return frames.marks[0] === 0 ? filters.map((_, filter) => program.evaluate(filter)) : [];
+  };
+  if (worst.usual !== undefined) {
+    for (const filter of filters.keys()) program.setActive(filter, true);
+    put(worst.usual);
+    for (let record = 0; record < USUAL_RECORDS; record++) judge(worst.usual);
+  }
+  put(payload);
   const outcomes = new Set<string>();
   const [first, ...times] = Array.from({ length: Number(options.rounds) + 1 }, () => {
     const before = process.cpuUsage();
-    program.begin(kernel.window, 0, payload.length, payload.length, payload.length + headers.length, 0);
-    const found = filters.map((_, filter) => program.evaluate(filter));
+    const found = judge(payload);
     const { user, system } = process.cpuUsage(before);
-    outcomes.add([...new Set(found.map(nameOf))].join(', '));
+    outcomes.add([...new Set(found.map(nameOf))].join(', ') || 'ruled out');
     return Math.round((user + system) / 1000);
   });
   if (outcomes.size > 1) throw new Error(`${worst.name}: the outcomes differ between rounds`);

@@ -58,7 +58,7 @@ const FIRST_HOSTILE = 280;
 const HOSTILE_SHARE = 0.2;
 
 export function randomLog(random: Seeded, theme: Theme, codec: PayloadCodec): RandomLog {
-  const hasRegistry = ['auto', 'avro', 'protobuf'].includes(codec) && random.chance(0.3);
+  const hasRegistry = ['json', 'auto', 'avro', 'protobuf'].includes(codec) && random.chance(0.3);
   const hasFolder = codec !== 'json' && (codec !== 'auto' || random.chance(0.8));
   const world = { ...(hasFolder && { folder: FOLDER }), ...(hasRegistry && { registry: REGISTRY }) };
   const mayBeLines = codec === 'json' || codec === 'text' || (codec === 'auto' && !hasFolder);
@@ -99,6 +99,9 @@ function randomProducer(random: Seeded, codec: Producer['codec'], hasRegistry: b
   const contentType = random.pick([undefined, undefined, undefined, 255, CONTENT_TYPES[codec]]);
   return { codec, naming, isCoded, id: own + (isRegistered ? REGISTERED : 0), contentType };
 }
+
+/** One names an unknown schema, and one is too deep. */
+const BAD_KEYS = [Buffer.of(0, 0, 0, 0, SCHEMA_IDS.unknown, 0), Buffer.from('{"a":'.repeat(130))];
 
 type Header = NonNullable<LogRecord['headers']>[number];
 
@@ -152,6 +155,9 @@ class RecordWriter {
       () => ({ ...record, headers: [...headers, ['agdx.sid', 1 + random.below(6)]] }),
       () => ({ ...record, headers: [...headers, ['__value_schema_id', Buffer.of(0, 0)]] }),
       () => ({ ...record, headers: [] }),
+      () => ({ ...record, payload: Buffer.from(`{"z":${random.pick(['1e999', '"\\ud800"', 'NaN', '01'])}}`) }),
+      () => (this.format === 'kafka' ? { ...record, key: random.pick(BAD_KEYS) } : broken()),
+      () => ({ ...record, headers: [...headers, ['__key_schema_id', BAD_KEYS[0]!.subarray(0, 5)]] }),
       () => ({ ...record, hasBrokenHeaders: this.format !== 'kafka' }),
       () => this.record(stranger(), random.chance(0.5)),
       () => this.record({ ...stranger(), id: SCHEMA_IDS.unknown }, false),
