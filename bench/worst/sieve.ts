@@ -19,7 +19,7 @@ const numbered = (count: number, text: (index: number) => string): string[] =>
 
 /** Its texts begin with the same letter. */
 function among(count: number, filter = 0): string {
-  return `a in [${numbered(count, (index) => `"${'a'.repeat(20)}${filter}-${index}"`).join()}]`;
+  return numbered(count, (index) => `a.endsWith("${'a'.repeat(20)}${filter}-${index}")`).join(' || ');
 }
 
 const ONE_LETTER = repeated('{"a":"', 'a', '"}');
@@ -28,7 +28,7 @@ const oneEach = (count: number): string[] => numbered(count, (filter) => among(1
 
 export const SIEVE_CASES: WorstCase[] = [
   ...against('one letter, 8 probes that begin with it', [among(8)], ONE_LETTER),
-  ...against('one letter, 100 probes that begin with it', [among(100)], ONE_LETTER),
+  ...against('one letter, 64 probes that begin with it', [among(64)], ONE_LETTER),
   ...against('one letter, 64 filters with a probe each', oneEach(64), ONE_LETTER),
   ...against(
     'one letter, 256 filters with 8 probes each',

@@ -263,6 +263,80 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'place.shape != SINGULAR && place.born > place.parent.born',
     },
   ],
+  'check-sieve': [
+    {
+      rule: 'one branch of `any` gives no leg',
+      file: 'src/filter/engine/sieve/legs.ts',
+      from: 'choices.some((legs) => legs.length === 0) ? [] : joinLegs(choices)',
+      to: 'choices.flat()',
+    },
+    {
+      rule: 'a comparison that ignores case gives no leg',
+      file: 'src/filter/requirement.ts',
+      from: 'leaf.caseInsensitive ||',
+      to: '',
+    },
+    {
+      rule: 'the sieve never drops a mismatch that should be delivered',
+      file: 'src/filter/engine/sieve/legs.ts',
+      from: "if (filter.mismatchPolicy === 'pass') return [];",
+      to: '',
+    },
+    {
+      rule: 'with `all`, the sieve loses no count of a mismatch',
+      file: 'src/filter/engine/sieve/legs.ts',
+      from: "filter.validate === 'candidates' ? legsOfNode(filter.root) : exactLegsOf(filter.root)",
+      to: 'legsOfNode(filter.root)',
+    },
+    {
+      rule: '`>=` keeps its bound',
+      file: 'src/filter/engine/sieve/legs.ts',
+      from: "op === 'gt' ? Math.floor(value) + 1",
+      to: "op.startsWith('gt') ? Math.floor(value) + 1",
+    },
+    {
+      rule: 'an escape can hide the key before a text',
+      file: 'src/filter/engine/sieve/probes.ts',
+      from: 'characters: piece + wanted.key',
+      to: 'characters: piece',
+    },
+    {
+      rule: 'a padded length can stand before a text',
+      file: 'src/filter/engine/sieve/probes.ts',
+      from: 'return [last, 0];',
+      to: 'return [last];',
+    },
+    {
+      rule: 'an enum is not in the bytes of a payload',
+      file: 'src/codec/hidden-texts.ts',
+      from: "if (type.kind === 'enum') yield* type.symbols;",
+      to: '',
+    },
+    {
+      rule: 'which faults count does not depend on the sieve',
+      file: 'src/filter/engine/sieve/program-sieves.ts',
+      from: 'return this.probesOf(filter)?.excuses(fault) === true;',
+      to: 'return false;',
+    },
+    {
+      rule: 'a frame does not inherit the mark of one that was ruled out',
+      file: 'src/source/frame-cursor.ts',
+      from: 'frame.marks = 0;',
+      to: '',
+    },
+    {
+      rule: 'the sieve never drops a match that is written with escapes',
+      file: 'workers/kernel/sieve/legs.ts',
+      from: 'isFound || (load<u32>(leg, 4) != 0 && mayHide(leg, start, end))',
+      to: 'isFound',
+    },
+    {
+      rule: 'with `all`, the sieve rules out only valid payloads',
+      file: 'workers/kernel/sieve/sieve.ts',
+      from: '&& mapPayload(datum, end, depth)',
+      to: '',
+    },
+  ],
   'check-protobuf': [
     {
       rule: 'a path finds a negative 64-bit key of a Protobuf map',
