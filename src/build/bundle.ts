@@ -45,6 +45,12 @@ const EXTENSIONS = { cjs: '.cjs', esm: '.js' } as const;
 /** This library is bundled although it is in `dependencies`. It is installed because the client's types import it. */
 const INSTALLED_FOR_TYPES = 'typebox';
 
+/**
+ * PERF: a shared file's exports are getters, and V8 keeps an object with many getters as a hash table. Every call into
+ * that file then looks its function up, and none is inlined. As a prototype, the object gets a fixed layout again.
+ */
+const QUICK_EXPORTS = 'module.exports = Object.create(exports);';
+
 /** Writes the bundle. Returns the paths of all files that went into it. Rejects on any warning of the bundler. */
 export async function writeBundle(): Promise<string[]> {
   const installed = installedLibraries();
@@ -70,6 +76,7 @@ export async function writeBundle(): Promise<string[]> {
         strict: format === 'cjs',
         entryFileNames: `[name]${EXTENSIONS[format]}`,
         chunkFileNames: `${name}-[name]${EXTENSIONS[format]}`,
+        footer: ({ isEntry, isDynamicEntry }) => (format === 'cjs' && !isEntry && !isDynamicEntry ? QUICK_EXPORTS : ''),
         // Only variables get shorter names. Node reads a file faster if it is all ASCII.
         minify: {
           compress: { keepNames: { function: true, class: true } },

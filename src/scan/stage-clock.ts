@@ -2,8 +2,8 @@
  * Times the stages of a slice for the `stage_seconds` metric (docs/contract/scan-protocol.md §6), without a cost per
  * record.
  *
- * Reads and page encodings are rare, so each is timed. Decoding takes about a microsecond per record, and reading the
- * clock twice would add a tenth to that. So one walk in sixteen is timed and counted sixteen times.
+ * Long reads and page encodings are rare, so each is timed. Decoding a record, or reading one alone, takes about a
+ * microsecond, and reading the clock twice would add a tenth to that. So one in sixteen is timed and counted sixteen times.
  */
 import type { PayloadWalker, RowJudge, SchemaWalker } from '../codec/walker.js';
 import type { Clock } from '../core/clock.js';
@@ -13,13 +13,15 @@ import type { Reason } from '../core/record/verdict.js';
 import type { SegmentSource } from '../source/segment-source.js';
 
 const SAMPLE_EVERY = 16;
+const SHORT_READ_BYTES = 16 * 1024;
 
 export class StageClock {
-  /** Milliseconds so far, sampled for `decodeMs`. */
+  /** Milliseconds so far, from samples. */
   decodeMs = 0;
   readMs = 0;
   private readonly clock: Clock;
   private walks = 0;
+  private shortReads = 0;
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -41,7 +43,7 @@ export class StageClock {
     return new TimedSchemaWalker(walker, this);
   }
 
-  /** Wraps a source so that every read is timed. */
+  /** Wraps a source so that its reads are timed. */
   timedSource(source: SegmentSource): SegmentSource {
     return source.resident === null ? new TimedSource(source, this) : source;
   }
@@ -56,9 +58,11 @@ export class StageClock {
   }
 
   read(source: SegmentSource, position: number, into: Uint8Array, at: number, length: number): number {
+    const isShort = length < SHORT_READ_BYTES;
+    if (isShort && ++this.shortReads % SAMPLE_EVERY !== 0) return source.read(position, into, at, length);
     const startedAtMs = this.clock.nowMs();
     const count = source.read(position, into, at, length);
-    this.readMs += this.clock.nowMs() - startedAtMs;
+    this.readMs += (this.clock.nowMs() - startedAtMs) * (isShort ? SAMPLE_EVERY : 1);
     return count;
   }
 }
