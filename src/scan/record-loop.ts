@@ -8,6 +8,7 @@
 import type { FrameTable } from '../core/kernel.js';
 import { NO_REASON, reasonOf, REJECTED, SCHEMA_PENDING, verdictOf } from '../core/record/verdict.js';
 import type { Program } from '../filter/engine/program.js';
+import { Frame } from '../segment/frame.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_FRAME, type CursorStatus } from '../source/cursor-status.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
@@ -51,6 +52,8 @@ export class RecordLoop {
   /** Null if the open segment can't have columns. */
   blocks: SegmentBlocks | null = null;
   private readonly until: Until | null;
+  /** Stands for the last record of a jump that didn't read it. Only its offset is known. */
+  private readonly unread = new Frame();
   private segment = 0;
   private isFile = false;
 
@@ -91,7 +94,10 @@ export class RecordLoop {
       if (blocks?.follow() === true) this.changePace();
       const check = control.check();
       if (check !== CHECK_GO_ON) return check;
-      if (blocks?.jumps ? this.jump(blocks, blocks.jumps) : this.isQuiet && this.skipRejected()) continue;
+      if (blocks?.jumps ? this.jump(blocks, blocks.jumps) : this.isQuiet && this.skipRejected()) {
+        if (activeFilters.isRunning) continue;
+        return CHECK_GO_ON;
+      }
       this.cursorStatus = cursor.next();
       if (this.cursorStatus !== CURSOR_FRAME) return CHECK_GO_ON;
       control.passed(frame.frameEnd - frame.frameStart);
@@ -165,7 +171,7 @@ export class RecordLoop {
 
   /**
    * Skips the records that the columns reject, or that come before every filter's start, with the same effect as calling
-   * `examine` on each. Returns false if the next record has to be read.
+   * `examine` on each. If it lands on a candidate, it examines that. Returns false if the next record has to be read.
    */
   private jump(blocks: SegmentBlocks, jumps: BlockJumps): boolean {
     const { activeFilters, cursor, control } = this.deps;
@@ -175,22 +181,29 @@ export class RecordLoop {
     if (rows.offsets[row]! >= waiting.nextStart) waiting.enterUpTo(rows.offsets[row]!);
     const isExamined = activeFilters.activeCount > 0;
     const end = isExamined
-      ? activeFilters.rowsUntilChange(rows, row, jumps.rejectedEnd())
+      ? activeFilters.rowsUntilChange(rows, row, jumps.rejectedEnd(this.isStamped))
       : jumps.endBelow(waiting.nextStart);
     if (end <= row) return false;
-    if (!jumps.jumpTo(end, this.isStamped)) {
+    const isOnCandidate = isExamined && jumps.landsOnCandidate(end, this.isStamped);
+    const read = isOnCandidate ? end : end - 1;
+    if (!jumps.jumpTo(read + 1, this.isStamped)) {
       blocks.distrust();
       control.endSlice();
       return true;
     }
-    // The bounds of a slice count what was read, which is only the last row.
-    control.passed(rows.frameEnds[end - 1]! - rows.frameStarts[end - 1]!);
+    // The bounds of a slice count what was read, which is only one row.
+    control.passed(rows.frameEnds[read]! - rows.frameStarts[read]!);
     if (!isExamined) return true;
     const bytes = rows.frameEnds[end - 1]! - rows.frameStarts[row]!;
     this.noteFrame();
-    activeFilters.passed(cursor.frame, this.place, end - row, bytes);
+    if (isOnCandidate) {
+      this.unread.offset = rows.offsets[end - 1]!;
+      this.place.position = rows.positions[end - 1]!;
+    }
+    activeFilters.passed(isOnCandidate ? this.unread : cursor.frame, this.place, end - row, bytes);
     blocks.report.recordsSkipped += end - row;
     blocks.report.bytesSkipped += bytes;
+    if (isOnCandidate) this.examine(jumps.filterOfLast);
     return true;
   }
 

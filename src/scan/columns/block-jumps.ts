@@ -2,12 +2,13 @@
  * Moves the cursor from candidate to candidate in one block.
  *
  * A jump leaves the cursor exactly as if it had read the rows in between. It lands on the last of them and reads that one
- * for real, which checks the block and gives the record's stamp. A batch without candidates isn't unpacked for that,
- * unless stamps are needed.
+ * for real, which checks the block and gives the record's stamp. If no stamp is needed, it lands on the candidate behind
+ * them instead, and doesn't unpack a batch without candidates.
  */
 import { type BlockRows, firstRow } from './block.js';
 import { ANY_FILTER, nextRow, rowsInARow, type RowSet } from './block-pruner.js';
 import { CANDIDATES_NEAR_BYTES, CANDIDATES_READ_BYTES_MAX } from './limits.js';
+import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import { startMark } from '../../source/cursor-place.js';
 import { CURSOR_FRAME } from '../../source/cursor-status.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
@@ -50,19 +51,25 @@ export class BlockJumps {
 
   /** The only filter that may not reject the row that was read last, or ANY_FILTER. */
   get filterOfLast(): number {
-    return this.filters[this.row - 1] ?? ANY_FILTER;
+    // A frame that was read ahead with the sieve may lack its bytes. Only the program knows what to do with it.
+    return this.cursor.frame.marks & MARK_RULED_OUT ? ANY_FILTER : (this.filters[this.row - 1] ?? ANY_FILTER);
   }
 
   /** Returns the end of the rows from `row` on that every filter rejects, and reads ahead only for what follows them. */
-  rejectedEnd(): number {
+  rejectedEnd(needsStamp: boolean): number {
     const { row, visibleEnd, cursor } = this;
     const end = this.mayJump() ? Math.min(nextRow(this.candidates, row, visibleEnd), visibleEnd) : row;
     cursor.rows.most = Math.max(1, rowsInARow(this.candidates, end));
-    const landing = Math.max(row, end - 1);
+    const landing = this.landsOnCandidate(end, needsStamp) ? end : Math.max(row, end - 1);
     const position = this.rows.positions[landing]!;
     if (position + LINE_END_BYTES >= this.readEnd) this.readEnd = this.clusterEnd(landing);
     cursor.readAheadBytes = this.readEnd - position;
     return end;
+  }
+
+  /** True if a jump past the rows before `end` should read the row `end` instead of the last of them. */
+  landsOnCandidate(end: number, needsStamp: boolean): boolean {
+    return !needsStamp && !this.cursor.unpacks && end < this.visibleEnd && rowsInARow(this.candidates, end) > 0;
   }
 
   /** Returns the end of the rows from `row` on that are below `offset`. */
@@ -115,7 +122,7 @@ export class BlockJumps {
     if (left > cursor.rowsAhead && rows.positions[row] !== from.position) {
       to.position = rows.positions[row]!;
       to.ordinal = cursor.unpacks ? 1 : from.ordinal + left - 1;
-      to.previousOffset = rows.offsets[row]! - 1;
+      to.previousOffset = cursor.unpacks || row === 0 ? rows.offsets[row]! - 1 : rows.offsets[row - 1]!;
       cursor.seek(to);
       left = 1;
     }

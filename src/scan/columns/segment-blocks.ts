@@ -4,7 +4,6 @@
  * the records that its sieve spares it.
  */
 import type { Sieve } from '../../core/kernel.js';
-import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import type { ColumnReport } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
 import { startMark, type CursorMark } from '../../source/cursor-place.js';
@@ -78,8 +77,7 @@ export class SegmentBlocks {
   /** Call it for each record that the cursor reads. Returns the only filter that may not reject it, or ANY_FILTER. */
   met(): number {
     if (this.jumps?.fitsFrame() === false) this.distrust();
-    // A frame that was read ahead may lack its bytes. Only the program knows what to do with it.
-    return this.jumps === null || this.cursor.frame.marks & MARK_RULED_OUT ? ANY_FILTER : this.jumps.filterOfLast;
+    return this.jumps?.filterOfLast ?? ANY_FILTER;
   }
 
   /** Gives up on the segment's columns, because a record wasn't where they said. */
