@@ -25,7 +25,7 @@ const { values: options, positionals } = parseArgs({
   options: {
     records: { type: 'string', default: '100000' },
     batch: { type: 'string', default: '25' },
-    rounds: { type: 'string', default: '9' },
+    rounds: { type: 'string', default: '7' },
     only: { type: 'string', default: '' },
   },
 });
@@ -67,7 +67,7 @@ const SCANS: readonly Scan[] = [
   { codec: 'none', title: 'a negation', filter: NEGATION, bars: NO_LOSS },
   { codec: 'none', hasHeaders: true, title: 'a header filter', filter: BY_HEADER, bars: NO_LOSS },
 ];
-const WARMUPS = 4;
+const WARMUPS = 3;
 
 const dataset = orbitDataset();
 const values = Array.from({ length: Number(options.records) }, (_, index) => dataset.record(index).payload);

@@ -10,7 +10,7 @@
  * that batch counts, and the host's reader handles it.
  */
 import { crc32c } from './crc32c';
-import { writeWholeBatch } from './kafka-records';
+import { TIMESTAMP_MAX, writeWholeBatch } from './kafka-records';
 import { RUN_AT, RUN_BYTES, WINDOW_AT } from './layout';
 import { unpackLz4 } from './lz4';
 import { unpackSnappy } from './snappy';
@@ -68,6 +68,9 @@ export function writeKafkaBatches(
     if (codec != NONE && codec != SNAPPY && codec != LZ4) break;
     if (count <= 0 || readInt(at + LAST_OFFSET_DELTA_AT) != count - 1) break;
     if (readLong(at) != first || first + <i64>count > <i64>offsetEnd) break;
+    const isLogAppendTime = (attributes & LOG_APPEND_TIME_BIT) != 0;
+    const timestamp = readLong(at + (isLogAppendTime ? MAX_TIMESTAMP_AT : BASE_TIMESTAMP_AT));
+    if (<u64>timestamp > <u64>TIMESTAMP_MAX) break;
     if (checksChecksums && crc32c(at + ATTRIBUTES_AT, next) != <u32>readInt(at + CRC_AT)) break;
 
     let records = at + RECORDS_AT;
@@ -78,8 +81,6 @@ export function writeKafkaBatches(
       records = RUN_AT;
       recordsEnd = RUN_AT + <usize>unpacked;
     }
-    const isLogAppendTime = (attributes & LOG_APPEND_TIME_BIT) != 0;
-    const timestamp = readLong(at + (isLogAppendTime ? MAX_TIMESTAMP_AT : BASE_TIMESTAMP_AT));
     const written = writeWholeBatch(
       records,
       recordsEnd,

@@ -9,17 +9,17 @@
  *     next record, and the end of the last, from the start of the memory | records left | offset before the next |
  *     lowest and highest offset of the batch | lowest wanted offset | base timestamp | timestamp of all records, or −1
  *
- * A record that the sieve rules out gets its frame, but its payload isn't copied.
+ * A record that the sieve rules out gets its frame, but its payload isn't copied, nor most of its headers.
  *
  * Invariant: up to 16 bytes outside the records may be loaded, but they never affect the result.
  */
 import { copySpan } from './byte-spans';
 import { BATCH_FIELDS_AT, WINDOW_AT } from './layout';
-import { isSifting, MARK_RULED_OUT, rulesOut } from './sieve/sieve';
+import { isNamingKey, isSifting, MARK_RULED_OUT, rulesOut, siftsAllHeaders } from './sieve/sieve';
 import { isText } from './texts';
 
 const HEADER_BYTES: usize = 64;
-const TIMESTAMP_MAX: i64 = (1 << 53) - 1;
+export const TIMESTAMP_MAX: i64 = (1 << 53) - 1;
 
 // Marks: `src/core/record/record-marks.ts`.
 const MARK_NULL_PAYLOAD: u64 = 1;
@@ -68,6 +68,8 @@ const CONTENT_TYPE: u64 = ((<u64>0x0074632e) << 32) | 0x78646761;
 let at: usize = 0;
 let to: usize = 0;
 let marks: u64 = 0;
+/** How many bytes of the header block were left out. */
+let unwritten: usize = 0;
 
 /**
  * Writes all `count` records at the addresses `start`…`end`, which have the offsets from `first` on, to the addresses
@@ -83,7 +85,6 @@ export function writeWholeBatch(
   frame: usize,
   outEnd: usize,
 ): usize {
-  if (<u64>timestamp > <u64>TIMESTAMP_MAX) return 0;
   at = start;
   for (let delta = 0; delta < count; delta++) {
     const recordBytes = readInt();
@@ -144,7 +145,7 @@ function writeRecord(frame: usize, outEnd: usize, recordEnd: usize, offset: i64,
   const valueBytes = readInt();
   const value = at;
   if (!skipField(valueBytes, recordEnd)) return false;
-  let headers = readInt();
+  const headers = readInt();
   // A header takes two bytes at least.
   if (at > recordEnd || headers < 0 || <usize>headers > (recordEnd - at) >> 1) return false;
   const most = HEADER_BYTES + KEY_GROWTH + (recordEnd - key) + <usize>headers * HEADER_GROWTH;
@@ -153,17 +154,18 @@ function writeRecord(frame: usize, outEnd: usize, recordEnd: usize, offset: i64,
   marks = valueBytes < 0 ? MARK_NULL_PAYLOAD : 0;
   const payloadBytes = <usize>max(valueBytes, 0);
   const payloadEnd = frame + HEADER_BYTES + payloadBytes;
-  to = payloadEnd;
-  for (; headers > 0; headers--) if (!writeHeader(recordEnd)) return false;
-  if (at != recordEnd) return false;
-  if (keyBytes >= 0) {
-    copySpan(to, KEY_HEADER, KEY_HEADER_BYTES);
-    to += KEY_HEADER_BYTES;
-    writeField(RAW, key, keyBytes);
-    marks |= MARK_KEY_LAST;
+  const firstHeader = at;
+  const isNamingOnly = isSifting() && !siftsAllHeaders();
+  if (!inline.always(writeBlock(payloadEnd, headers, recordEnd, key, keyBytes, isNamingOnly))) return false;
+  if (isSifting() && rulesOut(value, value + payloadBytes, payloadEnd, to, false)) {
+    marks |= MARK_RULED_OUT;
+    to += unwritten;
+  } else {
+    at = firstHeader;
+    if (unwritten > 0) writeBlock(payloadEnd, headers, recordEnd, key, keyBytes, false);
+    at = recordEnd;
+    copyExactly(frame + HEADER_BYTES, value, payloadBytes);
   }
-  if (isSifting() && rulesOut(value, value + payloadBytes, payloadEnd, to, false)) marks |= MARK_RULED_OUT;
-  else copyExactly(frame + HEADER_BYTES, value, payloadBytes);
   v128.store(frame, i64x2.splat(0));
   store<u64>(frame, 0, 16);
   store<u64>(frame, offset, 24);
@@ -182,13 +184,33 @@ function copyExactly(target: usize, from: usize, length: usize): void {
   v128.store(target + length, following);
 }
 
-function writeHeader(recordEnd: usize): bool {
+/** Writes the headers at `at` and the record's key to `block`, or only the headers that name a codec or a schema. */
+function writeBlock(block: usize, headers: i32, recordEnd: usize, key: usize, keyBytes: i32, isNamingOnly: bool): bool {
+  to = block;
+  unwritten = 0;
+  for (; headers > 0; headers--) if (!inline.always(writeHeader(recordEnd, isNamingOnly))) return false;
+  if (keyBytes >= 0 && isNamingOnly) {
+    unwritten += KEY_HEADER_BYTES + PREFIX_BYTES + <usize>keyBytes;
+  } else if (keyBytes >= 0) {
+    copySpan(to, KEY_HEADER, KEY_HEADER_BYTES);
+    to += KEY_HEADER_BYTES;
+    writeField(RAW, key, keyBytes);
+    marks |= MARK_KEY_LAST;
+  }
+  return at == recordEnd;
+}
+
+function writeHeader(recordEnd: usize, isNamingOnly: bool): bool {
   const keyBytes = readInt();
   const key = at;
   if (keyBytes < 0 || !skipField(keyBytes, recordEnd)) return false;
   const valueBytes = readInt();
   const value = at;
   if (!skipField(valueBytes, recordEnd)) return false;
+  if (isNamingOnly && !isNamingKey(key)) {
+    unwritten += 2 * PREFIX_BYTES + <usize>(keyBytes + max(valueBytes, 0));
+    return true;
+  }
   writeField(isText(key, keyBytes) ? TEXT : RAW, key, keyBytes);
   const number = isNumberKey(key, keyBytes) ? canonicalNumber(value, valueBytes) : -1;
   if (number < 0) writeField(RAW, value, valueBytes);

@@ -72,18 +72,19 @@ function unpackBlock(at: usize, end: usize, to: usize, outEnd: usize, reach: usi
     at += length;
     to += length;
     if (at == end) return <i32>to;
-    if (end - at < 2) return BROKEN;
+    // A match is never the last thing in a block.
+    if (end - at < 3) return BROKEN;
     const distance = <usize>load<u16>(at);
     at += 2;
     if (distance == 0 || distance > to - reach) return BROKEN;
-    length = token & 15;
-    if (length == 15) {
-      let more: usize = 255;
-      while (more == 255 && at < end) length += more = <usize>load<u8>(at++);
-    }
-    length += MATCH_BYTES_MIN;
+    // A length often goes on in one more byte. That is added without a branch, which the processor couldn't predict.
+    const goesOn = usize((token & 15) == 15);
+    let more = (<usize>load<u8>(at)) & (0 - goesOn);
+    at += goesOn;
+    length = MATCH_BYTES_MIN + (token & 15) + more;
+    while (more == 255 && at < end) length += more = <usize>load<u8>(at++);
     if (length > outEnd - to) return NO_ROOM;
-    if (distance >= SHORT_MATCH_BYTES) {
+    if (distance >= 16) {
       // Copying too much is cheaper than a branch on the length, which the processor can't predict.
       const match = to - distance;
       v128.store(to, v128.load(match));

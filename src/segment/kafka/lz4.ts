@@ -86,7 +86,8 @@ function unpackBlock(
     if (length > capacity - to) return LZ4_NO_ROOM;
     for (const past = at + length; at < past;) into[to++] = bytes[at++]!;
     if (at === end) return to;
-    if (end - at < 2) return LZ4_BROKEN;
+    // A match is never the last thing in a block.
+    if (end - at < 3) return LZ4_BROKEN;
     let from = to - (bytes[at]! | (bytes[at + 1]! << 8));
     at += 2;
     if (from < reach || from === to) return LZ4_BROKEN;
