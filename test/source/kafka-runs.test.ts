@@ -136,6 +136,12 @@ describe('a damaged run', FUZZ_SUITE, () => {
     }
   });
 
+  it("ends at a Snappy block whose length is padded beyond the format's five bytes", () => {
+    const pad = (block: Uint8Array) => Uint8Array.of(block[0]! | 0x80, ...Array(4).fill(0x80), 0, ...block.subarray(1));
+    const padded: Codec = [2, (bytes) => pad(compressSnappy(bytes))];
+    expect(readBoth(Buffer.concat(batchesOf([CODECS[0]!, padded]))).records).toHaveLength(2);
+  });
+
   it('ends as it does without the kernel, wherever it is cut', () => {
     for (const length of fuzzSample(log.keys(), 3)) {
       for (const reading of READINGS) readBoth(log.subarray(0, length), reading);

@@ -15,12 +15,14 @@ import { skipVarint, varintAt } from './protobuf/protobuf-wire';
 
 const NO_ROOM: i32 = -1;
 const BROKEN: i32 = -2;
+/** The output length has 32 bits. */
+const LENGTH_BYTES_MAX: usize = 5;
 
 /** Decompresses the input into at most `capacity` bytes. Returns the output length, NO_ROOM or BROKEN. */
 export function unpackSnappy(from: usize, length: usize, into: usize, capacity: usize): i32 {
   const end = from + length;
   let at = skipVarint(from, end);
-  if (at == 0) return BROKEN;
+  if (at == 0 || at - from > LENGTH_BYTES_MAX) return BROKEN;
   const announced = varintAt(from);
   if (announced > <u64>capacity) return NO_ROOM;
   const outEnd = into + <usize>announced;
