@@ -117,7 +117,8 @@ describe('ordinary batches', () => {
 
   it('may unpack to more than a run has room for', () => {
     const large = kafkaBatch({ baseOffset: 16, records: [{ value: 'x'.repeat(600_000) }], codec: CODECS[3]! });
-    const records = Array.from({ length: 40 }, () => ({ value: '', headers: Array(4000).fill(['', '']) }));
+    const headers = Array.from({ length: 4000 }, () => ['', ''] as const);
+    const records = Array.from({ length: 40 }, () => ({ value: '', headers }));
     const growing = kafkaBatch({ baseOffset: 17, records, codec: CODECS[3]! });
     expect(readBoth(Buffer.concat([log, large, growing]))).toMatchObject({ ending: 'end', reached: 56 });
   });
