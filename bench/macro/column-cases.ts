@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { FILE_SETTLED_MS } from '../../src/scan/columns/limits.js';
 import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from '../datasets/orbit-filters.js';
-import { orbitDataset } from '../datasets/orbit.js';
+import { ORBIT_SLOTS, orbitDataset } from '../datasets/orbit.js';
 import { writeSegmentFile } from '../datasets/write.js';
-import { type CaseResult, measure, type Side, type Sides } from '../harness.js';
+import { type CaseResult, Checksum, measure, type Side, type Sides } from '../harness.js';
 import type { Part, RunOptions } from '../micro/parts.js';
 import { processNanoseconds } from './process-usage.js';
 import { ENGINES } from '../programs.js';
 import { type ServiceProcess, startService } from '../service-process.js';
 import { filterEntry, STORED_SEGMENTS } from './loads.js';
-import { checksumOf, scanBody, ScanClient } from './scan-client.js';
+import { framesToEnd, scanBody, ScanClient } from './scan-client.js';
 import { LOG } from './services.js';
 
 const groupFilter = (name: string): FilterDocument => ORBIT_GROUPS.find((group) => group.name === name)!.filter;
@@ -25,18 +25,34 @@ const FILTERS = [
   { name: 'five conditions, 0.2 %', filter: groupFilter('safe-mode-entered'), gain: 20.8 },
   { name: 'headers only, 0.9 %', filter: groupFilter('thruster-alarms'), gain: 3.8 },
 ];
+
+/** Ranges of one field, spread over its values, that together select about 5 %. Each has two comparisons. */
+function ranges(count: number): FilterDocument[] {
+  const slot = (op: string, value: number) => ({ pred: { field: 'source.slot', op, value: { kind: 'int', value } } });
+  return Array.from({ length: count }, (_, at) => {
+    const first = at * Math.floor(ORBIT_SLOTS / count);
+    const end = first + Math.round((0.05 * ORBIT_SLOTS) / count);
+    return { ...selectivityFilter(5), expr: { all: [slot('gte', first), slot('lt', end)] } };
+  });
+}
+
 const CASES = [
   ...FILTERS.map(({ name, filter, gain }) => ({
     name: `columns from disk: ${name}`,
-    filter,
+    documents: [filter],
     ratio: 'speedup' as const,
     bar: gain,
   })),
   ...FILTERS.map(({ name, filter }) => ({
     name: `columns missing: ${name}`,
-    filter,
+    documents: [filter],
     ratio: 'cost' as const,
     bar: 1.05,
+  })),
+  ...[1, 16, 100, 160].map((count) => ({
+    name: `columns for ranges: ${count} of one field, 5 %`,
+    documents: ranges(count),
+    ratio: 'speedup' as const,
   })),
 ];
 
@@ -97,20 +113,21 @@ async function measured(
 ): Promise<CaseResult[]> {
   const results: CaseResult[] = [];
   let serial = 0;
-  for (const { filter, ...one } of CASES.filter(({ name }) => name.includes(only))) {
-    const filters = [filterEntry(filter)];
+  for (const { documents, ...one } of CASES.filter(({ name }) => name.includes(only))) {
+    const filters = documents.map((filter, at) => filterEntry(filter, `filter-${at}`));
     const without = side('columns off', off, () => ({ filters }));
     // Blocks belong to a partition, and a worker keeps the candidates of a filter's exact text.
     const newPartition = (): object => ({ filters, partition_id: ++serial });
     const newText = (): object => ({
-      filters: [{ id: 'new', filter_text: JSON.stringify(filter) + ' '.repeat(++serial) }],
+      filters: filters.with(0, { ...filters[0]!, filter_text: filters[0]!.filter_text + ' '.repeat(++serial) }),
     });
     const sides: Sides =
       one.ratio === 'cost'
         ? [side('first scan', on, newPartition), without]
         : [side('with columns', on, () => ({ filters })), without, side('with columns, a new filter', on, newText)];
     if (one.ratio === 'speedup' && warmups > 0)
-      for (let scan = 0; scan < WARMUP_SCANS; scan++) await sides[scan % 2 === 0 ? 0 : 2]!.run();
+      for (let scan = 0; scan < WARMUP_SCANS / Math.sqrt(filters.length); scan++)
+        await sides[scan % 2 === 0 ? 0 : 2]!.run();
     results.push(
       await measure({ ...one, engine: ENGINES[0]!, size: () => size, sides: () => sides }, rounds, 2 * warmups),
     );
@@ -125,7 +142,13 @@ function side(name: string, { address, pid }: ServiceProcess, members: () => obj
     now: () => processNanoseconds(pid),
     async run() {
       const reply = await client.postForFrames(scanBody({ segments: STORED_SEGMENTS, ...members() }));
-      return () => checksumOf(reply);
+      return () => {
+        // The pages of different filters may come in any order.
+        const offsets = framesToEnd(reply).flatMap(({ records }) => records?.offsets ?? []);
+        const checksum = new Checksum();
+        for (const offset of offsets.sort((a, b) => a - b)) checksum.add(offset);
+        return checksum.value;
+      };
     },
   };
 }

@@ -29,6 +29,8 @@ export interface Candidates {
   readonly candidates: RowSet;
   /** For each row: the filter that may select it while all others say no, or ANY_FILTER. */
   readonly filters: Int16Array;
+  /** The share of the rows that are candidates of ANY_FILTER. */
+  readonly openShare: number;
 }
 
 export const ANY_FILTER = -1;
@@ -149,7 +151,7 @@ class BlockPruner {
     const filters = new Int16Array(this.count).fill(ANY_FILTER);
     const selected = new Int32Array(candidates.length);
     for (const [filter, tree] of this.plan.trees.entries()) {
-      if (this.isLate) return { candidates: this.everyRow, filters: filters.fill(ANY_FILTER) };
+      if (this.isLate) return { candidates: this.everyRow, filters: filters.fill(ANY_FILTER), openShare: 1 };
       const { yes } = this.truthsOf(tree, this.everyRow);
       for (let word = 0; word < yes.length; word++) {
         candidates[word]! |= selected[word]! & yes[word]!;
@@ -159,8 +161,13 @@ class BlockPruner {
       }
       this.isLate ||= this.clock.nowMs() > this.endsAtMs;
     }
-    for (let row = -1; (row = nextRow(candidates, row + 1, this.count)) < this.count;) filters[row] = ANY_FILTER;
-    return { candidates: selected.map((bits, word) => bits | candidates[word]!), filters };
+    let open = 0;
+    for (let row = -1; (row = nextRow(candidates, row + 1, this.count)) < this.count; open++) filters[row] = ANY_FILTER;
+    return {
+      candidates: selected.map((bits, word) => bits | candidates[word]!),
+      filters,
+      openShare: open / this.count,
+    };
   }
 
   /** The result holds for the rows in `reached` that aren't candidates. */

@@ -11,6 +11,8 @@ export interface FilterColumns {
   readonly key: string;
   /** Where the scan's own program has its values. */
   readonly places: ProgramPlaces;
+  /** True if no filter has the records validated that it can't match. */
+  readonly skipsValidation: boolean;
   /** Null if columns can't help these filters. */
   plan(): ColumnPlan | null;
   conditions(): InspectableProgram;
@@ -26,7 +28,8 @@ export interface CompiledParts<Schema extends FamilySchema> extends Pick<FilterC
 export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<Schema>): FilterColumns {
   const { key, places, filters, deps, schemaHash, finder } = parts;
   const plan = once(() => planColumns(filters, deps.limits, schemaHash, finder));
-  return { key, places, plan, conditions: once(() => compileConditions(plan()!, deps)) };
+  const skipsValidation = filters.every(({ validate }) => validate === 'candidates');
+  return { key, places, skipsValidation, plan, conditions: once(() => compileConditions(plan()!, deps)) };
 }
 
 function once<Value>(make: () => Value): () => Value {

@@ -6,6 +6,7 @@
 import type { Sieve } from '../../core/kernel.js';
 import type { ColumnReport } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
+import { SIEVED_OPEN_SHARE_MAX } from './limits.js';
 import { startMark, type CursorMark } from '../../source/cursor-place.js';
 import type { FrameCursor } from '../../source/frame-cursor.js';
 import { ANY_FILTER } from './block-pruner.js';
@@ -100,6 +101,7 @@ export class SegmentBlocks {
     this.end = Math.min((index + 1) * worker.spanBytes, this.length);
     const pruned = worker.prune(name, filters);
     if (pruned !== undefined) {
+      if (pruned.openShare > SIEVED_OPEN_SHARE_MAX && filters.skipsValidation && this.sieve !== null) return;
       report.used.push(name);
       this.jumps = new BlockJumps(pruned, cursor);
     } else if (isCrossing || this.isFromStart) {

@@ -91,8 +91,9 @@ export class WorkerColumns {
     const block = this.stored(name);
     const found = block && prune(block, filters.plan()!, filters.conditions(), this.clock);
     if (block === undefined || found === undefined) return undefined;
-    const pruned = { ...found, rows: rowsOf(block) };
-    this.pruned.set(key, pruned, PRUNED_ROW_BYTES * pruned.rows.count);
+    const rows = rowsOf(block);
+    const pruned = { ...found, rows };
+    this.pruned.set(key, pruned, PRUNED_ROW_BYTES * rows.count);
     return pruned;
   }
 
