@@ -4,13 +4,13 @@
  */
 import { Seeded } from '../support/random/seeded.js';
 import { compareSearches } from '../support/sieve/searches.js';
-import { TRAPS, verdictOn } from '../support/sieve/traps.js';
+import { formatsOf, TRAPS, verdictOn } from '../support/sieve/traps.js';
 import { runSieveTrials } from '../support/sieve/trial.js';
 
 for (const trap of TRAPS) {
-  const verdict = verdictOn(trap);
+  const verdict = verdictOn(trap, formatsOf(trap)[0]!);
   if (verdict !== trap.verdict) throw new Error(`${trap.codec} with ${trap.name}: ${verdict}, not ${trap.verdict}`);
 }
 compareSearches(new Seeded(1), 300);
-for (const codec of ['json', 'auto'] as const) runSieveTrials(codec, 1, ({ examined }) => examined > 30_000);
+for (const codec of ['json', 'auto'] as const) runSieveTrials(codec, 1, ({ examined }) => examined > 15_000);
 console.log('agree');

@@ -53,7 +53,7 @@ export interface RandomLog {
 
 const RECORDS = 900;
 const DULL_RECORDS = 24;
-/** The sieve has learned enough from these. */
+/** The sieve has learned enough by then. The very first record is hostile too, since it meets what the last scan left. */
 const FIRST_HOSTILE = 280;
 const HOSTILE_SHARE = 0.2;
 
@@ -75,7 +75,7 @@ export function randomLog(random: Seeded, theme: Theme, codec: PayloadCodec): Ra
     return random.chance(faultShare) ? writer.spoiled(random.chance(0.5) ? record : random.pick(dull)) : record;
   };
   const records = Array.from({ length: RECORDS }, (_, index) =>
-    index >= FIRST_HOSTILE && random.chance(HOSTILE_SHARE) ? hostile() : random.pick(dull),
+    index === 0 || (index >= FIRST_HOSTILE && random.chance(HOSTILE_SHARE)) ? hostile() : random.pick(dull),
   );
   return { world, format, producers, records: format === 'ndjson' ? records.flatMap(asLine) : records };
 }

@@ -1,5 +1,6 @@
 /** Takes a log through the oracle, through the slices of a scan and through the fetch pass, with results of one shape. */
 import { gzipSync } from 'node:zlib';
+import { compressFrameSync } from 'lz4-napi';
 import { schemaHash, type SchemaName, type SchemaSource } from '../../../src/codec/schema-source.js';
 import type { Kernel } from '../../../src/core/kernel.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../src/core/record/record-marks.js';
@@ -92,7 +93,10 @@ function headerBlockOf({ headers = [], key, hasBrokenHeaders }: LogRecord, forma
   return Buffer.concat([encodeHeaders(entries, true), Buffer.from(hasBrokenHeaders === true ? [2, 9] : [])]);
 }
 
-/** Kafka's batches are compressed in turn with gzip and not at all. */
+const LZ4 = [3, (bytes: Uint8Array) => compressFrameSync(Buffer.from(bytes))] as const;
+/** Kafka's batches take these in turn. The kernel unpacks LZ4 itself, but not gzip. */
+const COMPRESSIONS = [{}, {}, { codec: LZ4 }, { codec: LZ4 }, { codec: [1, gzipSync] }] as const;
+
 export function segmentOf(format: SegmentFormat, records: readonly LogRecord[], batchRecords = 100): Segment {
   if (format === 'ndjson') return { format, bytes: encodeNdjson(records.map(({ payload }) => payload!)) };
   const batches: Uint8Array[] = [];
@@ -104,8 +108,8 @@ export function segmentOf(format: SegmentFormat, records: readonly LogRecord[], 
         key,
         headers: headers.map(([name, value]) => [name, typeof value === 'number' ? String(value) : value] as const),
       }));
-      const codec = batches.length % 3 === 2 && { codec: [1, gzipSync] as const };
-      batches.push(kafkaBatch({ baseOffset: first, records: written, ...codec }));
+      const compression = COMPRESSIONS[batches.length % COMPRESSIONS.length];
+      batches.push(kafkaBatch({ baseOffset: first, records: written, ...compression }));
     } else {
       const written = some.map((record, index) => ({
         offset: first + index,

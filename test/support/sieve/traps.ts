@@ -6,7 +6,14 @@ import type { PayloadCodec } from '../../../src/core/codecs.js';
 import { bytesOf } from '../filter/mixed-topic.js';
 import { avroSource } from '../filter/schema-verdicts.js';
 import { newKernel } from '../kernel.js';
-import { type FilterEntry, type LogRecord, PAYLOAD_BYTES_MAX, segmentOf, TrialWorker } from './passes.js';
+import {
+  type FilterEntry,
+  type LogRecord,
+  PAYLOAD_BYTES_MAX,
+  type SegmentFormat,
+  segmentOf,
+  TrialWorker,
+} from './passes.js';
 
 const record = (...fields: object[]) => avroSource({ type: 'record', name: 'R', fields });
 const CODE = { type: 'enum', name: 'Code', symbols: ['zq', 'safe'] };
@@ -59,6 +66,7 @@ function trapsIn(
 const SAFE = 'a == "safe"';
 const LONG = 'x'.repeat(200);
 const [SELECTED, RULED_OUT] = ['selected', 'ruled out'];
+const exact = (text: string): FilterEntry => ({ filter_text: text, validate: 'all' });
 const laser = (expr: object): FilterEntry => ({
   dialect: 'laser',
   filter_text: JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr }),
@@ -123,6 +131,12 @@ export const TRAPS: readonly Trap[] = [
     ['a broken header block', SAFE, '{}', 'stops malformed', { hasBrokenHeaders: true }],
     ['another content type', SAFE, '{}', 'foreign_codec', { headers: [['agdx.ct', 3]] }],
   ]),
+  ...trapsIn('json', [
+    ['a broken payload, under `all`', exact(SAFE), '{"a":"zq"', 'stops malformed'],
+    ['a deep payload, under `all`', exact(SAFE), `${'['.repeat(200)}${']'.repeat(200)}`, 'stops too_deep'],
+    ['a mismatch in one branch, under `all`', exact('a.endsWith("safe") || n > 5'), '{"a":1,"n":0}', 'type_mismatch'],
+    ['a mismatch beside a missing number, under `all`', exact('n > 5 && a > "a"'), '{"a":1}', 'type_mismatch'],
+  ]),
   ...trapsIn('auto', [
     ['an infinite number', 'n > 5', '{"n":Infinity}', SELECTED],
     ['an enum among JSON', SAFE, '\0\0\0\0\x02\x02', SELECTED],
@@ -179,13 +193,20 @@ const DULL_RECORDS = 128;
 const COPIES = 8;
 const worker = new TrialWorker({ folder: FOLDER }, newKernel());
 
-/** Returns what `candidates` makes of the trap's record, in the words of `Trap.verdict`. */
-export function verdictOn({ codec, filter, payload, more = {} }: Trap): string {
+/** Returns the formats that can hold the trap's record. */
+export function formatsOf({ codec, payload, more = {} }: Trap): SegmentFormat[] {
+  if (more.key !== undefined) return ['kafka'];
+  if (more.hasBrokenHeaders === true) return ['iggy'];
+  const isLine = codec === 'json' && more.headers === undefined && !payload.includes('\n');
+  return isLine ? ['ndjson', 'kafka', 'iggy'] : ['kafka', 'iggy'];
+}
+
+/** Returns what the filter makes of the trap's record, with `candidates` unless it says otherwise. */
+export function verdictOn({ codec, filter, payload, more = {} }: Trap, format: SegmentFormat): string {
   const encode = (text: string): Uint8Array =>
     codec === 'json' || codec === 'auto' ? Buffer.from(text) : bytesOf(text);
   const given: FilterEntry = typeof filter === 'string' ? { filter_text: filter } : filter;
-  const entry = { ...(given['dialect'] !== 'laser' && { dialect: 'cel', codec }), ...given, validate: 'candidates' };
-  const format = more.key === undefined ? 'iggy' : 'kafka';
+  const entry = { ...(given['dialect'] !== 'laser' && { dialect: 'cel', codec }), validate: 'candidates', ...given };
   const dull = Array<LogRecord>(DULL_RECORDS).fill({ payload: encode(more.dull ?? DULL[codec]) });
   const traps = Array<LogRecord>(COPIES).fill({ ...more, payload: encode(payload) });
   // The first scan wakes the sieve, which the worker keeps for the second.
