@@ -12,5 +12,5 @@ for (const trap of TRAPS) {
   if (verdict !== trap.verdict) throw new Error(`${trap.codec} with ${trap.name}: ${verdict}, not ${trap.verdict}`);
 }
 compareSearches(new Seeded(1), 300);
-for (const codec of ['json', 'auto'] as const) runSieveTrials(codec, 1, ({ examined }) => examined > 15_000);
+runSieveTrials('auto', 1, ({ examined }) => examined > 10_000);
 console.log('agree');

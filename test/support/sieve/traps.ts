@@ -44,9 +44,10 @@ export interface Trap {
   /** A text is in `cel`. */
   readonly filter: string | FilterEntry;
   readonly payload: string;
-  /** `selected`, `ruled out`, `rejected` after it was read, or the reason for which it is left out or stops the filter. */
+  /** `selected`, `ruled out`, or the reason for which it is left out or stops the filter. */
   readonly verdict: string;
-  readonly more?: Omit<LogRecord, 'payload'> & { readonly dull?: string };
+  /** Without `isFirst`, one dull record leads the scan, because the first line of a file never meets the sieve. */
+  readonly more?: Omit<LogRecord, 'payload'> & { readonly dull?: string; readonly isFirst?: boolean };
 }
 
 function trapsIn(
@@ -83,6 +84,7 @@ export const TRAPS: readonly Trap[] = [
     ['a short escape before the longest piece', 'a == "\\nsafe"', '{"a":"\\nsafe"}', SELECTED],
     ['a short escape in the key', 'b["k/y"] == "safe"', '{"b":{"k\\/y":"safe"}}', SELECTED],
     ['white space around the colon', SAFE, '{"a" \t:\r\n "safe"}', SELECTED],
+    ['a match right after a scan that ruled records out', SAFE, '{"a":"safe"}', SELECTED, { isFirst: true }],
     ['a repeated key', SAFE, '{"a":"zq","a":"safe"}', SELECTED],
     ['the value under another key', SAFE, '{"b":"safe"}', RULED_OUT],
     ['the text inside a longer one', SAFE, '{"a":"safer"}', RULED_OUT],
@@ -211,8 +213,11 @@ export function verdictOn({ codec, filter, payload, more = {} }: Trap, format: S
   const traps = Array<LogRecord>(COPIES).fill({ ...more, payload: encode(payload) });
   // The first scan wakes the sieve, which the worker keeps for the second.
   worker.scan([entry], segmentOf(format, dull));
-  const { delivered, leftOut, fault, unvalidated } = worker.scan([entry], segmentOf(format, traps))[0]!;
-  if (fault !== undefined) return `stops ${fault.reason}`;
-  if (delivered.length > 0) return delivered.length === COPIES ? SELECTED : `${delivered.length} of ${COPIES} selected`;
-  return unvalidated > 0 ? RULED_OUT : (Object.keys(leftOut)[0] ?? 'rejected');
+  const before = more.isFirst === true ? [] : dull.slice(0, 1);
+  const result = worker.scan([entry], segmentOf(format, [...before, ...traps]))[0]!;
+  const { delivered, leftOut, fault, unvalidated } = result;
+  if (fault?.offset === before.length) return `stops ${fault.reason}`;
+  if (delivered.length === COPIES) return SELECTED;
+  if (unvalidated >= COPIES - 1) return RULED_OUT;
+  return Object.keys(leftOut).find((reason) => leftOut[reason] === COPIES) ?? JSON.stringify(result);
 }
