@@ -1,7 +1,7 @@
 /**
  * Runs scans and compiles filters in this process, for commands that don't talk to a service.
  *
- * It starts the same runtime as the service does, with the default configuration, longer slices and no metrics.
+ * It starts the same runtime as the service does, with the default configuration, longer slices and pages, and no metrics.
  */
 import { randomBytes } from 'node:crypto';
 import type { BrokerSettings } from '../config/broker-url.js';
@@ -15,6 +15,7 @@ import { NO_METRICS } from '../run/run-metrics.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
+import { SPAN_BUDGETS } from './search/span-limits.js';
 
 export interface LocalEngine {
   readonly runner: Runner;
@@ -78,6 +79,7 @@ export async function withLocalEngine<T>(
         brokers,
         schemas: { id_bytes: idBytes },
         slice: { ...config.slice, ...LONG_SLICES },
+        limits: { ...config.limits, count: SPAN_BUDGETS.count },
       },
       workers,
       modules,

@@ -1,13 +1,29 @@
 /** The parts of `winnow grep` that need no process: paths, tables, counts, times and the line on a terminal. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Columns, csvLine } from '../../src/cli/search/grep-columns.js';
-import { questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep-question.js';
+import { isQuick, questionOf, textOffer, timeAdvice } from '../../src/cli/search/grep-question.js';
 import { Status } from '../../src/cli/search/grep-status.js';
 import { Tally } from '../../src/cli/search/grep-tally.js';
 import { microsOf } from '../../src/cli/search/time-options.js';
 import { partitionsText } from '../../src/cli/terminal-text.js';
 
 const asked = (argument: string, options = {}) => questionOf(argument, { color: 'never', messages: true, ...options });
+
+it.each([
+  [{}, 'all'],
+  [{ validate: 'candidates' }, 'candidates'],
+  [{ fixedStrings: true }, 'candidates'],
+  [{ fixedStrings: true, validate: 'all' }, 'all'],
+  [{ fixedStrings: true, invertMatch: true }, 'all'],
+  [{ validate: 'candidates', invertMatch: true }, 'all'],
+])('with %j, grep validates %s', (options, validate) => {
+  expect(asked('a', options).filter.validate).toBe(validate);
+});
+
+it('takes only comparisons and simple calls for quick', () => {
+  const texts = ['(a == 1 || has(b)) && c.contains("x")', 'a.matches("x")', 'a.exists(x, x > 1)'];
+  expect(texts.map((text) => isQuick(asked(text)))).toEqual([true, false, false]);
+});
 
 describe('paths', () => {
   it('end at commas outside of quotes', () => {
@@ -138,6 +154,10 @@ describe('the line on a terminal', () => {
     status.end('done', false);
     return written;
   }
+
+  it('says how many records were not validated', () => {
+    expect(shownBy(true, 2000, { unvalidated: 4000 }).at(-1)).toContain('(50%), 4,000 not validated, reached');
+  });
 
   it('fits the width, is only written if it changes, and gives way to a last line', () => {
     expect(shownBy(true, 2000)).toEqual([

@@ -80,6 +80,39 @@ it('loses nothing between responses, or after a record too large for a page', as
   );
 });
 
+const MANY = `\uFEFF${`${IDLE}\n\n${SAFE}\r\n`.repeat(5000)}`.repeat(4);
+
+it.each([
+  ['-n', WHERE],
+  ['-n', '--fast', WHERE],
+  ['-c', WHERE],
+  ['-vc', WHERE],
+  ['-cm15000', WHERE],
+  ['-n', '--strict', WHERE],
+  ['-nF', 'safe'],
+  ['--select=record.offset', WHERE],
+  ['-n', 'record.offset > 39990'],
+])('gives for a long file what it gives for a pipe: %s %s', async (...words) => {
+  const text = `${MANY}{"mode":"safe" 1}\n${SAFE}\n\n${SAFE}`;
+  writeUnder(folder, 'many', text);
+  const piped = await winnow(['grep', ...words], text);
+  expect(piped.out).not.toBe('');
+  expect(await grep(...words, 'many')).toEqual({ ...piped, error: piped.error.replaceAll('(standard input)', 'many') });
+});
+
+it('with --fast, reports only the broken lines that may match', async () => {
+  writeUnder(folder, 'broken', `${MANY}{"mode":"idle"\n{"mode":"safe"\n`);
+  const { code, out, error } = await grep('-c', '--fast', WHERE, 'broken');
+  expect([code, out, error.match(/line \d+/g)]).toEqual([2, '20000\n', ['line 60002']]);
+});
+
+it('with --fast, warns of a wrong codec, with advice that works', async () => {
+  const [table, log] = await Promise.all([grep('--fast', WHERE, 'table.csv'), grep('--fast', 'a == "zz"', 'kafka')]);
+  expect(table).toMatchObject({ code: 1, error: expect.stringContaining('This looks like CSV') });
+  expect(log).toMatchObject({ code: 1, error: expect.stringMatching(/1 malformed\n.*give --validate all/) });
+  expect((await grep('--fast', '--validate=all', 'a == "zz"', 'kafka')).error).toContain('offset 2, byte 16');
+});
+
 it('prints matches of an open gzip pipe as they come, and leaves it after -m', async () => {
   const { child, next, ended } = started('-m2', WHERE);
   child.stdin.write(gzipSync(`${SAFE}\n`));

@@ -15,7 +15,7 @@ import type { Findings, Found, Search } from './grep-search.js';
 import { type LineSpan, textSpans } from './line-spans.js';
 import { BUDGETS, respond } from './responses.js';
 import { mayReadOffsets } from './scan-spans.js';
-import { CUT_STRIDE_BYTES, SPAN_PAGES_MAX, STRIDE_LINES } from './span-limits.js';
+import { CUT_STRIDE_BYTES, SPAN_BUDGETS, STRIDE_LINES } from './span-limits.js';
 
 export interface SpanRun {
   readonly options: GrepArguments;
@@ -85,7 +85,7 @@ async function pagesOf(
   const request: ScanRequest = {
     v: 1,
     ...BUDGETS,
-    pages: SPAN_PAGES_MAX,
+    ...SPAN_BUDGETS,
     source: { stream: 'file', topic: 'file' },
     partition_id: 0,
     segments: [{ format: 'ndjson', store, path, base_offset: 1, sealed: false }],

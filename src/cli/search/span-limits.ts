@@ -11,8 +11,8 @@ export const SPAN_STRIDES = 8;
 /** `winnow grep` holds a span's matches as objects. So short lines get a stride of about this many lines. */
 export const STRIDE_LINES = 8192;
 
-/** It also gives up a span with more pages, which would be four times as many lines as expected. */
-export const SPAN_PAGES_MAX = 256;
+/** Its pages are long, because each costs 0.5 ms. It gives up a span with eight times as many matches as expected lines. */
+export const SPAN_BUDGETS = { count: 32_768, pages: 16 } as const;
 
 /** How many bytes are searched for a cut: few at first, then enough for two lines of the default payload limit. */
 export const CUT_SEARCH_BYTES: readonly number[] = [4096, 64 * 1024, 2 * MIB];
