@@ -61,7 +61,7 @@ interface Side {
 const { values, positionals } = parseArgs({
   options: {
     mb: { type: 'string', default: '600' },
-    rounds: { type: 'string', default: '5' },
+    rounds: { type: 'string', default: '3' },
     python: { type: 'string', default: 'python3' },
   },
   allowPositionals: true,
@@ -113,17 +113,13 @@ function sidesOf({ expression, peers }: Case): Side[] {
     name: `DuckDB ${VERSIONS.duckdb}, given the field's type`,
     commandFor: (file) => duckdb(count(`read_json('${file}', ${columns})`)),
   });
-  add(VERSIONS.rg && VERSIONS.jq, {
-    name: `ripgrep ${VERSIONS.rg}, piped to jq ${VERSIONS.jq}`,
-    commandFor: (file) => [
-      'bash',
-      '-c',
-      'rg -F "$0" "$1" | jq -n "$2"',
-      `"${path.split('.').at(-1)}":"${text}"`,
-      file,
-      jq,
-    ],
-  });
+  // The second pattern leaves jq less to do, but misses a record with a space after the colon.
+  for (const pattern of [text, `"${path.split('.').at(-1)}":"${text}"`]) {
+    add(VERSIONS.rg && VERSIONS.jq, {
+      name: `ripgrep ${VERSIONS.rg} for \`${pattern}\`, piped to jq ${VERSIONS.jq}`,
+      commandFor: (file) => ['bash', '-c', 'rg -F "$0" "$1" | jq -n "$2"', pattern, file, jq],
+    });
+  }
   add(VERSIONS.rg, {
     name: 'ripgrep alone, which only finds the text',
     commandFor: (file) => ['rg', '-cF', `"${text}"`, file],
