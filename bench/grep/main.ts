@@ -102,7 +102,7 @@ function sidesOf({ expression, peers }: Case): Side[] {
   if (peers === undefined) return sides;
   const { path, text } = peers;
   const count = (source: string) => `SELECT count(*) FROM ${source} WHERE ${path} = '${text}'`;
-  const columns = `format = 'newline_delimited', columns = {${path.split('.')[0]}: '${peers.duckdb}'}`;
+  const columns = `format = 'newline_delimited', records = true, columns = {${path.split('.')[0]}: '${peers.duckdb}'}`;
   const jq = `reduce (inputs | select(.${path} == "${text}")) as $line (0; . + 1)`;
   const add = (version: string | undefined, side: Side) => version !== undefined && sides.push(side);
   add(VERSIONS.clickhouse, {
