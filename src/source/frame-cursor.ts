@@ -331,11 +331,15 @@ export class FrameCursor {
     const { rows, kernel, sieve } = this;
     const { at, end } = this.#loaded;
     const marks = this.#feed === null ? 0 : MARKS;
-    if (!rows.read(this.#reader, this.bytes, at, end, marks, this.#gapless.isChecked)) return false;
-    if (sieve !== null && this.#siftsRows) {
-      kernel!.useSieve(sieve);
-      kernel!.exports.siftRows(rows.count);
+    const { isChecked } = this.#gapless;
+    if (!this.#siftsRows || !sieve?.image) return rows.read(this.#reader, this.bytes, at, end, marks, isChecked);
+    // The sieve may validate all that it is given, which is wasted if the scan stops. So it gets little at a time.
+    for (let bytes = INLINE_CHUNK_BYTES; ; bytes *= 2) {
+      if (rows.read(this.#reader, this.bytes, at, Math.min(end, at + bytes), marks, isChecked)) break;
+      if (at + bytes >= end) return false;
     }
+    kernel!.useSieve(sieve);
+    kernel!.exports.siftRows(rows.count);
     return true;
   }
 

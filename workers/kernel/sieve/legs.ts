@@ -36,11 +36,10 @@ let triesLeft: i32 = 0;
 /** Teddy's buckets for 32 places. */
 const FOUND: usize = memory.data(32, 16);
 
-/** True if `start`…`end` may hold a probe of the leg. */
-export function mayHold(leg: usize, start: usize, end: usize): bool {
+/** True if `start`…`end` may show a probe of the leg. If not, `mayHide` has the last word. */
+export function mayShow(leg: usize, start: usize, end: usize): bool {
   triesLeft = 64 + <i32>((end - start) >> 4);
-  const isFound = load<u32>(leg, 8) == load<u32>(leg, 12) ? findAny(leg, start, end) : findOne(leg, start, end);
-  return isFound || (load<u32>(leg, 4) != 0 && mayHide(leg, start, end));
+  return load<u32>(leg, 8) == load<u32>(leg, 12) ? findAny(leg, start, end) : findOne(leg, start, end);
 }
 
 function findOne(leg: usize, start: usize, end: usize): bool {
@@ -160,7 +159,8 @@ function isDigit(at: usize): bool {
 }
 
 /** True if JSON has a `\u` escape for a character of a probe, or CBOR a text in chunks (7f, then the head of a text). */
-function mayHide(leg: usize, start: usize, end: usize): bool {
+export function mayHide(leg: usize, start: usize, end: usize): bool {
+  if (load<u32>(leg, 4) == 0) return false;
   const isJson = load<u32>(leg, 4) == JSON_ESCAPE;
   const first = i8x16.splat(isJson ? 0x5c : 0x7f);
   for (let at = start; at < end; at += 64) {

@@ -13,9 +13,9 @@
 import { copySpan } from '../byte-spans';
 import { FRAME_END_AT, MARKS_AT, PAYLOAD_END_AT, PAYLOAD_START_AT } from '../frames';
 import { isEntry } from '../headers';
-import { mapPayload } from '../json/json-bitmaps';
+import { hasBackslash, mapPayload } from '../json/json-bitmaps';
 import { SIEVE_AT, WINDOW_AT } from '../layout';
-import { mayHold } from './legs';
+import { mayHide, mayShow } from './legs';
 
 /** `src/core/record/record-marks.ts`. */
 export const MARK_RULED_OUT: u8 = 16;
@@ -65,16 +65,17 @@ export function rulesOut(payload: usize, end: usize, headers: usize, headersEnd:
   if (end - payload > <usize>load<u32>(SIEVE_AT, 8)) return false;
   const envelope = envelopeOf(payload, end, readNames(headers, headersEnd, isStored));
   if (envelope == 0) return false;
-  if (holds(load<u32>(envelope, 32), payload, end) && holds(load<u32>(envelope, 36), payload, end)) return false;
+  let leg = SIEVE_AT + <usize>load<u32>(envelope, 32);
+  if (mayShow(leg, payload, end)) {
+    leg = SIEVE_AT + <usize>load<u32>(envelope, 36);
+    if (leg == SIEVE_AT || mayShow(leg, payload, end)) return false;
+  }
   if (siftsAllHeaders() && mayBeInHeaders(headers, headersEnd)) return false;
   const depth = load<i32>(SIEVE_AT, 4);
-  if (depth == 0) return ++unvalidated % SAMPLE_EVERY != 0;
+  if (depth == 0) return !mayHide(leg, payload, end) && ++unvalidated % SAMPLE_EVERY != 0;
   const datum = payload + <usize>load<u32>(envelope, 40);
-  return (load<u8>(datum) & 0xdf) == 0x5b && mapPayload(datum, end, depth);
-}
-
-function holds(leg: u32, start: usize, end: usize): bool {
-  return leg == 0 || mayHold(SIEVE_AT + <usize>leg, start, end);
+  if ((load<u8>(datum) & 0xdf) != 0x5b || !mapPayload(datum, end, depth)) return false;
+  return !hasBackslash || !mayHide(leg, payload, end);
 }
 
 /** True for `agdx.ct`, `agdx.sid` and the keys in `src/core/record/schema-headers.ts`, and for a few others. */
@@ -144,7 +145,8 @@ function mayBeInHeaders(start: usize, end: usize): bool {
       return true;
     at = pastField(value, end);
   }
-  return start < end && holds(load<u32>(SIEVE_AT, 16), start, end);
+  const leg = SIEVE_AT + <usize>load<u32>(SIEVE_AT, 16);
+  return mayShow(leg, start, end) || mayHide(leg, start, end);
 }
 
 /** True for a header that names the key's schema, and for a key that begins like a prefix and is no small long. */
