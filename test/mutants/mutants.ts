@@ -57,14 +57,14 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'a record is foreign only if it names another codec',
       file: 'src/filter/engine/record.ts',
-      from: 'record.contentType >= 0 && ((this.foreignCodes >> record.contentType) & 1) === 1',
-      to: 'record.contentType >= 0',
+      from: 'contentType >= 0 && ((this.foreignCodes >> contentType) & 1) === 1',
+      to: 'contentType >= 0',
     },
     {
       rule: 'the prefilter keeps the filters that must see a faulty record',
       file: 'src/filter/engine/prefilter.ts',
-      from: 'if (this.record.fault !== NO_REASON) this.add(branch.filters);',
-      to: 'if (this.record.fault !== NO_REASON) return;',
+      from: 'source.load()) this.follow(branch); else this.add(branch.filters);',
+      to: 'source.load()) this.follow(branch);',
     },
     {
       rule: 'a batch never drops a mismatch that should be delivered',
@@ -326,14 +326,14 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     },
     {
       rule: 'the sieve never drops a match that is written with escapes',
-      file: 'workers/kernel/sieve/legs.ts',
-      from: 'isFound || (load<u32>(leg, 4) != 0 && mayHide(leg, start, end))',
-      to: 'isFound',
+      file: 'workers/kernel/sieve/sieve.ts',
+      from: 'return !hasBackslash || !mayHide(leg, payload, end);',
+      to: 'return true;',
     },
     {
       rule: 'with `all`, the sieve rules out only valid payloads',
       file: 'workers/kernel/sieve/sieve.ts',
-      from: '&& mapPayload(datum, end, depth)',
+      from: '|| !mapPayload(datum, end, depth)',
       to: '',
     },
   ],

@@ -1,16 +1,16 @@
 /** The sieve loses no record and hides no fault that counts, on random filters and hostile logs in every codec. */
 import { describe, expect, it } from 'vitest';
 import { PAYLOAD_CODECS } from '../../../src/core/codecs.js';
-import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../../support/fuzz-mode.js';
 import { runSieveTrials, type Spread } from '../../support/sieve/trial.js';
 
-const RULED_OUT = fuzzScale(10_000, 1_000_000);
+const RULED_OUT = fuzzScale(15_000, 1_000_000);
 /** Some random filters have no probes, and the sieve first has to learn, so it rules out about a quarter. */
 const EXAMINED_MAX = 10 * RULED_OUT + 10_000;
 
 describe('scans and fetches with a sieve', FUZZ_SUITE, () => {
-  // `npm test` takes the first and the last: `json` and `auto`.
-  it.each(fuzzSample(PAYLOAD_CODECS, PAYLOAD_CODECS.length - 1))('agree with the oracle in %s', (codec) => {
+  // `auto` has JSON, Avro and Protobuf in one log.
+  it.each(testSize === 'quick' ? (['auto'] as const) : PAYLOAD_CODECS)('agree with the oracle in %s', (codec) => {
     const isEnough = ({ ruledOut, examined }: Spread): boolean => ruledOut > RULED_OUT || examined > EXAMINED_MAX;
     const { ruledOut, delivered } = runSieveTrials(codec, fuzzSeed(1), isEnough);
     expect(ruledOut).toBeGreaterThan(RULED_OUT);

@@ -33,27 +33,30 @@ export const TIME_TEXT = '2031-03-09T14:15:16Z';
 
 /** Short and long, with every kind of escape, and like what schemas and codecs add: symbols, names, defaults, digits. */
 const WORDS = [
-  ...['safe', 'safe', 'lock', 'Lock.raised', 'kiss', 'K', 'on', 'ΟΔΟΣ', '🚢', 'été', ' ', ''],
-  ...['"quoted\\"', 'line\nbreak', 'application/json', '/', 'a/b', '\u0000\u001f', '\\u0073', 'a\uFFFDb', '\u007f`'],
-  ...['PAID', 'AID', 'OTHER', 'north', 'sku', 'type', 'data', 'true', '17', '-3', '2.5', TIME_TEXT, '09T14'],
-  ...[23, 24, 31, 32, 33, 64, 130, 256].map((length) => 'a text of some length, '.repeat(12).slice(0, length)),
-];
+  ['safe', 'safe', 'lock', 'Lock.raised', 'kiss', 'K', 'on', 'ΟΔΟΣ', '🚢', 'été', ' ', ''],
+  ['"quoted\\"', 'line\nbreak', 'application/json', '/', 'a/b', '\u0000\u001f', '\\u0073', 'a\uFFFDb', '\u007f`'],
+  ['PAID', 'AID', 'OTHER', 'north', 'sku', 'type', 'data', 'true', '17', '-3', '2.5', TIME_TEXT, '09T14'],
+  [23, 24, 31, 32, 33, 64, 130, 256].map((length) => 'a text of some length, '.repeat(12).slice(0, length)),
+].flat();
 
 const NUMBERS = ['0', '0', '5', '5', '-5', '100', '2.5', '-0.5', '999999999999999', '9007199254740992'];
 
 /** Every schema has these. Only the reader schema has `c`. */
 const TEXT_PLACES: readonly Place[] = [
-  ...[['a'], ['a'], ['a'], ['b'], ['status'], ['c']],
-  ...[
-    ['inner', 'a'],
-    ['tags', 0],
-    ['attrs', 'k'],
-    ['attrs', '0'],
-    ['attrs', 'k"/y'],
-    ['attrs', 'é🚢'],
-    ['attrs', 'a key that is longer than one vector of the kernel'],
-    ['items', 0, 'sku'],
-  ],
+  ['a'],
+  ['a'],
+  ['a'],
+  ['b'],
+  ['status'],
+  ['c'],
+  ['inner', 'a'],
+  ['tags', 0],
+  ['attrs', 'k'],
+  ['attrs', '0'],
+  ['attrs', 'k"/y'],
+  ['attrs', 'é🚢'],
+  ['attrs', 'a key that is longer than one vector of the kernel'],
+  ['items', 0, 'sku'],
 ];
 const NUMBER_PLACES: readonly Place[] = [['n'], ['n'], ['x'], ['inner', 'n'], ['items', 0, 'qty'], ['sizes', 0]];
 
@@ -135,7 +138,14 @@ function nearNumber(random: Seeded, { numbers }: Theme): Spelled {
     `${value * 1000}e-3`,
     // These round to the value, or to 0.
     `${Math.trunc(value) - Math.sign(value)}.${'9'.repeat(20)}`,
-    ...['-0', '-0.0', '1e-400', `0.${'0'.repeat(400)}1`, '18446744073709551621', '9007199254740993', '-1e300'],
+    '-0',
+    '-0.0',
+    '1e-400',
+    `0.${'0'.repeat(400)}1`,
+    // These are too large for the kernel's search.
+    '18446744073709551621',
+    '9007199254740993',
+    '-1e300',
   ];
   return new Spelled(random.chance(0.4) ? String(value) : random.pick(spellings));
 }

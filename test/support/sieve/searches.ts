@@ -37,10 +37,10 @@ export function wantedText(text: string, more: Partial<Wanted> = {}): Wanted {
 const WORDS = ['a', 'b', 'ab', 'aba', 'bab', 'aaab', 'é', 'ab'.repeat(8), `${'a'.repeat(31)}b`, `${'a'.repeat(40)}b`];
 /** Broken payloads matter most here, because only for them the obvious search decides a verdict. */
 const PARTS = [
-  ...['"', '"', ':', ' ', '\n', '"a":', '"b" : ', '"ab":"', 'A', 'B', 'null', 'n', 'true', ','],
-  ...['-', '0', '4', '5', '6', '.', '.9', '.99999999999999999999', 'e', 'E-1', '+', '1234567890123456'],
-  ...['\\', '\\u', '\\u0061', '\\u00E9', '\\u007a', '\0', '\x01', '\x02', '\x04', '\x7f'],
-];
+  ['"', '"', ':', ' ', '\n', '"a":', '"b" : ', '"ab":"', 'A', 'B', 'null', 'n', 'true', ','],
+  ['-', '0', '4', '5', '6', '.', '.9', '.99999999999999999999', 'e', 'E-1', '+', '1234567890123456'],
+  ['\\', '\\u', '\\u0061', '\\u00E9', '\\u007a', '\0', '\x01', '\x02', '\x04', '\x7f'],
+].flat();
 
 function randomWanted(random: Seeded): Wanted {
   const [text, key] = [random.pick(WORDS), random.pick(WORDS)];

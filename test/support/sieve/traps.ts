@@ -47,7 +47,11 @@ export interface Trap {
   /** `selected`, `ruled out`, or the reason for which it is left out or stops the filter. */
   readonly verdict: string;
   /** Without `isFirst`, one dull record leads the scan, because the first line of a file never meets the sieve. */
-  readonly more?: Omit<LogRecord, 'payload'> & { readonly dull?: string; readonly isFirst?: boolean };
+  readonly more?: Omit<LogRecord, 'payload'> & {
+    readonly dull?: string;
+    readonly dullHeaders?: LogRecord['headers'];
+    readonly isFirst?: boolean;
+  };
 }
 
 function trapsIn(
@@ -68,6 +72,7 @@ const SAFE = 'a == "safe"';
 const LONG = 'x'.repeat(200);
 const [SELECTED, RULED_OUT] = ['selected', 'ruled out'];
 const exact = (text: string): FilterEntry => ({ filter_text: text, validate: 'all' });
+const IN_HEADER = [['__value_schema_id', bytesOf('00 00000001')]] as const;
 const laser = (expr: object): FilterEntry => ({
   dialect: 'laser',
   filter_text: JSON.stringify({ v: 1, evaluator_version: 1, codec: 'json', expr }),
@@ -134,6 +139,7 @@ export const TRAPS: readonly Trap[] = [
     ['another content type', SAFE, '{}', 'foreign_codec', { headers: [['agdx.ct', 3]] }],
   ]),
   ...trapsIn('json', [
+    ['an escape in the value, under `all`', exact(SAFE), '{"a":"\\u0073afe"}', SELECTED],
     ['a broken payload, under `all`', exact(SAFE), '{"a":"zq"', 'stops malformed'],
     ['a deep payload, under `all`', exact(SAFE), `${'['.repeat(200)}${']'.repeat(200)}`, 'stops too_deep'],
     ['a mismatch in one branch, under `all`', exact('a.endsWith("safe") || n > 5'), '{"a":1,"n":0}', 'type_mismatch'],
@@ -141,6 +147,13 @@ export const TRAPS: readonly Trap[] = [
   ]),
   ...trapsIn('auto', [
     ['an infinite number', 'n > 5', '{"n":Infinity}', SELECTED],
+    [
+      'JSON under a header that names Avro',
+      SAFE,
+      ' {"a":"safe"}',
+      SELECTED,
+      { headers: IN_HEADER, dullHeaders: IN_HEADER, dull: '\x04zq' },
+    ],
     ['an enum among JSON', SAFE, '\0\0\0\0\x02\x02', SELECTED],
     ['an enum in the key', 'search("safe")', '{}', SELECTED, { key: bytesOf('00 00000002 02') }],
     ['JSON among bare Avro', { filter_text: SAFE, schema_refs: [1] }, '{"a":"safe"}', SELECTED, { dull: '\x04zq' }],
@@ -209,8 +222,9 @@ export function verdictOn({ codec, filter, payload, more = {} }: Trap, format: S
     codec === 'json' || codec === 'auto' ? Buffer.from(text) : bytesOf(text);
   const given: FilterEntry = typeof filter === 'string' ? { filter_text: filter } : filter;
   const entry = { ...(given['dialect'] !== 'laser' && { dialect: 'cel', codec }), validate: 'candidates', ...given };
-  const dull = Array<LogRecord>(DULL_RECORDS).fill({ payload: encode(more.dull ?? DULL[codec]) });
-  const traps = Array<LogRecord>(COPIES).fill({ ...more, payload: encode(payload) });
+  const usual = { payload: encode(more.dull ?? DULL[codec]), headers: more.dullHeaders ?? [] };
+  const dull = Array.from({ length: DULL_RECORDS }, () => usual);
+  const traps = Array.from({ length: COPIES }, () => ({ ...more, payload: encode(payload) }));
   // The first scan wakes the sieve, which the worker keeps for the second.
   worker.scan([entry], segmentOf(format, dull));
   const before = more.isFirst === true ? [] : dull.slice(0, 1);

@@ -117,9 +117,6 @@ function isAccepted(worker: TrialWorker, filter: FilterEntry): boolean {
   }
 }
 
-/** The reasons that only a look into the payload shows. */
-const IN_PAYLOAD = ['malformed', 'too_deep', 'too_large', 'type_mismatch'];
-
 /** The oracle's outcomes for one filter, and what follows from them. */
 class Judged {
   readonly hasFaults: boolean;
@@ -159,23 +156,27 @@ class Judged {
     const wanted = this.resultUpTo(end);
     const difference = this.firstDifference(result, wanted);
     if (difference !== undefined) return difference;
-    const unseen = IN_PAYLOAD.map((reason) => (wanted.leftOut[reason] ?? 0) - (result.leftOut[reason] ?? 0));
-    if (unseen.some((count) => count < 0) || unseen.reduce((sum, count) => sum + count) > result.unvalidated)
-      return `faults are neither counted nor unvalidated: ${differing(result, wanted)}`;
-    const fixedPart = ({ leftOut, ...counts }: PassResult): PassResult => ({
-      ...counts,
-      leftOut: Object.fromEntries(Object.entries(leftOut).filter(([reason]) => !IN_PAYLOAD.includes(reason))),
-      dropped: 0,
-      unvalidated: 0,
-    });
-    return differing(fixedPart(result), fixedPart(wanted));
+    // The result may lack those of the oracle's reasons that aren't evident, if it says that it didn't validate.
+    const least = noResult();
+    for (let offset = 0; offset < end; offset++) if (this.isEvident(offset)) countLeftOut(least, this.reasonAt(offset));
+    let unseen = 0;
+    for (const reason of Object.keys({ ...wanted.leftOut, ...result.leftOut })) {
+      const [low = 0, count = 0, high = 0] = [least, result, wanted].map(({ leftOut }) => leftOut[reason]);
+      unseen += count < Math.min(low, high) || count > high ? Infinity : high - count;
+    }
+    if (unseen > result.unvalidated) return `leaves out other records: ${differing(result, wanted)}`;
+    const open = { leftOut: {}, dropped: 0, unvalidated: 0 };
+    return differing({ ...result, ...open }, { ...wanted, ...open });
   }
 
-  /** True if a fault shows without reading the payload. */
+  /** True if the record's reason shows without decoding its payload or key. */
   private isEvident(offset: number): boolean {
-    const { payload, hasBrokenHeaders = false } = this.records[offset]!;
-    const isBrokenBlock = hasBrokenHeaders && this.filter.heedsHeaders;
-    return isBrokenBlock || (payload?.length ?? 0) > PAYLOAD_BYTES_MAX || !IN_PAYLOAD.includes(this.reasonAt(offset));
+    const { payload, key, hasBrokenHeaders = false } = this.records[offset]!;
+    const reason = this.reasonAt(offset);
+    if (reason === 'malformed') return hasBrokenHeaders && this.filter.heedsHeaders;
+    if (reason === 'too_large') return (payload?.length ?? 0) > PAYLOAD_BYTES_MAX;
+    if (reason === 'unknown_schema') return key === undefined;
+    return reason !== 'too_deep' && reason !== 'type_mismatch';
   }
 
   /** What the filter gives if it stops at `end`, and drops every fault before that which it doesn't pass. */
@@ -219,6 +220,6 @@ class Judged {
 }
 
 function differing(result: PassResult, wanted: PassResult): string | undefined {
-  const [given, expected] = [result, wanted].map(({ delivered: _, ...counts }) => counts);
+  const [given, expected] = [result, wanted].map((counts) => ({ ...counts, delivered: undefined }));
   return isDeepStrictEqual(given, expected) ? undefined : `${JSON.stringify(given)}, not ${JSON.stringify(expected)}`;
 }
