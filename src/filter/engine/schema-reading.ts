@@ -23,7 +23,14 @@ import type { FamilySchema } from './deps.js';
 import type { PayloadValues } from './payload-values.js';
 import type { ProgramRecord } from './record.js';
 import type { SchemaWalks } from './schema-walks.js';
-import { ANY_BYTE, CONTAINER_START, type Envelope, NEITHER_PREFIX_NOR_JSON, NO_PREFIX } from './sieve/envelope.js';
+import {
+  ANY_BYTE,
+  CONTAINER_START,
+  type Envelope,
+  NEITHER_PREFIX_NOR_JSON,
+  NO_JSON_OBJECT,
+  NO_PREFIX,
+} from './sieve/envelope.js';
 
 const OPEN_OBJECT = 0x7b;
 const OPEN_ARRAY = 0x5b;
@@ -108,7 +115,9 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema> {
     else if (this.onlyId !== NO_ID) schema = names.schemaOf(this.onlyId);
     if (typeof schema === 'number' || (schema !== null && walks.of(schema) === null)) return null;
     if (schema === null) return { encoding: 'json', datumStart, allows: datumStart > start ? ANY_BYTE : NO_PREFIX };
-    const bare = readJson !== null ? NEITHER_PREFIX_NOR_JSON : isLenient ? NO_PREFIX : ANY_BYTE;
+    let bare = readJson !== null ? NEITHER_PREFIX_NOR_JSON : isLenient ? NO_PREFIX : ANY_BYTE;
+    // Such a payload gets no second try, so it may begin like a prefix, as Avro does with a null first field.
+    if (record.schemaId === NO_ID && inHeader === NO_REASON) bare = readJson !== null ? NO_JSON_OBJECT : ANY_BYTE;
     return {
       encoding: schema.family,
       schema,

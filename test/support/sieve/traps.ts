@@ -147,6 +147,7 @@ export const TRAPS: readonly Trap[] = [
   ]),
   ...trapsIn('auto', [
     ['an infinite number', 'n > 5', '{"n":Infinity}', SELECTED],
+    ['Avro that begins with 0', SAFE, '\0', RULED_OUT, { headers: IN_HEADER, dullHeaders: IN_HEADER, dull: '\x04zq' }],
     [
       'JSON under a header that names Avro',
       SAFE,

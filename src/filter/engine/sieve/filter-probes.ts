@@ -1,5 +1,5 @@
 /** One filter's part in a sieve: its legs as probes for the current record, and whether that record lacks them. */
-import { PRINT_WORK } from '../../../core/limits/expression-limits.js';
+import { FILTER_WORK_MAX, PRINT_WORK } from '../../../core/limits/expression-limits.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../core/limits/limits.js';
 import { type Reason, UNKNOWN_SCHEMA } from '../../../core/record/verdict.js';
 import { forEachLeaf, limitsFor, type LoweredFilter, sourcesOf } from '../../ir.js';
@@ -79,8 +79,10 @@ export class FilterProbes {
     if (envelope === null) return false;
     // The text may be in a key whose schema is unknown.
     const mayBeBeside = fault === UNKNOWN_SCHEMA || headersEnd - headersStart > this.headerBytesMax;
-    const holds = (probes: readonly Probe[], encoding: Encoding, start: number, end: number): boolean =>
-      holdsSome(probes, encoding, Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start));
+    const holds = (probes: readonly Probe[], encoding: Encoding, start: number, end: number): boolean => {
+      this.record.work = Math.min(this.record.work + probes.length * (end - start), FILTER_WORK_MAX);
+      return holdsSome(probes, encoding, Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start));
+    };
     if (this.inHeaders.length > 0 && (mayBeBeside || holds(this.inHeaders, 'json', headersStart, headersEnd)))
       return false;
     return this.legsIn(envelope).some((leg) => !holds(leg, envelope.encoding, payloadStart, payloadEnd));

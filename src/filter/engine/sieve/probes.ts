@@ -7,7 +7,7 @@
  */
 import type { PayloadCodec } from '../../../core/codecs.js';
 import { SoughtText } from '../../text/sought-text.js';
-import { LiteralSearch, LOWER_ASCII, SAME_BYTES } from '../../text/text-search.js';
+import { LiteralSearch, LOWER_ASCII } from '../../text/text-search.js';
 import type { Wanted, WantedText } from './legs.js';
 
 export type Encoding = Exclude<PayloadCodec, 'auto'>;
@@ -99,6 +99,7 @@ function lengthEnds(length: number, encoding: Exclude<Encoding, 'json' | 'text'>
 }
 
 const NULL_START = 0x6e;
+const LETTER_U = 0x75;
 const COLON = 0x3a;
 const BACKSLASH = 0x5c;
 const CBOR_CHUNKS = 0x7f;
@@ -108,17 +109,15 @@ export function holdsSome(probes: readonly Probe[], encoding: Encoding, bytes: B
   return probes.some((probe) => holds(probe, bytes)) || mayHide(probes, encoding, bytes);
 }
 
-const SEARCHES = new WeakMap<Probe, LiteralSearch>();
-
 function holds(probe: Probe, bytes: Buffer): boolean {
   const { afterKey, afterLength, range } = probe;
-  if (!SEARCHES.has(probe))
-    SEARCHES.set(probe, new LiteralSearch(probe.bytes, probe.ignoresCase ? LOWER_ASCII : SAME_BYTES));
+  // Only a `search` ignores case, and its probe has no neighbours to check.
+  if (probe.ignoresCase) return new LiteralSearch(probe.bytes, LOWER_ASCII).test(bytes, 0, bytes.length);
   // The kernel gives up no later than this.
   for (let from = 0, triesLeft = 64 + (bytes.length >> 4); triesLeft >= 0; triesLeft--) {
-    const past = SEARCHES.get(probe)!.endOfFirst(bytes, from, bytes.length);
-    if (past < 0) return false;
-    const at = past - probe.bytes.length;
+    const at = bytes.indexOf(probe.bytes, from);
+    if (at < 0) return false;
+    const past = at + probe.bytes.length;
     if (afterKey ? isAfterKey(afterKey, bytes, at) : range ? isBeforeNumber(range, bytes, past) : true) {
       if (afterLength === undefined || afterLength.includes(bytes[at - 1]!)) return true;
     }
@@ -152,12 +151,23 @@ function skipSpace(bytes: Buffer, at: number, step: number): number {
   return at;
 }
 
+const HEX_DIGITS = Array.from({ length: 256 }, (_, byte) => Number.parseInt(String.fromCharCode(byte), 16));
+
 function mayHide(probes: readonly Probe[], encoding: Encoding, bytes: Buffer): boolean {
-  if (encoding === 'cbor') return bytes.some((byte, at) => byte === CBOR_CHUNKS && bytes[at + 1]! >> 5 === 3);
-  if (encoding !== 'json' || !bytes.includes(BACKSLASH)) return false;
-  const characters = new Set(probes.flatMap((probe) => probe.characters!.split('')));
-  for (const [, digits] of bytes.toString('latin1').matchAll(/\\u([\da-fA-F]{4})/g)) {
-    if (characters.has(String.fromCharCode(Number.parseInt(digits!, 16)))) return true;
+  const first = encoding === 'json' ? BACKSLASH : encoding === 'cbor' ? CBOR_CHUNKS : undefined;
+  if (first === undefined || !bytes.includes(first)) return false;
+  const characters = probes.flatMap((probe) => probe.characters?.split('') ?? []);
+  const codes = new Set(characters.map((character) => character.charCodeAt(0)));
+  for (let at = 0; at < bytes.length; at++) {
+    if (bytes[at] !== first) continue;
+    if (first === CBOR_CHUNKS ? bytes[at + 1]! >> 5 === 3 : codes.has(escapedCode(bytes, at))) return true;
   }
   return false;
+}
+
+/** Returns NaN unless a `\u` escape begins here. */
+function escapedCode(bytes: Buffer, at: number): number {
+  let code = bytes[at + 1] === LETTER_U && at + 6 <= bytes.length ? 0 : NaN;
+  for (let digit = at + 2; digit < at + 6 && code >= 0; digit++) code = 16 * code + HEX_DIGITS[bytes[digit]!]!;
+  return code;
 }
