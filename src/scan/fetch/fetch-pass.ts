@@ -191,7 +191,7 @@ class FetchPass implements FetchPlace {
       }
       output.take(program.evaluate(filter));
       if (output.end !== null) program.setActive(filter, false);
-      control.evaluatedOn(frameBytes);
+      control.evaluatedOn(frameBytes, program.work);
     }
     this.examined += 1;
     this.unvalidated += program.unvalidated;
