@@ -19,6 +19,12 @@ import { CONTROL_CANCEL, CONTROL_LARGE_RECORD, type SliceBounds } from './task.j
 const RECORDS_BETWEEN_CHECKS = 32;
 const BYTES_BETWEEN_CHECKS = 256 * 1024;
 
+/**
+ * How many times its time bound a slice may last while nobody waits. Going back to the main thread costs up to a
+ * millisecond, and a task that arrives still gets the worker at the next check.
+ */
+const SLICES_IN_A_ROW = 4;
+
 /** Go on. */
 export const CHECK_GO_ON = 0;
 /** The slice has used up its bounds: hand the turn back. */
@@ -38,7 +44,7 @@ export interface ControlOptions {
   /** Defaults to RECORDS_BETWEEN_CHECKS. Tests check more often. */
   readonly recordsBetweenChecks?: number;
   /**
-   * Called when a slice has used up its records or bytes but still has time. Returns true if the next slice may follow
+   * Called when a slice has used up one of its bounds. Returns true if the next slice may follow
    * at once, because no task waits for the worker and there is nothing to send. Defaults to never.
    */
   readonly mayGoOn?: () => boolean;
@@ -157,10 +163,12 @@ export class SliceControl {
     if (Atomics.load(this.cells, CONTROL_CANCEL) !== 0) return CHECK_CANCELLED;
     const nowMs = this.clock.nowMs();
     if (nowMs >= this.deadlineAtMs) return CHECK_DEADLINE;
-    const isLate = nowMs - this.startedAtMs >= this.timeMaxMs;
-    const goesOn = this.isFull && !isLate && !this.isEnded && this.mayGoOn();
+    const elapsedMs = nowMs - this.startedAtMs;
+    const isUsedUp = this.isFull || elapsedMs >= this.timeMaxMs;
+    const mayGoOn = isUsedUp && !this.isEnded && elapsedMs < SLICES_IN_A_ROW * this.timeMaxMs && this.mayGoOn();
+    if (isUsedUp && !mayGoOn && this.hasMoved) return CHECK_SLICE_OVER;
+    const goesOn = mayGoOn && this.isFull;
     if (goesOn) this.goOn();
-    if ((this.isFull || isLate) && this.hasMoved) return CHECK_SLICE_OVER;
     // If the bounds were extended, check again after one record so that the read-ahead size is updated.
     this.checkAtRecords = this.records + (goesOn ? 1 : this.recordsBetweenChecks);
     this.checkAtBytes = this.bytes + BYTES_BETWEEN_CHECKS;
