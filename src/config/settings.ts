@@ -133,7 +133,11 @@ export const SETTINGS = {
   slice: {
     records_max: integer(4096, { min: 1, max: 1_000_000, doc: 'Most records in one slice.' }),
     bytes_max: size('1 MiB', { min: '1 KiB', max: '64 MiB', doc: 'Most stored bytes in one slice.' }),
-    time_max: duration('10ms', { min: '1ms', max: '1s', doc: 'Time after which a slice ends.' }),
+    time_max: duration('10ms', {
+      min: '1ms',
+      max: '1s',
+      doc: 'Time after which a slice ends. If no task waits, it may take four times as long.',
+    }),
     kill_after: duration('2s', {
       min: '10ms',
       max: '60s',

@@ -43,13 +43,15 @@ describe('slices that nobody waits behind', () => {
     expect(recordsOfSlices(result)).toEqual([6, 2, 1]);
   });
 
-  test('end when the time of one slice is used up', () => {
-    const clock = new SteppingClock(1);
-    const result = scanned([newRunner({ ...alone, clock })], request(NINE), {
-      ...pairs({ bounds: { recordsMax: 1, bytesMax: 2 ** 26, timeMaxMs: 4 } }),
-    });
-    expect(result.slices).toBeGreaterThan(1);
-    expect(recordsOfSlices(result)[0]).toBeLessThan(5);
+  test('end when the time of four slices is used up, or that of one if somebody waits', () => {
+    const firstSlice = (isAwaited, timeMaxMs) => {
+      const runner = newRunner({ ...alone, isAwaited, clock: new SteppingClock(1) });
+      const bounds = { recordsMax: 100, bytesMax: 2 ** 26, timeMaxMs };
+      return recordsOfSlices(scanned([runner], request([...NINE, ...NINE, ...NINE]), { bounds }))[0];
+    };
+    expect(firstSlice(() => true, 4)).toBeLessThan(5);
+    expect(firstSlice(() => false, 4)).toBe(firstSlice(() => true, 16));
+    expect(firstSlice(() => false, 4)).toBeLessThan(17);
   });
 
   test('end with a slice that filled a page, so that it leaves', () => {
