@@ -43,8 +43,7 @@ export function buildBlock(
   const endsAtMs = clock.nowMs() + BLOCK_WORK_MS_MAX;
   const { frame } = cursor;
   const mark: CursorMark = startMark();
-  let isRecording = true;
-  while (clock.nowMs() < endsAtMs) {
+  for (let isRecording = true; ;) {
     cursor.saveNext(mark);
     const status = cursor.next();
     if (status !== CURSOR_FRAME && status !== CURSOR_SKIPPED) break;
@@ -62,7 +61,12 @@ export function buildBlock(
       isRecording = recorder.add(frame, cursor.framePosition);
     }
     if (cursor.nextPosition >= source.length) break;
-    const next = Math.floor(cursor.nextPosition / columns.spanBytes);
+    // A block that runs out of time stays short. The next build reads past the rest of its span.
+    const next = Math.max(
+      Math.floor(cursor.nextPosition / columns.spanBytes),
+      index + Number(clock.nowMs() >= endsAtMs),
+    );
+    if (next * columns.spanBytes >= source.length) break;
     if (next > index) return { made: made(), next: { segmentKey: keyed.segmentKey, index: next, leadIn: mark } };
   }
   return { made: made() };

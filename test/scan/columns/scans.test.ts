@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { FILE_SETTLED_MS } from '../../../src/scan/columns/limits.js';
+import { BLOCK_WORK_MS_MAX, FILE_SETTLED_MS } from '../../../src/scan/columns/limits.js';
 import { longTest } from '../../support/long-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { kafkaReader } from '../../../src/segment/kafka/reader.js';
@@ -117,6 +117,19 @@ describe('columns', () => {
     scan();
     writeFileSync(join(folder, 'a.log'), segmentOf(PAYLOADS.with(7, PAYLOADS[3500]!).with(3500, PAYLOADS[7]!)));
     expect(scan()).toMatchObject({ stale: 1, skipped: 0, pages: [{ offsets: [7, 500, 1500, 2500], examined: 4000 }] });
+  });
+
+  it('are made for the rest of a segment after a block has run out of time', () => {
+    const { stage, scan } = staged();
+    const members = { max_examined: 1, filters: [{ id: 'f', filter: filterText() }] };
+    stage.with(requestOf([{ store: 'data', path: 'a.log', sealed: true }], members));
+    vi.spyOn(stage.clock, 'nowMs').mockReturnValueOnce(-BLOCK_WORK_MS_MAX);
+    stage.build(Infinity);
+    expect(stage.blocks.size).toBe(6);
+    const second = scan();
+    expect(second).toMatchObject(FOUND);
+    expect(second.skipped).toBeGreaterThan(3000);
+    expect(second.skipped).toBeLessThan(3500);
   });
 
   it('are ignored if their bytes are no block', () => {

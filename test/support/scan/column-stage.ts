@@ -11,7 +11,7 @@ import type { SliceRunner } from '../../../src/scan/slice.js';
 import type { BlockTask } from '../../../src/scan/task.js';
 import { Stores } from '../../../src/source/files/store.js';
 import { newKernel } from '../kernel.js';
-import { newRunner, scan, type ScanOptions } from './scan-harness.js';
+import { newRunner, scan, type ScanOptions, SteppingClock } from './scan-harness.js';
 
 const keyOf = ({ segmentKey, index }: BlockName) => `${segmentKey} ${index}`;
 const KERNELS = [newKernel(), undefined];
@@ -41,6 +41,7 @@ export class ColumnStage {
   readonly blocks = new Map<string, Uint8Array>();
   readonly stores: Stores;
   readonly totals = { skipped: 0, stale: 0, bytesRead: 0 };
+  readonly clock = new SteppingClock(0);
   /** The time of day. By default every file has settled. */
   unixMs = Infinity;
   /** Set it to mimic a file system whose change times can't be trusted. */
@@ -59,6 +60,7 @@ export class ColumnStage {
     const blocks = { epoch: 0, read: (name: BlockName) => this.blocks.get(keyOf(name)) };
     const columns = { blocks, spanBytes, wallClock: { unixMs: () => this.unixMs }, isAllowed: () => true };
     const deps = {
+      clock: this.clock,
       openSegment,
       schemas,
       schemaOptions: { hasRegistry: registry !== undefined, idBytes: 4, origin },
