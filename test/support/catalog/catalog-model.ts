@@ -484,7 +484,7 @@ export function filterObject(filter: ModelFilter): object {
   return { ...object, ...(owner && { owner }) };
 }
 
-export function revisionObject(filter: ModelFilter, revision: number): object {
+export function revisionObject(filter: ModelFilter, revision: number) {
   const { definition, enabled } = filter.revisions[revision - 1]!;
   return { filter_id: filter.id, revision, ...definition, enabled };
 }

@@ -166,7 +166,8 @@ export class CatalogTrial {
         expect(policy).toEqual(key.group === '' ? 'not_found' : { ...about, mode: 'unfiltered' });
       else if (!filter!.revisions[binding.revision - 1]!.enabled) expect(policy).toBe('revision_disabled');
       else {
-        const revision = revisionObject(filter!, binding.revision);
+        const saved = revisionObject(filter!, binding.revision);
+        const revision = key.group === '' ? { ...saved, beside: { validate: 'candidates', ...saved.beside } } : saved;
         expect(timeless(policy)).toEqual({ ...about, mode: 'filtered', revision });
       }
       const name = JSON.stringify([key, identity]);
