@@ -16,7 +16,7 @@ import type { Problem } from '../core/error-codes.js';
 import type { Binding } from '../wire/catalog.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
-import type { ResolvedGroup } from '../wire/policy.js';
+import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
 import type { ViewName, ViewObject, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
@@ -286,6 +286,8 @@ export interface NotedReader {
   readonly group: GroupKey;
   readonly generation: string;
   readonly policy: ResolvedGroup | undefined;
+  /** The generation doesn't tell apart revisions that differ in `validate`, and their faults differ. */
+  readonly revision?: ResolvedRevision | undefined;
 }
 
 /** What a read found out about a group. `passed` ends a fault of the Kafka listener. */

@@ -166,7 +166,7 @@ export const GroupObjectSchema = Type.Object({
   identity: IdentitySchema,
   policy_generation: Type.Integer({
     minimum: 0,
-    description: 'Increases whenever the filter binding changes or an offset is reset.',
+    description: 'Increases whenever an offset is reset, or the filter binding changes in more than `validate`.',
   }),
   binding: Type.Optional(BindingSchema),
   changed_at: Type.Integer({

@@ -304,10 +304,10 @@ function checkResolved(bytes: Buffer, resolved: ResolvedPolicy | undefined, fiel
       { field },
     );
   }
-  const isSamePolicy =
-    bytes.readBigUInt64LE(140) === BigInt(group?.policy_generation ?? 0) &&
-    bytes.readUInt32LE(124) === (revision?.filter_id ?? 0) &&
-    bytes.readUInt32LE(128) === (revision?.revision ?? 0);
+  // A group that moves to another revision only for `validate` keeps its generation, and its readers go on.
+  const isSamePolicy = isOfGroup
+    ? bytes.readBigUInt64LE(140) === BigInt(group!.policy_generation)
+    : bytes.readUInt32LE(124) === revision?.filter_id && bytes.readUInt32LE(128) === revision.revision;
   if (!isSamePolicy)
     refuse('conflict', `The revision or the group's policy has changed since the continuation was issued. ${RESTART}`, {
       field,

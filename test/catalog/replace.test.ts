@@ -46,6 +46,41 @@ describe('replace', () => {
   });
 });
 
+describe('a change of validate', () => {
+  const asked = (definition: Definition, beside: object) =>
+    ({ ...CONFIGURE, use: { definition: { ...definition, beside: { ...definition.beside, ...beside } } } }) as const;
+  const FAST = asked(PAID, { validate: 'candidates' });
+
+  it('ends a fault, also if a read under the old value reports it late', async () => {
+    const scene = await openScene();
+    const { progress } = scene.catalog;
+    const { identity, policy_generation, binding } = await scene.done(CREATE);
+    const reader = { group: GROUP, generation: 'g1', policy: { group_id: identity.group_id, policy_generation } };
+    const note = { ...reader, revision: binding, fault: { partition_id: 0, offset: 11, reason: 'malformed' } };
+    expect(await progress.note([note])).toMatchObject([{ isStuck: true }]);
+    expect(await scene.done(FAST)).toMatchObject({ policy_generation });
+    await progress.note([note]);
+    expect((await progress.of(GROUP))!.faults.get(0)).toMatchObject({ isStuck: false });
+  });
+
+  it("doesn't end a pause", async () => {
+    const scene = await openScene();
+    const { binding } = await scene.done(CREATE);
+    await scene.done({ kind: 'set_revision_enabled', filter_id: binding!.filter_id, revision: 1, enabled: false });
+    expect((await scene.rejected(FAST)).detail).toContain('is paused');
+    expect(await scene.done(CONFIGURE)).toMatchObject({ binding });
+  });
+
+  it("isn't undone by a filter that only names another codec", async () => {
+    const scene = await openScene();
+    await scene.done(CREATE);
+    await scene.done(FAST);
+    await scene.done({ ...asked(PAID, { codec: 'auto' }), named_codec: 'auto' });
+    const beside = { codec: 'auto', validate: 'candidates' };
+    expect(await scene.catalog.policy(GROUP, 'g1')).toMatchObject({ revision: { beside } });
+  });
+});
+
 describe('create', () => {
   it('leaves no group if the filter is refused, and no filter if the group is', async () => {
     const scene = await openScene({ limits: { ...DEFAULT_SETTINGS.limits, group_identities: 1 } });

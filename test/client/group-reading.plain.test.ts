@@ -1,6 +1,6 @@
 /** A reader against a whole service: every start, what stops a partition, and policies that change while it reads. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type ConsumerGroup, laser, type Start, Winnow } from '../../src/client/client.js';
+import { cel, type ConsumerGroup, laser, type Start, Winnow } from '../../src/client/client.js';
 import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 
 let fleet: FleetService;
@@ -62,6 +62,18 @@ it('goes on under another policy only after joining again', async () => {
   await expect(reader.nextPage()).rejects.toMatchObject(changed);
   reader.rejoin();
   expect(await reader.nextPage()).toMatchObject({ offsets: [2], policy: { mode: 'filtered' } });
+});
+
+it('goes on without joining again when only validate changes, and passes the record that stopped it', async () => {
+  const group = groupNamed('faster');
+  const filter = cel`mode == "nominal"`;
+  await group.create({ filter });
+  const reader = group.reader().partition(0).idleInterval(1).build();
+  const page = (await reader.nextPage())!;
+  await expect(reader.nextPage()).rejects.toMatchObject({ name: 'FilterFaultError', offset: 3 });
+  await group.filter().configure({ ...filter, validate: 'candidates' });
+  await reader.ackPage(page);
+  expect([page.offsets, (await reader.nextPage())!.offsets]).toEqual([[2], [5]]);
 });
 
 it('waits while the revision is paused, and is never told that there is nothing', async () => {

@@ -204,8 +204,6 @@ describe('a continuation of what the catalog holds', () => {
     ['no group', 'conflict', { resolved: { revision: { filter_id: 7, revision: 3 } } }],
     ['another group', 'conflict', { resolved: { ...HELD.resolved!, group: { ...GROUP, group_id: 6 } } }],
     ['another policy', 'conflict', { resolved: { ...HELD.resolved!, group: { ...GROUP, policy_generation: 5 } } }],
-    ['another revision', 'conflict', { resolved: { revision: { filter_id: 7, revision: 4 }, group: GROUP } }],
-    ['another filter', 'conflict', { resolved: { revision: { filter_id: 8, revision: 3 }, group: GROUP } }],
     ['no filter', 'conflict', { ...FREE }],
     [
       'another source generation',
@@ -215,6 +213,16 @@ describe('a continuation of what the catalog holds', () => {
     ['another topic', 'invalid_request', { topic: 'other', resolved: undefined as never }],
   ])('is refused for %s: %s', (_, code, more) => {
     expect(codeOf([NEW_KEY], token(HELD), { ...HELD, ...more })).toBe(code);
+  });
+
+  test.each([
+    { filter_id: 7, revision: 4 },
+    { filter_id: 8, revision: 3 },
+  ])('is refused for %j, unless its group has moved there within one generation', (revision) => {
+    const alone = token({ ...BINDING, resolved: { revision: HELD.resolved!.revision! } });
+    expect(codeOf([NEW_KEY], alone, { ...BINDING, resolved: { revision } })).toBe('conflict');
+    const moved = { ...BINDING, resolved: { revision, group: GROUP } };
+    expect(readContinuation([NEW_KEY], token(HELD), moved, '')).toMatchObject({ start: { offset: 4711 } });
   });
 
   test('is none that an earlier version wrote, nor the other way round', () => {

@@ -5,7 +5,7 @@
  * Invariants:
  * - A group identity changes its selection only with `replace`, so no stored offset covers two filters by accident.
  *   Without it, the selection may only come to allow more schemas.
- * - Every change of the binding increases the policy generation.
+ * - Every change of the binding increases the policy generation, except one of `validate`, which selects the same records.
  * - A filter that a group or a view owns is never bound to another.
  */
 import { refuse } from '../../core/error-codes.js';
@@ -80,21 +80,27 @@ export async function chooseFilter(
   { use, named_codec, replace }: FilterUse,
 ): Promise<Bindable | undefined> {
   const { sql } = change;
+  const bound = await boundRevision(sql, row?.group);
+  // A consumer that sends its filter at each start, without `validate`, must not undo what an administrator chose.
+  const kept = replace || bound?.beside['validate'] === undefined ? {} : { validate: bound.beside['validate'] };
   const wanted =
-    'definition' in use ? encodeDefinition(use.definition) : await readBindable(sql, use.filter_id, use.revision);
+    'definition' in use
+      ? encodeDefinition({ ...use.definition, beside: { ...kept, ...use.definition.beside } })
+      : await readBindable(sql, use.filter_id, use.revision);
   if (row !== undefined && !replace) await refuseOtherSelection(sql, row, wanted);
   const { validate } = wanted.definition.beside;
-  // A consumer that sends its filter at each start, without `validate`, must not undo what an administrator chose.
-  const setsValidate = validate !== undefined || replace === true || 'filterId' in wanted;
+  if (!replace && bound?.enabled === false && bound.beside['validate'] !== validate)
+    refuse(
+      'conflict',
+      `Revision ${bound.revision} of filter ${bound.filter_id} is paused. Resume it to change validate.`,
+    );
   const fits = ({ beside }: Definition): boolean =>
-    (named_codec === undefined || beside['codec'] === named_codec) &&
-    (!setsValidate || beside['validate'] === validate);
-  const binding = row?.ran?.selection === wanted.selection ? row.group.binding : undefined;
-  if (binding !== undefined && fits(await readRevision(sql, binding.filter_id, binding.revision))) {
+    (named_codec === undefined || beside['codec'] === named_codec) && beside['validate'] === validate;
+  if (bound !== undefined && row!.ran?.selection === wanted.selection && fits(bound)) {
     const isAsked =
       'filterId' in wanted
-        ? wanted.filterId === binding.filter_id && wanted.revision === binding.revision
-        : (await ownFilter(sql, key))?.id === binding.filter_id;
+        ? wanted.filterId === bound.filter_id && wanted.revision === bound.revision
+        : (await ownFilter(sql, key))?.id === bound.filter_id;
     if (isAsked || !replace) return undefined;
   }
   // Going back to an earlier filter must not bring back its pause.
@@ -260,7 +266,9 @@ export async function setBinding(
   to: Bindable,
 ): Promise<GroupObject> {
   const { digest } = to.definition;
-  const generation = change.nextGeneration(group.policy_generation);
+  const before = ran?.selection === to.selection ? await boundRevision(change.sql, group) : undefined;
+  const isOfValidate = before !== undefined && before.beside['validate'] !== to.definition.beside['validate'];
+  const generation = isOfValidate ? group.policy_generation : change.nextGeneration(group.policy_generation);
   const changedAt = change.make();
   await change.sql.run(
     'UPDATE group_identities SET filter_id = ?, revision = ?, digest = ?, bound_at_micros = ?, ran_selection = ?, ' +
@@ -276,7 +284,7 @@ export async function setBinding(
     identity,
   );
   // A fault names its revision, so it would otherwise count again if the group came back to that.
-  if (ran?.selection !== to.selection || (await changesValidate(change.sql, group, to)))
+  if (ran?.selection !== to.selection || isOfValidate)
     await change.sql.run('UPDATE group_faults SET is_reset = 1 WHERE identity = ?', identity);
   return {
     ...group,
@@ -291,9 +299,8 @@ export async function setBinding(
   };
 }
 
-async function changesValidate(sql: Sql, { binding }: GroupObject, to: Bindable): Promise<boolean> {
-  const before = binding && (await readRevision(sql, binding.filter_id, binding.revision));
-  return before?.beside['validate'] !== to.definition.beside['validate'];
+async function boundRevision(sql: Sql, group: GroupObject | undefined): Promise<Revision | undefined> {
+  return group?.binding && readRevision(sql, group.binding.filter_id, group.binding.revision);
 }
 
 async function clearBinding(change: Change, { group, identity }: GroupRow): Promise<GroupObject> {

@@ -134,8 +134,10 @@ async function readPlace(sql: Sql, identity: number): Promise<Progress['place']>
   return row && (JSON.parse(textOf(row, 'place')) as Progress['place']);
 }
 
-function isCurrent({ generation, policy }: ReadNote, { identity, policy_generation }: GroupObject): boolean {
+function isCurrent({ generation, policy, revision }: ReadNote, group: GroupObject): boolean {
+  const { identity, policy_generation, binding } = group;
   if (generation !== identity.source_generation) return false;
+  if (revision && (revision.filter_id !== binding?.filter_id || revision.revision !== binding.revision)) return false;
   return (
     policy === undefined || (policy.group_id === identity.group_id && policy.policy_generation === policy_generation)
   );

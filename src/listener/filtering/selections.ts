@@ -99,7 +99,7 @@ export class Selections {
     const found = reader.is === 'group' && isViewKey(group) ? undefined : await policies.ofKafkaGroup(group, confirmed);
     if (found === undefined) return unfiltered();
     const { entry, generation } = found;
-    const noted = { group, generation, policy: entry.policy.group };
+    const noted = { group, generation, policy: entry.policy.group, revision: entry.policy.revision };
     if (isFetched) groupMonitor.takeListenerRead(noted);
     if (entry.definition === null) return unfiltered();
     const key = JSON.stringify([group, generation, entry.policy]);

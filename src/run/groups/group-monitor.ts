@@ -79,7 +79,7 @@ export class GroupMonitor {
       for (const group of names) this.#scanners.set(JSON.stringify([stream, topic, group]), true, 0);
     const source = JSON.stringify([stream, topic, generation, place]);
     const onPage = ({ filter, fault, counts }: Pick<PageOut, 'filter' | 'fault' | 'counts'>): void => {
-      const policy = filters[filter]!.resolved?.group;
+      const { group: policy, revision } = filters[filter]!.resolved ?? {};
       if (policy === undefined) return;
       const group = names[filter]!;
       const key = `${source}${policy.group_id} ${policy.policy_generation} ${group}`;
@@ -88,7 +88,7 @@ export class GroupMonitor {
       this.tallies.count(reader, counts);
       if (fault === undefined) return;
       const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
-      this.takeFault({ ...reader, fault: { ...fault, partition_id: partitionId, offset } });
+      this.takeFault({ ...reader, revision, fault: { ...fault, partition_id: partitionId, offset } });
     };
     // A group that has read everything before the damage gets a refusal instead of a page.
     const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
