@@ -25,6 +25,8 @@ export {
   HEADER_SLOTS_BYTES,
   JSON_TEXT_AT,
   JSON_TEXT_BYTES,
+  NAMES_AT,
+  NAMES_BYTES,
   PACKED_AT,
   PACKED_BYTES,
   PART_AT,
@@ -78,6 +80,6 @@ export { walkProtobuf } from './protobuf/protobuf';
 export { printProtobufKey } from './protobuf/protobuf-maps';
 export { beginProtobufValue, writeProtobufTape, writeProtobufTapePart } from './protobuf/protobuf-tape';
 export { judgeRows } from './row-filters';
-export { NAMES_AT, readNames, siftRows } from './sieve/sieve';
+export { readNames, siftRows } from './sieve/sieve';
 export { unpackSnappy } from './snappy';
 export { hasXxh3 } from './xxh3';

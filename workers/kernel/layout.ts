@@ -94,13 +94,16 @@ const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 /** What the sieve looks for (see `sieve/sieve.ts`), sized for `src/filter/engine/sieve/limits.ts`. */
 export const SIEVE_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const SIEVE_BYTES: usize = 320 * KIB;
+/** The headers of one record that name a codec or a schema, and room to write past them. */
+export const NAMES_AT: usize = SIEVE_AT + SIEVE_BYTES;
+export const NAMES_BYTES: usize = 320;
 
 /**
  * The value tape, with columns in the order of `src/core/record/value-tape.ts`. The column length is deliberately not a power
  * of two; otherwise all fields of a cell would map to the same cache set.
  */
 export const TAPE_CELLS: i32 = 64 * 1024 - 360;
-export const TAPE_AT: usize = SIEVE_AT + SIEVE_BYTES;
+export const TAPE_AT: usize = NAMES_AT + 4 * KIB;
 export const TAPE_BYTES: usize = 38 * 64 * KIB;
 /** One part of a value that is too large for the tape, and the containers that end in it: see `tape-cells.ts`. */
 export const PART_CELLS: i32 = 8 * 1024 - 360;

@@ -14,7 +14,7 @@ import { copySpan } from '../byte-spans';
 import { FRAME_END_AT, MARKS_AT, PAYLOAD_END_AT, PAYLOAD_START_AT } from '../frames';
 import { isEntry } from '../headers';
 import { hasBackslash, mapPayload } from '../json/json-bitmaps';
-import { SIEVE_AT, WINDOW_AT } from '../layout';
+import { NAMES_AT, SIEVE_AT, WINDOW_AT } from '../layout';
 import { mayHide, mayShow } from './legs';
 
 /** `src/core/record/record-marks.ts`. */
@@ -32,9 +32,6 @@ let unvalidated: u32 = 0;
 
 /** Kind and length in front of every header key and value. */
 const FIELD_PREFIX: usize = 5;
-
-/** The naming headers that `readNames` found. */
-export const NAMES_AT: usize = memory.data(<i32>NAMES_BYTES_MAX + 16, 16);
 
 export function isSifting(): bool {
   return load<u32>(SIEVE_AT) != 0;
