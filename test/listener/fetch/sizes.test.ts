@@ -37,11 +37,12 @@ async function open(positions: Record<string, number>, logs: string[][], library
   return { views, stage: views.stage, consumer, poll, polls };
 }
 
-/** Fetches once. Only a reply with a single batch may exceed a limit. */
+/** Fetches once. As with a broker, one batch may exceed its partition's limit, and the reply's if it is alone. */
 async function expectWithinLimits(consumer: Consumer): Promise<void> {
   const all = (await consumer.poll()).map(({ records }): Buffer => records);
   if ((await readBatches(Buffer.concat(all))).length <= 1) return;
-  expect(Math.max(...all.map(({ length }) => length))).toBeLessThanOrEqual(consumer.partition['bytesMax']);
+  const tooLong = all.filter(({ length }) => length > Number(consumer.partition['bytesMax']));
+  expect((await readBatches(Buffer.concat(tooLong))).length).toBeLessThanOrEqual(1);
   expect(Buffer.concat(all).length).toBeLessThanOrEqual(consumer.request['bytesMax'] ?? MIB);
 }
 
