@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import { faultText } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { countOf } from '../command-output.js';
@@ -164,6 +165,12 @@ async function described(
   const range = { source: { stream, topic }, broker: stream, max_records: 0 };
   const preview = revision && (await unless(winnow.filters.preview(presentOf(revision), range)));
   for (const hint of preview?.hints ?? []) output.error(`warning   ${shown(hint)}`);
+  // A view passes over the records of a wrong codec, so its consumers would miss them before anyone looks.
+  if (preview?.fault?.reason !== undefined) {
+    const fault = shown(faultText({ ...preview.fault, reason: preview.fault.reason }));
+    const more = commandText('winnow view preview', [status.name]);
+    output.error(`warning   The filter can't judge a recent record (${fault}). To see which: ${more}`);
+  }
   return [{ ...reply, address: status.address }, [...definitionLines(status), '', lastLine(status)]];
 }
 
