@@ -333,7 +333,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'with `all`, the sieve rules out only valid payloads',
       file: 'workers/kernel/sieve/sieve.ts',
-      from: '|| !mapPayload(datum, end, depth)',
+      from: '|| !mapPayload(datum, end, depth, false)',
       to: '',
     },
   ],

@@ -57,6 +57,15 @@ describe('the sieve of one filter', () => {
     expect(scan([filter], payloads, worker)[0]!.fault).toEqual({ offset: 1000, reason: 'too_large' });
   });
 
+  it('takes NaN as broken for `json`, although the scan before on the same kernel allowed it', () => {
+    const worker = new TrialWorker({}, kernel);
+    const strict = { dialect: 'cel', filter_text: 'a == "rare"', codec: 'json' };
+    scan([strict], times(1000, DULL), worker);
+    scan([{ ...strict, codec: 'auto' }], [DULL], worker);
+    const log = segmentOf('kafka', [{ payload: Buffer.from('{"a":NaN}') }]);
+    expect(worker.scan([strict], log)[0]!.fault).toEqual({ offset: 0, reason: 'malformed' });
+  });
+
   it('rules out nothing for the next scan on the same kernel', () => {
     const worker = new TrialWorker({}, kernel);
     for (let turn = 0; turn < 2; turn++) {

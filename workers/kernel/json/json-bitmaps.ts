@@ -77,7 +77,7 @@ const EVERY_BIT: u64 = u64.MAX_VALUE;
 const ODD_BITS: u64 = (u64.MAX_VALUE / 3) * 2;
 
 /** True if `start`…`end`, which begins with an opening bracket, is valid. Fills the bitmaps. `maxDepth` 0…127. */
-export function mapPayload(start: usize, end: usize, maxDepth: i32): bool {
+export function mapPayload(start: usize, end: usize, maxDepth: i32, allowsNonFinite: bool): bool {
   let at = start;
   origin = at;
   resetEscapes();
@@ -321,7 +321,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32): bool {
         at++;
       }
       hasBackslash = backslashSeen != 0;
-      return broken == 0 && explainOdds(odds);
+      return broken == 0 && explainOdds(odds, allowsNonFinite);
     }
   }
   return false;

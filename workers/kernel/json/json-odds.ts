@@ -7,7 +7,6 @@
  */
 import { isDigit, isMantissa, readDouble } from './json-numbers';
 import { ODDS_AT } from '../layout';
-import { allowsNonFinite } from '../paths';
 
 /** If its digit count plus its exponent is at most this, a number is below 10^308. */
 const EXPONENT_SAFE_MAX: i32 = 308;
@@ -32,7 +31,7 @@ export function noteOdd(note: usize, at: usize, odd: u64, starts: u64, strayDigi
 }
 
 /** True if the blocks of all notes up to `end` are valid. */
-export function explainOdds(end: usize): bool {
+export function explainOdds(end: usize, allowsNonFinite: bool): bool {
   // Everything before this address has been checked.
   let explained: usize = 0;
   for (let note = ODDS_AT; note < end; note += NOTE_BYTES) {
@@ -51,7 +50,7 @@ export function explainOdds(end: usize): bool {
       const isStart = (starts & (odd & (0 - odd))) != 0;
       explained = isStart ? pastWord(p) : pastExponent(p);
       if (explained != 0) continue;
-      explained = pastNonFinite(p, isStart);
+      explained = allowsNonFinite ? pastNonFinite(p, isStart) : 0;
       if (explained == 0) return false;
     }
   }
@@ -70,11 +69,10 @@ function pastWord(p: usize): usize {
 }
 
 /**
- * Like `pastWord`, for `NaN`, `Infinity` and `-Infinity` if they are allowed. A minus before `p` is the start of the
- * scalar, because any other minus is odd and has been refused.
+ * Like `pastWord`, for `NaN`, `Infinity` and `-Infinity`. A minus before `p` is the start of the scalar,
+ * because any other minus is odd and has been refused.
  */
 function pastNonFinite(p: usize, isStart: bool): usize {
-  if (!allowsNonFinite()) return 0;
   const word = load<u32>(p);
   if (isStart && (word & 0xffffff) == WORD_NAN) return wordEnd(p + 3);
   const isInfinity = word == WORD_INFI && load<u32>(p, 4) == WORD_NITY;

@@ -5,7 +5,7 @@
 import { FRAME_ROWS, FRAMES_AT, WINDOW_AT } from '../layout';
 import { isSpace, mapPayload } from './json-bitmaps';
 import { findValues, hasComma } from './json-values';
-import { depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
+import { allowsNonFinite, depthMax, openPathRow, payloadBytesMax, slotCount } from '../paths';
 
 // Reasons: `src/core/record/verdict.ts`.
 const NO_REASON: u8 = 0;
@@ -37,7 +37,7 @@ function walkOne(start: usize, end: usize, row: usize): u8 {
   while (root < end && isSpace(load<u8>(root))) root++;
   if (root == end) return MALFORMED;
   if ((load<u8>(root) & 0xdf) != 0x5b) return walkScalar(root, end, row) ? NO_REASON : faultOf(root, end);
-  if (!mapPayload(root, end, depthMax())) return faultOf(root, end);
+  if (!mapPayload(root, end, depthMax(), allowsNonFinite())) return faultOf(root, end);
   fillRow(root, row);
   return NO_REASON;
 }
@@ -51,7 +51,7 @@ function walkScalar(root: usize, end: usize, row: usize): bool {
   const behind = load<u8>(end);
   store<u8>(root - 1, 0x5b);
   store<u8>(end, 0x5d);
-  const isValid = mapPayload(root - 1, end + 1, 1) && !hasComma();
+  const isValid = mapPayload(root - 1, end + 1, 1, allowsNonFinite()) && !hasComma();
   if (isValid) fillRow(root, row);
   store<u8>(root - 1, before);
   store<u8>(end, behind);

@@ -71,7 +71,8 @@ export function rulesOut(payload: usize, end: usize, headers: usize, headersEnd:
   const depth = load<i32>(SIEVE_AT, 4);
   if (depth == 0) return !mayHide(leg, payload, end) && ++unvalidated % SAMPLE_EVERY != 0;
   const datum = payload + <usize>load<u32>(envelope, 40);
-  if ((load<u8>(datum) & 0xdf) != 0x5b || !mapPayload(datum, end, depth)) return false;
+  // Only some filters allow NaN, so a record that has one is left to them.
+  if ((load<u8>(datum) & 0xdf) != 0x5b || !mapPayload(datum, end, depth, false)) return false;
   return !hasBackslash || !mayHide(leg, payload, end);
 }
 
