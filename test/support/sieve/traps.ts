@@ -82,6 +82,7 @@ export const TRAPS: readonly Trap[] = [
   ...trapsIn('json', [
     ['an escape in the value', SAFE, '{"a":"\\u0073afe"}', SELECTED],
     ['an escape in the key', SAFE, '{"\\u0061":"safe"}', SELECTED],
+    ['an escape for a letter that only the key has', 'w == "safe"', '{"\\u0077":"safe"}', SELECTED],
     ['an escape in the key of a number', 'n > 5', '{"\\u006E":6}', SELECTED],
     ['an escaped pair', 'a == "🚢"', '{"a":"\\ud83d\\uDEA2"}', SELECTED],
     ['an escape for another letter', SAFE, '{"a":"\\u007aq"}', RULED_OUT],
