@@ -26,7 +26,7 @@ const PREFIX: usize = 48;
 const NAMES: usize = 128;
 const NAMES_BYTES_MAX: usize = 256;
 
-/** One in so many records that aren't validated is let through, so that a wrong codec shows. It costs 1 ns a record. */
+/** One in so many records that aren't validated is let through, so that a wrong codec shows. */
 const SAMPLE_EVERY: u32 = 1024;
 let unvalidated: u32 = 0;
 

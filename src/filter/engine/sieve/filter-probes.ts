@@ -53,7 +53,6 @@ export class FilterProbes {
 
   /** Returns the legs that have probes in payloads with this envelope. */
   legsIn({ encoding, schema, reader }: Envelope): Probe[][] {
-    if (this.validates && encoding !== 'json') return [];
     let legs = this.known.get(schema ?? this);
     if (legs !== undefined) return legs;
     legs = this.legs.flatMap((leg) => {

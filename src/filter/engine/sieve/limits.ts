@@ -9,7 +9,7 @@ export const ENVELOPES_MAX = 16;
 /** Of one filter. Two are used, and each of the others costs a search of the sample. */
 export const LEGS_MAX = 6;
 
-/** A payload's size times its filter's probes. It keeps the obvious search of a broken record under 30 ms. */
+/** A payload's size times its filter's probes. One filter then searches a broken record in tens of milliseconds. */
 export const OBVIOUS_SEARCH_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The sets of filters of one program whose sieves are kept. A listener's passes have few different ones. */
