@@ -7,6 +7,7 @@ export const TOOL_SETTINGS = {
   pip: '~/.config/pip/pip.conf',
   npm: '~/.npmrc',
   Go: 'GOPROXY',
+  micromamba: '~/.condarc',
 };
 
 export interface Download {

@@ -1,6 +1,7 @@
-/** The brokers and client libraries that tests need beside `node_modules`. Every version is pinned. */
+/** The brokers, client libraries and tools that tests need beside `node_modules`. Every version is pinned. */
 import { CLIENTS } from '../integration/clients/clients.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
+import { cacheFolder, findOnPath, HELM_VERSION } from '../support/installed.js';
 import { fetchKafkaCommand, KAFKA_VERSIONS, kafkaFolder } from '../support/kafka/kafka-broker.js';
 import type { Download } from './download.js';
 
@@ -24,5 +25,14 @@ export function downloads(): Download[] {
         ['npm', 'ci', '--prefix', PLATFORMATIC_FOLDER, '--ignore-scripts', '--no-audit', '--loglevel=error'],
       ],
     },
+    ...(findOnPath('helm') === undefined ? [helmDownload()] : []),
   ];
+}
+
+/** Debian has no package of Helm, but conda-forge has. */
+function helmDownload(): Download {
+  const folder = cacheFolder(`helm-${HELM_VERSION}`);
+  const create = ['micromamba', 'create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge'];
+  const commands = [[...create, '--prefix', folder, `kubernetes-helm=${HELM_VERSION}`]];
+  return { what: `Helm ${HELM_VERSION}`, tool: 'micromamba', folder, commands };
 }

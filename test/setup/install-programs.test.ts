@@ -55,6 +55,21 @@ describe('the set-up', () => {
     expect(commandsFor(['postgres', 'maven'], { hasCommand: () => true }).join()).not.toContain('create_main_cluster');
   });
 
+  it('turns off the Prometheus that it has installed, but not one that was there', () => {
+    const missingOnce = (): Machine['missingPrograms'] =>
+      vi.fn().mockReturnValueOnce(['prometheus']).mockReturnValue([]);
+    expect(commandsFor([], { missingPrograms: missingOnce() }).slice(1)).toEqual([
+      expect.stringMatching(/^env .* prometheus$/),
+      'invoke-rc.d prometheus stop',
+      'update-rc.d prometheus disable',
+    ]);
+    expect(commandsFor([], { missingPrograms: missingOnce(), hasCommand: () => true }).join()).not.toContain('rc.d');
+  });
+
+  it('says where to get Helm, which apt lacks', () => {
+    expect(() => commandsFor(['helm'])).toThrow(/no package of Helm.*helm\.sh.*micromamba.*again:\n {2}Fedora/s);
+  });
+
   it('uses sudo if it is not root, and the default JDK if apt no longer has version 17', () => {
     expect(commandsFor(['jdk', 'maven'], { isRoot: false, offersPackage: () => false })).toEqual([
       'sudo apt-get update -qq',

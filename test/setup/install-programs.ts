@@ -56,6 +56,19 @@ const PROGRAMS = {
     dnf: 'curl jq openssl',
     macos: 'brew install curl jq openssl',
   },
+  prometheus: {
+    what: 'Prometheus and promtool, for the alerts and the dashboard',
+    apt: 'prometheus',
+    dnf: 'golang-github-prometheus',
+    macos: 'brew install prometheus',
+  },
+  systemd: { what: 'systemd-analyze, to check the unit', apt: 'systemd', dnf: 'systemd', macos: undefined },
+  helm: {
+    what: 'Helm (helm on PATH; see https://helm.sh/docs/intro/install/), or micromamba to fetch it',
+    apt: undefined,
+    dnf: 'helm',
+    macos: 'brew install helm',
+  },
 };
 
 /** Preferred if apt has it, because the default JDK of Ubuntu 22.04 and Debian 11 is too old. */
@@ -84,8 +97,15 @@ export function installPrograms(machine: Machine): void {
     mustRun('sed', '-i', 's/^[# ]*create_main_cluster.*/create_main_cluster = false/', CLUSTER_SETTINGS);
   }
   const packages = aptPackages(machine, missing);
+  const bringsPrometheus = missing.includes('prometheus') && !machine.hasCommand('prometheus');
   if (packages.length > 0) mustRun(...APT_INSTALL, ...packages);
+  if (bringsPrometheus) {
+    machine.say('The tests start their own Prometheus, so the one for the whole machine is turned off.');
+    mustRun('invoke-rc.d', 'prometheus', 'stop');
+    mustRun('update-rc.d', 'prometheus', 'disable');
+  }
   if (missing.includes('go') && !machine.offersNewGo()) throw advice(machine, 'The Go that apt offers is too old.');
+  if (missing.includes('helm')) throw advice(machine, 'apt has no package of Helm.');
   if (machine.missingPrograms().length > 0) {
     throw advice(
       machine,
@@ -98,7 +118,7 @@ function aptPackages(machine: Machine, programs: readonly Program[]): string[] {
   return programs
     .filter((program) => program !== 'go' || machine.offersNewGo())
     .flatMap((program) =>
-      program === 'jdk' && machine.offersPackage(OLDEST_JDK) ? [OLDEST_JDK] : PROGRAMS[program].apt.split(' '),
+      program === 'jdk' && machine.offersPackage(OLDEST_JDK) ? [OLDEST_JDK] : (PROGRAMS[program].apt?.split(' ') ?? []),
     );
 }
 
@@ -116,7 +136,7 @@ function advice(machine: Machine, reason: string): SetupError {
     'Install them, then run the tests again:',
     ...(packages === '' ? [] : [`  Debian, Ubuntu (as root): apt-get install ${packages}`]),
     `  Fedora (as root):         dnf install ${missing.map((program) => PROGRAMS[program].dnf).join(' ')}`,
-    `  macOS:                    ${missing.map((program) => PROGRAMS[program].macos).join(' && ')}`,
+    `  macOS:                    ${missing.flatMap((program) => PROGRAMS[program].macos ?? []).join(' && ')}`,
   ];
   return new SetupError(lines.join('\n'));
 }

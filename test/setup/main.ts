@@ -31,6 +31,9 @@ const machine: Machine = {
     if (tools.has('Go') && !namesNewGo(outputOf('go', 'version'))) missing.push('go');
     if (!machine.hasCommand('kcat')) missing.push('kcat');
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');
+    if (!['prometheus', 'promtool'].every(machine.hasCommand)) missing.push('prometheus');
+    if (process.platform === 'linux' && !machine.hasCommand('systemd-analyze')) missing.push('systemd');
+    if (tools.has('micromamba') && !machine.hasCommand('micromamba')) missing.push('helm');
     return missing;
   },
   say: (text) => console.log(text),

@@ -10,6 +10,9 @@ export const JAVA_VERSION_MIN = 17;
 /** The Kafka libraries for Go need Go 1.26. */
 export const GO_MINOR_MIN = 26;
 
+/** The version of Helm that the set-up fetches if `PATH` has none. */
+export const HELM_VERSION = '4.2.0';
+
 /** Debian and Ubuntu keep the server off `PATH`, in one folder for each version. */
 const DEBIAN_POSTGRES = '/usr/lib/postgresql';
 
@@ -56,6 +59,11 @@ export function findPostgres(): string | undefined {
 /** Debian keeps PgBouncer in a folder that only root has on `PATH`. */
 export function findPgBouncer(): string | undefined {
   return findOnPath('pgbouncer') ?? ['/usr/sbin/pgbouncer'].find((path) => existsSync(path));
+}
+
+/** Returns the Helm on `PATH`, or else the place where the set-up puts one. */
+export function helmProgram(): string {
+  return findOnPath('helm') ?? join(cacheFolder(`helm-${HELM_VERSION}`), 'bin/helm');
 }
 
 /** True if the `java` on `PATH` is new enough and has a compiler: tests run Java programs from their source. */
