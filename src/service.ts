@@ -264,6 +264,7 @@ function brokerSideOf(
     admin,
     catalog,
     views: async () => (await topics()).views,
+    info: (fields, message) => log.info(fields, message),
     warn: (fields, message) => log.warn(fields, message),
     onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
   });

@@ -313,8 +313,10 @@ export interface Progress {
 }
 
 export interface GroupProgress {
-  /** Yields the groups whose `identity` is below `before`, newest first. Views are left out. */
-  groups(before?: number): AsyncGenerator<{ readonly group: GroupObject; readonly identity: number }>;
+  /** Yields the groups whose `identity` is below `before`, newest first, but no views. `partitions` have an offset. */
+  groups(
+    before?: number,
+  ): AsyncGenerator<{ readonly group: GroupObject; readonly identity: number; readonly partitions: number }>;
   /** Returns undefined if the group is gone. */
   of(key: GroupKey): Promise<Progress | undefined>;
   /** Saves notes. One from a read under an earlier identity or policy is ignored. */
@@ -345,8 +347,10 @@ export interface Catalog {
    *
    * A mutation that can't be applied returns a `rejected` outcome, which is stored too. Other failures are thrown and
    * not stored: a full queue, a database error, or an operation id that another caller used.
+   *
+   * `log` gets one line after the commit, if the catalog has changed. A retry or a mutation with nothing to do has none.
    */
-  apply(operation: Operation, authorize: () => void): Promise<Outcome>;
+  apply(operation: Operation, authorize: () => void, log?: (fields: object, message: string) => void): Promise<Outcome>;
   /** Returns the outcome of one of `caller`'s operations. Throws `not_found` for anyone else's. */
   outcome(operationId: string, caller: string): Promise<Outcome>;
   listFilters(query: ListQuery): Promise<readonly FilterObject[]>;

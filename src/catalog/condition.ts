@@ -11,7 +11,7 @@ import { findView } from './views/views.js';
 
 /**
  * Throws `conflict` unless the mutation's group, view or filter was last changed at one of `positions`. A missing object is
- * left for the mutation to report, unless the mutation would create it.
+ * left for the mutation to report, unless the mutation would create it. Then the position 0 stands for it.
  */
 export async function checkUnchanged(
   sql: Sql,
@@ -21,7 +21,7 @@ export async function checkUnchanged(
   if (positions === undefined) return;
   const given = await lastChange(sql, mutation);
   const isMaking = ['register', 'create_group', 'put_view'].includes(mutation.kind) || 'create' in mutation;
-  if (given === undefined ? !isMaking : positions.includes(given)) return;
+  if (given === undefined ? !isMaking || positions.includes(0) : positions.includes(given)) return;
   refuse(
     'conflict',
     'If-Match does not match: the object has changed or does not exist. Fetch it again and use its new ETag.',

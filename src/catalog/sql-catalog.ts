@@ -28,6 +28,7 @@ import type {
   StreamTopics,
 } from './catalog.js';
 import { beginChange, type Change, readEpoch, readPosition } from './change.js';
+import { changeLine, type LogLine, removedBy } from './change-log.js';
 import { checkUnchanged } from './condition.js';
 import type { Database, Sql } from './db/database.js';
 import { EpochGuard, hasLost } from './epochs.js';
@@ -97,15 +98,16 @@ class SqlCatalog implements Catalog {
     return this.#read((sql) => hasLost(sql, position));
   }
 
-  async apply(operation: Operation, authorize: () => void): Promise<Outcome> {
+  async apply(operation: Operation, authorize: () => void, log?: (...line: LogLine) => void): Promise<Outcome> {
     const asked = identifyOperation(operation);
     const known = this.#outcomes.has(asked) ? this.#outcomes.find(asked, await this.#read(readEpoch)) : undefined;
     if (known !== undefined) return known;
-    const outcome = await this.#limiter.run(asked.caller, () =>
+    const { outcome, line } = await this.#limiter.run(asked.caller, () =>
       this.#write((sql) => this.#applyOnce(sql, asked, operation, authorize)),
     );
     this.#epochs.note(outcome.catalog_position);
     this.#outcomes.keep(asked, outcome);
+    if (line !== undefined) log?.(...line);
     return outcome;
   }
 
@@ -203,16 +205,23 @@ class SqlCatalog implements Catalog {
     return this.#epochs.run('write', work);
   }
 
-  async #applyOnce(sql: Sql, asked: Asked, operation: Operation, authorize: () => void): Promise<Outcome> {
+  async #applyOnce(
+    sql: Sql,
+    asked: Asked,
+    operation: Operation,
+    authorize: () => void,
+  ): Promise<{ outcome: Outcome; line?: LogLine }> {
     const first = await findOutcome(sql, asked);
-    if (first !== undefined) return first;
+    if (first !== undefined) return { outcome: first };
     // A permission error isn't stored as the outcome, so the caller can retry once it has the permission.
     authorize();
     const change = await beginChange(sql, this.#settings.limits, this.#nowMicros());
+    const removed = await removedBy(sql, operation.mutation);
     const outcome = await outcomeOf(change, operation);
     await change.save();
     await saveOutcome(sql, asked, outcome);
-    return outcome;
+    if (outcome.status !== 'applied' || !change.isMade) return { outcome };
+    return { outcome, line: await changeLine(sql, operation.mutation, outcome, removed) };
   }
 }
 

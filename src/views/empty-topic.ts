@@ -34,11 +34,8 @@ export async function provideTopic<Saved>(
   topic: string,
   saving: Saving<Saved>,
 ): Promise<Saved> {
-  const [base, found] = await admin.topics([topic, name]);
-  if (!exists(topic, base))
-    refuse('not_found', `The broker has no topic ${topic}. Check the name, or create it first.`, { field: '/topic' });
-  if (base.id === NO_UUID)
-    refuse('unsupported', 'Views need topic ids. Set inter.broker.protocol.version to 2.8 or later.');
+  const [outline, found] = await admin.topics([topic, name]);
+  const base = usableBase(topic, outline);
   const size = { name, partitions: base.leaders.length };
   const made = exists(name, found) ? undefined : await create(admin, size, base.replicas);
   const { id, undo } = made ?? (await adopt(admin, size));
@@ -55,6 +52,22 @@ export async function provideTopic<Saved>(
   if (made === undefined) await Promise.allSettled([admin.grow([size])]);
   await admin.spread(name, (one) => one.id === id && one.leaders.length >= size.partitions);
   return saved;
+}
+
+/** Refuses what {@link provideTopic} would, as far as that shows without changing the broker. */
+export async function checkProvidable(admin: TopicAdmin, name: string, topic: string): Promise<ViewTopics> {
+  const [outline, found] = await admin.topics([topic, name]);
+  const base = usableBase(topic, outline);
+  if (exists(name, found)) await checkEmpty(admin, name, OTHER_NAME);
+  return { topic, base_id: base.id, topic_id: found!.id };
+}
+
+function usableBase(topic: string, base: TopicOutline | undefined): TopicOutline {
+  if (!exists(topic, base))
+    refuse('not_found', `The broker has no topic ${topic}. Check the name, or create it first.`, { field: '/topic' });
+  if (base.id === NO_UUID)
+    refuse('unsupported', 'Views need topic ids. Set inter.broker.protocol.version to 2.8 or later.');
+  return base;
 }
 
 /** Returns undefined if someone else was faster. */

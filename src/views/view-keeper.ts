@@ -25,6 +25,7 @@ export interface KeeperOptions {
   readonly catalog: Pick<Catalog, 'apply'>;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly ViewObject[]>;
+  info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
   /** Gets what only a mistake in Winnow can throw. */
   onFault(fault: unknown): void;
@@ -73,7 +74,9 @@ export class ViewKeeper {
   async forget({ stream, name, changed_at }: ViewObject): Promise<void> {
     const mutation = { kind: 'delete_view', stream, name, forget: true } as const;
     const operation = { operation_id: String(BigInt(`0x${randomUUID().replaceAll('-', '')}`)), caller: 'winnow' };
-    await this.#options.catalog.apply({ ...operation, mutation, if_changed_at: [changed_at] }, () => {});
+    const log = (fields: object, message: string) =>
+      this.#options.info({ caller: operation.caller, ...fields }, message);
+    await this.#options.catalog.apply({ ...operation, mutation, if_changed_at: [changed_at] }, () => {}, log);
   }
 
   async #problemsOf(views: readonly ViewObject[], seeksRecords: boolean): Promise<ViewProblem[][]> {

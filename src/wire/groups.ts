@@ -9,6 +9,7 @@ import {
   BindingSchema,
   DEFINITION_MEMBERS,
   FilterObjectSchema,
+  GroupObjectSchema,
   IdentitySchema,
   KafkaUnmovedSchema,
   OPERATION_MEMBER,
@@ -78,6 +79,21 @@ export const ConfigureGroupRequestSchema = Type.Object(
       '`source_generation` requires `?create=true`.',
   },
 );
+
+export const GroupFilterListSchema = Type.Object(
+  {
+    groups: Type.Array(
+      Type.Object({
+        ...GroupObjectSchema.properties,
+        revision: Type.Optional(Type.Object(RevisionSchema.properties, { description: 'The revision that it runs.' })),
+        has_offsets: Type.Boolean({ description: 'True if Winnow stores an offset for it.' }),
+      }),
+    ),
+    next_before_id: Type.Optional(Type.Integer({ description: 'Present if more groups follow.' })),
+  },
+  { $id: 'GroupFilterList' },
+);
+export type GroupFilterList = Type.Static<typeof GroupFilterListSchema>;
 
 export const RemoveGroupFilterRequestSchema = Type.Object(
   {

@@ -18,6 +18,9 @@ export const PutViewRequestSchema = Type.Object(
   { ...CLOSED, $id: 'PutViewRequest', description: 'Send a filter, or the `filter_id` and `revision` of a saved one.' },
 );
 
+export const CheckViewRequestSchema = Type.Object({ topic: Type.String() }, { ...CLOSED, $id: 'CheckViewRequest' });
+export const CheckViewReplySchema = Type.Object({ stream: Type.String() }, { $id: 'CheckViewReply' });
+
 export const ChangeViewRequestSchema = Type.Object(
   { paused: Type.Boolean({ description: 'A paused view delivers nothing.' }), ...OPERATION_MEMBER },
   { ...CLOSED, $id: 'ChangeViewRequest' },

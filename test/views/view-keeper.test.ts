@@ -34,6 +34,7 @@ beforeEach(async () => {
       },
     },
     views: async () => views,
+    info: () => {},
     warn: (fields) => warnings.push(fields),
     onFault: (fault) => expect.unreachable(String(fault)),
   });

@@ -17,7 +17,7 @@ import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../gro
 import { beginIdentity, checkRoom, findGroupRow } from '../groups/groups.js';
 import { checkView } from '../naming.js';
 import { textOf } from '../rows.js';
-import type { ViewName, ViewObject } from './view.js';
+import type { ViewName, ViewObject, ViewTopics } from './view.js';
 import { findView, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
@@ -80,7 +80,9 @@ async function saveView(
   return readView(change.sql, view);
 }
 
-function checkSameTopics(before: ViewObject, { name, topic, base_id, topic_id }: Asked<'put_view'>): void {
+/** Throws `conflict` unless a view with these topics may take the place of `before`. */
+export function checkSameTopics(before: ViewObject, { topic, base_id, topic_id }: ViewTopics): void {
+  const { name } = before;
   const deletion = (...options: string[]): string => `\`${commandText('winnow view delete', [name], ...options)}\``;
   if (before.topic_id !== topic_id) {
     if (before.state === 'deleted') return;

@@ -25,8 +25,6 @@ export interface WantedChange {
   readonly mutation: Mutation | (() => Mutation | Promise<Mutation>);
   /** Finds the target of an offset reset in the log. Skipped on a retry, because the log may have grown since. */
   readonly locate?: () => Promise<StoredOffset | null>;
-  /** Called if the change was applied, whether by this request or by an earlier attempt. */
-  readonly onApplied?: (outcome: Extract<Outcome, { status: 'applied' }>) => void;
 }
 
 /** Returns the `headers` and the `reply` of a route that calls {@link applyChange}, with this example outcome. */
@@ -62,7 +60,7 @@ export function callerOf({ trace }: Call): string {
 /** Applies a change and returns its outcome. */
 export async function applyChange(
   call: Call,
-  { operationId: inBody, actions, resource, mutation, locate, onApplied }: WantedChange,
+  { operationId: inBody, actions, resource, mutation, locate }: WantedChange,
 ): Promise<Outcome> {
   const { request, trace, catalog } = call;
   const operation_id = operationIdOf(request, inBody);
@@ -77,8 +75,9 @@ export async function applyChange(
       ...(positions === undefined ? {} : { if_changed_at: positions }),
       ...(isNew ? { located: await locate() } : {}),
     };
-    const outcome = await catalog().apply(operation, () => trace.permit(actions, resource));
-    if (outcome.status === 'applied') onApplied?.(outcome);
+    const who = { request_id: trace.requestId, caller: trace.caller?.name ?? operation.caller };
+    const log = (fields: object, message: string): void => call.log.info({ ...who, ...fields }, message);
+    const outcome = await catalog().apply(operation, () => trace.permit(actions, resource), log);
     return appliedOutcome(call, outcome);
   } catch (thrown) {
     if (thrown instanceof Refusal) throw new Refusal({ ...thrown.problem, operation_id });

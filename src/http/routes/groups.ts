@@ -10,6 +10,7 @@ import type {
   FilterUse,
   GroupKey,
   GroupObject,
+  ListQuery,
   Mutation,
   Outcome,
   Revision,
@@ -76,6 +77,18 @@ export const GROUPS: Resource = {
       },
       reply: { description: 'The groups that the caller may read.', schema: GroupListSchema, example: { groups: [] } },
       handle: (call) => listGroups(call, call.query),
+    }),
+    route({
+      id: 'listGroupFilters',
+      method: 'GET',
+      url: '/v1/group-filters',
+      label: 'groups',
+      access: ['filter:read'],
+      summary: 'List all groups with their filters',
+      description: 'It leaves no group out, so it requires `filter:read` on all of them.',
+      query: LIST_QUERY,
+      reply: { description: 'The groups, newest first.', schema: wire.GroupFilterListSchema, example: { groups: [] } },
+      handle: (call) => listGroupFilters(call, listQueryOf(call.query)),
     }),
     route({
       id: 'getGroup',
@@ -303,6 +316,21 @@ async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | k
     trace.permit(['source:read'], group);
     const one = await progress.of(group);
     if (one !== undefined) groups.push(await lags.measure(one));
+    lastId = identity;
+  }
+  return { groups };
+}
+
+async function listGroupFilters({ trace, catalog }: Call, query: ListQuery): Promise<wire.GroupFilterList> {
+  trace.permit(['filter:read'], undefined);
+  if (trace.caller?.grant.permissions.some(({ action, isDenied }) => isDenied && action === 'filter:read'))
+    refuse('forbidden', 'Your API key or token is denied filter:read on some groups. Use one that may read all.');
+  const groups: wire.GroupFilterList['groups'] = [];
+  let lastId = 0;
+  for await (const { group, identity, partitions } of catalog().progress.groups(query.before_id)) {
+    if (groups.length === query.page_size) return { groups, next_before_id: lastId };
+    const revision = group.binding && (await catalog().revision(group.binding.filter_id, group.binding.revision));
+    groups.push({ ...group, ...(revision && { revision }), has_offsets: partitions > 0 });
     lastId = identity;
   }
   return { groups };

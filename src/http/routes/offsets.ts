@@ -176,7 +176,7 @@ async function resetOffset(
   call: GroupCall,
   { partition_id, to: wanted, operation_id, ...named }: wire.ResetOffsetRequest,
 ): Promise<Outcome> {
-  const { group, trace, config, runner, log } = call;
+  const { group, trace, config, runner } = call;
   const to = targetOf(wanted);
   const locate = async (): Promise<StoredOffset | null> => {
     await refuseMoveOnView(call, partition_id, to);
@@ -201,7 +201,6 @@ async function resetOffset(
     resource: group,
     mutation: { kind: 'reset_offset', group, partition_id, to },
     locate,
-    onApplied: (applied) => log.info({ request_id: trace.requestId, ...changeOf(applied) }, 'offset reset'),
   });
   if (outcome.status !== 'applied' || !('reset' in outcome.result)) return outcome;
   return { ...outcome, result: { ...outcome.result, reset: { ...outcome.result.reset, ...unmovedMembers(call) } } };
@@ -210,12 +209,4 @@ async function resetOffset(
 function targetOf(to: wire.ResetOffsetRequest['to']): ResetTarget {
   if (typeof to === 'string') return to;
   return 'offset' in to ? { offset: Number(to.offset) } : { timestamp: String(to.timestamp) };
-}
-
-/** Returns the fields to log for a reset. `null` means that no offset is stored. */
-function changeOf({ operation_id, result }: Extract<Outcome, { status: 'applied' }>): object {
-  if (!('reset' in result)) return { operation_id };
-  const { stream, topic, group, reset } = result;
-  const { partition_id, stored_before = null, stored_offset = null, stuck_cleared } = reset;
-  return { operation_id, stream, topic, group, partition_id, stored_before, stored_offset, stuck_cleared };
 }

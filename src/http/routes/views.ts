@@ -8,12 +8,13 @@ import type { FilterUse, Mutation, Outcome } from '../../catalog/catalog.js';
 import { checkTopicName, checkView } from '../../catalog/naming.js';
 import { inView, validationOf } from '../../catalog/selection.js';
 import type { ViewName, ViewObject, ViewTopics } from '../../catalog/views/view.js';
+import { checkSameTopics } from '../../catalog/views/view-mutations.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
 import type { Action } from '../../config/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { viewKey } from '../../core/view-key.js';
-import { checkDeletable, deleteTopic, provideTopic } from '../../views/empty-topic.js';
+import { checkDeletable, checkProvidable, deleteTopic, provideTopic } from '../../views/empty-topic.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { AcknowledgeReplySchema } from '../../wire/groups.js';
 import * as wire from '../../wire/views.js';
@@ -31,6 +32,7 @@ import { withWarnings } from './warnings.js';
 
 const SEE: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
 const ADMIN: readonly Action[] = ['filter:admin'];
+const PLAN: readonly Action[] = ['filter:read', 'filter:admin'];
 const DELETE: readonly Action[] = ['filter:delete'];
 const SKIP: readonly Action[] = ['offset:store'];
 
@@ -89,6 +91,26 @@ export const VIEWS: Resource = {
       examples: [{ topic: VIEW.topic, ...SATELLITES, operation_id: '1015' }],
       ...change('1015', 14, VIEW),
       handle: (call) => putView(call, call.body, flagOf('replace', call.query.replace)),
+    }),
+    route({
+      ...ofView(PLAN),
+      id: 'checkView',
+      method: 'POST',
+      url: '/v1/views/:name/check',
+      summary: 'Check that a view can have this name and base, and change nothing',
+      body: wire.CheckViewRequestSchema,
+      examples: [{ topic: VIEW.topic }],
+      reply: { description: "The view's stream.", schema: wire.CheckViewReplySchema, example: { stream: VIEW.stream } },
+      handle: async ({ body: { topic }, ...call }) => {
+        const view = viewOf(call);
+        checkView({ ...view, topic });
+        permit(call, PLAN, topic);
+        await checkNames(call, topic);
+        const topics = await checkProvidable(kafkaOf(call).admin, view.name, topic);
+        const stored = await storedView(call);
+        if (stored !== undefined) checkSameTopics(stored, topics);
+        return { stream: view.stream };
+      },
     }),
     route({
       ...ofView(ADMIN),
@@ -175,15 +197,20 @@ async function putView(call: Call, body: wire.PutViewRequest, isReplacing: boole
   return entry === undefined ? outcome : withWarnings(call, outcome, entry, viewKey(view.stream, topic));
 }
 
-/** Refuses what it can before it touches the broker. */
-async function createView(call: Call, topic: string, { use }: FilterUse, save: Save): Promise<Outcome> {
+async function checkNames(call: Call, topic: string): Promise<void> {
   const { stream, name } = viewOf(call);
   if (name.startsWith('__') || topic.startsWith('__'))
     refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");
-  if ('filter_id' in use) await call.catalog().revision(use.filter_id, use.revision);
   const other = (await call.catalog().views(stream)).find((view) => view.name === topic || view.topic === name);
   if (other)
     refuse('conflict', `${other.name} is a view of ${other.topic}, and no topic can be both a view and a base.`);
+}
+
+/** Refuses what it can before it touches the broker. */
+async function createView(call: Call, topic: string, { use }: FilterUse, save: Save): Promise<Outcome> {
+  const { stream, name } = viewOf(call);
+  await checkNames(call, topic);
+  if ('filter_id' in use) await call.catalog().revision(use.filter_id, use.revision);
   return provideTopic(kafkaOf(call).admin, name, topic, {
     save: async (topics, isClosed) => {
       const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;

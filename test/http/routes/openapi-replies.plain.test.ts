@@ -102,6 +102,7 @@ it('every route answers its first example request with its example reply', async
   await check('scan', 'validateFilter', 'testFilter', 'previewFilter', 'diffFilters');
   await check('listSources', 'listTopics', 'listFields');
   await check('createFilter', 'getOperation', 'listFilters', 'getFilter', 'listRevisions', 'setRevisionState');
+  await check('listGroupFilters');
   await check('listGroups', 'createGroup', 'configureGroup', 'getGroup', 'getGroupById', 'getGroupFilter');
   await check('testGroupFilter', 'previewGroupFilter', 'acknowledge', 'getOffsets');
   await check('heartbeat', 'leaveGroup', 'skipRecord');
@@ -114,7 +115,7 @@ it('every route answers its first example request with its example reply', async
   await check('buildIndex', 'getIndex', 'dropIndex');
   broker.add(VIEW.topic, { id: VIEW.base_id });
   broker.nextId = VIEW.topic_id;
-  await check('putView', 'getView', 'listViews', 'getKafkaListener', 'changeView');
+  await check('putView', 'getView', 'listViews', 'getKafkaListener', 'checkView', 'changeView');
   await stickView(catalog, VIEW.name);
   broker.nextId = PAST_VIEW.topic_id;
   await saveView(service, PAST_VIEW);
