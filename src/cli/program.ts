@@ -9,6 +9,7 @@ import { EXIT_TROUBLE } from './command-output.js';
 import { register as registerCatalog } from './admin/catalog.js';
 import { register as registerIndex } from './admin/column-index.js';
 import { register as registerCompletion } from './completion.js';
+import { register as registerConfig } from './admin/config.js';
 import { register as registerConvert } from './explain/convert.js';
 import { register as registerDiff } from './explain/diff.js';
 import { register as registerFields } from './browse/fields.js';
@@ -39,6 +40,7 @@ export async function runProgram(): Promise<void> {
     registerTopics,
     registerFields,
     registerServe,
+    registerConfig,
     registerScan,
     registerPreview,
     registerDiff,

@@ -1,6 +1,6 @@
 /**
  * Builds the frozen configuration from TOML text and `WINNOW_<SECTION>_<KEY>` variables
- * (docs/contract/scan-protocol.md §5). The caller reads the file and the environment, so this is a pure function.
+ * (docs/contract/scan-protocol.md §5). The caller reads that file and the environment.
  *
  * Invariants:
  * - A variable overrides the file, and the file overrides the default.
@@ -10,10 +10,11 @@
 import { TomlError, parse } from 'smol-toml';
 import { refuse } from '../core/error-codes.js';
 import { isLoopback } from '../core/loopback.js';
+import { FIXED, Given, NAMED, type Variables } from './given.js';
 import { type ListenerSettings, readListener } from './listener-settings.js';
 import { readRegistry, type RegistrySettings } from './registry-url.js';
-import { isFault, type NamedEntries, type Setting, shown } from './setting.js';
-import { NAMED_SECTIONS, SETTINGS, type Settings } from './settings.js';
+import { isFault, shown } from './setting.js';
+import type { Settings } from './settings.js';
 
 /** The values of `settings.ts`, and what several of them mean together. A part that is off is undefined. */
 export interface Config extends Omit<Settings, 'kafka'> {
@@ -34,23 +35,27 @@ export interface TokenSettings {
 /** The shortest HS256 secret: the length of its hash. A shorter one could be guessed offline. */
 export const HS256_BYTES_MIN = 32;
 
-/** Variables of the client commands. They are ignored here, so that the same shell can also start a service. */
-const COMMAND_VARIABLES = ['WINNOW_ADDRESS', 'WINNOW_TOKEN'];
-
-const FIXED = new Map<string, Readonly<Record<string, Setting<unknown>>>>(Object.entries(SETTINGS));
-const NAMED = new Map<string, NamedEntries<unknown>>(Object.entries(NAMED_SECTIONS));
-
-/** The raw values, by section and key. */
-type Given = ReadonlyMap<string, Map<string, unknown>>;
-
-type Variables = Readonly<Record<string, string | undefined>>;
-
 /** An empty `text` means "no file". Throws `invalid_request`, which names every offending key. */
 export function loadConfig(text: string, env: Variables): Config {
-  const given: Given = new Map([...FIXED.keys(), ...NAMED.keys()].map((section) => [section, new Map()]));
-  const faults: string[] = [];
-  collectFile(text, given, faults);
-  collectEnv(env, given, faults);
+  return configFrom(givenIn(text, env));
+}
+
+/** `text` is the content of `file`. */
+export function givenIn(text: string, env: Variables, file?: string): Given {
+  const given = new Given();
+  try {
+    given.addFile(parse(text), file);
+  } catch (thrown) {
+    // The parser's message quotes the lines around the fault, and a line may hold a key: only the place is repeated.
+    const at = thrown instanceof TomlError ? ` at line ${thrown.line}, column ${thrown.column}` : '';
+    given.faults.push(`the file is not valid TOML${at}`);
+  }
+  return given.addVariables(env);
+}
+
+/** Reads the files of secrets. Throws as {@link loadConfig} does. */
+export function configFrom(given: Given): Config {
+  const { faults } = given;
   const settings = readSettings(given, faults);
   const { kafka: _kafka, ...others } = settings;
   const kafka = readListener(settings, faults);
@@ -75,65 +80,23 @@ export function budgetCaps({
   return caps;
 }
 
-function collectFile(text: string, given: Given, faults: string[]): void {
-  let root: Record<string, unknown>;
-  try {
-    root = parse(text);
-  } catch (thrown) {
-    // The parser's message quotes the lines around the fault, and a line may hold a key: only the place is repeated.
-    const at = thrown instanceof TomlError ? ` at line ${thrown.line}, column ${thrown.column}` : '';
-    faults.push(`the file is not valid TOML${at}`);
-    return;
-  }
-  for (const [section, body] of Object.entries(root)) {
-    if (typeof body !== 'object' || body === null || Array.isArray(body) || body instanceof Date) {
-      faults.push(`${section}: unknown key outside a section (put it under a heading such as [http])`);
-      continue;
-    }
-    for (const [key, value] of Object.entries(body)) {
-      if (isKnown(section, key)) given.get(section)!.set(key, value);
-      else faults.push(`${section}.${key}: ${unknownKey(section)}`);
-    }
-    if (!given.has(section))
-      faults.push(`${section}: unknown section (the sections are ${[...given.keys()].join(', ')})`);
-  }
-}
-
-function collectEnv(env: Variables, given: Given, faults: string[]): void {
-  for (const [variable, value] of Object.entries(env)) {
-    if (!variable.startsWith('WINNOW_') || value === undefined || COMMAND_VARIABLES.includes(variable)) continue;
-    const [, section, key] = /^WINNOW_([A-Z]+)_([A-Z0-9_]+)$/.exec(variable)?.map((part) => part.toLowerCase()) ?? [];
-    if (section === undefined || key === undefined) {
-      faults.push(`${variable}: unknown variable (the form is WINNOW_SECTION_KEY, such as WINNOW_HTTP_PORT)`);
-    } else if (isKnown(section, key)) given.get(section)!.set(key, value);
-    else faults.push(`${variable}: ${unknownKey(section)}`);
-  }
-}
-
-function isKnown(section: string, key: string): boolean {
-  return NAMED.has(section) || Object.hasOwn(FIXED.get(section) ?? {}, key);
-}
-
-function unknownKey(section: string): string {
-  const settings = FIXED.get(section);
-  return `unknown key${settings === undefined ? '' : ` ([${section}] has ${Object.keys(settings).join(', ')})`}`;
-}
-
 /** A setting that is refused gets its default, so that the other checks can still run. */
 function readSettings(given: Given, faults: string[]): Settings {
   const sections: Record<string, Record<string, unknown>> = {};
   for (const [section, settings] of FIXED) {
     const values: Record<string, unknown> = (sections[section] = {});
     for (const [key, { read, fallback }] of Object.entries(settings)) {
-      const value = read(given.get(section)!.get(key) ?? fallback, key);
+      const value = read(given.value(section, key) ?? fallback, key);
       if (isFault(value)) faults.push(`${section}.${key}: ${value.fault}`);
       values[key] = isFault(value) ? read(fallback, key) : value;
     }
   }
   for (const [section, { noun, max, read }] of NAMED) {
     const values: Record<string, unknown> = (sections[section] = {});
-    const entries = given.get(section)!;
-    for (const [name, written] of entries) {
+    const entries = given.sections.get(section)!;
+    for (const name of entries.keys()) {
+      const written = given.value(section, name);
+      if (written === undefined) continue;
       const value = /^[a-z][a-z0-9_]*$/.test(name)
         ? read(written)
         : { fault: `a ${noun}'s name must start with a lowercase letter and contain only a-z, 0-9 and _` };
@@ -175,7 +138,10 @@ function readJwt(auth: Settings['auth'], faults: string[]): TokenSettings | unde
     }
     return undefined;
   }
-  for (const name of names) if (auth[name] === '') faults.push(`auth.${name}: required with auth.jwt_algorithm`);
+  for (const name of names) {
+    if (auth[name] === '' && !isRefused(`auth.${name}`, faults))
+      faults.push(`auth.${name}: required with auth.jwt_algorithm`);
+  }
   const isSet = key.trimStart().startsWith('{');
   if (algorithm === 'HS256' && key !== '' && !isSet && Buffer.byteLength(key) < HS256_BYTES_MIN) {
     faults.push(`auth.jwt_key: the secret must have at least ${HS256_BYTES_MIN} bytes`);

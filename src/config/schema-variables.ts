@@ -1,20 +1,23 @@
 /** Reads the settings of `[schemas]` from their variables, for commands that run without a service and its file. */
 import { refuse } from '../core/error-codes.js';
+import { Given, type Variables } from './given.js';
 import { readRegistry, type RegistrySettings } from './registry-url.js';
 import { isFault } from './setting.js';
 import { SETTINGS } from './settings.js';
 
+const REGISTRY_VARIABLE = /^WINNOW_SCHEMAS_REGISTRY_((URL|TOKEN)(_FILE)?|CLUSTER|IDENTITY_POOL)$/;
+
 /** `url` takes the place of its variable. Throws `invalid_request` for a wrong value. */
 export function readSchemaVariables(
-  env: Readonly<Record<string, string | undefined>>,
-  url = env['WINNOW_SCHEMAS_REGISTRY_URL'] ?? '',
+  env: Variables,
+  url?: string,
 ): { readonly registry: RegistrySettings | undefined; readonly idBytes: 4 | 8 } {
-  const registry = readRegistry(
-    url,
-    env['WINNOW_SCHEMAS_REGISTRY_TOKEN'] ?? '',
-    env['WINNOW_SCHEMAS_REGISTRY_CLUSTER'],
-    env['WINNOW_SCHEMAS_REGISTRY_IDENTITY_POOL'],
-  );
+  const variables = Object.entries(env).filter(([name]) => REGISTRY_VARIABLE.test(name));
+  const given = new Given().addVariables(Object.fromEntries(variables));
+  // SAFETY: the value of a variable is text.
+  const part = (key: string): string => (given.value('schemas', `registry_${key}`) ?? '') as string;
+  const registry = readRegistry(url ?? part('url'), part('token'), part('cluster'), part('identity_pool'));
+  if (given.faults.length > 0) refuse('invalid_request', `${given.faults.join('; ')}.`);
   if (isFault(registry)) refuse('invalid_request', `Schema registry: ${registry.fault}.`);
   const setting = SETTINGS.schemas.id_bytes;
   const idBytes = setting.read(env['WINNOW_SCHEMAS_ID_BYTES'] ?? setting.fallback, 'id_bytes');

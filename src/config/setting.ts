@@ -4,7 +4,7 @@
  * Nothing is guessed. An unknown or ambiguous unit (`"64 MB"`) is invalid, and a fraction must give a whole number
  * (`"1.5s"` does, `"1.5ms"` doesn't). A value from a variable is always text.
  */
-import { isAbsolute } from 'node:path';
+import { isAbsolute, resolve } from 'node:path';
 
 /** Why a value is refused. It never repeats a secret. */
 export interface Fault {
@@ -14,8 +14,10 @@ export interface Fault {
 interface Described {
   /** Markdown, with links that start from `docs/`. It also becomes the comment in `config/default.toml`. */
   readonly doc: string;
-  /** The allowed values, for the docs. */
+  /** The allowed values, for the docs. It starts with "secret" if the value is one. */
   readonly range?: string;
+  /** For a value with paths in it: returns the text with those that are relative to `folder` made absolute. */
+  readonly anchor?: (text: string, folder: string) => string;
 }
 
 export interface Setting<Value> extends Described {
@@ -77,13 +79,22 @@ export function text(fallback: string, described: Described): Setting<string> {
   return { ...described, fallback, read };
 }
 
-/** An absolute path. The default is empty. */
+/** A path, which only the file may give as a relative one. The default is empty. */
 export function path(kind: 'file' | 'folder', described: Described): Setting<string> {
   const read = (given: unknown): string | Fault =>
     typeof given === 'string' && (given === '' || isAbsolute(given))
       ? given
       : { fault: `expected an absolute ${kind} path or "", given ${shown(given)}` };
-  return { range: 'absolute path', ...described, fallback: '', read };
+  return { range: 'path', ...described, fallback: '', read, anchor: absolutePath };
+}
+
+/** Leaves alone what isn't meant as a relative path, so that it is refused later: a URL, or `~` for a home folder. */
+export function absolutePath(given: string, folder: string): string {
+  return isAbsolute(given) || /^$|^~|:\/\//.test(given) ? given : resolve(folder, given);
+}
+
+export function isSecret(setting: Described | undefined): boolean {
+  return setting?.range?.startsWith('secret') === true;
 }
 
 export function flag(fallback: boolean, described: Described): Setting<boolean> {
@@ -109,12 +120,16 @@ export function choice<const Word extends string | number, const Fallback extend
 /** Texts, which `parse` turns into the value. The default is empty. A variable gives them with commas between. */
 export function list<Value>(parse: (items: readonly string[]) => Value | Fault, described: Described): Setting<Value> {
   const read = (given: unknown): Value | Fault => {
-    const items = typeof given !== 'string' ? given : given === '' ? [] : given.split(',').map((item) => item.trim());
+    const items = itemsOf(given);
     return Array.isArray(items) && items.every((item) => typeof item === 'string' && !item.includes(','))
       ? parse(items)
       : { fault: 'expected a list of strings that contain no commas' };
   };
   return { ...described, fallback: [], read };
+}
+
+export function itemsOf(given: unknown): unknown {
+  return typeof given !== 'string' ? given : given === '' ? [] : given.split(',').map((item) => item.trim());
 }
 
 export function isFault(value: unknown): value is Fault {

@@ -33,6 +33,7 @@ import {
 import { readBrokerUrl } from './broker-url.js';
 import { API_KEYS_MAX, type GrantPattern, readApiKeys, readPattern } from './grant.js';
 import {
+  absolutePath,
   choice,
   duration,
   type Fault,
@@ -46,7 +47,7 @@ import {
   size,
   text,
 } from './setting.js';
-import { readStoreRoot } from './store-text.js';
+import { anchorStore, readStoreRoot } from './store-text.js';
 
 /** The highest value for a catalog limit. To allow more, set the limit to 0, which turns it off. */
 const CATALOG_LIMIT_MAX = 1_000_000_000;
@@ -206,6 +207,7 @@ export const SETTINGS = {
     }),
     broker: text('', {
       range: 'secret',
+      anchor: anchorBrokerUrl,
       doc: 'The cluster behind it: `HOST:PORT`, a `kafka://` or `kafkas://` URL, or a name from `[brokers]`.',
     }),
     stream: text('kafka', { doc: "The stream under which the catalog keeps the groups of this cluster's topics." }),
@@ -373,6 +375,7 @@ export const NAMED_SECTIONS = {
     noun: 'store',
     max: NAMED_ENTRIES_MAX,
     read: readStoreRoot,
+    anchor: anchorStore,
     doc: 'A [store](configuration.md#stores): a folder that scans may read, such as the data folder of Kafka or Iggy.',
     example: 'data = "/var/lib/kafka/data"',
   },
@@ -380,6 +383,7 @@ export const NAMED_SECTIONS = {
     noun: 'broker',
     max: NAMED_ENTRIES_MAX,
     read: (given: unknown) => readBrokerUrl(typeof given === 'string' ? given : ''),
+    anchor: anchorBrokerUrl,
     range: 'secret',
     doc: 'The URL of a [Kafka cluster](configuration.md#brokers) that scans may read.',
     example: 'main = "kafka://localhost:9092"',
@@ -400,6 +404,15 @@ export type Settings = {
     Record<string, ValueOf<(typeof NAMED_SECTIONS)[Section]>>
   >;
 };
+
+function anchorBrokerUrl(url: string, folder: string): string {
+  const [address, query] = url.split(/\?(.*)/s);
+  if (query === undefined) return url;
+  const options = new URLSearchParams(query);
+  for (const name of ['ca', 'cert', 'key'])
+    if (options.has(name)) options.set(name, absolutePath(options.get(name)!, folder));
+  return `${address}?${options.toString()}`;
+}
 
 function readContinuationKeys(keys: readonly string[]): readonly Uint8Array[] | Fault {
   const short = keys.findIndex((key) => Buffer.byteLength(key) < CONTINUATION_KEY_BYTES_MIN);

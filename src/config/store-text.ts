@@ -10,7 +10,7 @@
  */
 import { isAbsolute } from 'node:path';
 import { STORE_LAYOUTS, type StoreRoot } from '../core/store-root.js';
-import { type Fault, shown } from './setting.js';
+import { absolutePath, type Fault, shown } from './setting.js';
 
 const STORE_ROOT_FORM =
   'an absolute folder, optionally preceded by "kafka", "kafka:STREAM", "iggy" or "winnow" and a space';
@@ -19,6 +19,12 @@ const LAYOUT_AND_FOLDER = /^([a-z]+)(?::(\S+))? (.+)$/s;
 
 export function readStoreRoot(value: unknown): StoreRoot | Fault {
   return parseStoreRoot(value) ?? { fault: `expected ${STORE_ROOT_FORM}, given ${shown(value)}` };
+}
+
+/** A first word that is no layout is a misspelt one. A relative folder with a space is written as `./my logs`. */
+export function anchorStore(text: string, base: string): string {
+  const folder = LAYOUT_AND_FOLDER.exec(text)?.[3] ?? text;
+  return text.slice(0, text.length - folder.length) + absolutePath(folder, base);
 }
 
 function parseStoreRoot(value: unknown): StoreRoot | undefined {

@@ -2,7 +2,8 @@
  * The registry of writer schemas: a folder that is read once at startup (docs/contract/scan-protocol.md §1).
  *
  * Invariants:
- * - Links, special files and unexpected names are errors. The number and size of the files are limited.
+ * - Subfolders, special files and unexpected names are errors. The number and size of the files are limited.
+ * - Links to files are followed. Names that start with `..` are left out: a Kubernetes volume keeps their targets there.
  * - An id always means the same schema. `ids.json` keeps the hash for every id ever added, even after its file is
  *   deleted, and a file with a different hash is refused.
  *
@@ -161,23 +162,14 @@ function writeNew(path: string, bytes: Uint8Array): void {
 function filesOf(folder: string): string[] {
   let entries;
   try {
-    entries = readdirSync(folder, { withFileTypes: true });
+    entries = readdirSync(folder);
   } catch (thrown) {
     return refuse(
       'not_found',
       `The schema folder ${folder} cannot be read: ${codeOf(thrown)}. Check the path and its permissions.`,
     );
   }
-  const files: string[] = [];
-  for (const entry of entries) {
-    if (entry.name === IDS_FILE || entry.name === IDS_LOCK) continue;
-    if (!entry.isFile())
-      refuse(
-        'invalid_request',
-        `${entry.name} is not a regular file. Remove links and subfolders from the schema folder.`,
-      );
-    files.push(entry.name);
-  }
+  const files = entries.filter((name) => name !== IDS_FILE && name !== IDS_LOCK && !name.startsWith('..'));
   if (files.length > SCHEMA_REGISTRY_COUNT_MAX) {
     refuse('too_large', `${folder} contains more than ${SCHEMA_REGISTRY_COUNT_MAX} schemas. Remove unused ones.`, {
       limit: SCHEMA_REGISTRY_COUNT_MAX,
@@ -249,12 +241,14 @@ function refuseRecords(): never {
   );
 }
 
-/** Reads a file of at most `bytesMax` bytes, without following a symbolic link. */
+/** Reads a file of at most `bytesMax` bytes. */
 function readBounded(folder: string, file: string, bytesMax: number): Buffer {
   let descriptor: number | undefined;
   try {
-    descriptor = openSync(join(folder, file), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-    const { size } = fstatSync(descriptor);
+    descriptor = openSync(join(folder, file), constants.O_RDONLY | constants.O_NONBLOCK);
+    const stats = fstatSync(descriptor);
+    if (!stats.isFile()) refuse('invalid_request', `${file} is not a regular file. Remove it from the schema folder.`);
+    const { size } = stats;
     if (size > bytesMax) {
       refuse('too_large', `${file} has ${size} bytes, but at most ${bytesMax} are allowed.`, {
         limit: bytesMax,

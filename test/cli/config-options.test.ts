@@ -1,10 +1,15 @@
 /** `--kafka` and `--catalog`, against variables and the file. */
 import { join } from 'node:path';
-import { afterEach, expect, it, vi } from 'vitest';
-import { configOf } from '../../src/cli/admin/config-options.js';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { type ConfigArguments, readConfig } from '../../src/cli/admin/config-options.js';
 import { winnow } from '../support/command.js';
+import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
 afterEach(() => vi.unstubAllEnvs());
+afterAll(removeFolders);
+
+const configOf = (text: string, options: ConfigArguments) =>
+  readConfig({ config: writeUnder(newFolder(), 'winnow.toml', text), ...options });
 
 it.each([
   ['', 9192],

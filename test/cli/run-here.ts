@@ -1,6 +1,7 @@
 /** Runs a command in this process, because starting a process takes longer than all the rest. */
 import { Command } from 'commander';
 import { vi } from 'vitest';
+import { register as registerConfig } from '../../src/cli/admin/config.js';
 import { register as registerFilter } from '../../src/cli/admin/filter.js';
 import { register as registerGroup } from '../../src/cli/admin/group.js';
 import { register as registerKafka } from '../../src/cli/admin/kafka.js';
@@ -18,7 +19,15 @@ export async function runHere(parts: readonly string[]): Promise<Ended> {
     }),
   );
   const program = new Command('winnow').exitOverride();
-  for (const register of [registerFields, registerFilter, registerGroup, registerKafka, registerTopics, registerView])
+  for (const register of [
+    registerConfig,
+    registerFields,
+    registerFilter,
+    registerGroup,
+    registerKafka,
+    registerTopics,
+    registerView,
+  ])
     register(program);
   try {
     await program.parseAsync(parts, { from: 'user' });

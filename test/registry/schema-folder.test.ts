@@ -88,10 +88,12 @@ describe('a registry that is read', () => {
     expect(problem.detail).toContain(file);
   });
 
-  it('refuses links and folders by their names', () => {
+  it('follows a link to a file, and refuses folders and broken links by their names', () => {
     put('7.avsc');
     symlinkSync(join(folder, '7.avsc'), join(folder, '8.avsc'));
-    expect(refusal()).toMatchObject({ code: 'invalid_request', detail: expect.stringContaining('8.avsc') });
+    expect(readSchemaFolder(folder).map(({ id }) => id)).toEqual([7, 8]);
+    rmSync(join(folder, '7.avsc'));
+    expect(refusal()).toMatchObject({ code: 'not_found', detail: expect.stringContaining('8.avsc') });
     rmSync(join(folder, '8.avsc'));
     mkdirSync(join(folder, '9.avsc'));
     expect(refusal()).toMatchObject({ code: 'invalid_request', detail: expect.stringContaining('9.avsc') });

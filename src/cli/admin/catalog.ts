@@ -6,9 +6,9 @@
  */
 import type { Command } from 'commander';
 import type { CatalogPlace } from '../../catalog/open-catalog.js';
-import { guarded, readText, STANDARD_OUTPUT } from '../command-output.js';
+import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { figure } from '../terminal-text.js';
-import { catalogOption, type ConfigArguments, configOf } from './config-options.js';
+import { catalogOption, type ConfigArguments, configOption, readConfig } from './config-options.js';
 
 const EXIT_DONE = 0;
 const EXIT_DAMAGED = 1;
@@ -17,11 +17,7 @@ const EXIT_DAMAGED = 1;
 export function register(program: Command): void {
   const catalog = program.command('catalog').description('back up, restore or check the catalog of filters and groups');
   const configured = (name: string, description: string): Command =>
-    catalog
-      .command(name)
-      .description(description)
-      .option('--config <file>', "the service's TOML file; WINNOW_CATALOG_… variables also apply")
-      .addOption(catalogOption());
+    catalog.command(name).description(description).addOption(configOption()).addOption(catalogOption());
   configured('backup', 'write a consistent snapshot of the catalog to a new file')
     .argument('<file>', 'file to write')
     .action(async (file: string, options: ConfigArguments) => run('backup', options, (place) => backup(place, file)));
@@ -42,7 +38,7 @@ async function run(
   work: (place: CatalogPlace) => Promise<number>,
 ): Promise<void> {
   process.exitCode = await guarded(`catalog ${name}`, STANDARD_OUTPUT, async () => {
-    const { catalog } = await configOf(options.config === undefined ? '' : readText(options.config), options);
+    const { catalog } = await readConfig(options);
     return work({ ...catalog, warn: (message) => STANDARD_OUTPUT.error(`warning: ${message}`) });
   });
 }

@@ -1,7 +1,13 @@
 /** The options of the commands that read the service's configuration. They override variables and the file. */
+import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Option } from 'commander';
+import type { Given } from '../../config/given.js';
 import type { Config } from '../../config/load.js';
+import { savedText } from '../../config/secret-file.js';
+import { isFault } from '../../config/setting.js';
+import { refuse } from '../../core/error-codes.js';
+import { messageOf, readWhole } from '../command-output.js';
 
 /** Where `--kafka` opens the listener, unless `kafka.listen` is set. */
 const LISTEN = '127.0.0.1:9192';
@@ -12,6 +18,13 @@ export interface ConfigArguments {
   readonly catalog?: string;
 }
 
+export function configOption(): Option {
+  return new Option(
+    '--config <file>',
+    "the service's TOML file (default: WINNOW_CONFIG); WINNOW_… variables override it",
+  );
+}
+
 export function kafkaOption(): Option {
   return new Option('--kafka <broker>', `HOST:PORT or URL of the broker; the listener is at kafka.listen or ${LISTEN}`);
 }
@@ -20,17 +33,40 @@ export function catalogOption(): Option {
   return new Option('--catalog <place>', 'SQLite file or postgres:// URL that keeps views, filters and groups');
 }
 
-/** `text` is that of the file. Throws `invalid_request`, which names every offending key. */
-export async function configOf(text: string, { kafka, catalog }: ConfigArguments): Promise<Config> {
-  const { loadConfig } = await import('../../config/load.js');
-  const variables = { ...process.env };
+/** An empty variable is how shells unset one for a single command. */
+export function configFileOf({ config }: ConfigArguments): string | undefined {
+  return config ?? (process.env['WINNOW_CONFIG'] || undefined);
+}
+
+/** Throws a `Refusal`, which names every offending key. */
+export async function readConfig(options: ConfigArguments): Promise<Config> {
+  const { configFrom } = await import('../../config/load.js');
+  return configFrom(await readGiven(options));
+}
+
+/** Collects the settings from the file, the variables and the options. */
+export async function readGiven(options: ConfigArguments): Promise<Given> {
+  const { givenIn } = await import('../../config/load.js');
+  const { kafka, catalog } = options;
+  const file = configFileOf(options);
+  const given = givenIn(file === undefined ? '' : await textOf(file), process.env, file);
+  const set = (origin: string, section: string, key: string, value: string): void =>
+    void given.sections.get(section)!.set(key, { value, origin });
   if (catalog !== undefined) {
     const isUrl = catalog.includes('://');
-    variables['WINNOW_CATALOG_FILE'] = isUrl ? '' : resolve(catalog);
-    variables['WINNOW_CATALOG_URL'] = isUrl ? catalog : '';
+    set('--catalog', 'catalog', 'file', isUrl ? '' : resolve(catalog));
+    set('--catalog', 'catalog', 'url', isUrl ? catalog : '');
   }
-  if (kafka !== undefined) variables['WINNOW_KAFKA_BROKER'] = kafka;
-  const config = loadConfig(text, variables);
-  if (kafka === undefined || config.kafka !== undefined) return config;
-  return loadConfig(text, { ...variables, WINNOW_KAFKA_LISTEN: LISTEN });
+  if (kafka !== undefined) {
+    set('--kafka', 'kafka', 'broker', kafka);
+    if ((given.value('kafka', 'listen') ?? '') === '') set('--kafka', 'kafka', 'listen', LISTEN);
+  }
+  return given;
+}
+
+/** Doesn't block, because a running service reads the file again. */
+async function textOf(file: string): Promise<string> {
+  const unreadable = (thrown: unknown): never => refuse('not_found', `cannot read ${file}: ${messageOf(thrown)}`);
+  const text = savedText(file === '-' ? readWhole(file) : await readFile(file).catch(unreadable));
+  return isFault(text) ? refuse('invalid_request', `${file} ${text.fault}`) : text;
 }

@@ -6,8 +6,7 @@
  */
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
-import { readText } from '../command-output.js';
-import { type ConfigArguments, configOf, kafkaOption } from './config-options.js';
+import { type ConfigArguments, configFileOf, configOption, kafkaOption, readConfig } from './config-options.js';
 import { reportLines } from './kafka-report.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';
 
@@ -27,7 +26,7 @@ export function register(program: Command): void {
       '[listener]',
       'HOST:PORT or kafka:// URL, as clients reach it; default: from the configuration, or else from the service',
     )
-    .option('--config <file>', "the service's TOML file; WINNOW_KAFKA_… variables also apply")
+    .addOption(configOption())
     .addOption(kafkaOption())
     .action(check);
 }
@@ -35,9 +34,10 @@ export function register(program: Command): void {
 function check(listener: string | undefined, options: CheckArguments): Promise<void> {
   return withService('kafka check', options, async (access) => {
     const { checkListener, settingsOfService } = await import('./kafka-check.js');
-    const { kafka } = await configOf(options.config === undefined ? '' : readText(options.config), options);
-    if (kafka === undefined && options.config !== undefined)
-      refuse('invalid_request', `${options.config} doesn't turn the listener on. Set listen and broker under [kafka].`);
+    const { kafka } = await readConfig(options);
+    const file = configFileOf(options);
+    if (kafka === undefined && file !== undefined)
+      refuse('invalid_request', `${file} doesn't turn the listener on. Set listen and broker under [kafka].`);
     const report = await checkListener(kafka ?? (await settingsOfService(access)), listener, access);
     for (const line of options.json === true ? [JSON.stringify(report)] : reportLines(report)) access.output.out(line);
     return report.problems.length === 0 ? EXIT_DONE : EXIT_PROBLEM;

@@ -5,14 +5,13 @@
  * exit with 0 within the grace period. SIGUSR2 reloads the API keys. An invalid configuration or an address in use
  * exits with 2.
  */
-import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { Config } from '../../config/load.js';
-import { problemOf, refuse } from '../../core/error-codes.js';
+import { refuse } from '../../core/error-codes.js';
 import { SHUTDOWN_GRACE_MS } from '../../core/limits/service-limits.js';
 import type { Log } from '../../http/log.js';
-import { messageOf } from '../command-output.js';
-import { catalogOption, type ConfigArguments, configOf, kafkaOption } from './config-options.js';
+import { messageOf, STANDARD_OUTPUT } from '../command-output.js';
+import { catalogOption, type ConfigArguments, configOption, kafkaOption, readConfig } from './config-options.js';
 
 /** Exit code when the service could not start. */
 const EXIT_NOT_STARTED = 2;
@@ -31,7 +30,7 @@ export function register(program: Command): void {
   program
     .command('serve')
     .description('run the service, and with --kafka the listener for Kafka consumers')
-    .option('--config <file>', 'TOML configuration file; WINNOW_* variables override it, and options override both')
+    .addOption(configOption())
     .addOption(kafkaOption())
     .addOption(catalogOption())
     .addHelpText('after', EXAMPLE)
@@ -39,7 +38,6 @@ export function register(program: Command): void {
 }
 
 async function serve(options: ConfigArguments): Promise<void> {
-  const { config: file } = options;
   // This comes first, because the signal ends a process that doesn't listen for it.
   const startRenewing = queueRenewals();
   // Loaded here, so that the other commands do not pay for the network and the router.
@@ -48,16 +46,13 @@ async function serve(options: ConfigArguments): Promise<void> {
     import('../../service.js'),
     import('close-with-grace'),
   ]);
-  const load = async (): Promise<Config> => configOf(file === undefined ? '' : await readFile(file, 'utf8'), options);
   let config: Config;
   try {
-    config = await load();
+    config = await readConfig(options);
     if (options.kafka !== undefined && config.catalog.file === '' && config.catalog.url === '')
       refuse('invalid_request', '--kafka needs a catalog to keep views and filters in. Add --catalog catalog.db');
   } catch (thrown) {
-    const { code, detail } = problemOf(thrown);
-    const reason = code === 'backend' ? `cannot read ${file}: ${messageOf(thrown)}` : detail;
-    process.stderr.write(`winnow: ${reason}\n`);
+    STANDARD_OUTPUT.error(`winnow: ${messageOf(thrown)}`);
     process.exitCode = EXIT_NOT_STARTED;
     return;
   }
@@ -72,7 +67,7 @@ async function serve(options: ConfigArguments): Promise<void> {
     const service = await startService(config, { log });
     startRenewing(async () => {
       try {
-        service.renewKeys((await load()).auth.keys);
+        service.renewKeys((await readConfig(options)).auth.keys);
       } catch (thrown) {
         log.error({ fault: messageOf(thrown) }, 'the keys of callers stay as they were');
       }

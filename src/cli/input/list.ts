@@ -1,5 +1,5 @@
 /** Turns the file arguments of `grep` and `scan` into inputs: files, standard input, partitions and topics. */
-import { existsSync, fstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { existsSync, fstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, sep } from 'node:path';
 import type { BrokerSettings } from '../../config/broker-url.js';
@@ -122,7 +122,10 @@ export class InputList {
     this.inputs.push({ kind: 'file', name, path, store: this.store({ folder: dirname(path) }), bytes: size });
   }
 
-  /** Leaves out hidden entries, links to folders, and what brokers keep besides records. */
+  /**
+   * Leaves out hidden entries, what brokers keep besides records, and links to folders. A Kubernetes volume's link into
+   * its hidden `..data` is followed, because nothing else leads there.
+   */
   private addFolder(folder: string, around: StoreLayout): void {
     const entries = readdirSync(folder, { withFileTypes: true }).toSorted((a, b) => (a.name < b.name ? -1 : 1));
     if (entries.some(({ name }) => SEGMENT.test(name)) && this.addPartition(folder)) {
@@ -141,7 +144,8 @@ export class InputList {
       this.attempt(name, () => {
         if (entry.isDirectory()) return this.addFolder(name, layout);
         const stats = statSync(name);
-        if (stats.isFile() && !isBrokersOwn(name, layout)) this.addFile(name, stats);
+        if (stats.isDirectory() && readlinkSync(name) === join('..data', entry.name)) this.addFolder(name, layout);
+        else if (stats.isFile() && !isBrokersOwn(name, layout)) this.addFile(name, stats);
       });
     }
   }

@@ -1,0 +1,81 @@
+/**
+ * `winnow config check` tells whether `winnow serve` would accept its configuration, and prints the settings
+ * (docs/configuration.md). It opens no port, connection or catalog, and writes no file.
+ *
+ * Exit codes: 0 accepted, 2 refused.
+ */
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { Command } from 'commander';
+import { declared, FIXED, type Given } from '../../config/given.js';
+import type { Config } from '../../config/load.js';
+import { isSecret, itemsOf } from '../../config/setting.js';
+import { WALL_CLOCK } from '../../core/clock.js';
+import { refuse } from '../../core/error-codes.js';
+import { guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { schemasOf } from '../schemas-option.js';
+import { catalogOption, type ConfigArguments, configOption, kafkaOption, readGiven } from './config-options.js';
+
+export function register(program: Command): void {
+  program
+    .command('config')
+    .description("check the service's configuration")
+    .command('check')
+    .description('check what winnow serve would start with, and print it without secrets')
+    .addOption(configOption())
+    .addOption(kafkaOption())
+    .addOption(catalogOption())
+    .action(check);
+}
+
+async function check(options: ConfigArguments): Promise<void> {
+  process.exitCode = await guarded('config check', STANDARD_OUTPUT, async () => {
+    const { configFrom } = await import('../../config/load.js');
+    const given = await readGiven(options);
+    await checkFiles(configFrom(given));
+    for (const [section, values] of given.sections) {
+      STANDARD_OUTPUT.out(`[${section}]`);
+      const keys = FIXED.has(section) ? Object.keys(FIXED.get(section)!) : values.keys();
+      for (const key of keys) STANDARD_OUTPUT.out(lineOf(given, section, key));
+      STANDARD_OUTPUT.out('');
+    }
+    return 0;
+  });
+}
+
+/** Runs those steps of a start that need no network. */
+async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Config): Promise<void> {
+  if (catalog.url !== '') (await import('../../catalog/db/postgres-url.js')).planPostgres(catalog.url);
+  else if (catalog.file !== '' && !existsSync(dirname(catalog.file)))
+    refuse('not_found', `The folder of catalog.file, ${dirname(catalog.file)}, does not exist. Create it.`);
+  else if (catalog.file === '' && kafka !== undefined)
+    refuse('invalid_request', 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.');
+  if (auth.jwt !== undefined) await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
+  if (kafka !== undefined) {
+    const { dialerOf, greeterOf } = await import('../../listener/transport.js');
+    dialerOf(kafka);
+    greeterOf(kafka, () => undefined);
+  }
+  for (const [name, { folder }] of Object.entries(stores)) {
+    // A service starts without it, because the folder may be mounted later.
+    if (!existsSync(folder)) STANDARD_OUTPUT.error(`warning: stores.${name}: the folder ${folder} does not exist`);
+  }
+  // The engine reads the files of brokers and compiles the schemas, as that of a service does.
+  const { withLocalEngine } = await import('../local-engine.js');
+  const clusters = { ...brokers, ...(kafka && { 'kafka.broker': kafka.broker }) };
+  const folder = schemasOf(schemas.folder === '' ? {} : { schemas: schemas.folder });
+  await withLocalEngine({ brokers: clusters, schemas: folder }, () => Promise.resolve());
+}
+
+function lineOf(given: Given, section: string, key: string): string {
+  const setting = FIXED.get(section)?.[key];
+  const entry = given.sections.get(section)!.get(key);
+  if (entry === undefined) return `${key} = ${JSON.stringify(setting!.fallback)}`;
+  const { value, origin, isInFile } = entry;
+  if (isInFile === true) return `${key}_file = ${JSON.stringify(value)} # from ${origin}`;
+  if (isSecret(declared(section, key)) && String(value) !== '') return `# ${key} is a secret from ${origin}`;
+  // A variable gives a number, a flag or a list as text.
+  const isBare = ['number', 'boolean'].includes(typeof setting?.fallback);
+  const items = Array.isArray(setting?.fallback) ? itemsOf(value) : value;
+  return `${key} = ${JSON.stringify(isBare ? setting!.read(value, key) : items)} # from ${origin}`;
+}

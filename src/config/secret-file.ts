@@ -1,0 +1,34 @@
+/** Reads a secret from a file as people and platforms save it. A message never repeats the content. */
+import { readFileSync, statSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
+import type { Fault } from './setting.js';
+
+/** The most that a Kubernetes Secret holds. */
+const SECRET_BYTES_MAX = 1024 * 1024;
+
+/** Returns the text without the line ends at its end. An empty file is refused, because it would turn something off. */
+export function readSecretFile(path: unknown): string | Fault {
+  // Anything else may be the secret itself, so it isn't repeated.
+  if (typeof path !== 'string' || !isAbsolute(path)) return { fault: 'expected the absolute path of a file' };
+  const refused = (why: string): Fault => ({ fault: `the file ${path} ${why}` });
+  try {
+    const stats = statSync(path);
+    // Reading a pipe could stall the service when it reloads its keys.
+    if (!stats.isFile()) return refused('is not a regular file');
+    if (stats.size > SECRET_BYTES_MAX) return refused(`has more than ${SECRET_BYTES_MAX} bytes`);
+    const text = savedText(readFileSync(path), true);
+    if (typeof text !== 'string') return refused(text.fault);
+    return text.trim() === '' ? refused('is empty') : text.replace(/(?<![\r\n])[\r\n]+$/, '');
+  } catch (thrown) {
+    const { code } = thrown as NodeJS.ErrnoException;
+    return refused(thrown instanceof TypeError ? 'is not UTF-8 text' : `can't be read (${code})`);
+  }
+}
+
+/** Decodes UTF-8 and drops its byte order mark. With `fatal`, bytes that aren't UTF-8 throw a `TypeError`. */
+export function savedText(bytes: Buffer, fatal = false): string | Fault {
+  const isUtf16 = /^(fffe|feff|00(?!00)..|(?!00)..00)$/.test(bytes.toString('hex', 0, 2));
+  return isUtf16
+    ? { fault: 'is saved as UTF-16: save it as UTF-8' }
+    : new TextDecoder('utf-8', { fatal }).decode(bytes);
+}
