@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { readFileSync, readSync } from 'node:fs';
 import { problemOf, refuse, type Problem } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
+import { escaped, masked } from '../core/safe-text.js';
 
 /** Exit code of a command that failed, as in grep. */
 export const EXIT_TROUBLE = 2;
@@ -15,10 +16,10 @@ export interface CommandOutput {
   readonly error: (line: string) => void;
 }
 
-/** The process's own output. */
+/** The process's own output. It escapes what could command a terminal, and masks passwords in messages. */
 export const STANDARD_OUTPUT: CommandOutput = {
-  out: (line) => process.stdout.write(`${line}\n`),
-  error: (line) => process.stderr.write(`${line}\n`),
+  out: (line) => process.stdout.write(`${escaped(line, '\t\n')}\n`),
+  error: (line) => process.stderr.write(`${escaped(masked(line), '\n')}\n`),
 };
 
 /** Reads a file, or standard input for `-`. Refuses with `not_found` and the operating system's reason. */

@@ -15,6 +15,7 @@ import { NO_METRICS } from '../run/run-metrics.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
+import { STANDARD_OUTPUT } from './command-output.js';
 import { SPAN_BUDGETS } from './search/span-limits.js';
 
 export interface LocalEngine {
@@ -104,6 +105,6 @@ export async function withLocalEngine<T>(
       await runtime.close();
     }
   } finally {
-    for (const fault of faults) process.stderr.write(`winnow: ${fault}\n`);
+    for (const fault of faults) STANDARD_OUTPUT.error(`winnow: ${fault}`);
   }
 }

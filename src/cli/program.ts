@@ -5,7 +5,7 @@
  */
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../core/version.js';
-import { EXIT_TROUBLE } from './command-output.js';
+import { EXIT_TROUBLE, STANDARD_OUTPUT } from './command-output.js';
 import { register as registerCatalog } from './admin/catalog.js';
 import { register as registerIndex } from './admin/column-index.js';
 import { register as registerCompletion } from './completion.js';
@@ -27,14 +27,13 @@ import { register as registerTopics } from './browse/topics.js';
 import { register as registerValidate } from './explain/validate.js';
 import { register as registerView } from './admin/view.js';
 
-/** Runs the command that the process's arguments name, and sets the exit code. */
-export async function runProgram(): Promise<void> {
+export function newProgram(): Command {
   const program = new Command('winnow')
     .description('filters partition segments and says exactly how far it looked')
     .version(VERSION);
 
   // This must come first, because commands inherit it when they are created.
-  program.exitOverride();
+  program.exitOverride().configureOutput({ writeErr: (text) => STANDARD_OUTPUT.error(text.replace(/\n$/, '')) });
   for (const register of [
     registerGrep,
     registerTopics,
@@ -59,7 +58,11 @@ export async function runProgram(): Promise<void> {
   ]) {
     register(program);
   }
+  return program;
+}
 
+/** Runs the command that the process's arguments name, and sets the exit code. */
+export async function runProgram(): Promise<void> {
   // Messages that nobody reads must not end a command or change its result.
   process.stderr.on('error', () => undefined);
   // The reader of our output may stop early, as `| head` does. That is not an error.
@@ -69,11 +72,11 @@ export async function runProgram(): Promise<void> {
   });
 
   try {
-    await program.parseAsync();
+    await newProgram().parseAsync();
   } catch (thrown) {
     // An error must never exit with 1, which means "no match". Help and version also arrive here, and exit with 0.
     const isCommandLine = thrown instanceof CommanderError;
-    if (!isCommandLine) process.stderr.write(`winnow: ${thrown instanceof Error ? thrown.stack : String(thrown)}\n`);
+    if (!isCommandLine) STANDARD_OUTPUT.error(`winnow: ${thrown instanceof Error ? thrown.stack : String(thrown)}`);
     process.exitCode = isCommandLine && thrown.exitCode === 0 ? 0 : EXIT_TROUBLE;
   }
 }

@@ -1,16 +1,11 @@
 /**
  * Formatting for the terminal: escapes and shortens text from records and filters, and aligns numbers in columns.
  */
+import { escaped } from '../core/safe-text.js';
 
-/** Control characters (C0, DEL, C1) as JSON escapes. */
+/** Control and direction characters as JSON escapes, also tabs and line ends. */
 export function shown(text: string): string {
-  let out = '';
-  for (const character of text) {
-    const code = character.codePointAt(0)!;
-    const isControl = code < 0x20 || (code >= 0x7f && code < 0xa0);
-    out += isControl ? `\\u${code.toString(16).padStart(4, '0')}` : character;
-  }
-  return out;
+  return escaped(text);
 }
 
 /** Shortens text to `width` characters, ending in an ellipsis if it was longer. */

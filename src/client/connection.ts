@@ -5,6 +5,7 @@
  * Invariants: an incomplete reply is an error, never a short answer. Every attempt of a change has the same operation
  * id. Every wait is bounded.
  */
+import { masked } from '../core/safe-text.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
 import type { LeftOut } from '../wire/page.js';
 import type { ProblemDocument } from '../wire/problem.js';
@@ -68,7 +69,7 @@ export class Connection {
     if (!/^https?:\/\//.test(address) || !URL.canParse(address)) {
       throw new WinnowError(
         'invalid_request',
-        `Invalid service address ${JSON.stringify(address)}. Give a URL that begins with http:// or https://.`,
+        `Invalid service address ${JSON.stringify(masked(address))}. Give a URL that begins with http:// or https://.`,
       );
     }
     this.base = address.replace(/\/+$/, '');

@@ -1,6 +1,12 @@
+import { escaped } from './safe-text.js';
+
 /** Returns `text` as one word of a POSIX shell, in quotes only if it needs them. For commands that we print as advice. */
 export function shellWord(text: string): string {
-  return /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+  if (/^[\w.:/-]+$/.test(text)) return text;
+  // What can't be printed is spelt in bytes, because a shell would take our `\u` escape as plain text.
+  const spelt = (one: string): string =>
+    escaped(one) === one ? one : `'$'${encodeURIComponent(one).replaceAll('%', '\\x')}''`;
+  return `'${Array.from(text.replaceAll("'", `'\\''`), spelt).join('')}'`;
 }
 
 /** A command to paste into a shell. `names` are users' text, and stay arguments even if one looks like an option. */

@@ -6,6 +6,7 @@
  */
 import { pino } from 'pino';
 import type { Config } from '../config/load.js';
+import { safeJson } from '../core/safe-text.js';
 import { LogStream } from './log-stream.js';
 
 /** Log individual fields, never a whole request. Payloads and header values must not reach the log. */
@@ -25,7 +26,10 @@ const FLUSH_MS_MAX = 1_000;
  */
 export function openLog(level: Config['log']['level']): Log & { flush(): Promise<void> } {
   const stream = new LogStream(STDERR);
-  const log = pino({ level, base: null, timestamp: pino.stdTimeFunctions.isoTime }, stream);
+  const log = pino(
+    { level, base: null, timestamp: pino.stdTimeFunctions.isoTime, hooks: { streamWrite: safeJson } },
+    stream,
+  );
   return {
     debug: (fields, message) => log.debug(fields, message),
     info: (fields, message) => log.info(fields, message),

@@ -6,6 +6,7 @@
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { ERROR_CATALOGUE, problemOf, type Problem } from '../core/error-codes.js';
+import { safeJson } from '../core/safe-text.js';
 import { problemDocument, statusOf } from '../wire/problem.js';
 import { PROBLEM_TYPE } from './accept.js';
 
@@ -59,5 +60,5 @@ export function replyWithProblem(request: FastifyRequest, reply: FastifyReply, p
   return reply
     .code(statusOf(problem))
     .type(PROBLEM_TYPE)
-    .send(Buffer.from(JSON.stringify(document)));
+    .send(Buffer.from(safeJson(JSON.stringify(document))));
 }

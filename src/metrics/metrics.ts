@@ -8,6 +8,7 @@
  * - Shard names come from callers, but never create more than a bounded number of series.
  */
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
+import { escaped, escapeOf } from '../core/safe-text.js';
 import type { EngineName } from '../core/engine.js';
 import { FetchMetrics } from './fetch-metrics.js';
 import type { GaugeSeries } from './group-figures.js';
@@ -221,7 +222,7 @@ export class Metrics {
       own.reset();
       ofViews.reset();
       for (const [labels, value] of series)
-        if (value !== undefined) ('view' in labels ? ofViews : own).inc(labels, value);
+        if (value !== undefined) ('view' in labels ? ofViews : own).inc(safeLabels(labels), value);
     }
   }
 
@@ -316,6 +317,15 @@ function closed(name: MetricName, row: MetricRow, labels: Record<string, string>
     return closed(name, row, { ...labels, [label]: 'other' });
   }
   return labels;
+}
+
+/**
+ * Escapes the names that users chose, so that no two become one series. That takes two more escapes: for a backslash
+ * that already looks like one, and for `,label:`, with which the library joins the labels into a key.
+ */
+function safeLabels(labels: Readonly<Record<string, string>>): Record<string, string> {
+  const safe = (name: string): string => escaped(name.replace(/\\(?=u[\da-f]{4})|,(?=[a-z]+:)/g, escapeOf));
+  return Object.fromEntries(Object.entries(labels).map(([label, name]) => [label, safe(name)]));
 }
 
 function combinations(labels: MetricRow['labels']): Record<string, string>[] {

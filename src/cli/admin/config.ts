@@ -12,6 +12,7 @@ import type { Config } from '../../config/load.js';
 import { isSecret, itemsOf } from '../../config/setting.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
+import { masked } from '../../core/safe-text.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { schemasOf } from '../schemas-option.js';
 import { catalogOption, type ConfigArguments, configOption, kafkaOption, readGiven } from './config-options.js';
@@ -36,7 +37,7 @@ async function check(options: ConfigArguments): Promise<void> {
     for (const [section, values] of given.sections) {
       STANDARD_OUTPUT.out(`[${section}]`);
       const keys = FIXED.has(section) ? Object.keys(FIXED.get(section)!) : values.keys();
-      for (const key of keys) STANDARD_OUTPUT.out(lineOf(given, section, key));
+      for (const key of keys) STANDARD_OUTPUT.out(masked(lineOf(given, section, key)));
       STANDARD_OUTPUT.out('');
     }
     return 0;

@@ -9,6 +9,7 @@ import { problemOf } from '../../core/error-codes.js';
 import { openFile } from '../../source/files/stored-file.js';
 import { Window } from '../../source/window.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
+import { shown } from '../terminal-text.js';
 import { type SegmentArguments, segmentCommand } from '../input/segment-argument.js';
 import { formatOf } from '../input/segment-format.js';
 import { segmentReportLines } from './segment-report-text.js';
@@ -44,11 +45,11 @@ export function runInspect(file: string, options: InspectArguments, output: Comm
     const problem = problemOf(thrown);
     if (problem.code === 'backend') throw thrown;
     const name = problem.detail.startsWith(`${file}: `) ? '' : `${file}: `;
-    output.error(`winnow inspect: ${name}${problem.detail}`);
+    output.error(`winnow inspect: ${shown(name + problem.detail)}`);
     return EXIT_TROUBLE;
   }
   if (options.json === true) output.out(JSON.stringify({ file, ...report }));
-  else for (const line of [`${'file'.padEnd(14)}${file}`, ...segmentReportLines(report)]) output.out(line);
+  else for (const line of [`${'file'.padEnd(14)}${shown(file)}`, ...segmentReportLines(report)]) output.out(line);
   return report.damage === undefined ? EXIT_WHOLE : EXIT_DAMAGED;
 }
 

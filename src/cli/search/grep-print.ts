@@ -3,6 +3,7 @@
  * terminal gets control characters as escapes, in records and in file names.
  */
 import { fstatSync } from 'node:fs';
+import { masked } from '../../core/safe-text.js';
 import { COLOURED_CHARACTERS_MAX } from '../input/limits.js';
 import type { Input, TopicInput } from '../input/list.js';
 import type { GrepArguments } from './grep-arguments.js';
@@ -67,7 +68,8 @@ export class GrepPrinter {
   async record({ name, kind }: Input | TopicInput, found: Found, row: Row | undefined): Promise<void> {
     const { json, csv, withFilename, lineNumber } = this.options;
     const partition = kind === 'topic' && 'record' in found ? found.partition : undefined;
-    if (json === true) return this.line(this.styled(await this.payloads.objectText(found, { file: name, partition })));
+    if (json === true)
+      return this.line(this.styled(shown(await this.payloads.objectText(found, { file: name, partition }))));
     if (csv === true) return this.csv(row!);
     // Inputs that are followed take turns, so nothing may be awaited once the line has begun.
     const decoded = row
@@ -106,7 +108,7 @@ export class GrepPrinter {
   async message(text: string): Promise<void> {
     await this.flush();
     this.status.makeRoom();
-    await new Promise((resolve) => process.stderr.write(`winnow grep: ${shown(text)}\n`, resolve));
+    await new Promise((resolve) => process.stderr.write(`winnow grep: ${shown(masked(text))}\n`, resolve));
   }
 
   /** Resolves when the reader has taken all output, so a slow reader slows the search. */

@@ -7,7 +7,7 @@ import { loadConfig } from '../../src/config/load.js';
 import { readSchemaFolder } from '../../src/registry/schema-folder.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
-import { runHere } from './run-here.js';
+import { runHere } from '../cli/run-here.js';
 
 afterEach(() => vi.unstubAllEnvs());
 afterAll(removeFolders);

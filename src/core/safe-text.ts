@@ -1,0 +1,38 @@
+/**
+ * Makes text safe to show. The ways out call it: a command's lines, the log, problem replies and metric labels. So a
+ * message may quote what it was given. Valid JSON stays valid.
+ */
+
+/** What moves a cursor, starts a line or turns text around: C0, DEL, C1, line separators and the controls of direction. */
+const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+
+/** A request's path has a URL percent-encoded, a JSON pointer has `~1` for a slash, and a resolved path has one slash. */
+const COLON = '(?::|%3[Aa])';
+const USER = String.raw`${COLON}(?:/|%2[Ff]|~1){1,2}(?:(?!${COLON})[^\s/"\\[]){0,256}${COLON}(?!PASSWORD@)`;
+/** The bounds keep the search linear. A longer password is masked as one that was cut off. */
+const PASSWORD = [
+  String.raw`\S{1,512}(?=@|%40)`,
+  // A password with a space, and one that a message has cut off before its `@`. Neither looks like a port.
+  String.raw`(?!\d{1,5}\b|PORT\b)(?:[^@\n]{1,64}(?=@)|[^\s"'\\]+)`,
+].join('|');
+const OPTION = String.raw`[?&]\w{0,32}(?:password|secret|token)=(?!(?:PASSWORD|SECRET)\b)`;
+const SECRETS = new RegExp(String.raw`(${USER})(?:${PASSWORD})|(${OPTION})[^\s&"'\\]+`, 'g');
+
+/** Writes unsafe characters as `\u` escapes, except for those in `kept`. */
+export function escaped(text: string, kept = ''): string {
+  return text.replace(UNSAFE, (character) => (kept.includes(character) ? character : escapeOf(character)));
+}
+
+export function escapeOf(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}
+
+/** Puts `***` in place of the password of each URL. */
+export function masked(text: string): string {
+  return text.replace(SECRETS, '$1$2***');
+}
+
+/** Escapes and masks compact JSON. Each string is masked on its own, so that no match can span two. */
+export function safeJson(json: string): string {
+  return escaped(json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, masked), '\n');
+}
