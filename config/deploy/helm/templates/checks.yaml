@@ -1,0 +1,71 @@
+{{- /* Refuses values that can't work, before they reach a cluster. It renders nothing. */}}
+{{- $settings := include "winnow.settings" . | fromJson }}
+{{- $secrets := include "winnow.secretNames" . | fromJsonArray }}
+
+{{- if not .Values.image.repository }}
+  {{- fail "Set image.repository. Winnow has no public image, so build config/deploy/Dockerfile and push it." }}
+{{- end }}
+
+{{- if ne (empty .Values.secrets.existing) (empty .Values.secrets.existingKeys) }}
+  {{- fail "Set secrets.existing and secrets.existingKeys together: the Secret's name, and the keys to take from it." }}
+{{- end }}
+{{- range $secrets }}
+  {{- if not (regexMatch "^[a-z]+_[a-z0-9_]+$" .) }}
+    {{- fail (printf "The secret %q must be named SECTION_KEY, such as catalog_url." .) }}
+  {{- end }}
+{{- end }}
+{{- if ne (len $secrets) (len (uniq $secrets)) }}
+  {{- fail "A name is in both secrets.existingKeys and secrets.values. Remove one of them." }}
+{{- end }}
+
+{{- $instead := dict
+  "http.host" "The chart sets it."
+  "http.port" "The chart sets it."
+  "kafka.listen" "Set listener.port."
+  "kafka.ports" "Set listener.brokerPorts."
+  "kafka.advertised_host" "Set listener.advertisedHost."
+  "catalog.file" "Pods can't share a SQLite file, and lose it when they stop. Give the secret catalog_url, for PostgreSQL."
+  "catalog.url" "A ConfigMap isn't secret. Give the secret catalog_url."
+  "continuation.keys" "A ConfigMap isn't secret. Give the secret continuation_keys."
+}}
+{{- range $name, $advice := $instead }}
+  {{- $parts := splitList "." $name }}
+  {{- if dig (first $parts) (last $parts) "" $settings }}
+    {{- fail (printf "Remove settings.%s. %s" $name $advice) }}
+  {{- end }}
+{{- end }}
+{{- if regexMatch "://[^/\"]*:[^/\"]*@" (toJson $settings) }}
+  {{- fail "A URL in settings has a password, and a ConfigMap isn't secret. Give it as a secret, such as kafka_broker." }}
+{{- end }}
+
+{{- if not (has "continuation_keys" $secrets) }}
+  {{- fail "Give the secret continuation_keys, such as the output of `openssl rand -hex 32`. Without a shared key, no pod can go on with another's scan." }}
+{{- end }}
+
+{{- $isAnonymous := dig "auth" "allow_anonymous" false $settings }}
+{{- if not (or (has "auth_keys" $secrets) (dig "auth" "keys" "" $settings) (dig "auth" "jwt_algorithm" "" $settings) $isAnonymous) }}
+  {{- fail "Give the secret auth_keys, or set settings.auth.jwt_algorithm. To let every pod of the cluster in, set settings.auth.allow_anonymous." }}
+{{- end }}
+{{- if and .Values.serviceMonitor.enabled (not $isAnonymous) (not .Values.serviceMonitor.apiKeySecret) }}
+  {{- fail "Set serviceMonitor.apiKeySecret. Prometheus needs a key with the grant admin." }}
+{{- end }}
+
+{{- if include "winnow.listenerPorts" . | fromJsonArray }}
+  {{- if not (has "catalog_url" $secrets) }}
+    {{- fail "Give the secret catalog_url. The listener needs PostgreSQL to keep views and filters in." }}
+  {{- end }}
+  {{- if not .Values.listener.brokerPorts }}
+    {{- fail "Set listener.brokerPorts to a port for each broker's node id, such as {0: 9193, 1: 9194}. Clients reach only the ports that the Service lists." }}
+  {{- end }}
+  {{- if not (or (dig "kafka" "tls_ca" "" $settings) (dig "kafka" "allow_anonymous" false $settings)) }}
+    {{- fail "Whoever reaches the listener reaches the broker. Set settings.kafka.tls_ca, or settings.kafka.allow_anonymous if the broker or a firewall controls access." }}
+  {{- end }}
+  {{- if not (has .Values.listener.serviceType (list "ClusterIP" "LoadBalancer")) }}
+    {{- fail "Set listener.serviceType to ClusterIP or LoadBalancer. Clients must reach the same ports that the pods listen on." }}
+  {{- end }}
+  {{- if and (eq .Values.listener.serviceType "LoadBalancer") (not .Values.listener.advertisedHost) }}
+    {{- fail "Set listener.advertisedHost to the load balancer's name. Clients outside the cluster can't resolve the Service's." }}
+  {{- end }}
+{{- else if .Values.listener.brokerPorts }}
+  {{- fail "listener.brokerPorts is set, but no broker. Set settings.kafka.broker, or give the secret kafka_broker." }}
+{{- end }}

@@ -1,0 +1,106 @@
+{{- $name := include "winnow.name" . }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{- include "winnow.labels" . | nindent 4 }}
+spec:
+  replicas: {{ int .Values.replicas }}
+  # An old pod stops only when a new one has been ready for a while.
+  minReadySeconds: 10
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: { maxUnavailable: 0, maxSurge: 1 }
+  selector:
+    matchLabels: {{- include "winnow.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "winnow.labels" . | nindent 8 }}
+      annotations:
+        # The service reads its settings at the start, so a change must replace the pods.
+        checksum/settings: {{ print (include "winnow.toml" .) (toJson .Values.secrets.values) | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      automountServiceAccountToken: false
+      # The service takes up to 10 s to stop, after the drain.
+      terminationGracePeriodSeconds: {{ add .Values.drainSeconds 15 }}
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
+      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
+      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "winnow.selector" . | nindent 14 }}
+      containers:
+        - name: winnow
+          image: {{ printf "%s:%v" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          args: [serve]
+          env:
+            - { name: WINNOW_CONFIG, value: /etc/winnow/settings/winnow.toml }
+            {{- range include "winnow.secretNames" . | fromJsonArray }}
+            - { name: WINNOW_{{ upper . }}_FILE, value: /etc/winnow/secrets/{{ . }} }
+            {{- end }}
+            {{- if not (hasKey (.Values.settings.pool | default dict) "workers") }}
+            # Without a CPU limit, the default would be a worker for each core of the node.
+            - name: WINNOW_POOL_WORKERS
+              valueFrom:
+                resourceFieldRef: { resource: requests.cpu, divisor: '1' }
+            {{- end }}
+          ports:
+            - { name: http, containerPort: 7373 }
+            {{- range include "winnow.listenerPorts" . | fromJsonArray }}
+            - { name: kafka-{{ . }}, containerPort: {{ . }} }
+            {{- end }}
+          # The port opens once the catalog is migrated, which is allowed to take five minutes.
+          startupProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 2
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          lifecycle:
+            preStop:
+              exec:
+                command: [sleep, {{ int .Values.drainSeconds | quote }}]
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: settings, mountPath: /etc/winnow/settings, readOnly: true }
+            - { name: secrets, mountPath: /etc/winnow/secrets, readOnly: true }
+            - { name: data, mountPath: /var/lib/winnow }
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+      volumes:
+        - name: settings
+          configMap: { name: {{ $name }} }
+        - name: secrets
+          projected:
+            defaultMode: 288 # 0440
+            sources:
+              {{- if .Values.secrets.values }}
+              - secret: { name: {{ $name }}-values }
+              {{- end }}
+              {{- if .Values.secrets.existing }}
+              - secret:
+                  name: {{ .Values.secrets.existing | quote }}
+                  items:
+                    {{- range .Values.secrets.existingKeys }}
+                    - { key: {{ . }}, path: {{ . }} }
+                    {{- end }}
+              {{- end }}
+        # For a folder of columns.
+        - name: data
+          emptyDir: {}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}

@@ -1,0 +1,19 @@
+{{- if .Values.serviceMonitor.enabled }}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ include "winnow.name" . }}
+  labels: {{- include "winnow.labels" . | nindent 4 }}
+    {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  # This names the job "winnow", whatever the release is called.
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels: {{- include "winnow.selector" . | nindent 6 }}
+  endpoints:
+    - port: http
+      {{- with .Values.serviceMonitor.apiKeySecret }}
+      authorization:
+        credentials: {{- toYaml . | nindent 10 }}
+      {{- end }}
+{{- end }}

@@ -1,0 +1,26 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "winnow.name" . }}
+  labels: {{- include "winnow.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "winnow.selector" . | nindent 4 }}
+  ports:
+    - { name: http, port: 7373, targetPort: http }
+{{- with include "winnow.listenerPorts" . | fromJsonArray }}
+---
+# The listener has a Service of its own, so that a load balancer doesn't publish the HTTP port too.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "winnow.name" $ }}-kafka
+  labels: {{- include "winnow.labels" $ | nindent 4 }}
+  annotations: {{- toYaml $.Values.listener.serviceAnnotations | nindent 4 }}
+spec:
+  type: {{ $.Values.listener.serviceType }}
+  selector: {{- include "winnow.selector" $ | nindent 4 }}
+  ports:
+    {{- range . }}
+    - { name: kafka-{{ . }}, port: {{ . }}, targetPort: kafka-{{ . }} }
+    {{- end }}
+{{- end }}

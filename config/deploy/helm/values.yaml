@@ -1,0 +1,64 @@
+# docs/deploy.md has an example of these values.
+
+image:
+  # Required. Winnow has no public image, so build config/deploy/Dockerfile and push it to your registry.
+  repository: ''
+  # Empty takes the chart's appVersion.
+  tag: ''
+  pullSecrets: []
+
+replicas: 2
+
+# The sections of winnow.toml (docs/configuration.md), such as `log: {level: debug}`. They go into a ConfigMap.
+settings: {}
+
+# Secret settings, each named SECTION_KEY: catalog_url, continuation_keys, auth_keys, kafka_broker, brokers_main and so
+# on. The service reads them from files. A list has one item a line.
+secrets:
+  # The name of a Secret of yours, and the keys that the service should take from it.
+  existing: ''
+  existingKeys: []
+  # The chart makes a Secret of these. Helm also keeps them in its record of the release.
+  values: {}
+
+# The Kafka listener (docs/kafka.md). It is on if `settings.kafka.broker` or the secret kafka_broker is set.
+listener:
+  port: 9192
+  # A port for each broker, by node id, such as {0: 9193, 1: 9194, 2: 9195}. The Service forwards only these.
+  brokerPorts: {}
+  # The host that clients are told to connect to. Empty takes the Service's name in the cluster.
+  advertisedHost: ''
+  # ClusterIP or LoadBalancer.
+  serviceType: ClusterIP
+  serviceAnnotations: {}
+
+# A pod starts one worker for each CPU that it requests, rounded up, unless you set `settings.pool.workers`.
+# docs/performance.md says under "Sizing" what takes memory.
+resources:
+  requests: { cpu: 2, memory: 1Gi }
+  limits: { memory: 1Gi }
+
+# How long a pod goes on serving after it is told to stop, so that balancers stop sending it new connections first.
+drainSeconds: 5
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  # The `name` and `key` of a Secret that holds an API key with the grant `admin`.
+  apiKeySecret: {}
+
+# For certificates, tokens, schemas and stores.
+extraVolumes: []
+extraVolumeMounts: []
+
+podAnnotations: {}
+# Any user but root will do. On OpenShift, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  seccompProfile: { type: RuntimeDefault }
+nodeSelector: {}
+tolerations: []

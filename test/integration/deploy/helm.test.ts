@@ -1,0 +1,208 @@
+/** The Helm chart, with the values of docs/deploy.md. No cluster runs: a pod is a process with its files and variables. */
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { SHUTDOWN_GRACE_MS } from '../../../src/core/limits/service-limits.js';
+import { read } from '../../docs/pages.js';
+import { startPostgres } from '../../support/catalog/postgres.js';
+import { helmProgram } from '../../support/installed.js';
+import { freePorts } from '../../support/kafka/kafka-broker.js';
+import { TEST_SETTINGS } from '../../support/test-settings.js';
+import { DEPLOY, Host, PAGE_BLOCKS, run, serve, statusOf, type Variables } from './host.js';
+
+/** A Kubernetes object, or a part of one. */
+type Manifest = ReturnType<typeof JSON.parse>;
+
+const CHART = join(DEPLOY, 'helm');
+
+/** Runs Helm with the page's values, and `changes` over them. */
+function helm(command: readonly string[], changes: object = {}): Promise<string> {
+  const host = new Host();
+  host.write('page.yaml', PAGE_BLOCKS.find(({ file }) => file === 'winnow-values.yaml')!.text);
+  host.write('changes.yaml', JSON.stringify(changes));
+  return run([helmProgram(), ...command, CHART, '-f', 'page.yaml', '-f', 'changes.yaml'], { cwd: host.root });
+}
+
+async function render(changes?: object): Promise<Manifest[]> {
+  const text = await helm(['template', 'winnow', '--namespace', 'logs'], changes);
+  return parseAllDocuments(text).map((document) => document.toJS());
+}
+
+function find(objects: Manifest[], kind: string, name = 'winnow'): Manifest {
+  return objects.find((object) => object.kind === kind && object.metadata.name === name);
+}
+
+function podOf(objects: Manifest[]): Manifest {
+  return find(objects, 'Deployment').spec.template;
+}
+
+/** Returns the files of a volume. `own` holds the keys of the user's own Secret. */
+function filesOf({ configMap, projected }: Manifest, objects: Manifest[], own: Variables): [string, string][] {
+  if (configMap !== undefined) return Object.entries(find(objects, 'ConfigMap', configMap.name).data);
+  return (projected?.sources ?? []).flatMap(({ secret: { name, items } }: Manifest) =>
+    items === undefined
+      ? Object.entries<string>(find(objects, 'Secret', name).data).map(([key, value]) => [key, atob(value)])
+      : items.map(({ key, path }: Manifest) => [path, own[key]]),
+  );
+}
+
+/** Mounts the pod's volumes as the kubelet does, with each file a link through `..data`. Returns the pod's variables. */
+function mountPod(host: Host, objects: Manifest[], own: Variables): Variables {
+  const { containers, volumes } = podOf(objects).spec;
+  const [{ volumeMounts, env, resources }] = containers;
+  for (const { name, mountPath } of volumeMounts) {
+    const volume = volumes.find((one: Manifest) => one.name === name);
+    const files = filesOf(volume, objects, own);
+    for (const [file, text] of files) {
+      host.write(`${mountPath}/..2026_01_01/${file}`, text, 0o440);
+      symlinkSync(`..data/${file}`, host.path(`${mountPath}/${file}`));
+    }
+    if (files.length > 0) symlinkSync('..2026_01_01', host.path(`${mountPath}/..data`));
+  }
+  const valueOf = ({ value, valueFrom }: Manifest): string => {
+    if (value !== undefined) return host.local(value);
+    expect(valueFrom.resourceFieldRef).toEqual({ resource: 'requests.cpu', divisor: '1' });
+    return String(resources.requests.cpu);
+  };
+  return Object.fromEntries([
+    ...objects.filter(({ kind }) => kind === 'Service').flatMap(injectedFor),
+    ...env.map((variable: Manifest) => [variable.name, valueOf(variable)]),
+  ]);
+}
+
+/** Returns the variables that Kubernetes gives every pod in the namespace of this Service. */
+function injectedFor({ metadata, spec: { ports } }: Manifest): string[][] {
+  const ip = '127.0.0.1';
+  return [
+    ['SERVICE_HOST', ip],
+    ['SERVICE_PORT', ports[0].port],
+    ['PORT', `tcp://${ip}:${ports[0].port}`],
+    ...ports.flatMap(({ name, port }: Manifest) => [
+      [`SERVICE_PORT_${name}`, port],
+      [`PORT_${port}_TCP`, `tcp://${ip}:${port}`],
+      [`PORT_${port}_TCP_PROTO`, 'tcp'],
+      [`PORT_${port}_TCP_PORT`, port],
+      [`PORT_${port}_TCP_ADDR`, ip],
+    ]),
+  ].map(([name, value]) => [`${metadata.name}_${name}`.toUpperCase().replaceAll('-', '_'), String(value)]);
+}
+
+it("passes helm lint, and has the package's version", async () => {
+  await run([helmProgram(), 'lint', '--strict', CHART]);
+  await helm(['lint', '--strict']);
+  const { version } = JSON.parse(read('package.json'));
+  expect(parse(read('config/deploy/helm/Chart.yaml'))).toMatchObject({ version, appVersion: version });
+});
+
+it('renders settings and secrets that start replicas over PostgreSQL, which answer their probes', async () => {
+  const postgres = await startPostgres();
+  onTestFinished(() => postgres.stop());
+  const host = new Host();
+  await host.makeKeys();
+  const [absentBroker] = await freePorts(1);
+  const objects = await render({
+    secrets: {
+      existingKeys: ['catalog_url', 'auth_keys'],
+      values: { continuation_keys: ['n'.repeat(32), 'o'.repeat(32)], kafka_broker: `127.0.0.1:${absentBroker}` },
+    },
+    // Helm writes this number as 1e+09.
+    settings: { kafka: { broker: null }, limits: { max_examined: 1_000_000_000 } },
+  });
+  const own = { catalog_url: `${postgres.createDatabase()}\n`, auth_keys: host.read('auth_keys') };
+  const variables = mountPod(host, objects, own);
+  const [container] = podOf(objects).spec.containers;
+
+  const effective = await run(['winnow', 'config', 'check'], host.withWinnow(variables));
+  for (const text of ['"0.0.0.0:9192"', '"winnow-kafka.logs.svc"', '"2=9195"', 'workers = 2'])
+    expect(effective).toContain(text);
+
+  const loopback = { WINNOW_HTTP_HOST: '127.0.0.1', WINNOW_KAFKA_LISTEN: '127.0.0.1:0', WINNOW_KAFKA_PORTS: '' };
+  const options = host.withWinnow({ ...variables, ...TEST_SETTINGS, ...loopback });
+  const replicas = await Promise.all([1, 2].map(() => serve(['winnow', ...container.args], options)));
+  for (const { address } of replicas) {
+    for (const probe of ['startupProbe', 'livenessProbe', 'readinessProbe'])
+      await expect.poll(() => statusOf(address + container[probe].httpGet.path), { timeout: 60_000 }).toBe(200);
+    expect(await statusOf(`${address}/metrics`)).toBe(401);
+    expect(await statusOf(`${address}/metrics`, host.read('prometheus.key'))).toBe(200);
+    expect(await statusOf(`${address}/v1/filters`, host.read('prometheus.key'))).toBe(403);
+    expect(await statusOf(`${address}/v1/filters`, host.read('operator.key'))).toBe(200);
+  }
+  expect(await Promise.all(replicas.map(({ stop }) => stop()))).toEqual([0, 0]);
+});
+
+it('forwards each port of the listener under its own number, apart from the HTTP port', async () => {
+  const objects = await render({ listener: { brokerPorts: { 0: 9192 } } });
+  const { metadata, spec } = podOf(objects);
+  const forwarded = (name: string): number[][] => {
+    const { selector, ports } = find(objects, 'Service', name).spec;
+    expect(metadata.labels).toMatchObject(selector);
+    return ports.map(({ port, targetPort }: Manifest) => [
+      port,
+      spec.containers[0].ports.find((one: Manifest) => one.name === targetPort).containerPort,
+    ]);
+  };
+  expect(forwarded('winnow')).toEqual([[7373, 7373]]);
+  expect(forwarded('winnow-kafka')).toEqual([9192, 9194, 9195].map((port) => [port, port]));
+});
+
+it('gives a pod time to drain and stop, and lets a node be drained even with one replica', async () => {
+  const objects = await render({ drainSeconds: 30 });
+  const { containers, terminationGracePeriodSeconds } = podOf(objects).spec;
+  expect(containers[0].lifecycle.preStop.exec.command).toEqual(['sleep', '30']);
+  expect(terminationGracePeriodSeconds).toBeGreaterThan(30 + SHUTDOWN_GRACE_MS / 1000);
+  expect(podOf(objects).metadata.labels).toMatchObject(find(objects, 'PodDisruptionBudget').spec.selector.matchLabels);
+  expect(find(await render({ replicas: 1 }), 'PodDisruptionBudget')).toBeUndefined();
+});
+
+it('replaces the pods when a setting or a secret changes, and only then', async () => {
+  const pod = async (changes: object): Promise<Manifest> => podOf(await render(changes));
+  const withToken = (token: string): object => ({ secrets: { values: { schemas_registry_token: token } } });
+  expect(await pod({ replicas: 3 })).toEqual(await pod({}));
+  expect(await pod({ settings: { log: { level: 'debug' } } })).not.toEqual(await pod({}));
+  expect(await pod(withToken('new'))).not.toEqual(await pod(withToken('old')));
+});
+
+it("doesn't override pool.workers, and takes the user's volumes and annotations", async () => {
+  const { metadata, spec } = podOf(
+    await render({
+      settings: { pool: { workers: 3 } },
+      podAnnotations: { team: 'logs' },
+      extraVolumes: [{ name: 'tls', secret: { secretName: 'tls' } }],
+      extraVolumeMounts: [{ name: 'tls', mountPath: '/etc/winnow/tls' }],
+    }),
+  );
+  expect(JSON.stringify(spec.containers[0].env)).not.toContain('WINNOW_POOL_WORKERS');
+  expect([metadata.annotations.team, spec.volumes.at(-1).name, spec.containers[0].volumeMounts.at(-1).name]).toEqual([
+    'logs',
+    'tls',
+    'tls',
+  ]);
+});
+
+it('leaves the listener out if there is no broker', async () => {
+  const objects = await render({ settings: { kafka: null }, listener: { brokerPorts: null } });
+  expect(find(objects, 'Service', 'winnow-kafka')).toBeUndefined();
+  expect(find(objects, 'ConfigMap').data['winnow.toml']).not.toContain('listen');
+});
+
+it.each<[string, object]>([
+  ['Set image.repository', { image: { repository: '' } }],
+  ["can't share a SQLite file", { settings: { catalog: { file: '/var/lib/winnow/catalog.db' } } }],
+  ['Give the secret continuation_keys', { secrets: { existingKeys: ['catalog_url', 'auth_keys'] } }],
+  ['Give the secret auth_keys', { secrets: { existingKeys: ['catalog_url', 'continuation_keys'] } }],
+  ['Give the secret catalog_url', { secrets: { existingKeys: ['auth_keys', 'continuation_keys'] } }],
+  ['secrets.existing and secrets.existingKeys together', { secrets: { existing: '' } }],
+  ['must be named SECTION_KEY', { secrets: { values: { brokerUrl: 'kafka:9092' } } }],
+  ['is in both', { secrets: { values: { auth_keys: [] } } }],
+  ['has a password', { settings: { kafka: { broker: 'kafkas://user:password@kafka:9093' } } }],
+  ['Set listener.advertisedHost.', { settings: { kafka: { advertised_host: 'winnow.example' } } }],
+  ['Set listener.brokerPorts', { listener: { brokerPorts: null } }],
+  ['but no broker', { settings: { kafka: { broker: '' } } }],
+  ['reaches the broker', { settings: { kafka: { allow_anonymous: false } } }],
+  ['ClusterIP or LoadBalancer', { listener: { serviceType: 'NodePort' } }],
+  ["the load balancer's name", { listener: { serviceType: 'LoadBalancer' } }],
+  ['Set serviceMonitor.apiKeySecret', { serviceMonitor: { apiKeySecret: null } }],
+])('refuses values that cannot work, with "%s"', async (message, changes) => {
+  await expect(render(changes)).rejects.toThrow(message);
+});
