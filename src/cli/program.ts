@@ -6,6 +6,7 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../core/version.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from './command-output.js';
+import { register as registerApply } from './apply/apply.js';
 import { register as registerCatalog } from './admin/catalog.js';
 import { register as registerIndex } from './admin/column-index.js';
 import { register as registerCompletion } from './completion.js';
@@ -51,6 +52,7 @@ export function newProgram(): Command {
     registerView,
     registerFilter,
     registerGroup,
+    registerApply,
     registerKafka,
     registerCatalog,
     registerIndex,

@@ -6,6 +6,7 @@ import { register as registerFilter } from '../../src/cli/admin/filter.js';
 import { register as registerGroup } from '../../src/cli/admin/group.js';
 import { register as registerKafka } from '../../src/cli/admin/kafka.js';
 import { register as registerView } from '../../src/cli/admin/view.js';
+import { register as registerApply } from '../../src/cli/apply/apply.js';
 import { register as registerFields } from '../../src/cli/browse/fields.js';
 import { register as registerTopics } from '../../src/cli/browse/topics.js';
 import { STANDARD_OUTPUT } from '../../src/cli/command-output.js';
@@ -21,6 +22,7 @@ export async function runHere(parts: readonly string[]): Promise<Ended> {
   const program = new Command('winnow').exitOverride();
   for (const register of [
     registerConfig,
+    registerApply,
     registerFields,
     registerFilter,
     registerGroup,

@@ -6,6 +6,7 @@
  * test` and `winnow preview`.
  */
 import { type Command, Option } from 'commander';
+import { validationOf } from '../../catalog/selection.js';
 import type { GroupObject, Warned } from '../../client/change.js';
 import { pathNamed } from '../../client/group-address.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
@@ -26,6 +27,7 @@ import {
   type ServiceArguments,
   serviceCommand,
   timeText,
+  unless,
   withService,
 } from './service-command.js';
 import { aligned } from '../terminal-text.js';
@@ -172,25 +174,26 @@ function groupOf(winnow: ServiceAccess['winnow'], [stream, topic, group]: Names,
 async function show(access: ServiceAccess, names: Names, { json }: ServiceArguments): Promise<number> {
   const group = await groupOf(access.winnow, names).info();
   const status = await statusOf(access, names);
+  const runs = group.binding && (await unless(groupOf(access.winnow, names).filter().get()))?.revision;
+  const validate = runs && validationOf(runs.options, runs.beside['validate']);
   const lines =
     json === true
       ? [
           JSON.stringify({
             ...group,
+            validate,
             examined: status?.examined,
             left_out: status?.left_out,
             unvalidated: status?.unvalidated,
             lag: status?.offsets_in_kafka && status.lag,
           }),
         ]
-      : groupLines(
-          group,
-          status && [
-            ['offsets', status.offsets_in_kafka && 'in Kafka: it reads through the listener'],
-            ['lag', status.offsets_in_kafka ? lagText(status) : status.lag],
-            ...statusMembers(status, groupSubject(group)),
-          ],
-        );
+      : groupLines(group, [
+          ['validate', validate],
+          ['offsets', status?.offsets_in_kafka && 'in Kafka: it reads through the listener'],
+          ['lag', status?.offsets_in_kafka ? lagText(status) : status?.lag],
+          ...(status ? statusMembers(status, groupSubject(group)) : []),
+        ]);
   for (const line of lines) access.output.out(line);
   return EXIT_DONE;
 }

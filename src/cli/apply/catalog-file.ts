@@ -1,0 +1,127 @@
+/**
+ * Reads and writes entries as TOML (docs/apply.md). The names are in the headings, so TOML itself refuses a duplicate.
+ *
+ * Invariant: equal entries are written as equal text.
+ */
+import * as naming from '../../catalog/naming.js';
+import { ServiceError } from '../../client/errors.js';
+import { parseToml, tomlValue } from '../../config/toml.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { compareByCodePoint } from '../../core/text-order.js';
+import { checked } from '../../wire/check.js';
+import { FILTER_MEMBERS } from '../../wire/scan-request.js';
+import { EXPRESSION_DIALECT } from '../filter-options.js';
+import { shown } from '../terminal-text.js';
+import { definitionOf, type Entry, headingOf, isSame } from './entry.js';
+
+const TEXT = { type: 'string' };
+
+/** The other members only check a filter, and aren't saved with it. */
+const {
+  filter: _json,
+  filter_text,
+  expect_digest: _digest,
+  strict: _strict,
+  portable: _portable,
+  ...OPTIONS
+} = FILTER_MEMBERS;
+
+const tableWith = (more: object, required: string[] = []) => ({
+  type: 'object',
+  properties: { filter: filter_text, description: TEXT, ...OPTIONS, ...more },
+  required,
+  additionalProperties: false,
+});
+
+const SECTIONS = {
+  filters: { names: ['NAME'], schema: tableWith({ archived: { type: 'boolean' } }, ['filter']) },
+  groups: { names: ['STREAM', 'TOPIC', 'GROUP'], schema: tableWith({ generation: TEXT, saved: TEXT }) },
+  views: { names: ['NAME'], schema: tableWith({ topic: TEXT, saved: TEXT }, ['topic']) },
+};
+
+type Table = Omit<Entry, 'section' | 'names' | 'definition'> & { filter?: string; dialect?: string };
+
+/** Returns the entries by heading. One that names a saved filter without a text has no `definition` yet. */
+export function entriesIn(text: string): Map<string, Entry> {
+  const entries = new Map<string, Entry>();
+  const read = (section: Entry['section'], names: string[], value: unknown): void => {
+    const heading = headingOf(section, ...names);
+    const wanted = SECTIONS[section].names;
+    const isTable = typeof value === 'object' && !Array.isArray(value) && !(value instanceof Date);
+    if (!isTable || (names.length < wanted.length && names.length > 0 && Object.keys(value!).length === 0))
+      refuse('invalid_request', `${heading}: A heading here has the form ${headingOf(section, ...wanted)}.`);
+    if (names.length < wanted.length) {
+      for (const [name, inner] of Object.entries(value!)) read(section, [...names, name], inner);
+      return;
+    }
+    try {
+      entries.set(heading, entryOf(section, names, checked(SECTIONS[section].schema, value) as Table));
+    } catch (thrown) {
+      throw placed(heading, thrown);
+    }
+  };
+  for (const [section, value] of Object.entries(parseToml(text))) {
+    if (!Object.hasOwn(SECTIONS, section))
+      refuse('invalid_request', `${headingOf(section)}: The sections are filters, groups and views.`);
+    read(section as Entry['section'], [], value);
+  }
+  return entries;
+}
+
+function entryOf(section: Entry['section'], names: string[], table: Table): Entry {
+  const { topic, generation, description, archived, saved, filter, ...options } = table;
+  const [name = '', groupTopic = '', group = ''] = names;
+  if (section === 'filters') naming.checkFilterName(name);
+  if (section === 'groups') naming.checkGroupKey({ stream: name, topic: groupTopic, group });
+  if (section === 'views') naming.checkView({ stream: '', name, topic: topic! });
+  naming.checkGeneration(generation ?? '');
+  naming.checkDescription(description ?? '');
+  const [option] = [...Object.keys(options), ...(description === undefined ? [] : ['description'])];
+  if (filter === undefined && option !== undefined) refuse('invalid_request', `${option} needs a filter beside it.`);
+  if (saved !== undefined && description !== undefined)
+    refuse('invalid_request', `The description belongs in ${headingOf('filters', saved)}.`);
+  if (section === 'views' && (filter ?? saved) === undefined)
+    refuse('invalid_request', 'A view needs filter or saved.');
+  const definition =
+    filter === undefined ? undefined : definitionOf(options.dialect ?? EXPRESSION_DIALECT, filter, options);
+  return { section, names, topic, generation, description, archived, saved, definition };
+}
+
+/** Puts an entry's heading before a refusal, be it ours or the service's. */
+export function placed(heading: string, thrown: unknown): unknown {
+  if (!(thrown instanceof Refusal || thrown instanceof ServiceError) || thrown.code === 'backend') return thrown;
+  const { code, detail, filter_field } = thrown.problem;
+  const place = filter_field ? `${heading} at ${filter_field}` : heading;
+  const text = `${place}: ${detail.replace(/^\//, '').replace(/^The body/, 'The table')}`;
+  return new Refusal({ code, detail: text.split('\n').map(shown).join('\n') });
+}
+
+/** Saved filters come first, then groups and views, each by name. */
+export function inOrder<One extends Entry>(entries: ReadonlyMap<string, One>): [heading: string, entry: One][] {
+  const keyOf = ({ section, names }: Entry): string => [section, ...names].join('\0');
+  return [...entries].sort(([, a], [, b]) => compareByCodePoint(keyOf(a), keyOf(b)));
+}
+
+/** Leaves out the text of a saved filter where its own entry has the same. */
+export function exported(entry: Entry, entries: ReadonlyMap<string, Entry>): Entry {
+  const latest = entry.saved === undefined ? undefined : entries.get(headingOf('filters', entry.saved))?.definition;
+  return isSame(entry.definition, latest) ? { ...entry, definition: undefined } : entry;
+}
+
+/** Returns the keys of an entry's table, without those that have their default. */
+export function tableOf({ topic, generation, description, archived, saved, definition }: Entry): object {
+  const defaults: Record<string, unknown> = {
+    ...(definition && definitionOf(definition.dialect, '', {})),
+    dialect: EXPRESSION_DIALECT,
+    filter: undefined,
+    generation: '',
+    description: '',
+    archived: false,
+  };
+  const members = Object.entries({ topic, generation, description, archived, saved, ...definition });
+  return Object.fromEntries(members.filter(([key, value]) => value !== undefined && value !== defaults[key]));
+}
+
+export function linesOf(entry: Entry | undefined): string[] {
+  return Object.entries(entry ? tableOf(entry) : {}).map(([key, value]) => `${key} = ${tomlValue(value)}`);
+}

@@ -1,0 +1,52 @@
+/** The catalog as `winnow apply` and `winnow export` see it: plain entries, without ids, times or pauses. */
+import { validationOf } from '../../catalog/selection.js';
+import type { Revision } from '../../client/change.js';
+import { tomlKey } from '../../config/toml.js';
+import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
+import type { FilterEntryInput } from '../../wire/scan-request.js';
+
+/** A filter with all its options, defaults too. Equal definitions have equal JSON. */
+export type Definition = Readonly<Pick<FilterEntryInput, 'validate'> & { dialect: string; filter: string }>;
+
+export interface Entry {
+  readonly section: 'filters' | 'groups' | 'views';
+  /** The stream, topic and name of a group, or the one name of anything else. */
+  readonly names: readonly string[];
+  /** The base of a view. */
+  readonly topic?: string | undefined;
+  /** The source generation of a group. */
+  readonly generation?: string | undefined;
+  /** Of a saved filter, or of the filter that a group or a view owns. */
+  readonly description?: string | undefined;
+  readonly archived?: boolean | undefined;
+  /** The saved filter that has `definition` as one of its revisions. */
+  readonly saved?: string | undefined;
+  /** Only a group that reads unfiltered has none. */
+  readonly definition?: Definition | undefined;
+}
+
+/** Returns the entry's heading in the file, such as `[views.eu-orders]`. It also names it in maps and messages. */
+export function headingOf(section: string, ...names: readonly string[]): string {
+  return `[${[section, ...names].map(tomlKey).join('.')}]`;
+}
+
+/** Spells out the defaults. Refuses an option that the dialect doesn't have. */
+export function definitionOf(dialect: string, filter: string, options: object): Definition {
+  const spec = planFilterText({ ...options, dialect, filter_text: filter }, '');
+  return { dialect, filter, ...writtenOptions(spec), ...(spec.validate && { validate: spec.validate }) };
+}
+
+export function definitionIn({ dialect, filter_text, beside }: Revision): Definition {
+  return definitionOf(dialect, filter_text, beside);
+}
+
+export function isSame(a: Definition | undefined, b: Definition | undefined): boolean {
+  return JSON.stringify(a) === JSON.stringify(b);
+}
+
+/** True if saving the definition gives this revision. A `pass` policy turns `validate` into `all` on the way. */
+export function isSavedAs(definition: Definition, revision: Revision | undefined): boolean {
+  if (revision === undefined) return false;
+  const validate = definition.validate && { validate: validationOf(revision.options, definition.validate) };
+  return isSame({ ...definition, ...validate }, definitionIn(revision));
+}

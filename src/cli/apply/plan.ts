@@ -1,0 +1,270 @@
+/**
+ * Plans the steps that make a catalog equal to a file (docs/apply.md). Planning only reads, and refuses all that it can
+ * tell would fail.
+ *
+ * Invariants:
+ * - A group gets its filter in the change that creates it, and loses one only with `prune`.
+ * - A step fails with `conflict` if its object has changed since it was read.
+ * - After any step, a new plan does the rest.
+ */
+import { change, definitionBody, type FilterObject, type GroupObject } from '../../client/change.js';
+import type { Ask } from '../../client/connection.js';
+import { pathNamed } from '../../client/group-address.js';
+import { refuse } from '../../core/error-codes.js';
+import type { ValidateReply } from '../../wire/filter-request.js';
+import type { Warning } from '../../wire/warnings.js';
+import { everyFilter, everyRevision } from '../admin/saved-filter.js';
+import type { ServiceAccess } from '../admin/service-command.js';
+import { inOrder, placed } from './catalog-file.js';
+import { type Definition, type Entry, headingOf, isSame, isSavedAs } from './entry.js';
+import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
+
+export interface Step {
+  readonly heading: string;
+  readonly before: Entry | undefined;
+  readonly after: Entry | undefined;
+  /** What the lines of the difference don't show. */
+  readonly note?: string | undefined;
+  readonly warnings?: readonly Warning[] | undefined;
+  run(): Promise<unknown>;
+}
+
+export interface Plan {
+  readonly steps: readonly Step[];
+  /** What isn't in the file and stays, with the reason. */
+  readonly left: readonly { readonly heading: string; readonly note: string }[];
+}
+
+const GETS_ALL = 'Kafka consumers of this group then get every record, unless kafka.require_filter is set.';
+
+const REMOVAL_NOTES = {
+  filters: "Its name can't be used again.",
+  groups: `The offsets that Winnow stores for it are deleted. ${GETS_ALL}`,
+  views: "Its consumers wait. Its empty topic stays, with the groups' offsets.",
+};
+
+export class Planner {
+  readonly #access: ServiceAccess;
+  readonly #held: HeldCatalog;
+  readonly #mayPrune: boolean;
+  /** The entries of the file. Those that have been checked have their definition, as canonical text. */
+  readonly #wanted: Map<string, Entry>;
+  readonly #warnings = new Map<string, readonly Warning[]>();
+  readonly #validated = new Map<string, ValidateReply>();
+  /** By the JSON of a saved filter's name and a definition. Steps add the revisions that they make. */
+  readonly #revisions = new Map<string, { filter_id: number; revision: number }>();
+  /** By saved filter: the definitions that groups and views are to move to. */
+  readonly #needed = new Map<string, Map<string, Definition>>();
+  /** By the JSON of a stream and a topic: the heading of one of its groups. */
+  readonly #topicsWithGroups = new Map<string, string>();
+
+  constructor(access: ServiceAccess, held: HeldCatalog, wanted: ReadonlyMap<string, Entry>, mayPrune: boolean) {
+    this.#access = access;
+    this.#held = held;
+    this.#mayPrune = mayPrune;
+    this.#wanted = new Map(inOrder(wanted));
+    for (const [heading, { section, names }] of [...held.entries, ...wanted])
+      if (section === 'groups') this.#topicsWithGroups.set(JSON.stringify(names.slice(0, 2)), heading);
+  }
+
+  async plan(): Promise<Plan> {
+    const dropped = await listOf(everyFilter(this.#access.winnow.filters, { state: 'dropped' }));
+    const each = async (plan: (heading: string, entry: Entry, held?: Held) => Promise<Step | void> | Step | void) => {
+      const steps: Step[] = [];
+      for (const [heading, entry] of this.#wanted) {
+        try {
+          const step = await plan(heading, entry, this.#held.entries.get(heading));
+          if (step) steps.push({ warnings: this.#warnings.get(heading), ...step });
+        } catch (thrown) {
+          throw placed(heading, thrown);
+        }
+      }
+      return steps;
+    };
+    await each((heading, entry, held) => this.#check(heading, entry, held));
+    const users = await each((heading, entry, held) => this.#user(heading, entry, held));
+    const filters = await each((heading, entry, held) => this.#filter(heading, entry, held, dropped));
+    // An archived filter takes no more groups, so this comes after them.
+    const archived = await each((heading, entry, held) => this.#archiving(heading, entry, held));
+    const { steps: removals, left } = this.#removals();
+    return { steps: [...filters, ...users, ...archived, ...removals], left };
+  }
+
+  /** Asks the service what only it knows. Saved filters come first, so their users find the canonical text. */
+  async #check(heading: string, entry: Entry, held: Held | undefined): Promise<void> {
+    const { section, names, saved } = entry;
+    const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
+    const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
+    if (saved !== undefined && latest === undefined)
+      refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
+    let { definition } = entry;
+    if (definition !== undefined && !isSavedAs(definition, held?.revision)) {
+      const key = JSON.stringify([definition, source]);
+      const reply =
+        this.#validated.get(key) ??
+        (await this.#access.winnow.filters.validate({ ...definition, strict: true }, source));
+      this.#validated.set(key, reply);
+      this.#warnings.set(heading, reply.warnings);
+      definition = { ...definition, filter: reply.canonical };
+    }
+    this.#wanted.set(heading, { ...entry, definition: definition ?? latest });
+  }
+
+  async #baseOf({ names: [name], topic }: Entry, held: Held | undefined): Promise<{ stream?: string; topic?: string }> {
+    if (topic === undefined) return {};
+    if (this.#wanted.has(headingOf('views', topic))) refuse('conflict', `${topic} is a view, so it can't be a base.`);
+    const check = { method: 'POST', path: `/v1/views/${name}/check`, body: { topic } } as const;
+    const { stream } =
+      held?.topic === topic
+        ? this.#held.views.get(name!)!
+        : await this.#access.connection.askAgain<{ stream: string }>(check);
+    const group = this.#topicsWithGroups.get(JSON.stringify([stream, name]));
+    if (group !== undefined)
+      refuse('conflict', `A view gives every group the same records, so it can't have ${group}.`);
+    return { stream, topic };
+  }
+
+  /** Plans a group or a view. */
+  #user(heading: string, entry: Entry, held: Held | undefined): Step | undefined {
+    const { section, names, topic, generation, saved, definition, description = '' } = entry;
+    if (section === 'filters') return undefined;
+    if (held !== undefined && generation !== undefined && generation !== held.generation)
+      refuse('conflict', 'The group has another generation, and would lose its offsets. Leave generation out.');
+    const isBound = definition
+      ? saved === held?.saved && isSavedAs(definition, held?.revision)
+      : held && !held.revision;
+    const isOwn = definition !== undefined && saved === undefined;
+    const isDescribed = !isOwn || description === (held?.filter?.description ?? '');
+    if (isBound && isDescribed) return undefined;
+    const step = { heading, before: held, after: { ...entry, generation: generation ?? held?.generation } };
+    const path = pathOf(entry);
+    if (section === 'groups' && this.#held.views.get(names[1]!)?.stream === names[0])
+      refuse('conflict', `${names[1]} is a view, and gives every group the same records.`);
+    const changedAt = held?.changedAt ?? (topic === undefined ? 0 : (this.#held.views.get(names[0]!)?.changed_at ?? 0));
+    const source_generation = generation ?? '';
+    if (definition === undefined) {
+      if (held === undefined) return { ...step, run: () => this.#send('PUT', path, 0, { source_generation }) };
+      if (!this.#mayPrune)
+        refuse('conflict', 'The group has a filter, and the file gives it none. Add one, or remove it with --prune.');
+      const run = () => this.#send('DELETE', `${path}/filter?release=true`, changedAt);
+      return { ...step, note: 'The group then gets every record.', run };
+    }
+    const key = JSON.stringify([saved, definition]);
+    if (!isBound && isOwn) refuseArchived(held?.filter);
+    if (saved !== undefined) this.#needed.set(saved, (this.#needed.get(saved) ?? new Map()).set(key, definition));
+    const target = `${path}${section === 'groups' ? '/filter' : ''}`;
+    const [query, more] = held
+      ? ['?replace=true', {}]
+      : topic
+        ? ['', { topic }]
+        : ['?create=true', { source_generation }];
+    const run = async (): Promise<void> => {
+      const own = held?.filter;
+      if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
+      if (isBound) return;
+      const use = isOwn ? definitionBody(definition) : this.#revisions.get(key);
+      const { binding } = await this.#send<GroupObject>('PUT', target + query, changedAt, { ...use, ...more });
+      if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
+    };
+    const endsPause = !isBound && held?.revision?.enabled === false;
+    return {
+      ...step,
+      note: endsPause ? 'Its present filter is paused. Another filter ends that pause.' : undefined,
+      run,
+    };
+  }
+
+  /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */
+  async #filter(heading: string, entry: Entry, held: Held | undefined, dropped: FilterObject[]): Promise<Step | void> {
+    if (entry.section !== 'filters') return;
+    const { filters } = this.#access.winnow;
+    const { description = '' } = entry;
+    const [name, latest] = [entry.names[0]!, entry.definition!];
+    if (held === undefined && dropped.some((filter) => filter.name === name))
+      refuse('conflict', 'A dropped filter had this name, so it stays reserved. Choose another name.');
+    const needed = [...(this.#needed.get(name)?.values() ?? [])];
+    const revisions = held && needed.length > 0 ? await listOf(everyRevision(filters, held.filter!.id)) : [];
+    const keep = (definition: Definition, filter_id: number, revision: number) =>
+      this.#revisions.set(JSON.stringify([name, definition]), { filter_id, revision });
+    const missing = needed.filter((definition) => {
+      const found = revisions.find((revision) => isSavedAs(definition, revision));
+      if (found !== undefined) keep(definition, found.filter_id, found.revision);
+      return found === undefined && !isSame(definition, latest);
+    });
+    const added = missing.length > 0 || !isSavedAs(latest, held?.revision) ? [...missing, latest] : [];
+    if (added.length > 0 || needed.length > 0 || !entry.archived) refuseArchived(held?.filter);
+    const isDescribed = held === undefined || held.description === description;
+    if (added.length === 0 && isDescribed) return;
+    const run = async (): Promise<void> => {
+      let [id, revision] = [held?.filter!.id, held?.filter!.revision];
+      if (!isDescribed) await this.#send('PATCH', `/v1/filters/${id}`, held.changedAt, { description });
+      for (const definition of added) {
+        if (id === undefined) ({ id, revision } = await filters.register({ name, description, ...definition }));
+        else ({ revision } = await filters.revise(id, revision!, definition));
+        keep(definition, id, revision);
+      }
+    };
+    const note = missing.length > 0 ? 'It also gets a revision for each other text that its users have.' : undefined;
+    return { heading, before: held, after: { ...entry, archived: held?.archived }, note, run };
+  }
+
+  #archiving(heading: string, entry: Entry, held: Held | undefined): Step | undefined {
+    if (!entry.archived || held?.archived) return undefined;
+    const made = JSON.stringify([entry.names[0], entry.definition]);
+    const run = () => this.#access.winnow.filters.archive(held?.filter!.id ?? this.#revisions.get(made)!.filter_id);
+    return { heading, before: { ...entry, archived: false }, after: entry, note: "This can't be undone.", run };
+  }
+
+  /** Saved filters go last, when nothing runs them. */
+  #removals(): Plan {
+    const steps: Step[] = [];
+    const left: Plan['left'][number][] = [];
+    for (const [heading, before] of inOrder(this.#held.entries)) {
+      if (this.#wanted.has(heading)) continue;
+      const { section, hasOffsets, revision, changedAt, filter } = before;
+      if (hasOffsets && revision === undefined) {
+        left.push({ heading, note: "It holds only its consumers' offsets, so --prune leaves it too." });
+      } else if (!this.#mayPrune) {
+        left.push({ heading, note: '--prune deletes it.' });
+      } else {
+        const run = () =>
+          this.#send(
+            'DELETE',
+            filter && section === 'filters' ? `/v1/filters/${filter.id}?unused=true` : pathOf(before),
+            changedAt,
+          );
+        steps.push({ heading, before, after: undefined, note: revision && REMOVAL_NOTES[section], run });
+      }
+    }
+    if (steps.length > 0 && this.#wanted.size === 0)
+      refuse(
+        'invalid_request',
+        'The file is empty, so --prune would delete everything. Check that it is the right one.',
+      );
+    const isFilter = ({ before }: Step): number => Number(before!.section === 'filters');
+    return { steps: steps.sort((a, b) => isFilter(a) - isFilter(b)), left };
+  }
+
+  /** `changedAt` is 0 for an object that must not exist. */
+  #send<Result extends GroupObject>(
+    method: NonNullable<Ask['method']>,
+    path: string,
+    changedAt: number,
+    body = {},
+  ): Promise<Result> {
+    return change<Result>(this.#access.connection, { method, path, body, headers: { 'if-match': `"${changedAt}"` } });
+  }
+}
+
+/** Returns the path of a group's or a view's routes. */
+function pathOf({ section, names }: Entry): string {
+  const [name = '', topic = '', group = ''] = names;
+  if (names.some((one) => /^\.\.?$/.test(one))) refuse('invalid_request', 'A name cannot be "." or "..".');
+  return section === 'views' ? `/v1/views/${name}` : pathNamed({ stream: name, topic }, group);
+}
+
+function refuseArchived(filter: FilterObject | undefined): void {
+  if (filter?.state !== 'archived') return;
+  const advice = 'Keep it as `winnow export` writes it, and save a filter with another name.';
+  refuse('conflict', `The filter ${filter.name} is archived for good, and takes no new text or user. ${advice}`);
+}

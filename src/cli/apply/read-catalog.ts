@@ -1,0 +1,106 @@
+/**
+ * Reads the catalog of a running service into entries.
+ *
+ * Invariant: the result is the whole catalog. If the caller or this replica can see only a part, the read is refused.
+ */
+import type { FilterObject, Revision } from '../../client/change.js';
+import { queryText } from '../../client/filters.js';
+import { refuse } from '../../core/error-codes.js';
+import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
+import type { GroupFilterList } from '../../wire/groups.js';
+import type { ViewStatus } from '../../wire/views.js';
+import { everyFilter } from '../admin/saved-filter.js';
+import { type ServiceAccess, unless } from '../admin/service-command.js';
+import { definitionIn, type Entry, headingOf } from './entry.js';
+
+/** An entry, and what a change of it must know. */
+export interface Held extends Entry {
+  readonly changedAt: number;
+  /** What it runs, or the latest of a saved filter. */
+  readonly revision: Revision | undefined;
+  /** The saved filter itself, or the one that the group or view owns, even if it runs another. */
+  readonly filter: FilterObject | undefined;
+  readonly hasOffsets?: boolean;
+  readonly isPaused: boolean;
+}
+
+export interface HeldCatalog {
+  /** By heading. */
+  readonly entries: ReadonlyMap<string, Held>;
+  /** By name, with the deleted ones whose empty topic is still there. */
+  readonly views: ReadonlyMap<string, ViewStatus>;
+}
+
+export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
+  const { winnow } = access;
+  // This comes first, because it refuses a caller from whom the other lists would hide something.
+  const groups = await everyGroup(access);
+  const views = new Map((await unless(listOf(winnow.views()), 'unsupported'))?.map((view) => [view.name, view]));
+  const filters = new Map((await listOf(everyFilter(winnow.filters, {}))).map((filter) => [filter.id, filter]));
+  const owned = new Map([...filters.values()].map((filter) => [ownerOf(filter), filter]));
+  const entries = new Map<string, Held>();
+  const add = (entry: Omit<Held, 'filter' | 'isPaused'>, state?: ViewStatus['state']): void => {
+    const { section, names, revision } = entry;
+    const heading = headingOf(section, ...names);
+    const runs = revision && (filters.get(revision.filter_id) ?? refuseChanging());
+    const isUser = section !== 'filters';
+    const saved = isUser && runs && ownerOf(runs) === undefined ? runs.name : undefined;
+    entries.set(heading, {
+      ...entry,
+      saved,
+      description: saved === undefined ? runs?.description : undefined,
+      definition: revision && definitionIn(revision),
+      filter: isUser ? owned.get(heading) : runs,
+      isPaused: state === 'paused' || revision?.enabled === false,
+    });
+  };
+  for (const { stream, topic, group, identity, changed_at: changedAt, revision, has_offsets: hasOffsets } of groups) {
+    const generation = identity.source_generation;
+    add({ section: 'groups', names: [stream, topic, group], generation, changedAt, revision, hasOffsets });
+  }
+  for (const { name, topic, state, changed_at: changedAt, revision } of views.values()) {
+    if (state === 'deleted') continue;
+
+    add({ section: 'views', names: [name], topic, changedAt, revision: revision ?? refuseChanging() }, state);
+  }
+  for (const filter of filters.values()) {
+    const { id, name, state, changed_at: changedAt, owner_view } = filter;
+    const isShared = ownerOf(filter) === undefined;
+    for (const view of isShared ? ((await winnow.filters.one(id)).views ?? []) : owner_view ? [owner_view] : []) {
+      if (views.get(view.name)?.stream === view.stream) continue;
+      const advice = `Use a replica whose Kafka listener has the stream ${view.stream}.`;
+      refuse('conflict', `The catalog has the view ${view.name}, which this service doesn't list. ${advice}`);
+    }
+    if (!isShared) continue;
+    const [revision = refuseChanging()] = await winnow.filters.revisions(id, { page_size: 1 });
+    add({ section: 'filters', names: [name], archived: state === 'archived', changedAt, revision });
+  }
+  return { entries, views };
+}
+
+async function everyGroup({ connection }: ServiceAccess): Promise<GroupFilterList['groups']> {
+  const groups: GroupFilterList['groups'] = [];
+  let before_id: number | undefined;
+  do {
+    const path = `/v1/group-filters${queryText({ page_size: LIST_PAGE_MAX, before_id })}`;
+    const page: GroupFilterList = await connection.askAgain({ path });
+    groups.push(...page.groups);
+    before_id = page.next_before_id;
+  } while (before_id !== undefined);
+  return groups;
+}
+
+export async function listOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const list: Item[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
+
+function ownerOf({ owner, owner_view }: FilterObject): string | undefined {
+  if (owner !== undefined) return headingOf('groups', owner.stream, owner.topic, owner.group);
+  return owner_view && headingOf('views', owner_view.name);
+}
+
+function refuseChanging(): never {
+  refuse('conflict', 'The catalog changed while it was read. Run the command again.');
+}

@@ -1,0 +1,74 @@
+/** The work of `winnow apply` and `winnow export`, and what they print. */
+import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
+import { readText } from '../command-output.js';
+import { figure } from '../terminal-text.js';
+import { warningLines } from '../warnings.js';
+import { entriesIn, exported, inOrder, linesOf, placed, tableOf } from './catalog-file.js';
+import { Planner, type Step } from './plan.js';
+import { readCatalog } from './read-catalog.js';
+
+/** As in `git diff --exit-code`. */
+const EXIT_DIFFERENT = 1;
+
+export interface ApplyArguments extends ServiceArguments {
+  readonly dryRun?: true;
+  readonly prune?: true;
+  readonly exitCode?: true;
+}
+
+export async function exportCatalog(access: ServiceAccess, { json }: ServiceArguments): Promise<number> {
+  const { output } = access;
+  const { entries } = await readCatalog(access);
+  for (const [at, [heading, held]] of inOrder(entries).entries()) {
+    const entry = exported(held, entries);
+    if (json === true) output.out(JSON.stringify({ section: held.section, names: held.names, ...tableOf(entry) }));
+    else output.out([...(at === 0 ? [] : ['']), heading, ...linesOf(entry)].join('\n'));
+    if (held.isPaused) output.error(`warning   ${heading} is paused. The file doesn't hold pauses.`);
+  }
+  return EXIT_DONE;
+}
+
+export async function applyFile(access: ServiceAccess, file: string, options: ApplyArguments): Promise<number> {
+  const { output } = access;
+  const { dryRun, json, prune = false } = options;
+  const wanted = entriesIn(readText(file));
+  const { steps, left } = await new Planner(access, await readCatalog(access), wanted, prune).plan();
+  for (const [done, step] of steps.entries()) {
+    try {
+      if (!dryRun) await step.run();
+    } catch (thrown) {
+      const advice = 'Running the command again does the rest.';
+      output.error(`winnow apply: Stopped at ${step.heading}, after ${done} of ${changesText(steps)}. ${advice}`);
+      throw placed(step.heading, thrown);
+    }
+    const { heading, before, after, note, warnings = [] } = step;
+    const tables = { before: before && tableOf(before), after: after && tableOf(after) };
+    output.out(json ? JSON.stringify({ heading, action: actionOf(step), ...tables, note }) : differenceOf(step));
+    for (const line of warnings.flatMap((warning) => warningLines(warning, undefined)))
+      output.error(`${heading} ${line}`);
+  }
+  for (const { heading, note } of left)
+    output.out(
+      json ? JSON.stringify({ heading, action: 'leave', note }) : `leave ${heading}: not in the file. ${note}`,
+    );
+  if (!json) output.out(steps.length === 0 ? 'No changes.' : `${changesText(steps)} ${dryRun ? 'to make' : 'made'}.`);
+  return options.exitCode && steps.length > 0 ? EXIT_DIFFERENT : EXIT_DONE;
+}
+
+function changesText({ length }: readonly Step[]): string {
+  return `${figure(length)} ${length === 1 ? 'change' : 'changes'}`;
+}
+
+function actionOf({ before, after }: Step): string {
+  return before === undefined ? 'create' : after === undefined ? 'delete' : 'change';
+}
+
+function differenceOf(step: Step): string {
+  const [before, after] = [linesOf(step.before), linesOf(step.after)];
+  return [
+    `${actionOf(step)} ${step.heading}`,
+    ...before.map((line) => `  ${after.includes(line) ? ' ' : '-'} ${line}`),
+    ...after.filter((line) => !before.includes(line)).map((line) => `  + ${line}`),
+    ...(step.note === undefined ? [] : [`  ! ${step.note}`]),
+  ].join('\n');
+}
