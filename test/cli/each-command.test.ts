@@ -49,6 +49,12 @@ it('winnow serve answers other commands, and leaves a sound catalog when it is s
     code: 2,
     error: expect.stringContaining('listener'),
   });
+  // A reader that has gone, as after `| head`, doesn't stop the changes.
+  const applying = spawn(process.execPath, [MAIN, 'apply', '-', '--address', address!]);
+  applying.stdout.destroy();
+  applying.stdin.end('[groups.s.t.a]\n[groups.s.t.b]\n[groups.s.t.c]\n');
+  expect(await once(applying, 'close')).toEqual([0, null]);
+  expect((await fetch(`${address}/v1/groups/s/t/c`)).status).toBe(200);
   child.kill('SIGTERM');
   expect(await closed).toEqual([0, null]);
   expect(await run('catalog check --config winnow.toml --catalog other.db')).toMatchObject({

@@ -67,8 +67,8 @@ function differenceOf(step: Step): string {
   const [before, after] = [linesOf(step.before), linesOf(step.after)];
   return [
     `${actionOf(step)} ${step.heading}`,
-    ...before.map((line) => `  ${after.includes(line) ? ' ' : '-'} ${line}`),
-    ...after.filter((line) => !before.includes(line)).map((line) => `  + ${line}`),
+    ...before.filter((line) => !after.includes(line)).map((line) => `  - ${line}`),
+    ...after.map((line) => `  ${before.includes(line) ? ' ' : '+'} ${line}`),
     ...(step.note === undefined ? [] : [`  ! ${step.note}`]),
   ].join('\n');
 }

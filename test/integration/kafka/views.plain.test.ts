@@ -8,6 +8,7 @@ import kafkajs, { type Admin } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { testDatabases } from '../../support/catalog/databases.js';
+import { winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
@@ -20,6 +21,7 @@ const [[, databases]] = testDatabases();
 let broker: KafkaBroker;
 let kafka: kafkajs.Kafka;
 let admin: Admin;
+let env: Record<string, string>;
 let one: Winnow;
 let other: Winnow;
 
@@ -49,7 +51,7 @@ beforeAll(async () => {
   });
   await createTopic('orders', 3);
   const { address, ca } = broker.secure!;
-  const env = {
+  env = {
     WINNOW_KAFKA_LISTEN: '127.0.0.1:0',
     WINNOW_KAFKA_BROKER: `kafkas://${KAFKA_USER}:${encodeURIComponent(KAFKA_PASSWORD)}@${address}?sasl=plain&ca=${ca}`,
     WINNOW_CATALOG_URL: databases.create(),
@@ -199,6 +201,23 @@ it('the empty topic grows with its base without any request, and a new base take
   await view.delete({ deleteTopic: true });
   await view.create('events', EU);
   expect([await partitionsOf('free-events'), await problemsOf('free-events')]).toEqual([2, []]);
+});
+
+it('apply carries exported views to an empty catalog, and checks their topics first', async () => {
+  const file = ['free-a', 'free-b']
+    .map((name) => `[views.${name}]\ntopic = "orders"\nfilter = 'to == "${name}"'\n`)
+    .join('\n');
+  const emptyService = async () => (await serviceWith({ ...env, WINNOW_CATALOG_URL: databases.create() })).address;
+  const [first, second] = [await emptyService(), await emptyService()];
+  const apply = (address: string, text: string) => winnow(['apply', '-', '--address', address], text);
+  const exported = async (address: string) => (await winnow(['export', '--address', address])).out;
+
+  const misspelt = await apply(first, `${file}[views.free-c]\ntopic = "ordres"\nfilter = "a == 1"`);
+  expect(misspelt).toMatchObject({ code: 2, error: expect.stringContaining('no topic ordres') });
+  expect([await partitionsOf('free-a'), await partitionsOf('ordres')]).toEqual([0, 0]);
+  expect(await apply(first, file)).toMatchObject({ code: 0, error: '' });
+  expect(await apply(second, await exported(first))).toMatchObject({ code: 0, error: '' });
+  expect([await exported(second), (await apply(second, file)).out]).toEqual([file, 'No changes.\n']);
 });
 
 it('without the broker, a filter can be changed, and the topics are unknown', async () => {
