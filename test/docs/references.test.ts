@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { entriesIn } from '../../src/cli/apply/catalog-file.js';
 import { loadConfig } from '../../src/config/load.js';
 import { blocksOf, GUIDES, PAGES, proseOf, read, ROOT } from './pages.js';
 
@@ -53,6 +54,7 @@ describe.each(GUIDES)('%s', (page) => {
   it('has only code blocks that are run, loaded or quoted from tested files', () => {
     for (const { language, file, source, text } of blocksOf(page)) {
       if (source !== undefined) expect(read(source), `the quote from ${source}`).toContain(text);
+      else if (/^\[(filters|groups|views)\./.test(text)) expect(entriesIn(text).size, text).toBeGreaterThan(0);
       else if (language === 'toml') expect(() => loadConfig(text, {}), text).not.toThrow();
       else if (file === undefined) expect(['sh', 'text', ''], `add file= or source= to:\n${text}`).toContain(language);
     }
