@@ -16,7 +16,7 @@ export function parseToml(text: string): Record<string, unknown> {
 }
 
 export function tomlKey(name: string): string {
-  return /^[\w-]+$/.test(name) ? name : tomlValue(name).replace(/^'''.*/s, () => escaped(name));
+  return /^[\w-]+$/.test(name) ? name : escaped(name);
 }
 
 /** The library would escape every quote of a filter. Here a text stays as it is wherever TOML allows that. */

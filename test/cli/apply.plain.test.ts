@@ -202,6 +202,8 @@ it.each([
   ['[groups.s.t.a]', 'Line 3, column 2'],
   [own('z', 'a = 1'), '[groups.s.t.z]: '],
   [own('".."', 'a == 1'), 'cannot be "." or ".."'],
+  [`${own('z', 'a == 1')}schema_refs = [4]`, 'no schema with the id 4'],
+  [`${own('z', 'a == 1')}codec = "avro"`, 'needs schemas'],
   ['[groups.s.t.z]\ncodec = "json"', 'codec needs a filter'],
   ['[groups.s.t.z]\nsaved = "nope"', '[groups.s.t.z]: The file has no [filters.nope]'],
   ['[filters."a b"]\nfilter = "a"', 'Invalid filter name'],

@@ -11,7 +11,6 @@ import { compareByCodePoint } from '../../core/text-order.js';
 import { checked } from '../../wire/check.js';
 import { FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import { shown } from '../terminal-text.js';
 import { definitionOf, type Entry, headingOf, isSame } from './entry.js';
 
 const TEXT = { type: 'string' };
@@ -92,8 +91,7 @@ export function placed(heading: string, thrown: unknown): unknown {
   if (!(thrown instanceof Refusal || thrown instanceof ServiceError) || thrown.code === 'backend') return thrown;
   const { code, detail, filter_field } = thrown.problem;
   const place = filter_field ? `${heading} at ${filter_field}` : heading;
-  const text = `${place}: ${detail.replace(/^\//, '').replace(/^The body/, 'The table')}`;
-  return new Refusal({ code, detail: text.split('\n').map(shown).join('\n') });
+  return new Refusal({ code, detail: `${place}: ${detail.replace(/^\//, '').replace(/^The body/, 'The table')}` });
 }
 
 /** Saved filters come first, then groups and views, each by name. */

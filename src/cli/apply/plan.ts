@@ -8,10 +8,8 @@
  * - After any step, a new plan does the rest.
  */
 import { change, definitionBody, type FilterObject, type GroupObject } from '../../client/change.js';
-import type { Ask } from '../../client/connection.js';
 import { pathNamed } from '../../client/group-address.js';
 import { refuse } from '../../core/error-codes.js';
-import type { ValidateReply } from '../../wire/filter-request.js';
 import type { Warning } from '../../wire/warnings.js';
 import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
@@ -35,11 +33,9 @@ export interface Plan {
   readonly left: readonly { readonly heading: string; readonly note: string }[];
 }
 
-const GETS_ALL = 'Kafka consumers of this group then get every record, unless kafka.require_filter is set.';
-
 const REMOVAL_NOTES = {
   filters: "Its name can't be used again.",
-  groups: `The offsets that Winnow stores for it are deleted. ${GETS_ALL}`,
+  groups: 'Its stored offsets go. Its Kafka consumers get every record, unless kafka.require_filter is set.',
   views: "Its consumers wait. Its empty topic stays, with the groups' offsets.",
 };
 
@@ -50,7 +46,6 @@ export class Planner {
   /** The entries of the file. Those that have been checked have their definition, as canonical text. */
   readonly #wanted: Map<string, Entry>;
   readonly #warnings = new Map<string, readonly Warning[]>();
-  readonly #validated = new Map<string, ValidateReply>();
   /** By the JSON of a saved filter's name and a definition. Steps add the revisions that they make. */
   readonly #revisions = new Map<string, { filter_id: number; revision: number }>();
   /** By saved filter: the definitions that groups and views are to move to. */
@@ -99,13 +94,12 @@ export class Planner {
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
     let { definition } = entry;
     if (definition !== undefined && !isSavedAs(definition, held?.revision)) {
-      const key = JSON.stringify([definition, source]);
-      const reply =
-        this.#validated.get(key) ??
-        (await this.#access.winnow.filters.validate({ ...definition, strict: true }, source));
-      this.#validated.set(key, reply);
-      this.#warnings.set(heading, reply.warnings);
-      definition = { ...definition, filter: reply.canonical };
+      const { filters } = this.#access.winnow;
+      const { canonical, warnings } = await filters.validate({ ...definition, strict: true }, source);
+      this.#warnings.set(heading, warnings);
+      definition = { ...definition, filter: canonical };
+      // A missing schema is only a warning there. A test refuses it, as saving does.
+      await filters.test(definition, { payload: null });
     }
     this.#wanted.set(heading, { ...entry, definition: definition ?? latest });
   }
@@ -163,15 +157,11 @@ export class Planner {
       if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
       if (isBound) return;
       const use = isOwn ? definitionBody(definition) : this.#revisions.get(key);
-      const { binding } = await this.#send<GroupObject>('PUT', target + query, changedAt, { ...use, ...more });
+      const { binding } = await this.#send('PUT', target + query, changedAt, { ...use, ...more });
       if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
-    return {
-      ...step,
-      note: endsPause ? 'Its present filter is paused. Another filter ends that pause.' : undefined,
-      run,
-    };
+    return { ...step, note: endsPause ? 'Its filter is paused. Another filter ends that pause.' : undefined, run };
   }
 
   /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */
@@ -227,32 +217,20 @@ export class Planner {
       } else if (!this.#mayPrune) {
         left.push({ heading, note: '--prune deletes it.' });
       } else {
-        const run = () =>
-          this.#send(
-            'DELETE',
-            filter && section === 'filters' ? `/v1/filters/${filter.id}?unused=true` : pathOf(before),
-            changedAt,
-          );
+        const path = section === 'filters' ? `/v1/filters/${filter!.id}?unused=true` : pathOf(before);
+        const run = () => this.#send('DELETE', path, changedAt);
         steps.push({ heading, before, after: undefined, note: revision && REMOVAL_NOTES[section], run });
       }
     }
     if (steps.length > 0 && this.#wanted.size === 0)
-      refuse(
-        'invalid_request',
-        'The file is empty, so --prune would delete everything. Check that it is the right one.',
-      );
+      refuse('invalid_request', 'The file is empty, so --prune would delete everything. Check the file.');
     const isFilter = ({ before }: Step): number => Number(before!.section === 'filters');
     return { steps: steps.sort((a, b) => isFilter(a) - isFilter(b)), left };
   }
 
   /** `changedAt` is 0 for an object that must not exist. */
-  #send<Result extends GroupObject>(
-    method: NonNullable<Ask['method']>,
-    path: string,
-    changedAt: number,
-    body = {},
-  ): Promise<Result> {
-    return change<Result>(this.#access.connection, { method, path, body, headers: { 'if-match': `"${changedAt}"` } });
+  #send(method: 'PUT' | 'PATCH' | 'DELETE', path: string, changedAt: number, body = {}): Promise<GroupObject> {
+    return change(this.#access.connection, { method, path, body, headers: { 'if-match': `"${changedAt}"` } });
   }
 }
 

@@ -37,7 +37,7 @@ export async function applyFile(access: ServiceAccess, file: string, options: Ap
     try {
       if (!dryRun) await step.run();
     } catch (thrown) {
-      const advice = 'Running the command again does the rest.';
+      const advice = 'Once the cause is gone, the same command does the rest.';
       output.error(`winnow apply: Stopped at ${step.heading}, after ${done} of ${changesText(steps)}. ${advice}`);
       throw placed(step.heading, thrown);
     }
