@@ -70,7 +70,7 @@ export async function runProgram(): Promise<void> {
   // The reader of our output may stop early, as `| head` does. That is not an error.
   process.stdout.on('error', (fault: NodeJS.ErrnoException) => {
     // `apply` must finish its changes, or it would report success after only some of them.
-    if (fault.code === 'EPIPE' && program.args[0] === 'apply') return;
+    if (fault.code === 'EPIPE' && process.argv[2] === 'apply') return;
     if (fault.code !== 'EPIPE') process.stderr.write(`winnow: The output can't be written (${fault.message}).\n`);
     process.exit(fault.code === 'EPIPE' ? 0 : EXIT_TROUBLE);
   });
