@@ -1,6 +1,7 @@
+/** Quotes the words of commands that we print as advice. */
 import { escaped } from './safe-text.js';
 
-/** Returns `text` as one word of a POSIX shell, in quotes only if it needs them. For commands that we print as advice. */
+/** Returns `text` as one word of a POSIX shell, in quotes only if it needs them. */
 export function shellWord(text: string): string {
   if (/^[\w.:/-]+$/.test(text)) return text;
   // What can't be printed is spelt in bytes, because a shell would take our `\u` escape as plain text.

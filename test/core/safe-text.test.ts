@@ -1,3 +1,4 @@
+/** The masking of passwords and the escaping of control characters. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { masked, safeJson } from '../../src/core/safe-text.js';

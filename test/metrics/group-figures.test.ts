@@ -84,3 +84,20 @@ it("gives a view metrics of its own, and none of a group's", async () => {
   expect((await metrics.snapshot())['winnow_view_lag']).toEqual([]);
   metrics.close();
 });
+
+it('escapes control characters in names, and keeps different names in different series', async () => {
+  const metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
+  const names = [
+    ...['\u001b', '\\u001b', '\\u005cu001b', '\u202e', 'corp\\billing'].map((group) => ['s', 't', group]),
+    ['s,topic:a', 'b', 'g'],
+    ['s', 'a,topic:b', 'g'],
+  ];
+  metrics.replaceGauges({
+    group_lag: names.map(([stream, topic, group]) => [{ stream: stream!, topic: topic!, group: group! }, 1]),
+  });
+  const lines = (await metrics.exposition()).split('\n').filter((line) => line.startsWith('winnow_group_lag{'));
+  metrics.close();
+  expect(new Set(lines).size).toBe(names.length);
+  expect(lines.join('')).toMatch(/^[ -~]+$/);
+  expect(lines).toContain('winnow_group_lag{stream="s",topic="t",group="corp\\\\billing"} 1');
+});

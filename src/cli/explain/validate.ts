@@ -6,6 +6,7 @@
  */
 import type { Command } from 'commander';
 import { problemOf } from '../../core/error-codes.js';
+import { safeJson } from '../../core/safe-text.js';
 import type { ValidateReply } from '../../wire/filter-request.js';
 import {
   type CommandOutput,
@@ -71,7 +72,7 @@ export async function runValidate(
     } catch (thrown) {
       const problem = problemOf(thrown);
       if (problem.code === 'backend') throw thrown;
-      if (options.json === true) output.out(JSON.stringify(problem));
+      if (options.json === true) output.out(safeJson(JSON.stringify(problem)));
       else for (const line of problemLines(problem)) output.error(line);
       // A registry that is down says nothing about the filter.
       return problem.code === 'unavailable' ? EXIT_TROUBLE : EXIT_REFUSED;
