@@ -1,0 +1,121 @@
+# Prometheus alerts for Winnow (docs/deploy.md). The name of the scrape job must contain "winnow".
+#
+# Every replica reports all views and groups, so the rules drop "instance" and "pod" and fire once for all replicas.
+groups:
+  - name: winnow
+    rules:
+      - alert: WinnowDown
+        expr: max without (instance, pod) (up{job=~".*winnow.*"}) == 0 or absent(up{job=~".*winnow.*"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No replica of Winnow can be scraped
+          description: If it is down, its consumers get no records. If it runs, check that Prometheus has a key with the grant "admin".
+
+      - alert: WinnowReplicaDown
+        expr: up{job=~".*winnow.*"} == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The replica {{ $labels.instance }} can't be scraped
+          description: Read its log. "winnow config check" finds settings that keep it from starting.
+
+      - alert: WinnowViewStuck
+        expr: max without (instance, pod) (winnow_view_stuck_offset)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Partition {{ $labels.partition }} of the view {{ $labels.view }} is stuck at offset {{ $value | printf "%.0f" }}
+          description: The filter can't judge that record. "winnow view show" says why, and how to get past it.
+
+      - alert: WinnowGroupStuck
+        expr: max without (instance, pod) (winnow_group_stuck_offset)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The group {{ $labels.group }} is stuck at offset {{ $value | printf "%.0f" }} of {{ $labels.topic }}, partition {{ $labels.partition }}
+          description: The filter can't judge that record. "winnow group show" says why, and how to get past it.
+
+      - alert: WinnowViewBroken
+        expr: max without (instance, pod) (winnow_views{state="broken"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Views with a broken base or empty topic: {{ $value }}"
+          description: '"winnow view list" names them, and "winnow view show" says what to do.'
+
+      # A stuck partition has its own alert, and somebody meant to pause a view or a revision.
+      - alert: WinnowConsumersWait
+        expr: sum without (instance, pod) (rate(winnow_kafka_withheld_total{reason!~"stuck|view_paused|revision_disabled"}[5m])) > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: The Kafka listener holds records back ({{ $labels.reason }})
+          description: Most clients see no error while they wait. The log names their view, group or client id.
+
+      # A reader's series begins with its first such record, and increase() doesn't see that step.
+      - alert: WinnowRecordsLeftOut
+        expr: |
+          sum without (instance, pod) (
+            increase(winnow_view_records_left_out_total[15m]) > 0
+            or increase(winnow_group_records_left_out_total[15m]) > 0
+            or (winnow_view_records_left_out_total unless last_over_time(winnow_view_records_left_out_total[1h] offset 15m))
+            or (winnow_group_records_left_out_total unless last_over_time(winnow_group_records_left_out_total[1h] offset 15m))
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: Records for {{ or $labels.view $labels.group }} are left out ({{ $labels.reason }})
+          description: The filter didn't say no to them. The log has advice for that reason. Silence it where a topic mixes formats on purpose.
+
+      - alert: WinnowLagGrows
+        expr: |
+          max without (instance, pod) (
+            (winnow_view_lag > 100000 and deriv(winnow_view_lag[15m]) > 0)
+            or (winnow_group_lag > 100000 and deriv(winnow_group_lag[15m]) > 0)
+          )
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The group {{ $labels.group }} falls behind on {{ or $labels.view $labels.topic }}, partition {{ $labels.partition }}
+          description: Lag counts rejected records too. A client that commits only its matches has lag whenever they are rare.
+
+      - alert: WinnowLagUnknown
+        expr: min without (instance, pod) (winnow_views{state="unmeasured"}) > 0 or min without (instance, pod) (winnow_groups{state="unmeasured"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: No replica can measure the lag of some views or groups
+          description: '"winnow view show" and "winnow group list" say why.'
+
+      - alert: WinnowCatalogFails
+        expr: |
+          sum without (kind, outcome) (rate(winnow_catalog_reads_total{outcome="failed"}[2m])) > 0
+          or winnow_group_status_age_seconds > 300
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The replica {{ $labels.instance }} can't read its catalog, or can't finish measuring the groups
+          description: Filtered consumers wait while the catalog is down, and the alerts on stuck partitions and lag are blind.
+
+      - alert: WinnowRequestsFail
+        expr: sum without (instance, pod) (rate(winnow_requests_total{outcome=~"backend|source_corrupt|unavailable"}[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Requests to {{ $labels.route }} keep failing with {{ $labels.outcome }}
+          description: '"backend" is a fault in Winnow, "source_corrupt" a damaged log, and "unavailable" mostly a broker or registry that is down.'
+
+      - alert: WinnowOverloaded
+        expr: sum without (instance, pod) (rate(winnow_admission_refused_total{reason!="draining"}[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Winnow keeps refusing requests ({{ $labels.reason }})
+          description: For "event_loop", add replicas. Otherwise raise the limits in [admission] if the workers have time left.
+
+      - alert: WinnowWorkerReplaced
+        expr: increase(winnow_worker_restarts_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The replica {{ $labels.instance }} replaced a worker ({{ $labels.reason }})
+          description: The scan that it ran failed and can be continued. For "killed", check that the replica gets the CPU time for its workers.

@@ -1,0 +1,106 @@
+# For "promtool test rules". Each case lists all alerts that fire, so a false alarm fails it too.
+rule_files: [../../../config/deploy/alerts.yaml]
+tests:
+  - name: a healthy service with a short outage, a paused view and old counts raises nothing
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x80 0 1x20 }
+      - { series: 'winnow_views{job="winnow", instance="a", state="broken"}', values: 0x100 }
+      - { series: 'winnow_kafka_withheld_total{job="winnow", instance="a", reason="view_paused"}', values: 0+9x100 }
+      - { series: 'winnow_kafka_withheld_total{job="winnow", instance="a", reason="group_unknown"}', values: 0x80 7x20 }
+      - { series: 'winnow_view_records_left_out_total{job="winnow", instance="a", view="eu"}', values: 5x70 _x8 5x22 }
+      - { series: 'winnow_view_lag{job="winnow", instance="a", view="eu"}', values: 900000-1000x100 }
+      - { series: 'winnow_groups{job="winnow", instance="a", state="unmeasured"}', values: 1x100 }
+      - { series: 'winnow_groups{job="winnow", instance="b", state="unmeasured"}', values: 0x100 }
+      - { series: 'winnow_requests_total{job="winnow", instance="a", outcome="not_found"}', values: 0+9x100 }
+      - { series: 'up{job="other", instance="c"}', values: 0x100 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[70m])', eval_time: 100m, exp_samples: [] }
+
+  - name: a service that Prometheus doesn't know counts as down
+    interval: 1m
+    promql_expr_test:
+      - expr: &firing count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{alertname="WinnowDown"}', value: 1 }]
+
+  - name: Winnow is down only when its last replica is
+    interval: 1m
+    input_series:
+      - { series: 'up{job="shop-winnow", instance="a", pod="a"}', values: 0x30 }
+      - { series: 'up{job="shop-winnow", instance="b", pod="b"}', values: 1x20 0x10 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples: [{ labels: '{alertname="WinnowReplicaDown"}', value: 1 }]
+      - expr: *firing
+        eval_time: 24m
+        exp_samples:
+          - { labels: '{alertname="WinnowDown"}', value: 1 }
+          - { labels: '{alertname="WinnowReplicaDown"}', value: 1 }
+
+  - name: what two replicas report about one view or group fires once, also at offset 0
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_view_stuck_offset{instance="a", view="eu", partition="2"}', values: 12345678901x30 }
+      - { series: 'winnow_view_stuck_offset{instance="b", view="eu", partition="2"}', values: 12345678901x30 }
+      - { series: 'winnow_group_stuck_offset{instance="a", group="billing", partition="0"}', values: 0x30 }
+      - { series: 'winnow_group_stuck_offset{instance="b", group="billing", partition="0"}', values: 0x30 }
+      - { series: 'winnow_views{instance="a", state="broken"}', values: 1x30 }
+      - { series: 'winnow_views{instance="b", state="broken"}', values: 1x30 }
+      - { series: 'winnow_views{instance="a", state="unmeasured"}', values: 0x30 }
+      - { series: 'winnow_groups{instance="a", state="unmeasured"}', values: 2x30 }
+      - { series: 'winnow_view_lag{instance="a", view="eu", group="audit"}', values: 200000+1000x30 }
+      - { series: 'winnow_view_lag{instance="b", view="eu", group="audit"}', values: 200000+1000x30 }
+      - { series: 'winnow_group_lag{instance="a", topic="orders", group="billing"}', values: 200000+1000x30 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="WinnowViewStuck"}', value: 1 }
+          - { labels: '{alertname="WinnowGroupStuck"}', value: 1 }
+          - { labels: '{alertname="WinnowViewBroken"}', value: 1 }
+          - { labels: '{alertname="WinnowLagUnknown"}', value: 1 }
+          - { labels: '{alertname="WinnowLagGrows"}', value: 2 }
+    alert_rule_test:
+      - alertname: WinnowViewStuck
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, view: eu, partition: '2' }
+            exp_annotations:
+              summary: Partition 2 of the view eu is stuck at offset 12345678901
+              description: The filter can't judge that record. "winnow view show" says why, and how to get past it.
+
+  - name: the first record that is left out fires, and so do later ones
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x60 }
+      - { series: 'winnow_view_records_left_out_total{instance="a", view="eu"}', values: _x50 1x10 }
+      - { series: 'winnow_group_records_left_out_total{instance="a", group="billing"}', values: 1x50 2x10 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 45m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 55m
+        exp_samples: [{ labels: '{alertname="WinnowRecordsLeftOut"}', value: 2 }]
+
+  - name: lasting trouble of a replica fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
+      - { series: 'winnow_kafka_withheld_total{instance="a", reason="schema_pending"}', values: 0+60x30 }
+      - { series: 'winnow_catalog_reads_total{instance="a", kind="lookup", outcome="failed"}', values: 0+60x30 }
+      - { series: 'winnow_group_status_age_seconds{instance="a"}', values: 0+60x30 }
+      - { series: 'winnow_group_status_age_seconds{instance="b"}', values: 0+60x30 }
+      - { series: 'winnow_requests_total{instance="a", route="scan", outcome="source_corrupt"}', values: 0+1x30 }
+      - { series: 'winnow_admission_refused_total{instance="a", reason="event_loop"}', values: 0+1x30 }
+      - { series: 'winnow_worker_restarts_total{instance="a", reason="killed"}', values: 0x15 1x15 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="WinnowConsumersWait"}', value: 1 }
+          - { labels: '{alertname="WinnowCatalogFails"}', value: 2 }
+          - { labels: '{alertname="WinnowRequestsFail"}', value: 1 }
+          - { labels: '{alertname="WinnowOverloaded"}', value: 1 }
+          - { labels: '{alertname="WinnowWorkerReplaced"}', value: 1 }
