@@ -19,7 +19,10 @@ COPY package.json LICENSE ./
 COPY --from=build /opt/build/node_modules node_modules
 COPY --from=build /opt/build/dist/bundle dist/bundle
 COPY --from=build /opt/build/dist/src/cli/main.js dist/src/cli/
-RUN ln -s /opt/winnow/dist/src/cli/main.js /usr/local/bin/winnow && install -d -o 1000 -g 1000 /var/lib/winnow
+# Files keep their modes from the clone, where only their owner may be able to read them.
+RUN chmod a+r package.json LICENSE \
+  && ln -s /opt/winnow/dist/src/cli/main.js /usr/local/bin/winnow \
+  && install -d -o 1000 -g 1000 /var/lib/winnow
 
 # The user is a number, so that Kubernetes can tell that it isn't root.
 USER 1000:1000
