@@ -10,7 +10,7 @@
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { type MessagePort, workerData } from 'node:worker_threads';
-import { isMemoryExhausted } from '../core/memory-exhausted.js';
+import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
 import type { WorkerReply, WorkerSetup, WorkerTask } from '../scan/task.js';
 import { replyBuffers } from './carried.js';
 import { ownCpuFile } from './cpu-time.js';

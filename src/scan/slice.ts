@@ -16,7 +16,7 @@ import type { Clock } from '../core/clock.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../core/error-codes.js';
 import type { Kernel } from '../core/kernel.js';
 import { OFFSET_MAX, OPEN_PAGES_BYTES_MAX, WINDOW_BYTES } from '../core/limits/limits.js';
-import { isMemoryExhausted } from '../core/memory-exhausted.js';
+import { isMemoryExhausted } from '../core/limits/memory-exhausted.js';
 import type { PageMemory } from '../core/page-memory.js';
 import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
