@@ -3,6 +3,7 @@
  *
  *   kafka://localhost:9092
  *   kafkas://USER:PASSWORD@one.example:9093,two.example:9093?sasl=scram-sha-512&ca=/etc/winnow/kafka.pem
+ *   kafkas://CLIENT_ID:SECRET@one.example:9093?sasl=oauthbearer&token_url=https://login.example/token
  *
  * `kafkas` means Kafka over TLS. One broker's address is enough, because it tells us about the others. Special
  * characters in the user and the password must be percent-encoded.
@@ -10,8 +11,9 @@
  * Invariant: error messages never repeat the URL, which may contain a password.
  */
 import { isAbsolute } from 'node:path';
+import { isLoopback } from '../core/loopback.js';
 
-export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512'] as const;
+export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer'] as const;
 
 export interface BrokerAddress {
   readonly host: string;
@@ -23,11 +25,30 @@ export interface BrokerSettings {
   readonly addresses: readonly BrokerAddress[];
   /** Paths of PEM files. `ca` is for brokers that the system doesn't trust; `cert` and `key` identify this client. */
   readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string };
-  readonly login?: {
-    readonly mechanism: (typeof SASL_MECHANISMS)[number];
-    readonly user: string;
-    readonly password: string;
-  };
+  readonly login?: Login;
+}
+
+export type Login = PasswordLogin | TokenLogin;
+
+interface PasswordLogin {
+  readonly mechanism: Exclude<(typeof SASL_MECHANISMS)[number], 'oauthbearer'>;
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface TokenLogin {
+  readonly mechanism: 'oauthbearer';
+  readonly source: TokenEndpoint | { readonly file: string };
+  /** `NAME=VALUE`, sent with the token. */
+  readonly extensions: readonly string[];
+}
+
+export interface TokenEndpoint {
+  readonly url: string;
+  readonly client: string;
+  readonly secret: string;
+  /** The scope and the audience, if they are given. */
+  readonly form: Readonly<Record<string, string>>;
 }
 
 export const BROKER_URL_FORM = 'kafka://HOST:PORT or kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512';
@@ -35,7 +56,14 @@ export const BROKER_URL_FORM = 'kafka://HOST:PORT or kafkas://USER:PASSWORD@HOST
 const URL_PATTERN = /^(kafkas?):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
 const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
 const PORT = 9092;
-const FILES = ['ca', 'cert', 'key'] as const;
+const TLS_FILES = ['ca', 'cert', 'key'];
+/** The options that name a file. */
+export const FILE_OPTIONS: readonly string[] = [...TLS_FILES, 'token_file'];
+const FORM_OPTIONS = ['scope', 'audience'];
+const TOKEN_OPTIONS = ['token_url', 'token_file', ...FORM_OPTIONS, 'extensions'];
+const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS];
+/** RFC 7628 allows only letters in a name, and `auth` is the token's. */
+const EXTENSION_PATTERN = /^(?!auth=)[A-Za-z]+=[ -~]+$/;
 
 /** Parses a cluster's URL. An error names the invalid part without quoting it. */
 export function readBrokerUrl(url: string): BrokerSettings | { readonly fault: string } {
@@ -46,11 +74,13 @@ export function readBrokerUrl(url: string): BrokerSettings | { readonly fault: s
   const wrong = addresses.indexOf(undefined);
   if (wrong >= 0) return { fault: `address ${wrong + 1} isn't HOST:PORT` };
   const options = new URLSearchParams(query);
-  const unknown = [...options.keys()].find((name) => name !== 'sasl' && !FILES.some((file) => file === name));
-  if (unknown !== undefined) return { fault: `unknown option in the URL: the options are sasl, ${FILES.join(', ')}` };
+  if ([...options.keys()].some((name) => !OPTIONS.includes(name)))
+    return { fault: `unknown option in the URL: the options are ${OPTIONS.join(', ')}` };
   const tls = readTls(scheme === 'kafkas', options);
   if (tls !== undefined && 'fault' in tls) return tls;
-  const login = readLogin(userInfo, options.get('sasl'));
+  const relative = FILE_OPTIONS.find((name) => !isAbsolute(options.get(name) ?? '/'));
+  if (relative !== undefined) return { fault: `${relative} must be an absolute path` };
+  const login = readLogin(userInfo, options, tls !== undefined);
   if (login !== undefined && 'fault' in login) return login;
   return {
     addresses: addresses as BrokerAddress[],
@@ -71,30 +101,63 @@ export function addressText({ host, port }: BrokerAddress): string {
 }
 
 function readTls(isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | { readonly fault: string } {
-  const given = FILES.filter((name) => options.has(name));
+  const given = TLS_FILES.filter((name) => options.has(name));
   if (!isTls)
     return given.length === 0
       ? undefined
       : { fault: `${given.join(', ')} can only be used with TLS: start the URL with kafkas://` };
-  const relative = given.find((name) => !isAbsolute(options.get(name)!));
-  if (relative !== undefined) return { fault: `${relative} must be an absolute path` };
   if (options.has('cert') !== options.has('key')) return { fault: 'cert and key must be given together' };
   return Object.fromEntries(given.map((name) => [name, options.get(name)!]));
 }
 
 function readLogin(
   userInfo: string | undefined,
-  given: string | null,
-): BrokerSettings['login'] | { readonly fault: string } {
-  if (userInfo === undefined && given === null) return undefined;
-  const mechanism = SASL_MECHANISMS.find((one) => one === given?.toLowerCase());
-  if (userInfo === undefined) return { fault: 'sasl needs USER:PASSWORD@ before the host' };
+  options: URLSearchParams,
+  isTls: boolean,
+): Login | undefined | { readonly fault: string } {
+  const mechanism = SASL_MECHANISMS.find((one) => one === options.get('sasl')?.toLowerCase());
+  if (mechanism === 'oauthbearer') {
+    const extensions = options.getAll('extensions').flatMap((list) => list.split(','));
+    if (!extensions.every((one) => EXTENSION_PATTERN.test(one)))
+      return { fault: 'expected extensions=NAME=VALUE,NAME=VALUE, with only letters in each NAME' };
+    const source = readTokenSource(userInfo, options, isTls);
+    return 'fault' in source ? source : { mechanism, source, extensions };
+  }
+  const misplaced = TOKEN_OPTIONS.find((name) => options.has(name));
+  if (misplaced !== undefined) return { fault: `${misplaced} needs sasl=oauthbearer` };
+  if (userInfo === undefined)
+    return options.has('sasl') ? { fault: 'sasl needs USER:PASSWORD@ before the host' } : undefined;
   if (mechanism === undefined) return { fault: `a user needs the option sasl, one of ${SASL_MECHANISMS.join(', ')}` };
+  const user = readUser(userInfo);
+  return 'fault' in user ? user : { mechanism, ...user };
+}
+
+function readTokenSource(
+  userInfo: string | undefined,
+  options: URLSearchParams,
+  isTls: boolean,
+): TokenLogin['source'] | { readonly fault: string } {
+  const [url, file] = [options.get('token_url'), options.get('token_file')];
+  const form = [...options].filter(([name]) => FORM_OPTIONS.includes(name));
+  if (file !== null && url === null && userInfo === undefined && form.length === 0) return { file };
+  if (file !== null || url === null || userInfo === undefined)
+    return {
+      fault: 'sasl=oauthbearer needs either CLIENT_ID:SECRET@ before the host and token_url, or only token_file',
+    };
+  if (!/^https?:\/\/[^@/]+(\/|$)/.test(url) || !URL.canParse(url))
+    return { fault: 'expected token_url=https://HOST/PATH, without a user' };
+  if (isTls && url.startsWith('http:') && !isLoopback(new URL(url).hostname.replaceAll(/[[\]]/g, '')))
+    return { fault: 'with kafkas://, token_url must start with https://, or the secret would travel unencrypted' };
+  const user = readUser(userInfo);
+  return 'fault' in user ? user : { url, client: user.user, secret: user.password, form: Object.fromEntries(form) };
+}
+
+function readUser(userInfo: string): { user: string; password: string } | { readonly fault: string } {
   const colon = userInfo.indexOf(':');
   if (colon < 1) return { fault: 'expected USER:PASSWORD before the @' };
   try {
     const [user, password] = [userInfo.slice(0, colon), userInfo.slice(colon + 1)].map(decodeURIComponent);
-    return { mechanism, user: user!, password: password! };
+    return { user: user!, password: password! };
   } catch {
     // Don't pass the error on, because it could reveal the password.
     return { fault: 'the user or password contains an invalid % escape: write a literal % as %25' };

@@ -17,12 +17,15 @@ import {
   BROKER_REPLY_BYTES_MAX,
 } from '../../core/limits/broker-limits.js';
 import { copyBytes } from '../../core/copy-bytes.js';
+import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
 import { type Api, headerVersions } from '../protocol/apis.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
 import { REPLY_HEADER, REQUEST_HEADER } from '../protocol/messages.js';
 import { BrokerFault } from './broker-fault.js';
-import { login } from './login.js';
+import { prepareLogin } from './login.js';
 import { APIS_NEEDED, type Question, VERSIONS, type Versions } from './questions.js';
+import { readLoginFile, readTlsFiles } from './tls-files.js';
+import { RENEWAL_SHARE } from './tokens.js';
 
 /** The TLS and login settings, with the TLS files already read. */
 export interface ConnectionOptions {
@@ -32,6 +35,19 @@ export interface ConnectionOptions {
   readonly clientId?: string;
   readonly answerMsMax?: number;
 }
+
+/** Reads the files that a cluster's URL names. Refuses if one can't be used. */
+export function connectionOptions(name: string, { tls, login }: BrokerSettings): ConnectionOptions {
+  if (login?.mechanism === 'oauthbearer' && 'file' in login.source) readLoginFile(`Broker ${name}`, login.source.file);
+  return { login, tls: tls && readTlsFiles(`Broker ${name}`, tls) };
+}
+
+export const BROKER_TLS_ADVICE: TlsAdvice = {
+  trust: "Add ca=FILE with its issuer's certificate to the URL",
+  identify: "Give cert=FILE&key=FILE in the URL, with a valid certificate from an issuer in the broker's truststore",
+  plain: 'write kafka:// instead of kafkas://',
+  rename: "Use a host name that the certificate lists, in the URL and in the broker's advertised.listeners",
+};
 
 const CLIENT_ID = 'winnow';
 const LENGTH_BYTES = 4;
@@ -55,6 +71,7 @@ export class BrokerConnection {
   private readonly waiting: Waiting[] = [];
   private versions: Versions = new Map();
   private lastId = 0;
+  private replies = 0;
   private isReplaced = false;
   private fault: BrokerFault | undefined;
   private readonly lengthField = Buffer.alloc(LENGTH_BYTES);
@@ -67,13 +84,14 @@ export class BrokerConnection {
     this.socket = socket;
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => this.receive(chunk));
-    socket.on('error', (error: NodeJS.ErrnoException) => this.end(faultOf(error)));
-    socket.on('close', () => this.end(new BrokerFault('closed the connection')));
+    socket.on('error', (error: NodeJS.ErrnoException) => this.end(this.faultOf(error)));
+    socket.on('close', () => this.end(this.faultOf()));
   }
 
   /** Connects, agrees on versions and logs in. Throws a {@link BrokerFault}. */
   static async open({ host, port }: BrokerAddress, options: ConnectionOptions): Promise<BrokerConnection> {
-    const { tls } = options;
+    const { tls, login } = options;
+    const logIn = login && (await prepareLogin(login));
     // TLS server names must be host names, not IP addresses.
     const servername = isIP(host) === 0 ? { servername: host } : {};
     const socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ ...tls, host, port, ...servername });
@@ -83,10 +101,10 @@ export class BrokerConnection {
     try {
       connection.versions = await connection.ask(VERSIONS);
       for (const api of APIS_NEEDED) connection.versionOf(api);
-      if (options.login !== undefined) {
-        const lifeMs = await login((question) => connection.ask(question), options.login);
+      if (logIn !== undefined) {
+        const lifeMs = await logIn((question) => connection.ask(question));
         // Asking for a new connection early enough is simpler than logging in again on this one.
-        if (lifeMs > 0) connection.endsAtMs = PROCESS_CLOCK.nowMs() + lifeMs * 0.8;
+        if (lifeMs > 0) connection.endsAtMs = PROCESS_CLOCK.nowMs() + lifeMs * RENEWAL_SHARE;
       }
       return connection;
     } catch (thrown) {
@@ -189,6 +207,7 @@ export class BrokerConnection {
 
   private answer(reply: Buffer): void {
     this.reply = undefined;
+    this.replies += 1;
     const asked = this.waiting.shift()!;
     clearTimeout(asked.timer);
     if (reply.readInt32BE() === asked.id) {
@@ -199,6 +218,22 @@ export class BrokerConnection {
     const fault = new BrokerFault('sent a reply that belongs to another request');
     asked.reject(fault);
     this.end(fault);
+  }
+
+  /** Says why the socket failed or closed. A broker that just hangs up gives a hint by when it does. */
+  private faultOf(error?: NodeJS.ErrnoException): BrokerFault {
+    const trouble = tlsTrouble(error, BROKER_TLS_ADVICE);
+    if (trouble !== undefined) return new BrokerFault(trouble.text, trouble.isFinal);
+    if (error !== undefined && error.code !== 'ECONNRESET' && error.code !== 'EPIPE')
+      return new BrokerFault(`can't be reached: ${error.code ?? error.message}`);
+    const { tls, login } = this.options;
+    let hint = '';
+    if (this.replies === 0 && tls === undefined) hint = '. If it uses TLS, write kafkas:// instead of kafka://';
+    else if (this.replies === 0) hint = `. It may want a client certificate. ${BROKER_TLS_ADVICE.identify}`;
+    // Only ApiVersions is answered without a login.
+    else if (this.replies === 1 && login === undefined)
+      hint = '. If it needs a login, add USER:PASSWORD@ and sasl= to the URL';
+    return new BrokerFault(`closed the connection${hint}`);
   }
 
   /** Only the first fault counts: what follows is its consequence. */
@@ -212,18 +247,4 @@ export class BrokerConnection {
     }
     return fault;
   }
-}
-
-/** Converts a socket error. Certificate errors are final, because a retry can't fix them. */
-function faultOf({ code = '', message }: NodeJS.ErrnoException): BrokerFault {
-  if (/CERT|SIGNATURE|ERR_TLS/.test(code)) {
-    return new BrokerFault(
-      `has a certificate that isn't trusted (${code}). Add ca=FILE with its issuer's certificate to the URL`,
-      true,
-    );
-  }
-  if (/ERR_SSL|EPROTO/.test(code) || message.includes('before secure TLS connection')) {
-    return new BrokerFault("can't be reached over TLS. If it doesn't use TLS, write kafka:// instead of kafkas://");
-  }
-  return new BrokerFault(`can't be reached: ${code === '' ? message : code}`);
 }

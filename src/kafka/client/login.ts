@@ -1,42 +1,60 @@
 /**
- * Logs in to a broker with SASL PLAIN or SCRAM. PLAIN sends the password as it is, so use it only over TLS or on one
- * machine.
+ * Logs in to a broker with SASL PLAIN, SCRAM or OAUTHBEARER (RFC 7628). Only SCRAM hides the password or token, so use
+ * the others only over TLS or on one machine.
  */
-import type { BrokerSettings } from '../../config/broker-url.js';
+import type { Login } from '../../config/broker-url.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault } from './broker-fault.js';
 import { type Ask, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './questions.js';
 import { ScramFault, scramLogin } from './scram.js';
+import { tokenFor } from './tokens.js';
 
 /** Returns how many ms the login is valid, or 0 if it doesn't expire. Throws a {@link BrokerFault}. */
-export async function login(
-  ask: Ask,
-  { mechanism, user, password }: NonNullable<BrokerSettings['login']>,
-): Promise<number> {
-  const name = mechanism.toUpperCase();
-  const { error, mechanisms } = await ask(SASL_HANDSHAKE.question({ mechanism: name }, (reply) => reply));
-  if (error !== KAFKA_ERRORS.none) {
-    throw new BrokerFault(`doesn't accept logins with ${name}. It accepts: ${mechanisms.join(', ') || 'none'}`, true);
+export type LogIn = (ask: Ask) => Promise<number>;
+
+/** Sends a message to the broker, and returns its answer. */
+type Exchange = (message: string) => Promise<string>;
+
+/** Gets a token if one is needed, so that no connection waits for it. Throws a {@link BrokerFault}. */
+export async function prepareLogin(login: Login): Promise<LogIn> {
+  if (login.mechanism === 'oauthbearer') {
+    const token = await tokenFor(login);
+    const advice = "Check its expiry, issuer and audience, and the URL's extensions. The broker's log has the reason";
+    const refusal = (): BrokerFault => new BrokerFault(`refuses the token. ${advice}`, !token.drop());
+    const members = [`auth=Bearer ${token.text}`, ...login.extensions];
+    return loginBy(login, refusal, async (exchange) => {
+      // A broker that accepts the token says nothing.
+      if ((await exchange(`n,,\u0001${members.join('\u0001')}\u0001\u0001`)) !== '') throw refusal();
+    });
   }
-  let lifeMs = 0;
-  const exchange = async (message: string): Promise<string> => {
-    const answer = await ask(SASL_AUTHENTICATE.question({ bytes: Buffer.from(message) }, (reply) => reply));
-    if (answer.error === KAFKA_ERRORS.wrongPassword) {
-      throw new BrokerFault(`refuses the user ${user} or the password. Check both in the broker's URL`, true);
+  const { mechanism, user, password } = login;
+  const refusal = (): BrokerFault =>
+    new BrokerFault(`refuses the user ${user} or the password. Check both in the broker's URL`, true);
+  if (mechanism === 'plain') return loginBy(login, refusal, (exchange) => exchange(`\0${user}\0${password}`));
+  const hash = mechanism === 'scram-sha-256' ? 'sha256' : 'sha512';
+  return loginBy(login, refusal, (exchange) =>
+    scramLogin(hash, user, password, exchange).catch((thrown: unknown) => {
+      throw thrown instanceof ScramFault ? new BrokerFault(`can't be trusted: ${thrown.message}`, true) : thrown;
+    }),
+  );
+}
+
+function loginBy(login: Login, refusal: () => BrokerFault, talk: (exchange: Exchange) => Promise<unknown>): LogIn {
+  const name = login.mechanism.toUpperCase();
+  return async (ask) => {
+    const { error, mechanisms } = await ask(SASL_HANDSHAKE.question({ mechanism: name }, (reply) => reply));
+    if (error !== KAFKA_ERRORS.none) {
+      const others = mechanisms.join(', ') || 'none on this port, so remove the login from the URL';
+      throw new BrokerFault(`doesn't accept logins with ${name}. It accepts: ${others}`, true);
     }
-    if (answer.error !== KAFKA_ERRORS.none) throw new BrokerFault(`can't log in ${user} (error ${answer.error})`);
-    lifeMs = Number(answer.lifeMs);
-    return Buffer.from(answer.bytes).toString();
-  };
-  if (mechanism === 'plain') {
-    await exchange(`\0${user}\0${password}`);
+    let lifeMs = 0;
+    await talk(async (message) => {
+      const answer = await ask(SASL_AUTHENTICATE.question({ bytes: Buffer.from(message) }, (reply) => reply));
+      if (answer.error === KAFKA_ERRORS.wrongPassword) throw refusal();
+      if (answer.error !== KAFKA_ERRORS.none) throw new BrokerFault(`can't log Winnow in (error ${answer.error})`);
+      lifeMs = Number(answer.lifeMs);
+      return Buffer.from(answer.bytes).toString();
+    });
     return lifeMs;
-  }
-  try {
-    await scramLogin(mechanism === 'scram-sha-256' ? 'sha256' : 'sha512', user, password, exchange);
-  } catch (thrown) {
-    if (!(thrown instanceof ScramFault)) throw thrown;
-    throw new BrokerFault(`can't be trusted: ${thrown.message}`, true);
-  }
-  return lifeMs;
+  };
 }

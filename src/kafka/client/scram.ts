@@ -42,7 +42,8 @@ export async function scramLogin(
   }
   const mac = (key: Uint8Array, text: string): Buffer => createHmac(hash, key).update(text).digest();
   const length = createHash(hash).digest().length;
-  const salted = await promisify(pbkdf2)(password.normalize('NFKC'), Buffer.from(salt, 'base64'), count, length, hash);
+  // The RFC normalises the password, but Kafka takes its UTF-8 bytes as they are.
+  const salted = await promisify(pbkdf2)(password, Buffer.from(salt, 'base64'), count, length, hash);
   const clientKey = mac(salted, 'Client Key');
   const storedKey = createHash(hash).update(clientKey).digest();
   const last = `c=${CHANNEL},r=${sharedNonce}`;

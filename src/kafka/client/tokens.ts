@@ -1,0 +1,116 @@
+/**
+ * Gets tokens for OAUTHBEARER: from a file, or from an endpoint with client credentials (RFC 6749, section 4.4).
+ *
+ * Invariants: the secret goes to the configured address only, so redirects aren't followed. Messages reach callers, so
+ * they repeat no secret, token or address, and of a reply only its status and OAuth's standard error codes.
+ */
+import { readFile } from 'node:fs/promises';
+import type { TokenEndpoint, TokenLogin } from '../../config/broker-url.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { BrokerFault } from './broker-fault.js';
+
+/** Less than BROKER_RETRY_MS_MAX, so that a request that hangs gets a second try. */
+const TOKEN_ANSWER_MS_MAX = 4000;
+/** A broker takes 512 KiB for a login. Tokens have a few KiB. */
+const TOKEN_BYTES_MAX = 512 * 1024;
+/** How long to keep a token whose endpoint names no lifetime. Few tokens live less than five minutes. */
+const TOKEN_LIFE_S = 60;
+/** A token or a login is replaced after this share of its lifetime, as in Kafka's own client. */
+export const RENEWAL_SHARE = 0.8;
+
+const TOKEN_PATTERN = /^[!-~]+$/;
+const CREDENTIALS = "Check CLIENT_ID:SECRET in the broker's URL";
+const ADVICE_BY_ERROR = new Map<unknown, string>([
+  ['invalid_client', CREDENTIALS],
+  ['unauthorized_client', `${CREDENTIALS}, and that this client may use client credentials`],
+  ['invalid_scope', "Check scope in the broker's URL"],
+]);
+
+export interface Token {
+  readonly text: string;
+  /** Forgets a token that a broker has refused. Returns true if a new one may do better. */
+  drop(): boolean;
+}
+
+interface Issued {
+  readonly text: string;
+  readonly renewAtMs: number;
+  readonly endsAtMs: number;
+}
+
+/** All connections with the same settings share one token, and one request for the next. */
+const SHARED = new WeakMap<TokenEndpoint, { issued?: Issued | undefined; next?: Promise<Issued> | undefined }>();
+
+/** Throws a {@link BrokerFault}. */
+export async function tokenFor({ source }: TokenLogin): Promise<Token> {
+  if ('file' in source) return { text: await tokenIn(source.file), drop: () => false };
+  const shared = SHARED.get(source) ?? {};
+  SHARED.set(source, shared);
+  const old = shared.issued;
+  if (old === undefined || PROCESS_CLOCK.nowMs() >= old.renewAtMs) {
+    shared.next ??= request(source).finally(() => (shared.next = undefined));
+    shared.issued = await shared.next.catch((fault: unknown) => {
+      // The rest of a token's life bridges an outage of the endpoint.
+      if (old !== undefined && PROCESS_CLOCK.nowMs() < old.endsAtMs) return old;
+      throw fault;
+    });
+  }
+  const issued = shared.issued!;
+  const drop = (): boolean => {
+    if (shared.issued === issued) shared.issued = undefined;
+    return issued === old;
+  };
+  return { text: issued.text, drop };
+}
+
+/** These faults aren't final, because another program may be replacing the file. */
+async function tokenIn(file: string): Promise<string> {
+  const content = await readFile(file, 'latin1').catch(({ code }: NodeJS.ErrnoException) => {
+    throw new BrokerFault(`needs a token, but token_file can't be read (${code})`);
+  });
+  if (content.length <= TOKEN_BYTES_MAX && TOKEN_PATTERN.test(content.trim())) return content.trim();
+  throw new BrokerFault('needs a token, but token_file has none. It must hold the token and nothing else');
+}
+
+async function request(endpoint: TokenEndpoint): Promise<Issued> {
+  const askedAtMs = PROCESS_CLOCK.nowMs();
+  const [status, { access_token: text, expires_in: lifeS, error }] = await post(endpoint);
+  if (status === 200 && typeof text === 'string' && TOKEN_PATTERN.test(text)) {
+    const lifeMs = 1000 * (Number(lifeS) > 0 ? Number(lifeS) : TOKEN_LIFE_S);
+    return { text, renewAtMs: askedAtMs + lifeMs * RENEWAL_SHARE, endsAtMs: askedAtMs + lifeMs };
+  }
+  if (status >= 500 || status === 408 || status === 429) throw endpointFault(`answers with status ${status}`, false);
+  const advice = ADVICE_BY_ERROR.get(error);
+  if (advice !== undefined) throw endpointFault(`refuses with ${String(error)}. ${advice}`, true);
+  if (status === 401) throw endpointFault(`refuses the client. ${CREDENTIALS}`, true);
+  throw endpointFault(`answers with status ${status} and no token. Check token_url, scope and audience`, true);
+}
+
+/** A body that isn't JSON, such as a proxy's error page, has no members. */
+async function post({ url, client, secret, form }: TokenEndpoint): Promise<[number, Record<string, unknown>]> {
+  const signal = AbortSignal.timeout(TOKEN_ANSWER_MS_MAX);
+  const credentials = btoa(`${encodeURIComponent(client)}:${encodeURIComponent(secret)}`);
+  const headers = { accept: 'application/json', authorization: `Basic ${credentials}` };
+  const body = new URLSearchParams({ grant_type: 'client_credentials', ...form });
+  let [status, text] = [0, ''];
+  try {
+    const reply = await fetch(url, { method: 'POST', headers, body, redirect: 'manual', signal });
+    status = reply.status;
+    for await (const chunk of reply.body ?? []) {
+      text += Buffer.from(chunk).toString('latin1');
+      if (text.length > TOKEN_BYTES_MAX) return [status, {}];
+    }
+    return [status, JSON.parse(text) ?? {}];
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError) return [status, {}];
+    if (signal.aborted) throw endpointFault(`doesn't answer within ${TOKEN_ANSWER_MS_MAX} ms`, false);
+    const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
+    const code = (thrown as { cause?: { code?: string } }).cause?.code ?? 'network error';
+    throw endpointFault(trouble?.text ?? `can't be reached (${code})`, trouble?.isFinal ?? false);
+  }
+}
+
+function endpointFault(text: string, isFinal: boolean): BrokerFault {
+  return new BrokerFault(`needs a token, but the token endpoint ${text}`, isFinal);
+}
