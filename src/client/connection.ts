@@ -7,6 +7,7 @@
  */
 import { masked } from '../core/safe-text.js';
 import { ERROR_CATALOGUE } from '../core/error-codes.js';
+import { HTTPS_ADVICE, tlsTrouble } from '../core/tls/diagnosis.js';
 import type { LeftOut } from '../wire/page.js';
 import type { ProblemDocument } from '../wire/problem.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
@@ -198,6 +199,8 @@ export class Exchange {
       return await part;
     } catch (cause) {
       this.signal?.throwIfAborted();
+      const trouble = tlsTrouble(cause, HTTPS_ADVICE);
+      if (trouble !== undefined) throw new ConnectionError(`The service (${this.name}) ${trouble.text}.`, { cause });
       const what = isSilent ? 'was not reached, or closed the connection' : 'was not reached, or broke off';
       throw new ConnectionError(
         `The service ${what} (${this.name}). Check the address and that the service is running.`,

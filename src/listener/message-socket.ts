@@ -46,8 +46,8 @@ interface Reading {
 
 export class MessageSocket {
   readonly socket: Socket;
-  /** The code of the socket's first error, for the log. */
-  errorCode: string | undefined;
+  /** The socket's first error, for the log. */
+  error: NodeJS.ErrnoException | undefined;
   private readonly options: MessageSocketOptions;
   private readonly lengthField = Buffer.alloc(LENGTH_BYTES);
   private unread: Buffer = Buffer.alloc(0);
@@ -66,7 +66,7 @@ export class MessageSocket {
     });
     this.socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
     this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
-    this.socket.on('error', ({ code, message }: NodeJS.ErrnoException) => (this.errorCode ??= code ?? message));
+    this.socket.on('error', (error) => (this.error ??= error));
     this.socket.on('close', () => this.consume());
   }
 

@@ -20,6 +20,8 @@ import {
   TRANSFER_STEP_BYTES,
   TRANSFER_STEP_MS_MAX,
 } from './limits.js';
+import { tlsTrouble } from '../core/tls/diagnosis.js';
+import { BROKER_TLS_ADVICE } from '../kafka/client/connection.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
 import type { FetchHandler } from './exchange.js';
@@ -290,8 +292,7 @@ export class Relay {
     // Waiting for memory while holding some could block all connections for good.
     const reply = await broker.read(this.reply === undefined && this.room === undefined);
     if (reply !== undefined) return reply;
-    const code = broker.errorCode === undefined ? '' : ` (${broker.errorCode})`;
-    throw new ConnectionFault(`the broker closed the connection instead of answering ${name}${code}`);
+    throw new ConnectionFault(`the broker ${failureOf(broker, `closed the connection instead of answering ${name}`)}`);
   }
 
   private learn({ name }: Request, groups: readonly string[]): void {
@@ -352,11 +353,17 @@ export class Relay {
         broker.socket.on('close', () => this.request === undefined && this.end());
         return broker;
       }
-      fault = `the broker at ${address.host}:${address.port} can't be reached (${broker.errorCode ?? 'ETIMEDOUT'})`;
+      fault = `the broker at ${address.host}:${address.port} ${failureOf(broker, "can't be reached", 'ETIMEDOUT')}`;
     }
     onUnreachable();
     throw new ConnectionFault(fault);
   }
+}
+
+/** Says what went wrong with TLS, or else `what` and the error's code. */
+function failureOf({ error }: MessageSocket, what: string, usualCode?: string): string {
+  const code = error?.code ?? error?.message ?? usualCode;
+  return tlsTrouble(error, BROKER_TLS_ADVICE)?.text ?? (code === undefined ? what : `${what} (${code})`);
 }
 
 function topicsQuestion(request: Request, ...[topics, version]: Parameters<AskTopics>): Request {

@@ -1,9 +1,8 @@
 /** Sets up plain or TLS connections, from clients and to brokers. */
-import { readFileSync } from 'node:fs';
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
-import { connect as connectTls, createSecureContext, createServer, type SecureContextOptions } from 'node:tls';
+import { connect as connectTls, createSecureContext, createServer } from 'node:tls';
 import type { ListenerSettings } from '../config/listener-settings.js';
-import { refuse } from '../core/error-codes.js';
+import { readTlsFiles } from '../kafka/client/tls-files.js';
 import type { BrokerAddress } from './exchange.js';
 
 /** Starts to connect, and calls `onReady` once the broker may be written to. */
@@ -14,7 +13,7 @@ export type Greet = (socket: Socket, onReady: (socket: Socket) => void) => void;
 
 export function dialerOf({ broker: { tls } }: ListenerSettings): Dial {
   if (tls === undefined) return (address, onread, onReady) => connectTcp({ ...address, onread }, onReady);
-  const secureContext = withFiles('kafka.broker', tls, createSecureContext);
+  const secureContext = createSecureContext(readTlsFiles('kafka.broker', tls));
   return ({ host, port }, _onread, onReady) =>
     // TLS server names must be host names, not IP addresses.
     connectTls({ host, port, secureContext, ...(isIP(host) === 0 ? { servername: host } : {}) }, onReady);
@@ -23,9 +22,8 @@ export function dialerOf({ broker: { tls } }: ListenerSettings): Dial {
 export function greeterOf({ tls, transfer_timeout }: ListenerSettings, onFault: (reason: string) => void): Greet {
   if (tls === undefined) return (socket, onReady) => onReady(socket);
   // This server never listens. It does the handshakes of all ports, and checks the clients' certificates.
-  const server = withFiles('kafka.tls_cert, tls_key and tls_ca', tls, (files) =>
-    createServer({ ...files, requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout }),
-  );
+  const files = readTlsFiles('kafka.tls_cert, tls_key and tls_ca', tls);
+  const server = createServer({ ...files, requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout });
   const greeting = new Map<string, (socket: Socket) => void>();
   server.on('secureConnection', (socket) => (greeting.get(endsOf(socket)) ?? (() => socket.destroy()))(socket));
   server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
@@ -43,16 +41,4 @@ export function greeterOf({ tls, transfer_timeout }: ListenerSettings, onFault: 
 /** Identifies a TCP connection. Node doesn't tell which socket a TLS socket wraps. */
 function endsOf({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
   return `${localAddress} ${localPort} ${remoteAddress} ${remotePort}`;
-}
-
-function withFiles<Result>(
-  setting: string,
-  paths: Readonly<Record<string, string>>,
-  use: (files: SecureContextOptions) => Result,
-): Result {
-  try {
-    return use(Object.fromEntries(Object.entries(paths).map(([name, path]) => [name, readFileSync(path)])));
-  } catch (thrown) {
-    return refuse('invalid_request', `The TLS files of ${setting} can't be used: ${(thrown as Error).message}`);
-  }
 }

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RegistrySettings } from '../config/registry-url.js';
 import { Refusal, refuse } from '../core/error-codes.js';
 import { REGISTRY_REPLY_BYTES_MAX } from '../core/limits/registry-limits.js';
+import { HTTPS_ADVICE, tlsTrouble } from '../core/tls/diagnosis.js';
 
 /** Retries of one request, and the longest first wait, which then doubles. Confluent's clients have these defaults. */
 const REGISTRY_RETRIES = 3;
@@ -79,6 +80,8 @@ async function send(connection: Connection, path: string): Promise<Attempt> {
     return attemptOf(reply, await bodyOf(reply));
   } catch (thrown) {
     if (thrown instanceof Refusal) throw thrown;
+    const trouble = tlsTrouble(thrown, HTTPS_ADVICE);
+    if (trouble !== undefined) return { failure: trouble.text, retryAfterMs: trouble.isFinal ? Infinity : 0 };
     const code = (thrown as { cause?: { code?: string } }).cause?.code ?? 'network error';
     const failure = ended.signal.aborted ? `didn't answer within ${answerMsMax} ms` : `can't be reached (${code})`;
     return { failure, retryAfterMs: 0 };

@@ -1,6 +1,7 @@
 /** Turns the errors of PostgreSQL and its driver into refusals. They never repeat the URL, which may have a password. */
 import pg from 'pg';
 import { Refusal } from '../../core/error-codes.js';
+import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
 
 /** Error messages by SQLSTATE. */
 const FAULTS: readonly (readonly [RegExp, string])[] = [
@@ -15,16 +16,22 @@ const FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^X/, 'PostgreSQL does not answer; check that it is running at the address in catalog.url'],
 ];
 
+const TLS_ADVICE: TlsAdvice = {
+  trust: "Set sslrootcert in catalog.url to a PEM file with its issuer's certificate",
+  identify: 'Set sslcert and sslkey in catalog.url',
+  plain: 'change sslmode in catalog.url',
+};
+
 /** Errors caused by our statements or data. All others come from the server or the network. */
 const OURS = /^(22|23|42(?!501))/;
 
 export function refusalOf(thrown: unknown): unknown {
   if (thrown instanceof Refusal) return thrown;
   if (lacksTls(thrown)) return unavailable('PostgreSQL offers no TLS; turn it on, or change sslmode in catalog.url');
-  const reason = codeOf(thrown);
-  if (/CERT|SIGNATURE|^ERR_(O?SSL|TLS)_/.test(reason)) {
-    return unavailable(`TLS to PostgreSQL failed with ${reason}; check the host and sslrootcert in catalog.url`);
-  }
+  const trouble = tlsTrouble(thrown, TLS_ADVICE);
+  if (trouble !== undefined) return unavailable(`TLS to PostgreSQL failed, as the server ${trouble.text}`);
+  if (codeOf(thrown).startsWith('ERR_OSSL_'))
+    return unavailable(`sslcert and sslkey in catalog.url must be a pair of PEM files (${codeOf(thrown)})`);
   const state = thrown instanceof pg.DatabaseError ? (thrown.code ?? '') : 'X';
   if (OURS.test(state)) return thrown;
   return unavailable(

@@ -33,7 +33,7 @@ export function brokerOf(argument: string, broker = 'kafka'): BrokerArgument | u
   return {
     brokers: { [broker]: settings },
     broker,
-    name: argument.replaceAll(/[^/]*@|\/?\?.*|\/$/g, ''),
+    name: argument.replaceAll(/[^/?]*@|\/?\?.*|\/$/g, ''),
     topic,
     partition: partition === undefined ? undefined : Number(partition),
   };

@@ -30,8 +30,9 @@ const UNTRUSTED = /^(UNABLE_TO_(GET_ISSUER|VERIFY)|(DEPTH_ZERO_)?SELF_SIGNED|CER
 
 /** Takes the error of a socket or of `fetch`. Returns undefined if TLS isn't the cause. */
 export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | undefined {
-  const error = (thrown as Error | undefined)?.cause ?? thrown ?? {};
-  const { code = '', message = '' } = error as { code?: string; message?: string };
+  const error = ((thrown as Error | undefined)?.cause ?? thrown) as Partial<Record<string, unknown>> | undefined;
+  // The code of an aborted request is a number.
+  const [code, message] = [error?.['code'], error?.['message']].map(String) as [string, string];
   // If a write meets the failure, the code is EPROTO and only the message has OpenSSL's reason.
   const reason = code === 'EPROTO' ? message.toUpperCase().replaceAll(' ', '_') : code;
   const final = (what: string, remedy: string): TlsTrouble => ({ text: `${what} (${code}). ${remedy}`, isFinal: true });
@@ -51,6 +52,7 @@ export function tlsTrouble(thrown: unknown, advice: TlsAdvice): TlsTrouble | und
     return final('shares no version of TLS with Winnow', 'Turn on TLS 1.2 or 1.3 there');
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(reason) || message.includes('before secure TLS connection'))
     return { text: `can't be reached over TLS. If it doesn't use TLS, ${advice.plain}`, isFinal: false };
-  if (/CERT|^INVALID_(CA|PURPOSE)$/.test(code)) return final("has a certificate that can't be used", 'Replace it');
+  if (/CERT|SIGNATURE|^INVALID_(CA|PURPOSE)$/.test(code))
+    return final("has a certificate that can't be used", 'Replace it');
   return /^(ERR_(SSL|TLS)_|EPROTO$)/.test(code) ? { text: `failed in TLS (${code})`, isFinal: false } : undefined;
 }
