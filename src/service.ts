@@ -31,6 +31,7 @@ import { buildApp } from './http/app.js';
 import { KeyRing } from './http/auth/key-ring.js';
 import { Listener } from './http/listen.js';
 import { faultPlace, type Log } from './http/log.js';
+import { readinessOf } from './http/readiness.js';
 import { ROUTE_LABELS } from './http/routes/resources.js';
 import { ColumnIndex } from './column-cache/column-index.js';
 import { ColumnCache } from './column-cache/column-cache.js';
@@ -142,6 +143,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     ...brokerSideOf(config.kafka, options.catalog!, policies!, log, stopping.signal),
     address: () => kafka!.address,
   };
+  const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
   const app = await buildApp({
     groupMonitor,
     kafka: kafkaSide,
@@ -158,7 +160,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     ...(options.catalog === undefined ? {} : { catalog: options.catalog }),
     runner: () => runtime!.runner,
     index: () => index,
-    isReady: () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted,
+    whyNotReady: readinessOf(isRunning, options.catalog, kafkaSide, PROCESS_CLOCK),
   });
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
   runtime = await startRuntime({
@@ -331,7 +333,7 @@ function detailsOf(dialect: Dialect): DialectDetails {
 
 function continuationKeys(config: Config, log: Log): readonly Uint8Array[] {
   if (config.continuation.keys.length > 0) return config.continuation.keys;
-  log.warn({}, 'no continuation key is configured: using a random one, so continuations will not survive a restart');
+  log.info({}, "continuation.keys is not set, so scans over HTTP can't resume after a restart or on another replica");
   return [randomBytes(32)];
 }
 

@@ -231,6 +231,7 @@ export const SETTINGS = {
         'How long fetches wait after a restart, in case two programs share a client id. Keep it above the ' +
         'heartbeat interval.',
     }),
+    ready_needs_broker: flag(false, { doc: "Makes `/readyz` fail while `kafka.broker` doesn't answer." }),
     require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
     compression: text('none', {
       range: '`keep`, `none`',

@@ -79,6 +79,6 @@ export interface AppOptions {
   /** A function, because the routes are built before the runner exists (`service.ts` explains why). */
   readonly runner: () => Runner;
   readonly index: () => ColumnIndex;
-  /** Answers `/readyz`: true if the workers are up and have run a slice, and the service isn't shutting down. */
-  readonly isReady: () => boolean;
+  /** Answers `/readyz`: returns why the service isn't ready, or undefined if it is. */
+  readonly whyNotReady: () => Promise<string | undefined>;
 }

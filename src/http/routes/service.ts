@@ -93,12 +93,9 @@ export const SERVICE: Resource = {
         description: 'The workers are up and have run a slice, and the service is not shutting down.',
         ...OK_REPLY,
       },
-      handle: ({ isReady }) => {
-        if (isReady()) return OK;
-        refuse(
-          'unavailable',
-          'The service is not ready for scans. It is starting, shutting down or has no running workers.',
-        );
+      handle: async ({ whyNotReady }) => {
+        const reason = await whyNotReady();
+        return reason === undefined ? OK : refuse('unavailable', reason);
       },
     }),
     route({
