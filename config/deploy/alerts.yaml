@@ -87,10 +87,11 @@ groups:
           summary: No replica can measure the lag of some views or groups
           description: '"winnow view show" and "winnow group list" say why.'
 
+      # The figures of groups are absent while they can't be measured, but their age stays.
       - alert: WinnowCatalogFails
         expr: |
           sum without (kind, outcome) (rate(winnow_catalog_reads_total{outcome="failed"}[2m])) > 0
-          or winnow_group_status_age_seconds > 300
+          or (winnow_group_status_age_seconds unless ignoring (state) winnow_groups)
         for: 5m
         labels: { severity: critical }
         annotations:

@@ -92,6 +92,8 @@ tests:
       - { series: 'winnow_catalog_reads_total{instance="a", kind="lookup", outcome="failed"}', values: 0+60x30 }
       - { series: 'winnow_group_status_age_seconds{instance="a"}', values: 0+60x30 }
       - { series: 'winnow_group_status_age_seconds{instance="b"}', values: 0+60x30 }
+      - { series: 'winnow_group_status_age_seconds{instance="c"}', values: 400x30 }
+      - { series: 'winnow_groups{instance="c", state="ok"}', values: 10000x30 }
       - { series: 'winnow_requests_total{instance="a", route="scan", outcome="source_corrupt"}', values: 0+1x30 }
       - { series: 'winnow_admission_refused_total{instance="a", reason="event_loop"}', values: 0+1x30 }
       - { series: 'winnow_worker_restarts_total{instance="a", reason="killed"}', values: 0x15 1x15 }
