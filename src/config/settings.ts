@@ -30,7 +30,7 @@ import {
   REPLY_FLUSH_MS_MAX,
   REQUEST_ARRIVAL_MS_MAX,
 } from '../core/limits/service-limits.js';
-import { readBrokerUrl } from './broker-url.js';
+import { FILE_OPTIONS, readBrokerUrl } from './broker-url.js';
 import { API_KEYS_MAX, type GrantPattern, readApiKeys, readPattern } from './grant.js';
 import {
   absolutePath,
@@ -410,8 +410,7 @@ function anchorBrokerUrl(url: string, folder: string): string {
   const [address, query] = url.split(/\?(.*)/s);
   if (query === undefined) return url;
   const options = new URLSearchParams(query);
-  for (const name of ['ca', 'cert', 'key'])
-    if (options.has(name)) options.set(name, absolutePath(options.get(name)!, folder));
+  for (const name of FILE_OPTIONS) if (options.has(name)) options.set(name, absolutePath(options.get(name)!, folder));
   return `${address}?${options.toString()}`;
 }
 

@@ -52,11 +52,7 @@ async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Co
   else if (catalog.file === '' && kafka !== undefined)
     refuse('invalid_request', 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.');
   if (auth.jwt !== undefined) await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
-  if (kafka !== undefined) {
-    const { dialerOf, greeterOf } = await import('../../listener/transport.js');
-    dialerOf(kafka);
-    greeterOf(kafka, () => undefined);
-  }
+  if (kafka !== undefined) (await import('../../listener/transport.js')).greeterOf(kafka, () => undefined);
   for (const [name, { folder }] of Object.entries(stores)) {
     // A service starts without it, because the folder may be mounted later.
     if (!existsSync(folder)) STANDARD_OUTPUT.error(`warning: stores.${name}: the folder ${folder} does not exist`);
