@@ -140,13 +140,13 @@ describe('a login', () => {
 
   beforeAll(async () => {
     await client.createTopic('guarded');
-    await client.createUser('a=b,c', 'ü%/:@');
+    await client.createUser('a=b,c', 'üµ²%/:@');
   });
 
   it('opens the cluster by PLAIN and SCRAM, over TLS', async () => {
     expect(await topicSeenBy(url(KAFKA_USER, KAFKA_PASSWORD, 'plain'))).toBe(0);
-    expect(await topicSeenBy(url('a=b,c', 'ü%/:@', 'scram-sha-256'))).toBe(0);
-    expect(await topicSeenBy(url('a=b,c', 'ü%/:@', 'scram-sha-512'))).toBe(0);
+    expect(await topicSeenBy(url('a=b,c', 'üµ²%/:@', 'scram-sha-256'))).toBe(0);
+    expect(await topicSeenBy(url('a=b,c', 'üµ²%/:@', 'scram-sha-512'))).toBe(0);
   });
 
   it('is refused with the name of the user, and never with the password', async () => {
@@ -167,6 +167,6 @@ describe('a login', () => {
     await expect(asked).rejects.toThrow(/If it doesn't use TLS, write kafka:/);
     await expect(topicSeenBy(`kafkas://${address}`)).rejects.toThrow(/certificate that isn't trusted/);
     const byAddress = address.replace('localhost', '127.0.0.1');
-    await expect(topicSeenBy(`kafkas://${byAddress}?ca=${ca}`)).rejects.toThrow(/certificate that isn't trusted/);
+    await expect(topicSeenBy(`kafkas://${byAddress}?ca=${ca}`)).rejects.toThrow(/certificate for another host/);
   });
 });

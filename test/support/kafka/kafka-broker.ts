@@ -26,6 +26,8 @@ export interface KafkaBrokerOptions {
   readonly settings?: readonly string[];
   /** True for a second listener with TLS and logins: `KafkaBroker.secure`. */
   readonly isSecured?: boolean;
+  /** More listeners on localhost, by name. */
+  readonly ports?: Readonly<Record<string, { readonly port: number; readonly protocol: string }>>;
   /** Makes this broker a further node in the cluster of that one, with the same certificate. */
   readonly joins?: { readonly first: KafkaBroker; readonly node: number };
 }
@@ -57,6 +59,7 @@ export async function startKafkaBroker({
   version = KAFKA_VERSION,
   settings = [],
   isSecured = false,
+  ports = {},
   joins,
 }: KafkaBrokerOptions = {}): Promise<KafkaBroker> {
   const jars = kafkaJars(version);
@@ -66,13 +69,15 @@ export async function startKafkaBroker({
   const [port, controllerPort, securePort] = await freePorts(3);
   const secure = isSecured ? (joins?.first.secure ?? secureListener(folder)) : undefined;
   const listeners = [`PLAINTEXT://127.0.0.1:${port}`, ...(isSecured ? [`SECURE://localhost:${securePort}`] : [])];
+  listeners.push(...Object.entries(ports).map(([name, one]) => `${name}://localhost:${one.port}`));
+  const protocols = Object.entries(ports).map(([name, { protocol }]) => `,${name}:${protocol}`);
   const controller = joins?.first.controller ?? `127.0.0.1:${controllerPort}`;
   if (joins === undefined) listeners.push(`CONTROLLER://${controller}`);
   const own = [
     `process.roles=${joins === undefined ? 'broker,controller' : 'broker'}`,
     `node.id=${joins?.node ?? 1}`,
     `listeners=${listeners.join(',')}`,
-    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL,CONTROLLER:PLAINTEXT',
+    `listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL,CONTROLLER:PLAINTEXT${protocols.join('')}`,
     'inter.broker.listener.name=PLAINTEXT',
     'controller.listener.names=CONTROLLER',
     `controller.quorum.voters=1@${controller}`,

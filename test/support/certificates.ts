@@ -1,0 +1,22 @@
+/** Certificates for localhost, from openssl. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** Paths of PEM files. `both` has the key and the certificate. */
+export interface Identity {
+  readonly cert: string;
+  readonly key: string;
+  readonly both: string;
+}
+
+/** The certificate is its own issuer. With negative `days` it has expired. */
+export function makeIdentity(folder: string, name: string, days = 2): Identity {
+  const openssl = (words: string): unknown => execFileSync('openssl', words.split(' '), { cwd: folder, stdio: 'pipe' });
+  const subject = `-subj /CN=${name} -addext subjectAltName=DNS:localhost`;
+  openssl(`req -new -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 ${subject} -keyout ${name}.key -out request`);
+  openssl(`x509 -req -in request -copy_extensions copy -key ${name}.key -days ${days} -out ${name}.crt`);
+  const [cert, key, both] = [join(folder, `${name}.crt`), join(folder, `${name}.key`), join(folder, `${name}.pem`)];
+  writeFileSync(both, Buffer.concat([readFileSync(key), readFileSync(cert)]));
+  return { cert, key, both };
+}
