@@ -8,13 +8,13 @@ import type { AddressInfo, Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { Connection } from '../../../src/client/connection.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { OUTLINE } from '../../../src/kafka/client/questions.js';
 import { readTlsFiles } from '../../../src/kafka/client/tls-files.js';
 import { getJson } from '../../../src/registry/request.js';
 import { type Identity, makeIdentity } from '../../support/certificates.js';
-import { winnow } from '../../support/command.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-tls-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -50,7 +50,7 @@ describe('a failed handshake', () => {
     const expected = new RegExp(advice);
     await expect(visit(`kafka://a:b@${address}?sasl=oauthbearer&token_url=${url}`)).rejects.toThrow(expected);
     await expect(getJson({ url, closed: new AbortController().signal, retriesMax: 0 }, '/')).rejects.toThrow(expected);
-    expect((await winnow(['filter', 'list', '--address', url])).error).toMatch(expected);
+    await expect(new Connection({ address: url }).ask({ method: 'GET', path: '/' })).rejects.toThrow(expected);
   });
 });
 
