@@ -43,6 +43,8 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   readonly continuationKeys: readonly Uint8Array[];
   /** Where workers find columns. Without it they use none. */
   readonly columns?: ColumnSetup | undefined;
+  /** Called with each stretch of time for which a broker's quota makes Winnow wait. */
+  readonly onThrottle?: (broker: string, ms: number) => void;
   /** Starts the pool that runs tasks. It may run `warmUp`, a tiny scan, to find out early that a worker is broken. */
   startPool(options: Pick<PoolOptions, 'workers' | 'setup' | 'killAfterMs'>, warmUp: WorkerTask): Promise<Pool>;
 }
@@ -65,8 +67,10 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
  * compile. Threads started from here on can't generate code from strings.
  */
 export async function startRuntime<Pool extends TaskPool>(options: RuntimeOptions<Pool>): Promise<Runtime<Pool>> {
-  const { config, workers, modules, schemas, continuationKeys, columns, startPool, ...runnerOptions } = options;
+  const { config, workers, modules, schemas, continuationKeys, columns, startPool, onThrottle, ...runnerOptions } =
+    options;
   const brokers = clustersOf(config.brokers);
+  for (const [name, cluster] of brokers) cluster.onThrottle = (ms) => onThrottle?.(name, ms);
   const registry = options.registry && new SchemaRegistry(options.registry, PROCESS_CLOCK);
   const fetched = registry && new FetchedSchemas(registry, schemas, PROCESS_CLOCK);
   const schemaOptions = {

@@ -18,6 +18,17 @@ import { type Runtime, type RuntimeOptions, startRuntime } from '../runtime.js';
 import { STANDARD_OUTPUT } from './command-output.js';
 import { SPAN_BUDGETS } from './search/span-limits.js';
 
+let isQuotaNoted = false;
+
+/** Says once why the command is slow. On a terminal it first erases the line of progress. */
+function noteQuota(): void {
+  if (isQuotaNoted) return;
+  isQuotaNoted = true;
+  const note =
+    "winnow: the broker's quota for this user or client id is used up, so reading is slower. No record is left out.";
+  process.stderr.write(`${process.stderr.isTTY ? '\r\x1b[K' : ''}${note}\n`);
+}
+
 export interface LocalEngine {
   readonly runner: Runner;
   readonly clock: Clock;
@@ -88,6 +99,7 @@ export async function withLocalEngine<T>(
       registry,
       continuationKeys: [randomBytes(32)],
       metrics: NO_METRICS,
+      onThrottle: noteQuota,
       startPool: (options, warmUp) => ScanPool.start({ ...options, onRestart, onFault }, warmUp),
     });
     try {

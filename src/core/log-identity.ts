@@ -4,10 +4,12 @@
  * created again.
  *
  *     kafka=vPeOCWypqUOSepEvx0cbog               the topic's id
+ *     kafka=vPeOCWypqUOSepEvx0cbog/7@120         and offset 120 was written in leader epoch 7
+ *     kafka=/7@120                               the same from a broker that gives topics no id
  *     iggy@120=9f3c01d2-1700000000000120/7680    fingerprint and timestamp of record 120, found at byte 7680 of its file
  *
  * Iggy gives its logs no id, so one record stands for the log. The byte position only saves a search and is never
- * compared.
+ * compared. Nor is the epoch: only the partition's leader can say whether it still holds.
  */
 
 /** Most bytes of an identity. The forms above take up to 70. */
@@ -24,8 +26,19 @@ export interface RecordStamp {
   readonly position: number;
 }
 
-export function identityOfTopic(topicId: string): string {
-  return `kafka=${topicId}`;
+/** Says in which leader epoch an offset was written. A log that is cut and grows again has a later epoch there. */
+export interface EpochMark {
+  readonly epoch: number;
+  readonly offset: number;
+}
+
+export function identityOfTopic(topicId: string, mark?: EpochMark): string {
+  return `kafka=${topicId}${mark === undefined ? '' : `/${mark.epoch}@${mark.offset}`}`;
+}
+
+export function markOfIdentity(identity: string | null | undefined): EpochMark | undefined {
+  const parts = /^kafka=[\w-]*\/(\d{1,9})@(\d{1,16})$/.exec(identity ?? '');
+  return parts === null ? undefined : { epoch: Number(parts[1]), offset: Number(parts[2]) };
 }
 
 export function identityOfStamp({ offset, fingerprint, timestamp, position }: RecordStamp): string {
@@ -50,5 +63,6 @@ export function stampOfIdentity(identity: string | null | undefined): RecordStam
 export function areOfTwoLogs(a: string, b: string): boolean {
   const [placeA = '', valueA] = a.split(/[=/]/);
   const [placeB = '', valueB] = b.split(/[=/]/);
-  return placeA === placeB ? valueA !== valueB : placeA.split('@')[0] !== placeB.split('@')[0];
+  if (placeA !== placeB) return placeA.split('@')[0] !== placeB.split('@')[0];
+  return valueA !== valueB && valueA !== '' && valueB !== '';
 }

@@ -5,7 +5,8 @@
  * with `source_changed`, so it never looks like "nothing new".
  */
 import { refuse } from './error-codes.js';
-import { areOfTwoLogs, identityOfStamp, identityOfTopic, type RecordStamp, stampOfIdentity } from './log-identity.js';
+import { areOfTwoLogs, type EpochMark, identityOfStamp, identityOfTopic, markOfIdentity } from './log-identity.js';
+import { type RecordStamp, stampOfIdentity } from './log-identity.js';
 
 /**
  * Records that a broker may have in memory and not yet in its files. Their headers alone would take 192 GiB, so a
@@ -25,6 +26,36 @@ export interface LogState {
   readonly topicId?: string | undefined;
   /** For a log that is identified by its records: the current stamps of the records that this scan's readers know. */
   readonly stamps?: readonly RecordStamp[] | undefined;
+  /** For a broker's log: the leader epochs of the offsets that are known so far, ascending. */
+  readonly epochs?: readonly EpochRun[] | undefined;
+  /** The leader's answers about the epochs that this scan's readers know. */
+  readonly epochEnds?: readonly EpochEnd[] | undefined;
+}
+
+/** The offsets from `first` to `last`, both included, were written in this leader epoch. */
+export interface EpochRun {
+  readonly epoch: number;
+  readonly first: number;
+  readonly last: number;
+}
+
+/** `epoch` is the log's latest one that isn't above `asked`, and `end` is the offset after it. */
+export interface EpochEnd {
+  readonly asked: number;
+  readonly epoch: number;
+  readonly end: number;
+}
+
+/** Returns the offset from which the log differs from the one that had `mark`. It is above the mark if that holds. */
+export function cutOf(mark: EpochMark, { epoch, end }: EpochEnd): number {
+  return epoch === mark.epoch ? end : Math.min(end, mark.offset);
+}
+
+/** Returns the identity for a reader that is done with `offset` of a Kafka log, with the nearest epoch that is known. */
+export function kafkaIdentityAt({ topicId, epochs = [] }: LogState, offset: number): string | undefined {
+  const run = offset < 0 ? undefined : (epochs.findLast(({ first }) => first <= offset) ?? epochs[0]);
+  const mark = run && { epoch: run.epoch, offset: Math.max(run.first, Math.min(offset, run.last)) };
+  return topicId === undefined && mark === undefined ? undefined : identityOfTopic(topicId ?? '', mark);
 }
 
 /** Where a reader left a log. */
@@ -45,9 +76,11 @@ export function identityAt({ topicId, stamps }: LogState, offset: number): strin
 export function checkStoredOffset(log: LogState, stored: ReaderPlace, group: string, field: string): void {
   const change = changeOf(log, stored);
   if (change === undefined) return;
+  const cut = cutBefore(log, stored);
+  const how = cut === undefined ? '' : ` Offset ${cut} is the first that it has to read again.`;
   refuse(
     'source_changed',
-    `Group "${group}" has stored offset ${stored.offset}, but ${change}. Choose where it resumes with "winnow group reset".`,
+    `Group "${group}" has stored offset ${stored.offset}, but ${change}. Choose where it resumes with "winnow group reset".${how}`,
     { field },
   );
 }
@@ -57,13 +90,22 @@ export function checkContinued(log: LogState, place: ReaderPlace, field: string)
   const change = changeOf(log, place);
   if (change === undefined) return;
   const from = place.offset < 0 ? 'is valid' : `resumes at offset ${place.offset + 1}`;
+  const cut = cutBefore(log, place);
   refuse(
     'source_changed',
-    `The continuation ${from}, but ${change}. Start a new scan. If you read as a group, reset the group first.`,
+    `The continuation ${from}, but ${change}. Start a new scan${cut === undefined ? '' : ` at offset ${cut}`}. If you read as a group, reset the group first.`,
     {
       field,
     },
   );
+}
+
+/** Returns where the log was cut, if the reader had got that far. The mark may lie before or after its offset. */
+function cutBefore({ epochEnds }: LogState, { offset, log_identity }: ReaderPlace): number | undefined {
+  const mark = markOfIdentity(log_identity);
+  const found = epochEnds?.find(({ asked }) => asked === mark?.epoch);
+  const cut = mark && found ? cutOf(mark, found) : Infinity;
+  return cut <= Math.min(offset, mark?.offset ?? -1) ? cut : undefined;
 }
 
 /** Says what has changed, as a part of a sentence. Undefined if nothing has. */
@@ -74,6 +116,8 @@ export function changeOf(log: LogState, { offset, log_identity: known }: ReaderP
     const cause = stamp === undefined ? 'the topic was created again' : `another record now has offset ${stamp.offset}`;
     return `${cause}: the log was ${known} and is now ${current}`;
   }
+  const cut = cutBefore(log, { offset, log_identity: known });
+  if (cut !== undefined) return `a new leader has cut the log at offset ${cut}`;
   const { end = Infinity, lags = false } = log;
   const ending = end === 0 ? 'the log is empty' : `the log ends at offset ${end - 1}`;
   // Lag explains a record that was never in the files, not one that was read from them.

@@ -5,7 +5,7 @@ import type { Cluster } from '../kafka/client/cluster.js';
 import { LogReading } from '../kafka/client/log-reading.js';
 import { PartitionLog } from '../kafka/client/partition-log.js';
 import { refuse } from '../core/error-codes.js';
-import type { LogState } from '../core/same-log.js';
+import type { LogState, ReaderPlace } from '../core/same-log.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 export interface BrokerLog {
@@ -13,19 +13,20 @@ export interface BrokerLog {
   readonly state: LogState;
 }
 
-/** The log's end costs one more request to the broker, so it is asked for only if `needsEnd`. */
+/** `continued` has the identities in the request's tokens. The log's end costs a request, and only `stored` needs it. */
 export async function openBrokerLog(
   clusters: ReadonlyMap<string, Cluster> | undefined,
   broker: string,
   { source: { topic }, partition_id: partition, isolation }: ScanRequest,
-  needsEnd: boolean,
+  stored: readonly ReaderPlace[],
+  continued: readonly (string | undefined)[],
   gone: AbortSignal,
 ): Promise<BrokerLog> {
   const cluster = clusterNamed(clusters, broker);
   const log = await PartitionLog.open(cluster, { topic, partition, isCommitted: isolation !== 'uncommitted' }, gone);
   const state = {
-    ...(log.topicId === '' ? {} : { topicId: log.topicId }),
-    ...(needsEnd ? { end: await log.highWatermark(gone) } : {}),
+    ...(await log.stateFor([...stored.map((place) => place.log_identity), ...continued], gone)),
+    ...(stored.length > 0 ? { end: await log.highWatermark(gone) } : {}),
   };
   return { reading: new LogReading(log), state };
 }

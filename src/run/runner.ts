@@ -36,6 +36,7 @@ import type {
   WorkerReply,
   WorkerTask,
 } from '../scan/task.js';
+import { peekContinuation } from '../wire/continuation.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import { notChecked } from '../wire/warnings.js';
 import { openBrokerLog } from './broker-log.js';
@@ -206,7 +207,7 @@ export class Runner {
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
     const { slot, request, span, search, mayRead, isCounted } = run;
-    const { policies, brokers } = this.options;
+    const { policies, brokers, continuationKeys } = this.options;
     const resolved =
       run.resolved ??
       (policies === undefined ? resolveWithoutCatalog(request) : await policies.resolve(request, run.checkOwner));
@@ -222,12 +223,17 @@ export class Runner {
       resolved,
       ...(partition === undefined ? {} : { partition }),
     });
-    const needsEnd = storedOffsets(resolved).length > 0;
+    const continued = () =>
+      plan.spec.filters.map(({ start }) =>
+        start.at === 'continue'
+          ? peekContinuation(continuationKeys, start.token, request.partition_id)?.logIdentity
+          : undefined,
+      );
     const log =
       run.log ??
       (request.broker === undefined
         ? undefined
-        : await openBrokerLog(brokers, request.broker, request, needsEnd, gone));
+        : await openBrokerLog(brokers, request.broker, request, storedOffsets(resolved), continued(), gone));
     const listed = span && { length: span.end, identity: span.identity };
     const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
     const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));

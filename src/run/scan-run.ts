@@ -20,7 +20,7 @@
 import { Refusal, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { isShared } from '../core/page-memory.js';
 import { ScanProgress } from '../scan/progress.js';
-import type { ScanState, SchemaName, SliceReply, WorkerReply } from '../scan/task.js';
+import type { ScanState, SchemaName, SliceReply, SliceTask, WorkerReply } from '../scan/task.js';
 import { beginFrame, encodeFrame, endFrame, errorFrame, ProgressReport } from './frames.js';
 import type { ScanSink } from './sink.js';
 import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals, type SliceDriver } from './slice-driver.js';
@@ -48,6 +48,7 @@ class ScanRun {
   private hasExamined = false;
   /** Why the scan can't go on. The next slice is its last. */
   private brokenOffBy: Problem | undefined;
+  private epochs: SliceTask['epochs'];
   /** When the stream began or was last sent a progress frame. */
   private progressAtMs = 0;
   /** Set from the first frame of a stream to its last. */
@@ -110,8 +111,9 @@ class ScanRun {
   private async slice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
     const { driver, pageHolder } = this;
     const { chunk } = driver;
+    const epochs = (this.epochs = chunk?.epochs ?? this.epochs);
     const isBrokenOff = this.brokenOffBy !== undefined;
-    const reply = await driver.run<SliceReply>({ ...driver.first, state, chunk, pageHolder, isBrokenOff });
+    const reply = await driver.run<SliceReply>({ ...driver.first, state, chunk, epochs, pageHolder, isBrokenOff });
     if (reply !== null && 'ok' in reply) this.deps.onSlice?.(this.scan, driver.first, reply.ok.columns);
     if (reply === null || !('refusal' in reply)) return reply;
     const detail = 'All workers are busy. Try again later.';

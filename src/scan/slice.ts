@@ -21,7 +21,6 @@ import type { PageMemory } from '../core/page-memory.js';
 import type { Program } from '../filter/engine/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
 import { FrameCursor } from '../source/frame-cursor.js';
-import type { LogChunk } from '../source/log-chunk.js';
 import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
 import { Window } from '../source/window.js';
 import { buildBlock } from './columns/build-block.js';
@@ -199,7 +198,7 @@ export class SliceRunner {
     });
     let bufferedBytes = 0;
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
-    const spec = specOfChunk(scan.spec, task.chunk);
+    const spec = specOfChunk(scan.spec, task);
     const context: SliceContext = {
       spec,
       limits: this.compiler.limits,
@@ -377,7 +376,8 @@ export class SliceRunner {
 }
 
 /** Copies the log's start, end and aborted transactions from a broker's chunk into the spec's segment. */
-function specOfChunk(spec: ScanSpec, chunk: LogChunk | undefined): ScanSpec {
+function specOfChunk(planned: ScanSpec, { chunk, epochs }: Pick<SliceTask, 'chunk' | 'epochs'>): ScanSpec {
+  const spec = epochs === undefined ? planned : { ...planned, log: { ...planned.log, epochs } };
   if (chunk === undefined) return spec;
   const { logStart, end, aborted } = chunk;
   return { ...spec, segments: spec.segments.map((log) => ({ ...log, logStart, lastOffset: end - 1, aborted })) };

@@ -6,7 +6,7 @@
  * first checks the frame at that position.
  */
 import { OFFSET_MAX } from '../core/limits/limits.js';
-import { stampOfIdentity } from '../core/log-identity.js';
+import { markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { type Continuation, readContinuation } from '../wire/continuation.js';
 import type { CompiledFilterEntry, CompiledScan } from './compile/compile.js';
@@ -23,7 +23,8 @@ export function startOf(scan: CompiledScan, index: number, keys: readonly Uint8A
   const before = start.at === 'offset' ? start.offset - 1 : -1;
   if (logIdentity !== undefined) {
     // A token without a hint has read no record. It may wait for an offset that is still to come.
-    checkContinued(log, { offset: hint === undefined ? -1 : before, log_identity: logIdentity }, spec.pointer);
+    const offset = hint === undefined ? Math.min(before, markOfIdentity(logIdentity)?.offset ?? -1) : before;
+    checkContinued(log, { offset, log_identity: logIdentity }, spec.pointer);
   }
   return { start, hint, stamp: stampOfIdentity(logIdentity ?? identityAt(log, before)) };
 }

@@ -63,6 +63,8 @@ export interface SliceTask {
    * The chunk of a broker's log that the previous slice asked for. Absent on the first slice, or if it came too late.
    */
   readonly chunk?: LogChunk | undefined;
+  /** Those of the latest chunk. A slice without a chunk still writes continuations. */
+  readonly epochs?: LogChunk['epochs'];
   /** `null` on the first slice, which compiles, checks continuations and finds the start before it reads. */
   readonly state: ScanState | null;
   /** True if the scan can't go on. The slice then reads nothing, and closes the pages with `flushed`. */

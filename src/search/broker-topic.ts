@@ -1,17 +1,19 @@
 /** A broker's topic as one search reads it: the chunks for its windows, and the ends of its partitions as they grow. */
 import { PROCESS_CLOCK } from '../core/clock.js';
-import { Refusal, refuse } from '../core/error-codes.js';
+import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { BROKER_CHUNK_BYTES } from '../core/limits/broker-limits.js';
-import { identityOfTopic } from '../core/log-identity.js';
+import { areOfTwoLogs, identityOfTopic } from '../core/log-identity.js';
 import { RecentlyUsed } from '../core/recently-used.js';
+import { changeOf, type LogState, type ReaderPlace } from '../core/same-log.js';
 import { BrokerFault } from '../kafka/client/broker-fault.js';
 import { type Cluster, unlessAborted } from '../kafka/client/cluster.js';
 import { FetchedBatches } from '../kafka/client/fetched-batches.js';
 import { PartitionLog } from '../kafka/client/partition-log.js';
 import { LOG_END, offsetsAt, type PartitionName, printedId, type TopicOutline } from '../kafka/client/questions.js';
+import { asRefusal } from '../kafka/client/survey.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { BrokerLog } from '../run/broker-log.js';
-import type { Window } from './cursor.js';
+import type { Cursor, Window } from './cursor.js';
 import { KEPT_CHUNKS_BYTES_MAX, LEADERS_AGE_MS_MAX, PARTITIONS_MAX, RECORD_BYTES_GUESS } from './limits.js';
 
 /** A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. */
@@ -72,7 +74,21 @@ export class BrokerTopic {
       if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);
       return { ...chunk, end: isNewest ? to : Math.min(to, chunk.nextOffset) };
     };
-    return { reading: { next }, state: known.log.topicId === '' ? {} : { topicId: known.log.topicId } };
+    return { reading: { next }, state: await known.log.stateFor([cursor.identity], signal).catch(marked) };
+  }
+
+  /** Returns a problem if the log no longer has what the cursor has read. */
+  async changeFor({ partition, read, identity }: Cursor, signal: AbortSignal): Promise<Problem | undefined> {
+    const state = await PartitionLog.open(this.#cluster, { ...this.#name, partition }, signal)
+      .then((log) => log.stateFor([identity], signal))
+      .catch(asRefusal);
+    if (state instanceof Refusal) return undefined;
+    return changeProblem(state, { offset: read - 1, log_identity: identity ?? null });
+  }
+
+  /** True if the broker's quota has held Winnow back since that time. */
+  wasThrottledSince(atMs: number): boolean {
+    return this.#cluster.throttledUntilMs > atMs;
   }
 
   /** Lets go of a partition's chunk unless it has `offset`. */
@@ -93,7 +109,7 @@ export class BrokerTopic {
       this.#outline = { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX };
     }
     const { leaders, id: topicId } = this.#outline!;
-    if (identity !== undefined && identity !== identityOfTopic(printedId(topicId))) return [];
+    if (identity !== undefined && areOfTwoLogs(identity, identityOfTopic(printedId(topicId)))) return [];
     const ends = leaders.map((): number | undefined => undefined);
     const asked = [...new Set(leaders)].map(async (leader) => {
       const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
@@ -103,6 +119,14 @@ export class BrokerTopic {
     await unlessAborted(signal, Promise.all(asked));
     return ends;
   }
+}
+
+/** Returns a search's problem if `place` doesn't fit the log. */
+export function changeProblem(log: LogState, place: ReaderPlace): Problem | undefined {
+  const change = changeOf(log, place);
+  return change === undefined
+    ? undefined
+    : { code: 'source_changed', detail: `The log has changed: ${change}. Start a new search.` };
 }
 
 /** Returns undefined if the broker fails or is slow. */

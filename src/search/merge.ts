@@ -8,6 +8,7 @@
  * - A window that is read backwards counts only if it was read whole.
  */
 import { Histogram } from '../core/histogram.js';
+import { markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
 import { AT_ONCE, type Cursor, type Finding, type Window } from './cursor.js';
 import { HELD_BYTES_MAX, WINDOW_BYTES_MAX, WINDOW_GROWTH, WINDOW_RECORDS_MAX, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
@@ -137,7 +138,9 @@ export class Merge {
     const filling = Math.ceil((span * this.#findingsWanted(cursor)) / findings.length);
     cursor.width = Math.min(Math.max(offsets, Math.min(cursor.width, span)) * WINDOW_GROWTH, filling, WIDTH_MAX);
     const last = pages.at(-1);
-    if (!isNewest || cursor.identity === undefined) cursor.identity = last?.log_identity ?? cursor.identity;
+    // Backwards, the first page is the one that a cut would reach first.
+    const isFixed = isNewest && (stampOfIdentity(cursor.identity) ?? markOfIdentity(cursor.identity)) !== undefined;
+    if (!isFixed) cursor.identity = last?.log_identity ?? cursor.identity;
     if (this.#query.log.segments !== undefined && last?.next_scan_offset !== undefined)
       cursor.resume = { offset: last.next_scan_offset, token: last.continuation };
     cursor.isClosed ||= stop === 'until';

@@ -4,6 +4,7 @@
  * Invariant: a partition that can't be measured gets a problem, and never an empty range.
  */
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { areOfTwoLogs } from '../core/log-identity.js';
 import { asRefusal } from '../kafka/client/survey.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
@@ -70,6 +71,10 @@ export class Partitions {
     const known = this.all;
     const ends = await broker.ends(known[0]?.identity, this.#signal);
     if (known.some((cursor) => isOpen(cursor) && ends[cursor.partition] === undefined)) await this.survey(isOpen);
+    // A log that was cut is read again only once it has outgrown its old end, which may take long.
+    for (const cursor of known)
+      if (isOpen(cursor) && (ends[cursor.partition] ?? Infinity) < cursor.read)
+        cursor.problem ??= await broker.changeFor(cursor, this.#signal);
     ends.forEach((end, id) => {
       if (end === undefined || partitions?.includes(id) === false) return;
       if (!this.#cursors.has(id)) this.#cursor(id).measure(0, 0);
@@ -95,7 +100,11 @@ export class Partitions {
     needed.forEach((cursor, at) => {
       const range = found instanceof Refusal ? found : found.partitions[at]!;
       if ('problem' in range) cursor.problem = range.problem;
-      else if ('identity' in found && (cursor.identity ??= found.identity) !== found.identity)
+      else if (
+        'identity' in found &&
+        found.identity &&
+        areOfTwoLogs((cursor.identity ??= found.identity), found.identity)
+      )
         cursor.problem = RECREATED;
     });
   }

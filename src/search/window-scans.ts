@@ -8,7 +8,6 @@ import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { COUNT_MAX, DEADLINE_MS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
 import { stampOfIdentity } from '../core/log-identity.js';
-import { changeOf } from '../core/same-log.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Asker, UnadmittedRequest } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
@@ -18,7 +17,7 @@ import type { ExaminedTimes } from '../scan/task.js';
 import type { BeginFrame, EndFrame, ErrorFrame } from '../wire/frames.js';
 import type { PageFrame } from '../wire/page.js';
 import type { ScanRequest, StartInput } from '../wire/scan-request.js';
-import { BROKER_FIELD, BrokerTopic } from './broker-topic.js';
+import { BROKER_FIELD, BrokerTopic, changeProblem } from './broker-topic.js';
 import { AT_ONCE, type Finding, type Window } from './cursor.js';
 import { FILE_RETRIES, RECORD_BYTES_GUESS, RETRY_MS } from './limits.js';
 import type { FoundRecord, SearchBegin, SearchQuery } from './query.js';
@@ -80,13 +79,17 @@ export class WindowScans {
 
   /** Throws a `Refusal` if nothing was read. It waits for a busy service until `busyUntilMs`. */
   async read(window: Window, busyUntilMs: number, signal: AbortSignal): Promise<WindowRead> {
-    for (let retries = 0; ; retries++) {
+    for (let retries = 0; ;) {
+      const startedAtMs = PROCESS_CLOCK.nowMs();
       try {
         return await whenFree(busyUntilMs, signal, () => this.#read(window, signal));
       } catch (thrown) {
         if (retries === FILE_RETRIES || !(thrown instanceof Refusal)) throw thrown;
+        const isLate = thrown.problem.detail === LATE.detail;
+        if (isLate && this.broker?.wasThrottledSince(startedAtMs)) continue;
         // The time may have passed while the process was stopped, as by Ctrl-Z.
-        if (thrown.problem.detail === LATE.detail ? retries > 0 : !mayPass(thrown.problem)) throw thrown;
+        if (isLate ? retries > 0 : !mayPass(thrown.problem)) throw thrown;
+        retries += 1;
         if (thrown.code === 'unavailable') await pause(RETRY_MS, undefined, { signal });
       }
     }
@@ -112,8 +115,9 @@ export class WindowScans {
     const log = await this.broker?.logOf(window, signal);
     const times: ExaminedTimes[] = [];
     const { pages, last } = await this.#scan({ request, log, known }, signal, ({ spec, ...planned }) => {
-      const change = spec.log && changeOf(spec.log, { offset: to === Infinity ? from - 1 : to - 1, log_identity });
-      if (change !== undefined) refuse('source_changed', `The log has changed: ${change}. Start a new search.`);
+      const offset = cursor.isNewest && log !== undefined ? cursor.end - 1 : to === Infinity ? from - 1 : to - 1;
+      const change = spec.log && changeProblem(spec.log, { offset, log_identity });
+      if (change !== undefined) throw new Refusal(change);
       const search = { isInverted, ...(bucketUs !== undefined && { bucketUs }) };
       const segments = log === undefined ? endingAt(to, spec.segments) : spec.segments;
       return { ...planned, spec: { ...spec, segments, search }, onTimes: (more) => void times.push(more) };

@@ -8,7 +8,7 @@ import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import { BrokerFault } from '../kafka/client/broker-fault.js';
 import type { Cluster } from '../kafka/client/cluster.js';
-import { LIST_OFFSETS, LOG_END, METADATA, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
+import { LIST_OFFSETS, LOG_END, METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
 import type { Question, TopicOutline } from '../kafka/client/questions.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
@@ -64,7 +64,7 @@ export class TopicAdmin {
   }
 
   topics(names: readonly string[]): Promise<readonly TopicOutline[]> {
-    return this.#ask(topicsNamed(names));
+    return this.#ask(topicsNamed(names, METADATA_WITH_IDS));
   }
 
   async create(size: TopicSize, replicas: number): Promise<Verdict & { readonly id: string }> {
@@ -82,7 +82,9 @@ export class TopicAdmin {
 
   mayDelete(name: string): Promise<boolean> {
     const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
-    return this.#ask(METADATA.question(asked, ({ topics }) => topics.some((one) => one.operations & MAY_DELETE)));
+    return this.#ask(
+      METADATA_WITH_IDS.question(asked, ({ topics }) => topics.some((one) => one.operations & MAY_DELETE)),
+    );
   }
 
   /** By id, so that it never hits a later topic of the same name. */
@@ -112,7 +114,7 @@ export class TopicAdmin {
     if (names.length === 0) return written;
     await this.#until(async () => {
       const open = names.filter((name) => !written.has(name));
-      const topics = await this.#cluster.ask(undefined, topicsNamed(open));
+      const topics = await this.#cluster.ask(undefined, topicsNamed(open, METADATA_WITH_IDS));
       const leaders = new Set(topics.flatMap((topic) => topic.leaders).filter((leader) => leader !== undefined));
       const replies = await answersOf(
         [...leaders].map((leader) => this.#cluster.ask(leader, endsAt(leader, open, topics))),

@@ -268,11 +268,16 @@ function identityOf(bytes: Buffer): string {
 
 /**
  * Reads a token's position without checking its binding. Returns undefined unless one of `keys` signed it. Use this
- * only to locate data. Resuming a scan requires {@link readContinuation}.
+ * only to locate data. Resuming a scan requires {@link readContinuation}. If `partitionId` is given, it has to fit.
  */
-export function peekContinuation(keys: readonly Uint8Array[], token: string): Continuation | undefined {
+export function peekContinuation(
+  keys: readonly Uint8Array[],
+  token: string,
+  partitionId?: number,
+): Continuation | undefined {
   const bytes = signedBytes(keys, token);
-  return bytes === undefined || !hasKnownLayout(bytes) ? undefined : continuationIn(bytes);
+  if (bytes === undefined || !hasKnownLayout(bytes)) return undefined;
+  return partitionId === undefined || partitionId === bytes.readUInt32LE(98) ? continuationIn(bytes) : undefined;
 }
 
 /** Throws `conflict` unless the token was issued for the same group and revision, or both have none. */

@@ -37,12 +37,14 @@ describe('a reader', () => {
     });
   });
 
-  it.each([EMPTY, { error: 3 }])('is told of a quota that empties the reply, and may try again', async (reply) => {
-    const log = await logWith({ ...reply, throttleMs: 250 });
-    await expect(log.read(3, 1000, signal)).rejects.toMatchObject({
-      message: expect.stringMatching(/250 ms.*quota/),
-      isFinal: false,
-    });
+  it.each([EMPTY, { error: 3 }])('asks again as long as a quota empties the reply', async (reply) => {
+    const log = await logWith(...Array.from({ length: 20 }, () => ({ ...reply, throttleMs: 1 })), FROM_3);
+    expect(await log.read(3, 1000, signal)).toMatchObject({ nextOffset: 4, end: 9 });
+  });
+
+  it('can be cancelled while it waits for a quota', async () => {
+    const log = await logWith({ ...EMPTY, throttleMs: 2 ** 31 - 1 });
+    await expect(log.read(3, 1000, AbortSignal.timeout(1))).rejects.toMatchObject({ name: 'TimeoutError' });
   });
 
   it('takes the records that a throttled reply has', async () => {

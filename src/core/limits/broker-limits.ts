@@ -43,7 +43,10 @@ export const BROKER_CONNECT_MS_MAX = 5_000;
 /** The timeout for a broker's reply, in ms: half of a scan's longest deadline. */
 export const BROKER_ANSWER_MS_MAX = 30_000;
 
-/** The same for `kafka.broker`. Our client gives up after 30 s, and would then blame the service, not the broker. */
+/** The longest wait for a quota that is believed, in ms. Kafka measures over 11 s, and a client then simply asks again. */
+export const BROKER_THROTTLE_MS_MAX = 300_000;
+
+/** The timeout for a reply from `kafka.broker`. Our client gives up after 30 s, and would then blame the service, not the broker. */
 export const ADMIN_ANSWER_MS_MAX = 12_000;
 
 /**

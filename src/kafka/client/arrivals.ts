@@ -9,16 +9,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { FETCH } from '../protocol/messages.js';
 import { BrokerFault } from './broker-fault.js';
 import { type Cluster, unlessAborted } from './cluster.js';
-import { type PartitionName, speak } from './questions.js';
+import { FETCH_BY_NAME, type PartitionName } from './questions.js';
 
 /** How long one Fetch waits, as with Kafka's own consumer. A new wait joins the next one. */
 const FETCH_WAIT_MS = 500;
-
-/** The last version that names topics. */
-const WAITING_FETCH = speak(FETCH, 12, 12);
 
 interface Waiter {
   readonly topic: string;
@@ -93,7 +89,7 @@ export class Arrivals {
     }));
     const request = { waitMs: FETCH_WAIT_MS, bytesMin: 1, bytesMax: 1, isCommitted, topics };
     const fullWait = pause(FETCH_WAIT_MS, undefined, { ref: false });
-    const question = WAITING_FETCH.question(request, (reply) => reply);
+    const question = FETCH_BY_NAME.question(request, (reply) => reply);
     const reply = await this.cluster.ask(leader, question, line);
     const reached = new Map<string, number>();
     for (const { name, partitions } of reply.topics) {

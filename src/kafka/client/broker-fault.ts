@@ -19,7 +19,10 @@ export class BrokerFault extends Error {
 /** The coordinator is loading, missing or has moved. A new cluster says so until somebody has asked for a group. */
 const COORDINATOR_ERRORS: readonly number[] = [14, 15, 16];
 
-/** Only a missing right is final. Other errors go away once a leader is elected or a broker has caught up. */
+const { leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch } = KAFKA_ERRORS;
+const LEADER_ERRORS: readonly number[] = [leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch];
+
+/** Only a missing right or feature is final. Other errors go away once a leader is elected or a broker has caught up. */
 export function faultOf(error: number): BrokerFault {
   if (error === KAFKA_ERRORS.topicForbidden)
     return new BrokerFault("doesn't let Winnow read this topic. Grant its Kafka user Read access", true);
@@ -28,8 +31,9 @@ export function faultOf(error: number): BrokerFault {
       "doesn't let Winnow see a group's offsets. Grant its Kafka user Describe on the group",
       true,
     );
-  if (error === KAFKA_ERRORS.leaderNotAvailable || error === KAFKA_ERRORS.notLeader)
-    return new BrokerFault('has no leader for this partition just now. Try again');
+  if (error === KAFKA_ERRORS.unsupportedCompression)
+    return new BrokerFault('speaks no version of Fetch that can carry the zstd batches of this topic', true);
+  if (LEADER_ERRORS.includes(error)) return new BrokerFault('has no leader for this partition just now. Try again');
   if (COORDINATOR_ERRORS.includes(error)) return new BrokerFault("isn't ready to tell a group's offsets. Try again");
   return new BrokerFault(`answers with Kafka's error ${error}`);
 }

@@ -1,25 +1,28 @@
 /**
- * Keeps one connection to each broker of a configured Kafka cluster, and retries temporary failures.
+ * Keeps connections to the brokers of a configured Kafka cluster, and retries temporary failures.
  *
  * Scans can share a connection, because brokers answer in order and scans never ask them to wait for records. A moved
  * leader, a restarting broker or a lost connection is retried for BROKER_RETRY_MS_MAX, with growing pauses. Other
  * failures are refused at once, with the cluster's name and the broker's address.
  */
-import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN, BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import { WIDE_TOPIC_AGE_MS_MAX, WIDE_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { Refusal } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { BrokerFault } from './broker-fault.js';
-import { BrokerConnection, type ConnectionOptions } from './connection.js';
+import { BrokerConnection, type ConnectionOptions, connectionOptions } from './connection.js';
 import { type Question, type TopicOutline, topicsNamed } from './questions.js';
 
 export class Cluster {
   readonly name: string;
+  /** When the latest wait for a quota ends, on the process clock. */
+  throttledUntilMs = -Infinity;
+  /** Called with each stretch of such waiting. Waits that overlap count once. */
+  onThrottle: ((ms: number) => void) | undefined;
   private readonly addresses: readonly BrokerAddress[];
   private readonly options: ConnectionOptions;
   /** By `HOST:PORT` or line; one that can't be used any more is replaced when it is needed. */
@@ -29,11 +32,10 @@ export class Cluster {
   private readonly wideTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(WIDE_TOPICS_KEPT, Infinity);
 
   /** Doesn't connect yet. Refuses if a TLS file can't be read. */
-  constructor(name: string, { addresses, tls, login }: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
+  constructor(name: string, settings: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
     this.name = name;
-    this.addresses = addresses;
-    const files = Object.entries(tls ?? {}).map(([option, file]) => [option, this.contentOf(file)]);
-    this.options = { login, answerMsMax, tls: tls === undefined ? undefined : Object.fromEntries(files) };
+    this.addresses = settings.addresses;
+    this.options = { ...connectionOptions(name, settings), answerMsMax };
   }
 
   /**
@@ -45,7 +47,7 @@ export class Cluster {
     const { host, port } = address ?? this.addresses[preferred % this.addresses.length]!;
     try {
       const connection = await this.connection({ host, port }, line);
-      return await connection.ask(question);
+      return await connection.ask(question, (ms) => this.noteThrottle(ms));
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       // Requests that fail together move it once. Otherwise two of them could come round to the same broker for ever.
@@ -87,7 +89,9 @@ export class Cluster {
         if (!(thrown instanceof BrokerFault)) throw thrown;
         // A timeout that comes this late means that the process was stopped, as by Ctrl-Z. The retries begin now.
         const wasStopped = PROCESS_CLOCK.nowMs() - startedAtMs > BROKER_ANSWER_MS_MAX + BROKER_PAUSE_MS_MAX;
-        if (wasStopped && pauseMs === BROKER_PAUSE_MS_MIN) startedAtMs = PROCESS_CLOCK.nowMs();
+        // They also do if the request may have waited for a quota.
+        if ((wasStopped || this.throttledUntilMs > startedAtMs) && pauseMs === BROKER_PAUSE_MS_MIN)
+          startedAtMs = PROCESS_CLOCK.nowMs();
         const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > retryMsMax;
         if (thrown.isFinal || isOver) throw this.refusalOf(thrown);
       }
@@ -106,6 +110,14 @@ export class Cluster {
     for (const one of connections) if (one.status === 'fulfilled') one.value.close();
   }
 
+  private noteThrottle(ms: number): void {
+    const nowMs = PROCESS_CLOCK.nowMs();
+    const addedMs = nowMs + ms - Math.max(nowMs, this.throttledUntilMs);
+    if (addedMs <= 0) return;
+    this.throttledUntilMs = nowMs + ms;
+    this.onThrottle?.(addedMs);
+  }
+
   private async connection(address: BrokerAddress, key = `${address.host}:${address.port}`): Promise<BrokerConnection> {
     const existing = this.connections.get(key);
     if (existing !== undefined) {
@@ -122,18 +134,6 @@ export class Cluster {
     } catch (thrown) {
       if (this.connections.get(key) === opened) this.connections.delete(key);
       throw thrown;
-    }
-  }
-
-  private contentOf(file: string): Buffer {
-    try {
-      return readFileSync(file);
-    } catch (thrown) {
-      const { code } = thrown as NodeJS.ErrnoException;
-      return refuse(
-        'invalid_request',
-        `Broker ${this.name}: the file ${file} can't be read (${code}). Check its path in the broker's URL.`,
-      );
     }
   }
 }

@@ -15,6 +15,7 @@ import {
   BROKER_ANSWER_MS_MAX,
   BROKER_CONNECT_MS_MAX,
   BROKER_REPLY_BYTES_MAX,
+  BROKER_THROTTLE_MS_MAX,
 } from '../../core/limits/broker-limits.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
@@ -58,7 +59,7 @@ const TLS_ALERT = 0x1503;
 
 interface Waiting {
   readonly id: number;
-  readonly timer: NodeJS.Timeout;
+  timer: NodeJS.Timeout;
   resolve(reply: Buffer): void;
   reject(fault: BrokerFault): void;
 }
@@ -70,6 +71,8 @@ export class BrokerConnection {
   private readonly options: ConnectionOptions;
   private readonly waiting: Waiting[] = [];
   private versions: Versions = new Map();
+  /** A broker reads no request while a quota makes its client wait. On the process clock. */
+  private mutedUntilMs = -Infinity;
   private lastId = 0;
   private replies = 0;
   private isReplaced = false;
@@ -121,7 +124,12 @@ export class BrokerConnection {
   }
 
   /** Sends a request in the newest version that both sides speak, and reads its reply. Throws a {@link BrokerFault}. */
-  async ask<Answer>({ api, write, read }: Question<Answer>): Promise<Answer> {
+  async ask<Answer>(
+    { api, write, read, otherwise }: Question<Answer>,
+    onThrottle?: (ms: number) => void,
+  ): Promise<Answer> {
+    if (otherwise !== undefined && this.sharedVersionOf(api) < 0)
+      return otherwise((next) => this.ask(next, onThrottle));
     const version = this.versionOf(api);
     const headers = headerVersions(api, version);
     const id = (this.lastId = (this.lastId + 1) & 0x7fff_ffff);
@@ -131,7 +139,11 @@ export class BrokerConnection {
       Buffer.concat([REQUEST_HEADER.write(header, headers.request), write(version)]),
     );
     try {
-      return read(REPLY_HEADER.split(reply, headers.reply)[1], version);
+      return read(REPLY_HEADER.split(reply, headers.reply)[1], version, (toldMs) => {
+        const ms = Math.min(toldMs, BROKER_THROTTLE_MS_MAX);
+        this.mutedUntilMs = PROCESS_CLOCK.nowMs() + ms;
+        onThrottle?.(ms);
+      });
     } catch (thrown) {
       if (!(thrown instanceof BrokenMessage)) throw thrown;
       throw this.end(new BrokerFault(`sent an invalid reply to ${api.name}: ${thrown.message}`));
@@ -149,23 +161,34 @@ export class BrokerConnection {
     if (this.waiting.length === 0) this.close();
   }
 
-  /** The highest version that both sides speak. */
-  private versionOf(api: Api): number {
+  /** The highest version that both sides speak, or −1. */
+  private sharedVersionOf(api: Api): number {
     if (api === VERSIONS.api) return api.newest;
     const { oldest, newest } = this.versions.get(api.key) ?? { oldest: 0, newest: -1 };
     const version = Math.min(api.newest, newest);
-    if (version >= Math.max(api.oldest, oldest)) return version;
+    return version >= Math.max(api.oldest, oldest) ? version : -1;
+  }
+
+  private versionOf(api: Api): number {
+    const version = this.sharedVersionOf(api);
+    if (version >= 0) return version;
+    const { oldest, newest = -1 } = this.versions.get(api.key) ?? {};
     const theirs = newest < 0 ? "doesn't know" : `speaks versions ${oldest} to ${newest} of`;
     const ours = `${api.oldest} to ${api.newest}`;
-    throw new BrokerFault(`${theirs} ${api.name}, but Winnow speaks ${ours} and needs Kafka 3.0 or later`, true);
+    throw new BrokerFault(`${theirs} ${api.name}, but Winnow needs ${ours} for this, as in Kafka 3.0 or later`, true);
   }
 
   private exchange(id: number, request: Uint8Array): Promise<Buffer> {
     if (this.fault !== undefined) return Promise.reject(this.fault);
     return new Promise((resolve, reject) => {
       const { answerMsMax = BROKER_ANSWER_MS_MAX } = this.options;
-      const timer = setTimeout(() => this.end(new BrokerFault(`doesn't answer within ${answerMsMax} ms`)), answerMsMax);
-      this.waiting.push({ id, timer, resolve, reject });
+      const onLate = (): void => {
+        const leftMs = this.mutedUntilMs + answerMsMax - PROCESS_CLOCK.nowMs();
+        if (leftMs > 0) asked.timer = setTimeout(onLate, leftMs);
+        else this.end(new BrokerFault(`doesn't answer within ${answerMsMax} ms`));
+      };
+      const asked: Waiting = { id, timer: setTimeout(onLate, answerMsMax), resolve, reject };
+      this.waiting.push(asked);
       const length = Buffer.alloc(LENGTH_BYTES);
       length.writeInt32BE(request.length);
       this.socket.cork();

@@ -1,5 +1,6 @@
 /** The batches that a broker sent for one partition. Only their headers are read here; a worker unpacks the records. */
 import { copyBytes } from '../../core/copy-bytes.js';
+import type { EpochRun } from '../../core/same-log.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import {
   BATCH_ATTRIBUTES_AT,
@@ -66,6 +67,17 @@ export class FetchedBatches {
 
   leaderEpochOf(at: number): number {
     return leaderEpochOf(this.view, at);
+  }
+
+  /** Returns the offsets of each leader epoch. Old formats have none. */
+  epochs(): EpochRun[] {
+    const runs: { epoch: number; first: number; last: number }[] = [];
+    for (let at = 0; at < this.bytes.length; at = this.endOf(at)) {
+      const epoch = this.leaderEpochOf(at);
+      if (epoch === runs.at(-1)?.epoch) runs.at(-1)!.last = this.lastOffsetOf(at);
+      else if (epoch >= 0) runs.push({ epoch, first: this.firstOffsetOf(at), last: this.lastOffsetOf(at) });
+    }
+    return runs;
   }
 
   /** False for a control batch, an empty one and an aborted one. */

@@ -7,7 +7,8 @@ import type { Fetched } from './questions.js';
 /** Builds the chunk for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
 export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {
   const { records, logStart, highWatermark, lastStableOffset } = fetched;
-  const { bytes, isBroken, lastOffset, aborted } = new FetchedBatches(records, fetched.aborted);
+  const batches = new FetchedBatches(records, fetched.aborted);
+  const { bytes, isBroken, lastOffset, aborted } = batches;
   if (isBroken) throw new BrokerFault('sent a batch with an invalid length');
   if (records.length > 0 && lastOffset < fromOffset)
     throw new BrokerFault(`sends no batch at or after offset ${fromOffset}`);
@@ -18,6 +19,7 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
     logStart,
     end: isCommitted ? lastStableOffset : highWatermark,
     aborted,
+    epochs: batches.epochs(),
   };
 }
 

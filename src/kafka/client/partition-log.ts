@@ -1,11 +1,17 @@
 /**
  * Reads one partition of a Kafka cluster: its start, its end, and its batches in chunks.
  *
- * Invariant: all chunks come from the same topic. If it is deleted and recreated, further reads are refused with
- * `source_changed`, because the old offsets mean nothing in the new topic.
+ * Invariants:
+ * - All chunks come from the same log. If the topic is recreated, or a new leader cuts off what was read, further reads
+ *   are refused with `source_changed`. Each fetch names the leader's epoch, so no change of leader passes unnoticed.
+ * - A read waits for a quota as long as its signal allows. That is neither a fault nor the end of the log.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
+import { BROKER_FIRST_CHUNK_BYTES, BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
+import { areOfTwoLogs, identityOfTopic, markOfIdentity } from '../../core/log-identity.js';
+import { cutOf, type EpochEnd, type EpochRun, type LogState } from '../../core/same-log.js';
 import type { LogChunk } from '../../source/log-chunk.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault, faultOf } from './broker-fault.js';
@@ -13,6 +19,7 @@ import type { Cluster } from './cluster.js';
 import { chunkOf } from './log-chunk.js';
 import {
   batchesFrom,
+  epochEnd,
   isNoTopic,
   LOCAL_START,
   LOG_END,
@@ -20,7 +27,19 @@ import {
   offsetsAt,
   type PartitionName,
   printedId,
+  type TopicOutline,
 } from './questions.js';
+
+/** The latest leader epochs that are remembered. They travel with every slice, and a chunk rarely has more than two. */
+const EPOCHS_KEPT = 256;
+
+interface Leader {
+  readonly address: BrokerAddress;
+  /** −1 if the cluster doesn't tell. */
+  readonly epoch: number;
+  /** Its answers, by earlier epoch. They can't change while it leads. */
+  readonly ends: Map<number, EpochEnd | undefined>;
+}
 
 export class PartitionLog {
   /** As Kafka prints it; empty if the cluster gives topics none. */
@@ -28,9 +47,10 @@ export class PartitionLog {
   private readonly cluster: Cluster;
   private readonly name: PartitionName;
   /** Undefined after a fault, which may mean that it has moved. */
-  private leader: BrokerAddress | undefined;
+  private leader: Leader | undefined;
+  private epochs: readonly EpochRun[] = [];
 
-  private constructor(cluster: Cluster, name: PartitionName, topicId: string, leader: BrokerAddress) {
+  private constructor(cluster: Cluster, name: PartitionName, topicId: string, leader: Leader) {
     this.cluster = cluster;
     this.name = name;
     this.topicId = topicId;
@@ -40,10 +60,28 @@ export class PartitionLog {
   /** Looks a partition up. Refuses `not_found` where there is none. */
   static async open(cluster: Cluster, name: PartitionName, signal: AbortSignal): Promise<PartitionLog> {
     const recent = cluster.recentTopic(name.topic);
-    const known = recent?.leaders[name.partition];
+    const known = recent && leaderIn(recent, name.partition);
     if (known !== undefined) return new PartitionLog(cluster, name, printedId(recent!.id), known);
     const { topicId, leader } = await cluster.settled(signal, () => placeOf(cluster, name));
     return new PartitionLog(cluster, name, topicId, leader);
+  }
+
+  /** Returns what is needed to check the readers that left the log with these identities (`core/same-log.ts`). */
+  async stateFor(identities: readonly (string | null | undefined)[], signal: AbortSignal): Promise<LogState> {
+    const own = identityOfTopic(this.topicId);
+    const marks = identities.flatMap((one) => (one && !areOfTwoLogs(one, own) && markOfIdentity(one)) || []);
+    const ends = new Map<number, EpochEnd | undefined>();
+    for (const { epoch } of marks)
+      if (!ends.has(epoch)) ends.set(epoch, await this.asked(signal, (leader) => this.endOf(leader, epoch)));
+    this.remember(
+      marks.flatMap(({ epoch, offset }) => {
+        const found = ends.get(epoch);
+        const last = Math.min(offset, (found?.end ?? Infinity) - 1);
+        return last < 0 || (found?.epoch ?? epoch) !== epoch ? [] : { epoch, first: last, last };
+      }),
+    );
+    const epochEnds = [...ends.values()].filter((found) => found !== undefined);
+    return { ...(this.topicId !== '' && { topicId: this.topicId }), epochs: this.epochs, epochEnds };
   }
 
   /** The first offset that exists. */
@@ -71,8 +109,16 @@ export class PartitionLog {
    * least one batch. Refuses with `source_changed` if the log ends before `fromOffset`.
    */
   async read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
-    const chunk = await this.asked(signal, (leader) => this.fetch(leader, fromOffset, bytesMax));
-    if (chunk !== undefined) return chunk;
+    let chunk = await this.asked(signal, (leader) => this.fetch(leader, fromOffset, bytesMax));
+    // A broker sends nothing unless the whole reply fits the quota, so smaller ones keep the records coming.
+    for (let bytes = bytesMax; chunk !== undefined && 'throttleMs' in chunk;) {
+      await pause(Math.min(chunk.throttleMs, BROKER_THROTTLE_MS_MAX), undefined, { signal }).catch(() =>
+        signal.throwIfAborted(),
+      );
+      bytes = Math.min(bytes, Math.max(bytes >> 1, BROKER_FIRST_CHUNK_BYTES));
+      chunk = await this.asked(signal, (leader) => this.fetch(leader, fromOffset, bytes));
+    }
+    if (chunk !== undefined) return { ...chunk, epochs: this.remember(chunk.epochs ?? []) };
     const start = await this.start(signal);
     if (fromOffset < start) return this.read(start, bytesMax, signal);
     const end = await this.end(signal);
@@ -83,13 +129,19 @@ export class PartitionLog {
   }
 
   /** Undefined if the log doesn't hold that offset. */
-  private async fetch(leader: BrokerAddress, fromOffset: number, bytesMax: number): Promise<LogChunk | undefined> {
+  private async fetch(
+    leader: Leader,
+    fromOffset: number,
+    bytesMax: number,
+  ): Promise<LogChunk | { throttleMs: number } | undefined> {
     const { cluster, name, topicId } = this;
-    const fetched = await cluster.ask(leader, batchesFrom({ ...name, topicId }, fromOffset, bytesMax));
+    await this.checkUncut(leader);
+    const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch);
+    // A quota mutes the connection of the fetch, and other requests must not wait for that.
+    const fetched = await cluster.ask(leader.address, question, `fetch ${leader.address.host}:${leader.address.port}`);
     if (fetched.error === KAFKA_ERRORS.offsetOutOfRange) return undefined;
-    if (fetched.throttleMs > 0 && !('records' in fetched && fetched.records.length > 0)) {
-      throw new BrokerFault(`holds records back for ${fetched.throttleMs} ms, because Winnow's quota is used up`);
-    }
+    const isEmpty = !('records' in fetched) || (fetched.error === KAFKA_ERRORS.none && fetched.records.length === 0);
+    if (fetched.throttleMs > 0 && isEmpty) return { throttleMs: fetched.throttleMs };
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
     const chunk = chunkOf(fetched, fromOffset, name.isCommitted);
     if (chunk.bytes.length > 0 || fromOffset >= chunk.end) return chunk;
@@ -99,15 +151,48 @@ export class PartitionLog {
     throw new BrokerFault(`sends nothing from offset ${fromOffset} on, although its log goes up to ${chunk.end - 1}`);
   }
 
-  private async listOffsets(leader: BrokerAddress, time: number, name: PartitionName = this.name): Promise<number> {
-    const offsetOf = await this.cluster.ask(leader, offsetsAt(name, [name.partition], time));
+  private async checkUncut(leader: Leader): Promise<void> {
+    const run = this.epochs.at(-1);
+    const found = run && (await this.endOf(leader, run.epoch));
+    if (run === undefined || found === undefined) return;
+    const cut = cutOf({ epoch: run.epoch, offset: run.first }, found);
+    if (cut > run.last) return;
+    refuse(
+      'source_changed',
+      `A new leader has cut partition ${this.name.partition} of topic ${this.name.topic} at offset ${cut} while it was being read. Read again from that offset or an earlier one.`,
+    );
+  }
+
+  /** Undefined if the epoch goes on, or the leader can't tell. */
+  private async endOf({ address, epoch: current, ends }: Leader, epoch: number): Promise<EpochEnd | undefined> {
+    if (current < 0 || current === epoch) return undefined;
+    if (current < epoch) {
+      const advice = 'Try again. If the topic was created again, start a new scan or reset the group';
+      throw new BrokerFault(`is at leader epoch ${current}, but records of epoch ${epoch} were read. ${advice}`);
+    }
+    if (!ends.has(epoch)) ends.set(epoch, await this.cluster.ask(address, epochEnd(this.name, current, epoch)));
+    return ends.get(epoch);
+  }
+
+  /** Adds runs to the known ones, and returns them all. */
+  private remember(more: readonly EpochRun[]): readonly EpochRun[] {
+    const runs = new Map<number, EpochRun>();
+    for (const { epoch, first, last } of [...this.epochs, ...more]) {
+      const known = runs.get(epoch) ?? { first, last };
+      runs.set(epoch, { epoch, first: Math.min(first, known.first), last: Math.max(last, known.last) });
+    }
+    return (this.epochs = [...runs.values()].toSorted((a, b) => a.first - b.first).slice(-EPOCHS_KEPT));
+  }
+
+  private async listOffsets(leader: Leader, time: number, name: PartitionName = this.name): Promise<number> {
+    const offsetOf = await this.cluster.ask(leader.address, offsetsAt(name, [name.partition], time));
     const { error, offset } = offsetOf(name.partition);
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return offset;
   }
 
   /** Sends a request to the leader, and looks the leader up again after a failure. */
-  private asked<Result>(signal: AbortSignal, ask: (leader: BrokerAddress) => Promise<Result>): Promise<Result> {
+  private asked<Result>(signal: AbortSignal, ask: (leader: Leader) => Promise<Result>): Promise<Result> {
     return this.cluster.settled(signal, async () => {
       const leader = this.leader ?? (await this.findLeader());
       // Forget the leader until it answers, in case it has moved.
@@ -118,7 +203,7 @@ export class PartitionLog {
     });
   }
 
-  private async findLeader(): Promise<BrokerAddress> {
+  private async findLeader(): Promise<Leader> {
     const { topicId, leader } = await placeOf(this.cluster, this.name);
     if (topicId === this.topicId) return leader;
     return refuse(
@@ -138,12 +223,18 @@ export function partitionCount(cluster: Cluster, topic: string, signal: AbortSig
   });
 }
 
+function leaderIn({ leaders, leaderEpochs }: TopicOutline, partition: number): Leader | undefined {
+  const address = leaders[partition];
+  return address && { address, epoch: leaderEpochs?.[partition] ?? -1, ends: new Map() };
+}
+
 async function placeOf(
   cluster: Cluster,
   { topic, partition }: PartitionName,
-): Promise<{ readonly topicId: string; readonly leader: BrokerAddress }> {
-  const { error, id, leaders } = await cluster.topic(topic);
-  const [partitions, leader] = [leaders.length, leaders[partition]];
+): Promise<{ readonly topicId: string; readonly leader: Leader }> {
+  const outline = await cluster.topic(topic);
+  const { error, id, leaders } = outline;
+  const [partitions, leader] = [leaders.length, leaderIn(outline, partition)];
   if (isNoTopic(error)) {
     refuse('not_found', `Broker ${cluster.name} has no topic ${topic}.`, { field: '/source/topic' });
   }

@@ -1,18 +1,22 @@
 /** What Winnow's own client asks brokers. A question is a request, and what its sender wants to know from the reply. */
 import type { BrokerAddress } from '../../config/broker-url.js';
+import type { EpochEnd } from '../../core/same-log.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { type Given, NO_UUID, offsetOf } from '../protocol/fields.js';
+import { type Given, NO_UUID, offsetOf, type ValueOf } from '../protocol/fields.js';
 import * as groupMessages from '../protocol/group-messages.js';
 import * as messages from '../protocol/messages.js';
-import { BrokerFault } from './broker-fault.js';
+import { BrokerFault, faultOf } from './broker-fault.js';
 
 export interface Question<Answer> {
   /** With the versions in which the question may be asked. */
   readonly api: Api;
   write(version: number): Uint8Array;
-  read(body: Buffer, version: number): Answer;
+  /** Calls `onThrottle` if the reply says that a quota is used up. */
+  read(body: Buffer, version: number, onThrottle?: (ms: number) => void): Answer;
+  /** Finds the answer if the broker speaks none of those versions. Without it, that is a fault. */
+  readonly otherwise?: (ask: Ask) => Answer | Promise<Answer>;
 }
 
 /** Sends a request and reads its reply. */
@@ -28,25 +32,33 @@ export function speak<Request, Reply>(
   const question = <Answer>(value: Given<Request>, answer: (reply: Reply) => Answer): Question<Answer> => ({
     api: spoken,
     write: (version) => request.write(value, version),
-    read: (body, version) => answer(reply.read(body, version)),
+    read(body, version, onThrottle) {
+      const read = reply.read(body, version);
+      const { throttleMs = 0 } = read as { throttleMs?: number };
+      if (throttleMs > 0) onThrottle?.(throttleMs);
+      return answer(read);
+    },
   });
   return { api: spoken, question };
 }
 
-// Every broker from 3.0 on supports these versions. Raise one only if you need one of its fields.
+// The oldest versions are those of Kafka 1.0, which Event Hubs speaks. Raise a newest one only if you need its fields.
 const API_VERSIONS = speak(messages.API_VERSIONS, 0, 0);
-export const METADATA = speak(messages.METADATA, 10, 12);
-export const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 6, 8);
-const FETCH_BY_NAME = speak(messages.FETCH, 12, 12);
+const METADATA = speak(messages.METADATA, 4, 12);
+export const METADATA_WITH_IDS = speak(messages.METADATA, messages.METADATA_IDS_FROM, 12);
+export const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 2, 8);
+const EPOCH_ENDS = speak(messages.OFFSET_FOR_LEADER_EPOCH, 2, 3);
+export const FETCH_BY_NAME = speak(messages.FETCH, 5, 12);
 /** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
-const FETCH = speak(messages.FETCH, 12, 13);
-const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 2, 2);
+const FETCH = speak(messages.FETCH, 5, 13);
+const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 1, 2);
 const COMMITS = speak(groupMessages.COMMITS, 8, 8);
-const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 2, 2);
-const DESCRIBE_GROUPS = speak(groupMessages.DESCRIBE_GROUPS, 2, 2);
+const COMMITS_OF_ONE = speak(groupMessages.COMMITS, 3, 7);
+const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 1, 2);
+const DESCRIBE_GROUPS = speak(groupMessages.DESCRIBE_GROUPS, 1, 2);
 const CONSUMER_GROUP_DESCRIBE = speak(groupMessages.CONSUMER_GROUP_DESCRIBE, 0, 0);
 export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
-export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 1, 1);
+export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 0, 1);
 
 /** What every broker has to speak. */
 export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETCH.api];
@@ -81,20 +93,23 @@ export interface TopicOutline {
   readonly replicas: number;
   /** One for each partition, in their order. Undefined while a partition has none. */
   readonly leaders: readonly (BrokerAddress | undefined)[];
+  /** The epoch of each of those leaders, or −1 if the cluster doesn't tell. */
+  readonly leaderEpochs?: readonly number[];
 }
 
 const NO_TOPIC: TopicOutline = { error: KAFKA_ERRORS.unknownTopic, id: NO_UUID, replicas: 0, leaders: [] };
 
 /** Answers in the order of `names`. Creates no topic. */
-export function topicsNamed(names: readonly string[]): Question<readonly TopicOutline[]> {
+export function topicsNamed(names: readonly string[], metadata = METADATA): Question<readonly TopicOutline[]> {
   const asked = [...new Set(names)].map((name) => ({ name }));
-  return METADATA.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
+  return metadata.question({ topics: asked, createsTopics: false }, ({ brokers, topics }) => {
     const nodes = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
     const found = new Map<string | null, TopicOutline>();
     for (const { error, name, id, partitions } of topics) {
       const byIndex = new Map(partitions.decode().map((one) => [one.index, one]));
       const leaders = Array.from({ length: byIndex.size }, (_, index) => nodes.get(byIndex.get(index)?.leaderId ?? -1));
-      found.set(name, { error, id, replicas: byIndex.get(0)?.replicas.length ?? 0, leaders });
+      const leaderEpochs = leaders.map((_, index) => byIndex.get(index)?.leaderEpoch ?? -1);
+      found.set(name, { error, id, replicas: byIndex.get(0)?.replicas.length ?? 0, leaders, leaderEpochs });
     }
     return names.map((name) => found.get(name) ?? NO_TOPIC);
   });
@@ -135,28 +150,46 @@ export interface PartitionName {
 /** Instead of a time: the first offset that exists, and the one past the last that may be seen. */
 export const LOG_START = -2;
 export const LOG_END = -1;
-/**
- * The first offset that lies on the broker's own disk, not in remote storage (KIP-405). Brokers before version 8 have
- * no such storage, and answer as for a time: with the first offset.
- */
+/** The first offset that lies on the broker's own disk, not in remote storage (KIP-405). */
 export const LOCAL_START = -4;
 
-/** The record with the highest time. Brokers know it from 3.0 on. */
+/** The record with the highest time. */
 export const NEWEST = -3;
+
+/** Older versions would take these two for times, and answer with the first record. */
+const LIST_NEWEST = speak(messages.LIST_OFFSETS, 7, 8);
+const LIST_LOCAL_START = speak(messages.LIST_OFFSETS, 8, 8);
 
 export type ListedOffset = { readonly error: number; readonly offset: number; readonly timeMs?: bigint };
 
-/** Asks a leader for the same time in several partitions. The answer gives the offset of each. */
+/** Asks a leader for the same time in several partitions. The answer gives the offset of each, or −1. */
 export function offsetsAt(
   { topic, isCommitted }: Omit<PartitionName, 'partition'>,
   indexes: readonly number[],
   timeMs: number,
 ): Question<(index: number) => ListedOffset> {
   const partitions = indexes.map((index) => ({ index, timeMs: BigInt(timeMs) }));
-  return LIST_OFFSETS.question({ isCommitted, topics: [{ name: topic, partitions }] }, ({ topics }) => {
+  const api = timeMs === NEWEST ? LIST_NEWEST : timeMs === LOCAL_START ? LIST_LOCAL_START : LIST_OFFSETS;
+  const question = api.question({ isCommitted, topics: [{ name: topic, partitions }] }, ({ topics }) => {
     const found = new Map(topics[0]?.partitions.map((one) => [one.index, one]));
-    return (index) => found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
+    return (index: number): ListedOffset => found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
   });
+  return { ...question, otherwise: () => () => ({ error: KAFKA_ERRORS.none, offset: -1 }) };
+}
+
+/** Asks the leader of `leaderEpoch` where an earlier epoch ends. The answer is undefined if it can't tell. */
+export function epochEnd(
+  { topic, partition: index }: PartitionName,
+  leaderEpoch: number,
+  asked: number,
+): Question<EpochEnd | undefined> {
+  const request = { topics: [{ name: topic, partitions: [{ index, leaderEpoch, epoch: asked }] }] };
+  const question = EPOCH_ENDS.question(request, ({ topics }) => {
+    const found = topics[0]?.partitions[0];
+    if (found?.error !== KAFKA_ERRORS.none) throw faultOf(found?.error ?? KAFKA_ERRORS.unknownTopic);
+    return found.endOffset < 0n ? undefined : { asked, epoch: found.epoch, end: offsetOf(found.endOffset) };
+  });
+  return { ...question, otherwise: () => undefined };
 }
 
 export interface Fetched {
@@ -172,15 +205,20 @@ export interface Fetched {
 
 /**
  * Doesn't wait, because a scan wants only the records that exist now. `throttleMs` is above 0 if a quota is used up. The
- * reply is then usually empty, even if the log has records.
+ * reply is then usually empty, even if the log has records. A broker refuses unless it leads in `leaderEpoch`, or that is −1.
  */
 export function batchesFrom(
   { topic, topicId, partition, isCommitted }: PartitionName & { readonly topicId: string },
   fromOffset: number,
   bytesMax: number,
+  leaderEpoch = -1,
 ): Question<(Fetched | { readonly error: number }) & { readonly throttleMs: number }> {
   const id = Buffer.from(topicId, 'base64url').toString('hex');
-  const asked = { name: topic, id, partitions: [{ index: partition, offset: BigInt(fromOffset), bytesMax }] };
+  const asked = {
+    name: topic,
+    id,
+    partitions: [{ index: partition, leaderEpoch, offset: BigInt(fromOffset), bytesMax }],
+  };
   const api = topicId === '' ? FETCH_BY_NAME : FETCH;
   return api.question({ bytesMax, isCommitted, topics: [asked] }, ({ throttleMs, error, topics }) => {
     const fetched = topics[0]?.partitions[0];
@@ -239,13 +277,19 @@ export interface GroupCommits {
 
 /** Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits. */
 export function commitsOf(groups: readonly string[]): Question<readonly GroupCommits[]> {
-  return COMMITS.question({ groups: groups.map((group) => ({ group })) }, (reply) =>
-    reply.groups.map(({ group, error, topics }) => ({
-      group,
-      error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
-      topics: new Map(topics.map(({ name, partitions }) => [name, () => commitsIn(partitions.decode())])),
-    })),
-  );
+  const one = (group: string) => COMMITS_OF_ONE.question({ group }, (reply) => groupCommits({ ...reply, group }));
+  return {
+    ...COMMITS.question({ groups: groups.map((group) => ({ group })) }, (reply) => reply.groups.map(groupCommits)),
+    otherwise: (ask) => Promise.all(groups.map((group) => ask(one(group)))),
+  };
+}
+
+function groupCommits({ group, error, topics }: ValueOf<typeof groupMessages.COMMITS.reply>['groups'][number]) {
+  return {
+    group,
+    error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
+    topics: new Map(topics.map(({ name, partitions }) => [name, () => commitsIn(partitions.decode())])),
+  };
 }
 
 /** Kafka stores whatever number a client commits, so a huge one must not make the reply unreadable. */

@@ -22,6 +22,9 @@ export const KAFKA_ERRORS = {
   groupNotFound: 69,
   /** The client then sends a full request. */
   fetchSessionIdNotFound: 70,
+  olderLeaderEpoch: 74,
+  newerLeaderEpoch: 75,
+  unsupportedCompression: 76,
   /** The client then asks for metadata, which tells the listener the topic's name. */
   unknownTopicId: 100,
   /** The client then opens a new session. */

@@ -139,6 +139,8 @@ export class Policies {
       checkStoredOffset(log, stored, group, field);
       const log_identity = identityAt(log, stored.offset);
       if (log_identity === undefined || log_identity === stored.log_identity) continue;
+      // The stored one also has a leader epoch.
+      if (stored.log_identity?.startsWith(`${log_identity}/`)) continue;
       const finding = {
         group: { stream: source.stream, topic: source.topic, group },
         partition_id,

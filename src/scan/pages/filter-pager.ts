@@ -11,7 +11,8 @@
  * - A record that stops a page isn't counted.
  * - The offsets and the token in a `FilterChange` belong to the last closed page.
  */
-import { identityOfStamp, identityOfTopic } from '../../core/log-identity.js';
+import { identityOfStamp } from '../../core/log-identity.js';
+import { kafkaIdentityAt } from '../../core/same-log.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
 import { type Outcome, type Reason, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../core/record/verdict.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
@@ -322,7 +323,10 @@ export function continuationOf(
 
 /** Returns the identity of the log as far as a filter has read it. Segments named in a request have none. */
 function logIdentityOf({ log }: ScanSpec, table: ProgressTable, filter: number): string | undefined {
-  if (log?.topicId !== undefined) return identityOfTopic(log.topicId);
-  const stamp = log?.stamps === undefined ? undefined : table.stamp(filter);
+  if (log?.stamps === undefined) {
+    const start = table.continuationStart(filter);
+    return log && kafkaIdentityAt(log, start.at === 'offset' ? start.offset - 1 : -1);
+  }
+  const stamp = table.stamp(filter);
   return stamp === undefined ? undefined : identityOfStamp(stamp);
 }
