@@ -69,7 +69,7 @@ it.each([
   ['catalog.file = "missing/c.db"', 'The folder of catalog.file'],
   ['catalog.url = "postgres://127.0.0.1:1/w?sslmode=x"', 'needs an sslmode'],
   [LISTENER, 'Set catalog.file or catalog.url'],
-  [`${LISTENER}\ncatalog.file = "c.db"\nkafka.tls_cert = "w.toml"\nkafka.tls_key = "w.toml"`, "can't be used"],
+  [`${LISTENER}\ncatalog.file = "c.db"\nkafka.tls_cert = "w.toml"\nkafka.tls_key = "w.toml"`, 'kafka.tls_cert'],
   ['auth = { jwt_algorithm = "RS256", jwt_key = "k", jwt_issuer = "i", jwt_audience = "a" }', 'auth.jwt_key'],
   ['schemas.folder = "."', 'w.toml'],
   ['brokers.a = "kafkas://127.0.0.1:1?ca=missing.pem"', 'missing.pem'],
