@@ -44,7 +44,7 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   /** Where workers find columns. Without it they use none. */
   readonly columns?: ColumnSetup | undefined;
   /** Called with each stretch of time for which a broker's quota makes Winnow wait. */
-  readonly onThrottle?: (broker: string, ms: number) => void;
+  readonly onThrottle?: (ms: number) => void;
   /** Starts the pool that runs tasks. It may run `warmUp`, a tiny scan, to find out early that a worker is broken. */
   startPool(options: Pick<PoolOptions, 'workers' | 'setup' | 'killAfterMs'>, warmUp: WorkerTask): Promise<Pool>;
 }
@@ -70,7 +70,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const { config, workers, modules, schemas, continuationKeys, columns, startPool, onThrottle, ...runnerOptions } =
     options;
   const brokers = clustersOf(config.brokers);
-  for (const [name, cluster] of brokers) cluster.onThrottle = (ms) => onThrottle?.(name, ms);
+  for (const cluster of brokers.values()) cluster.onThrottle = onThrottle;
   const registry = options.registry && new SchemaRegistry(options.registry, PROCESS_CLOCK);
   const fetched = registry && new FetchedSchemas(registry, schemas, PROCESS_CLOCK);
   const schemaOptions = {

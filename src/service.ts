@@ -170,6 +170,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     schemas,
     registry: config.schemas.registry,
     continuationKeys: continuationKeys(config, log),
+    onThrottle: (ms) => metrics.recordThrottle(ms),
     metrics,
     columns: cache.setup,
     onSlice: (...slice) => index.noteSlice(...slice),

@@ -170,6 +170,11 @@ export class Metrics {
     this.add('admission_refused_total', { reason }, 1);
   }
 
+  /** Notes how long a broker's quota makes Winnow wait. */
+  recordThrottle(ms: number): void {
+    this.add('broker_throttled_seconds_total', {}, ms / 1000);
+  }
+
   /** Notes how long an admitted scan waited in queues; 0 when it did not. */
   recordAdmissionWait(ms: number): void {
     this.observe('admission_wait_seconds', {}, ms);

@@ -103,6 +103,7 @@ export const METRICS = {
     reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop'],
   }),
   admission_queue_depth: gauge('Scans that wait for a slot or for inline bytes'),
+  broker_throttled_seconds_total: counter("Time for which a broker's quota made scans and searches wait"),
   admission_wait_seconds: histogram('Time a scan waited for its slot and its inline bytes', REQUEST_BUCKETS),
   scans_running: gauge('Scans that hold a slot', { shard: ['other'] }),
   records_scanned_total: counter('Records read, counted once however many filters examine them'),

@@ -24,6 +24,7 @@ const CONTRACT_NAMES = [
   'group_status_age_seconds',
   'admission_refused_total',
   'admission_queue_depth',
+  'broker_throttled_seconds_total',
   'admission_wait_seconds',
   'scans_running',
   'records_scanned_total',
