@@ -3,7 +3,8 @@
  * CPU time of both processes, and the time added to a fetch. The sides take turns, and must keep the same offsets.
  *
  * Options: `--records N` and `--rounds N`. `--views N` measures views instead (`views.ts`), up to that many.
- * `--against DIR` compares with the build in another checkout instead (`against.ts`).
+ * `--against DIR` compares with the build in another checkout instead (`against.ts`). `--restart` measures the pauses
+ * of a rolling restart instead (`restart.ts`).
  */
 import { parseArgs } from 'node:util';
 import { figure } from '../../src/cli/terminal-text.js';
@@ -12,6 +13,7 @@ import { missingForKafka } from '../java-consumer.js';
 import { processNanoseconds, usageOf } from '../macro/process-usage.js';
 import { compareBuilds } from './against.js';
 import { timeFetches } from './latency.js';
+import { printRestarts } from './restart.js';
 import { BATCH_RECORDS, type Consumed, onStage, type Stage } from './stage.js';
 import { printHead, printRow, ratioOf } from './table.js';
 import { compareViews } from './views.js';
@@ -37,6 +39,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string' },
     against: { type: 'string' },
     views: { type: 'string' },
+    restart: { type: 'boolean' },
   },
 });
 // Java tells its CPU time in steps of 10 ms, and a comparison of builds has the time for finer figures.
@@ -46,7 +49,9 @@ if (!(records >= 1000 && rounds >= 1)) throw new Error('Give at least 1000 recor
 const missing = usageOf(process.pid) === null ? "Measuring the listener's CPU time needs Linux." : missingForKafka();
 if (missing !== '') throw new Error(missing);
 
-await onStage(records, async (stage) => {
+await (options.restart ? printRestarts(rounds) : onStage(records, compare));
+
+async function compare(stage: Stage): Promise<void> {
   if (options.against !== undefined) return compareBuilds(stage, records, rounds, options.against);
   if (options.views !== undefined) return compareViews(stage, records, rounds, Number(options.views));
   console.log(`${figure(records)} records. CPU time is in nanoseconds per record of the topic.\n`);
@@ -66,7 +71,7 @@ await onStage(records, async (stage) => {
   console.log('\nMilliseconds for a fetch of one batch.\n');
   printHead(['Matches', 'Broker p50', 'Broker p99', 'Added p50', 'Added p99', 'Goal']);
   for (const percent of [...PERCENTS, undefined]) await compareLatency(stage, percent);
-});
+}
 
 function groupFor(percent: number | undefined): string {
   return `matches-${percent ?? 'all'}`;
