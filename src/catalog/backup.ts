@@ -6,7 +6,7 @@
  * this format, so it also moves a catalog from SQLite to PostgreSQL.
  *
  * Invariants:
- * - A backup is a consistent snapshot.
+ * - A backup is a consistent snapshot. A later schema gets none, because we don't know all its tables.
  * - A restore is atomic. It needs an undamaged backup and a catalog that was never used, and begins a new epoch.
  * - A catalog with an older schema is backed up and checked without migrating it, so that this can be done before an
  *   upgrade. Its rows fit the current tables (see `catalog/db/migrations.ts`).
@@ -19,7 +19,15 @@ import { Refusal, refuse } from '../core/error-codes.js';
 import { findDamage } from './check.js';
 import type { Database, Sql, SqlRow, SqlValue } from './db/database.js';
 import { beginEpoch, type NewEpoch } from './epochs.js';
-import { EPOCHS_SCHEMA, migrate, MIGRATIONS, schemaVersion, VIEWS_SCHEMA } from './db/migrations.js';
+import {
+  EPOCHS_SCHEMA,
+  migrate,
+  MIGRATIONS,
+  readSchema,
+  readVersion,
+  schemaVersion,
+  VIEWS_SCHEMA,
+} from './db/migrations.js';
 import { type CatalogPlace, openDatabase } from './open-catalog.js';
 
 const FORMAT = 'winnow-catalog';
@@ -45,8 +53,8 @@ export async function backupCatalog(place: CatalogPlace, file: string): Promise<
   const temporary = `${file}.tmp`;
   const output = await open(temporary, 'w', 0o600);
   try {
-    const rows = await withCatalog(place, (database, schema) =>
-      database.read((sql) => writeBackup(sql, schema, (text) => output.appendFile(text))),
+    const rows = await withCatalog(place, (database) =>
+      database.read((sql) => writeBackup(sql, (text) => output.appendFile(text))),
     );
     await output.sync();
     await output.close();
@@ -99,8 +107,9 @@ export function beginCatalogEpoch(place: CatalogPlace): Promise<NewEpoch> {
 
 /** Returns a description of each kind of damage in the catalog. Changes nothing. */
 export async function checkCatalog(place: CatalogPlace): Promise<readonly string[]> {
-  return withCatalog(place, (database, schema) =>
+  return withCatalog(place, (database) =>
     database.read(async (sql) => {
+      const schema = await readVersion(sql);
       // PostgreSQL has its own tools for its files.
       const pages = place.url === '' ? await sql.rows('PRAGMA integrity_check') : [];
       const torn = pages.map((row) => String(Object.values(row)[0])).filter((text) => text !== 'ok');
@@ -109,11 +118,8 @@ export async function checkCatalog(place: CatalogPlace): Promise<readonly string
   );
 }
 
-/** Runs `work` on an existing catalog without migrating it. Its schema must not be newer than ours. */
-async function withCatalog<T>(
-  place: CatalogPlace,
-  work: (database: Database, schema: number) => Promise<T>,
-): Promise<T> {
+/** Runs `work` on an existing catalog without migrating it. Our code must be allowed to use its schema. */
+async function withCatalog<T>(place: CatalogPlace, work: (database: Database) => Promise<T>): Promise<T> {
   if (place.file !== '' && !existsSync(place.file))
     refuse('not_found', `There is no catalog at ${place.file}. Check catalog.file.`);
   const database = await openNamed(place);
@@ -121,8 +127,9 @@ async function withCatalog<T>(
     const schema = await schemaVersion(database);
     if (schema === 0)
       refuse('version_skew', 'There is no catalog in this database. Check catalog.file or catalog.url.');
-    checkSchema('catalog', schema);
-    return await work(database, schema);
+    if (schema > MIGRATIONS.length && (await database.read(readSchema)).oldest > MIGRATIONS.length)
+      checkSchema('catalog', schema);
+    return await work(database);
   } finally {
     await database.close();
   }
@@ -142,7 +149,9 @@ function checkSchema(what: 'catalog' | 'backup', schema: number): void {
   refuse('version_skew', `The ${what} has schema ${schema}, ${known}: use the version that wrote it.`);
 }
 
-async function writeBackup(sql: Sql, schema: number, write: (text: string) => Promise<void>): Promise<number> {
+async function writeBackup(sql: Sql, write: (text: string) => Promise<void>): Promise<number> {
+  const schema = await readVersion(sql);
+  checkSchema('catalog', schema);
   const hash = createHash('sha256');
   let count = 0;
   const writeLines = async (values: readonly unknown[]): Promise<void> => {

@@ -120,7 +120,7 @@ export async function readPosition(sql: Sql): Promise<number> {
 }
 
 async function readState(sql: Sql): Promise<SqlRow> {
-  const [row] = await sql.rows('SELECT * FROM catalog_state');
+  const [row] = await sql.rows(`SELECT ${COUNTERS.join()} FROM catalog_state`);
   return row ?? refuseWithoutCounters();
 }
 

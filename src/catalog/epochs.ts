@@ -126,7 +126,7 @@ export async function beginEpoch(sql: Sql, nowMicros: number, reached = 0): Prom
   const known = Math.max(kept, reached);
   // The clock may have been set back since the last epoch.
   const epoch = nowMicros > known ? nowMicros : known + randomGap();
-  await sql.run('INSERT INTO catalog_epochs VALUES (?, ?)', epoch, kept);
+  await sql.run('INSERT INTO catalog_epochs (epoch, kept_position) VALUES (?, ?)', epoch, kept);
   await sql.run(
     'UPDATE catalog_state SET catalog_position = ?, epoch = ?, last_group_id = ?, id_floor = 0',
     epoch,

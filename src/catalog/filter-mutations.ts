@@ -7,6 +7,7 @@
 import { refuse } from '../core/error-codes.js';
 import type { Definition, FilterObject, FilterWithGroups, GroupKey, Revision } from './catalog.js';
 import type { Change } from './change.js';
+import { FILTER_COLUMNS } from './db/columns.js';
 import type { Sql } from './db/database.js';
 import { withGroups } from './filter-use.js';
 import { checkDescription, checkFilterName } from './naming.js';
@@ -218,7 +219,7 @@ export async function isNameTaken(sql: Sql, name: string): Promise<boolean> {
 
 /** Returns a filter, even a dropped one. Throws `not_found` if the id is unknown or its tombstone was deleted. */
 export async function readFilter(sql: Sql, id: number): Promise<FilterObject> {
-  const [row] = await sql.rows('SELECT * FROM filters WHERE id = ?', id);
+  const [row] = await sql.rows(`SELECT ${FILTER_COLUMNS} FROM filters WHERE id = ?`, id);
   return row === undefined ? refuse('not_found', `There is no filter ${id}.`) : filterOf(row);
 }
 

@@ -24,7 +24,11 @@ export async function withGroups(sql: Sql, filter: FilterObject): Promise<Filter
 /** Returns the oldest keys that meet the condition, and how many there are in all. */
 async function usersOf(sql: Sql, filterId: number, condition: string): Promise<[GroupKey[], number]> {
   const from = `FROM group_identities WHERE filter_id = ? AND ${condition}`;
-  const rows = await sql.rows(`SELECT * ${from} ORDER BY identity LIMIT ?`, filterId, FILTER_GROUPS_NAMED_MAX);
+  const rows = await sql.rows(
+    `SELECT stream, topic, group_name ${from} ORDER BY identity LIMIT ?`,
+    filterId,
+    FILTER_GROUPS_NAMED_MAX,
+  );
   const [all] = await sql.rows(`SELECT count(*) AS n ${from}`, filterId);
   const keys = rows.map((row) => ({
     stream: textOf(row, 'stream'),

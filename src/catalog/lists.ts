@@ -6,6 +6,7 @@
 import { LIST_PAGE_MAX } from '../core/limits/catalog-limits.js';
 import { refuse } from '../core/error-codes.js';
 import type { FilterObject, ListQuery, Revision } from './catalog.js';
+import { FILTER_COLUMNS, REVISION_COLUMNS } from './db/columns.js';
 import type { Sql, SqlValue } from './db/database.js';
 import { readFilter } from './filter-mutations.js';
 import { checkText } from './naming.js';
@@ -32,7 +33,7 @@ export async function listFilters(sql: Sql, query: ListQuery): Promise<readonly 
     values.push(owner.stream, owner.topic, owner.group);
   }
   const rows = await sql.rows(
-    `SELECT * FROM filters WHERE ${conditions.join(' AND ')} ORDER BY id DESC LIMIT ?`,
+    `SELECT ${FILTER_COLUMNS} FROM filters WHERE ${conditions.join(' AND ')} ORDER BY id DESC LIMIT ?`,
     ...values,
     page_size,
   );
@@ -44,7 +45,7 @@ export async function listRevisions(sql: Sql, filterId: number, query: ListQuery
   checkPage(query);
   const { revision } = await readFilter(sql, filterId);
   const rows = await sql.rows(
-    'SELECT * FROM filter_revisions WHERE filter_id = ? AND revision < ? ORDER BY revision DESC LIMIT ?',
+    `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND revision < ? ORDER BY revision DESC LIMIT ?`,
     filterId,
     query.before_id ?? revision + 1,
     query.page_size,

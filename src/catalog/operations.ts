@@ -37,7 +37,10 @@ export function identifyOperation({ operation_id, caller, mutation }: Operation)
 
 /** Returns the stored outcome, if any. Throws `conflict` if the id was used for a different operation. */
 export async function findOutcome(sql: Sql, asked: Asked): Promise<Outcome | undefined> {
-  const [row] = await sql.rows('SELECT * FROM operations WHERE operation_id = ?', asked.operationId);
+  const [row] = await sql.rows(
+    'SELECT caller, content, outcome FROM operations WHERE operation_id = ?',
+    asked.operationId,
+  );
   if (row === undefined) return undefined;
   refuseOther(asked, { caller: textOf(row, 'caller'), content: textOf(row, 'content') });
   return JSON.parse(textOf(row, 'outcome')) as Outcome;
@@ -57,7 +60,13 @@ export async function readOutcome(sql: Sql, operationId: string, caller: string)
 
 export async function saveOutcome(sql: Sql, asked: Asked, outcome: Outcome): Promise<void> {
   const { operationId, caller, content } = asked;
-  await sql.run('INSERT INTO operations VALUES (?, ?, ?, ?)', operationId, caller, content, JSON.stringify(outcome));
+  await sql.run(
+    'INSERT INTO operations (operation_id, caller, content, outcome) VALUES (?, ?, ?, ?)',
+    operationId,
+    caller,
+    content,
+    JSON.stringify(outcome),
+  );
 }
 
 /** Caches the most recently used outcomes. All others are read from the database. */

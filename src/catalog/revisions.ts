@@ -5,6 +5,7 @@
 import { refuse } from '../core/error-codes.js';
 import type { Definition, Revision } from './catalog.js';
 import type { Change } from './change.js';
+import { REVISION_COLUMNS } from './db/columns.js';
 import type { Sql, SqlRow } from './db/database.js';
 import { checkText } from './naming.js';
 import { revisionOf } from './rows.js';
@@ -74,7 +75,7 @@ export async function insertRevision(
 /** Returns a revision's row. Throws `not_found` if it doesn't exist or its filter was dropped. */
 export async function revisionRow(sql: Sql, filterId: number, revision: number): Promise<SqlRow> {
   const [row] = await sql.rows(
-    'SELECT * FROM filter_revisions WHERE filter_id = ? AND revision = ?',
+    `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND revision = ?`,
     filterId,
     revision,
   );

@@ -6,6 +6,7 @@
 import type { Definition } from '../catalog/catalog.js';
 import { validationOf } from '../catalog/selection.js';
 import { writtenOptions, type DefineRequest } from '../scan/plan/plan-filter.js';
+import { planSavedFilter } from '../scan/plan/plan-resolved.js';
 import type { DefinedFilter, DefineTask } from '../scan/task.js';
 
 export type { DefineRequest };
@@ -29,4 +30,10 @@ export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter): D
  */
 export function entryOf({ dialect, filter_text, digest, beside }: Definition): DefineRequest {
   return { ...beside, dialect, filter_text, expect_digest: digest };
+}
+
+/** Like {@link entryOf}, but throws `unsupported` if a later release has saved an option that we would ignore. */
+export function runnableEntryOf(definition: Definition): DefineRequest {
+  planSavedFilter(definition, '');
+  return entryOf(definition);
 }

@@ -168,12 +168,13 @@ describe.each(testDatabases())('%s', (_, { create, open }) => {
 
   it('leaves no half of a migration', async () => {
     const fresh = open(create());
-    const first = ['CREATE TABLE one (id BIGINT)'];
+    const step = (...statements: string[]) => ({ statements, oldest: 1 });
+    const first = step('CREATE TABLE one (id BIGINT)');
     await migrate(fresh, [first]);
     await expect(
-      migrate(fresh, [first, ['CREATE TABLE two (id BIGINT)', 'CREATE TABLE one (id BIGINT)']]),
+      migrate(fresh, [first, step('CREATE TABLE two (id BIGINT)', 'CREATE TABLE one (id BIGINT)')]),
     ).rejects.toThrow();
-    await migrate(fresh, [first, ['CREATE TABLE two (id BIGINT)']]);
+    await migrate(fresh, [first, step('CREATE TABLE two (id BIGINT)')]);
     expect(await fresh.read((sql) => sql.rows('SELECT version FROM catalog_schema'))).toEqual([{ version: 2 }]);
     await fresh.close();
   });

@@ -33,5 +33,7 @@ export interface Database {
   read<T>(work: (sql: Sql) => Promise<T>): Promise<T>;
   /** Runs `work` atomically. If it throws, its changes are rolled back and the error is rethrown. */
   write<T>(work: (sql: Sql) => Promise<T>): Promise<T>;
+  /** For a database whose changes of tables block readers. Waits briefly for those that run, and throws if one goes on. */
+  lockSchema?(sql: Sql): Promise<void>;
   close(): Promise<void>;
 }

@@ -4,9 +4,10 @@
  * Invariants:
  * - The version and the tables change in one transaction, so a crash leaves a consistent schema.
  * - A released migration is never edited.
- * - An older release never touches a catalog with a newer schema.
+ * - An older release uses a newer schema only if its migration says that it may.
  * - A new column is nullable or has a default, so that older backups can still be restored.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import type { Database, Sql } from './database.js';
 import { FIRST_TABLES } from './tables.js';
@@ -77,13 +78,20 @@ const VIEWS: readonly string[] = [
   )`,
 ];
 
-/** Entry N migrates schema N to N + 1. The SQL must work in both databases. */
-export const MIGRATIONS: readonly (readonly string[])[] = [
-  FIRST_TABLES,
-  LOG_IDENTITIES,
-  SCHEMA_3,
-  LISTENER_SKIPS,
-  VIEWS,
+export interface Migration {
+  /** They must work in both databases. */
+  readonly statements: readonly string[];
+  /** The oldest schema whose code may still read and write the catalog afterwards. */
+  readonly oldest: number;
+}
+
+/** Entry N migrates schema N to N + 1. Code before schema 5 refuses every later schema. */
+export const MIGRATIONS: readonly Migration[] = [
+  { statements: FIRST_TABLES, oldest: 1 },
+  { statements: LOG_IDENTITIES, oldest: 2 },
+  { statements: SCHEMA_3, oldest: 3 },
+  { statements: LISTENER_SKIPS, oldest: 4 },
+  { statements: VIEWS, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */
@@ -92,32 +100,63 @@ export const EPOCHS_SCHEMA = 3;
 /** The first schema that has views. */
 export const VIEWS_SCHEMA = 5;
 
+/** All releases read these tables to learn whether they may use the others, so they never change. */
+const SCHEMA_TABLES: readonly string[] = [
+  'CREATE TABLE IF NOT EXISTS catalog_schema (one SMALLINT PRIMARY KEY, version BIGINT NOT NULL)',
+  'INSERT INTO catalog_schema VALUES (1, 0) ON CONFLICT (one) DO NOTHING',
+  'CREATE TABLE IF NOT EXISTS catalog_migrations (version BIGINT PRIMARY KEY, oldest BIGINT NOT NULL)',
+];
+
+/** A migration gives way to a long read, such as a backup. The other replicas serve between its tries, for 30 s in all. */
+const TRIES_MAX = 24;
+const TRY_PAUSE_MS = 1_000;
+
+interface Schema {
+  readonly version: number;
+  readonly oldest: number;
+}
+
+class InUse extends Error {}
+
 /**
- * Migrates a database to the current schema. Several processes can do this at once. Throws a non-retryable
- * `catalog_unavailable` if the schema is newer than ours.
+ * Migrates a database to the current schema, and leaves a later one as it is. Several processes can do this at once.
+ * Throws a non-retryable `catalog_unavailable` if our code may not use the schema.
  */
 export async function migrate(database: Database, migrations = MIGRATIONS): Promise<void> {
-  let version: number;
-  do {
-    version = await database.write(async (sql) => {
-      await sql.run('CREATE TABLE IF NOT EXISTS catalog_schema (one SMALLINT PRIMARY KEY, version BIGINT NOT NULL)');
-      await sql.run('INSERT INTO catalog_schema VALUES (1, 0) ON CONFLICT (one) DO NOTHING');
-      const [row] = await sql.rows('SELECT version FROM catalog_schema');
-      const found = Number(row!['version']);
-      if (found > migrations.length) refuseLater(found, migrations.length);
-      if (found === migrations.length) return found;
-      for (const statement of migrations[found]!) await sql.run(statement);
-      await sql.run('UPDATE catalog_schema SET version = ?', found + 1);
-      return found + 1;
-    });
-  } while (version < migrations.length);
+  for (let version = 0, tries = 0; version < migrations.length;) {
+    try {
+      version = await database.write((sql) => migrateOnce(sql, database, migrations));
+    } catch (thrown) {
+      if (!(thrown instanceof InUse)) throw thrown;
+      if (++tries === TRIES_MAX)
+        refuse(
+          'catalog_unavailable',
+          "The catalog can't be migrated while a long transaction, such as a backup, reads it. Try again when that ends.",
+        );
+      await pause(TRY_PAUSE_MS);
+    }
+  }
+}
+
+/** Returns the version after one step. */
+async function migrateOnce(sql: Sql, database: Database, migrations: readonly Migration[]): Promise<number> {
+  for (const statement of SCHEMA_TABLES) await sql.run(statement);
+  const schema = await readSchema(sql);
+  refuseLater(schema, migrations.length);
+  const found = schema.version;
+  const next = migrations[found];
+  if (next === undefined) return found;
+  await database.lockSchema?.(sql).catch(() => Promise.reject(new InUse()));
+  for (const statement of next.statements) await sql.run(statement);
+  await sql.run('INSERT INTO catalog_migrations VALUES (?, ?)', found + 1, next.oldest);
+  await sql.run('UPDATE catalog_schema SET version = ?', found + 1);
+  return found + 1;
 }
 
 /** Returns the database's schema version, or 0 if it contains no catalog. */
 export async function schemaVersion(database: Database): Promise<number> {
   try {
-    const [row] = await database.read((sql) => sql.rows('SELECT version FROM catalog_schema'));
-    return Number(row?.['version'] ?? 0);
+    return await database.read(readVersion);
   } catch (thrown) {
     // Any other error means that the table is missing, which each database reports differently.
     if (thrown instanceof Refusal) throw thrown;
@@ -125,28 +164,39 @@ export async function schemaVersion(database: Database): Promise<number> {
   }
 }
 
+export async function readVersion(sql: Sql): Promise<number> {
+  const [row] = await sql.rows('SELECT version FROM catalog_schema');
+  return Number(row?.['version'] ?? 0);
+}
+
+/** Returns the schema's version, and the oldest one whose code may use it. Needs the tables that `migrate` makes. */
+export async function readSchema(sql: Sql): Promise<Schema> {
+  const [row] = await sql.rows(
+    `SELECT s.version, coalesce(m.oldest, s.version) AS oldest FROM catalog_schema s
+      LEFT JOIN catalog_migrations m ON m.version = s.version WHERE s.one = 1`,
+  );
+  return { version: Number(row?.['version'] ?? 0), oldest: Number(row?.['oldest'] ?? 0) };
+}
+
 /**
- * Runs `work` and checks the schema version in the same transaction, because a newer replica may have migrated the
- * catalog since we opened it. In that case it throws, which discards the results and rolls back the writes.
+ * Runs `work` and checks the schema in the same transaction, because a newer replica may have migrated the catalog
+ * since we opened it. If we may no longer use it, this throws, which discards the results and rolls back the writes.
  */
 export async function inKnownSchema<T>(sql: Sql, work: (sql: Sql) => Promise<T>): Promise<T> {
   // Send both at once to save a round trip.
-  const [schema, worked] = await Promise.allSettled([
-    sql.rows('SELECT version FROM catalog_schema WHERE one = 1'),
-    work(sql),
-  ]);
+  const [schema, worked] = await Promise.allSettled([readSchema(sql), work(sql)]);
   if (schema.status === 'rejected') throw schema.reason;
-  const found = Number(schema.value[0]?.['version'] ?? 0);
-  if (found > MIGRATIONS.length) refuseLater(found, MIGRATIONS.length);
+  refuseLater(schema.value, MIGRATIONS.length);
   if (worked.status === 'rejected') throw worked.reason;
   return worked.value;
 }
 
-function refuseLater(found: number, known: number): never {
+function refuseLater({ version, oldest }: Schema, known: number): void {
+  if (oldest <= known) return;
   refuse(
     'catalog_unavailable',
-    `The catalog was written by a later version of Winnow (schema ${found}; this version supports up to ` +
+    `The catalog was written by a later version of Winnow (schema ${version}; this version supports up to ` +
       `${known}). Run that version, or restore an older backup into an empty catalog.`,
-    { retryable: false, limit: known, given: found },
+    { retryable: false, limit: known, given: version },
   );
 }

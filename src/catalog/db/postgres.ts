@@ -25,6 +25,9 @@ const READERS_MAX = 7;
 /** How long a transaction keeps accepting more writes. It blocks other replicas meanwhile, but not this thread. */
 const SHARED_MS_MAX = 20;
 
+/** How long a migration waits for a lock. All replicas' reads queue behind it meanwhile, and ours take a few ms. */
+const SCHEMA_LOCK_MS_MAX = 250;
+
 /** The most prepared statements. The catalog uses fewer than this. */
 const PREPARED_MAX = 256;
 
@@ -97,6 +100,12 @@ class PostgresDatabase implements Database {
 
   write<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
     return this.#queue.write(work);
+  }
+
+  /** Every transaction reads this table first. So none holds another table, which could end in a deadlock. */
+  async lockSchema(sql: Sql): Promise<void> {
+    await sql.run(`SET LOCAL lock_timeout = ${SCHEMA_LOCK_MS_MAX}`);
+    await sql.run('LOCK TABLE catalog_schema');
   }
 
   async close(): Promise<void> {

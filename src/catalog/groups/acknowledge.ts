@@ -22,6 +22,7 @@ import { refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { areOfTwoLogs } from '../../core/log-identity.js';
 import type { Acknowledgment, GroupKey, GroupObject, LogFinding, StoredOffset } from '../catalog.js';
+import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql, SqlRow } from '../db/database.js';
 import { checkIdentity, groupRow, refuseMissing } from './groups.js';
 import { checkHolder } from './members.js';
@@ -30,7 +31,7 @@ import { type GroupRow, groupRowOf, integerOf, textOf } from '../rows.js';
 
 const PARTITION_ID_MAX = 2 ** 32 - 1;
 
-const SELECT_GROUP_AND_OFFSET = `SELECT g.*, o.stored_offset, o.log_identity FROM group_identities g
+const SELECT_GROUP_AND_OFFSET = `SELECT ${GROUP_COLUMNS}, o.stored_offset, o.log_identity FROM group_identities g
   LEFT JOIN stored_offsets o ON o.identity = g.identity AND o.partition_id = ?
   WHERE g.stream = ? AND g.topic = ? AND g.group_name = ? AND g.is_current = 1`;
 

@@ -13,6 +13,7 @@ import { commandText } from '../../core/shell-word.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { Definition, FilterObject, FilterUse, GroupKey, GroupObject, Mutation, Revision } from '../catalog.js';
 import type { Change } from '../change.js';
+import { FILTER_COLUMNS, REVISION_COLUMNS } from '../db/columns.js';
 import type { Sql } from '../db/database.js';
 import { addRevision, createFilter, dropFilter, isNameTaken, readFilter, refuseArchived } from '../filter-mutations.js';
 import { ownerKey } from '../filter-use.js';
@@ -163,7 +164,7 @@ async function dropOwn(change: Change, row: GroupRow, own: FilterObject | undefi
 /** The filter that a group owns, if it has one that was not dropped. */
 async function ownFilter(sql: Sql, { stream, topic, group }: GroupKey): Promise<FilterObject | undefined> {
   const [row] = await sql.rows(
-    `SELECT * FROM filters WHERE owner_stream = ? AND owner_topic = ? AND owner_group = ? AND state <> 'dropped'`,
+    `SELECT ${FILTER_COLUMNS} FROM filters WHERE owner_stream = ? AND owner_topic = ? AND owner_group = ? AND state <> 'dropped'`,
     stream,
     topic,
     group,
@@ -194,7 +195,7 @@ async function saveOwn(
   }
   refuseArchived(own);
   const rows = await sql.rows(
-    'SELECT * FROM filter_revisions WHERE filter_id = ? AND selection = ? ORDER BY revision DESC',
+    `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND selection = ? ORDER BY revision DESC`,
     own.id,
     selection,
   );
@@ -225,7 +226,7 @@ async function refuseOtherSelection(
     // The group's row has only a hash. A revision with that hash tells the schemas.
     const filterId = group.binding?.filter_id ?? (await ownFilter(sql, group))?.id ?? 0;
     const [before] = await sql.rows(
-      'SELECT * FROM filter_revisions WHERE filter_id = ? AND selection = ? LIMIT 1',
+      `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND selection = ? LIMIT 1`,
       filterId,
       ran.selection,
     );

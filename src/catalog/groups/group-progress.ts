@@ -21,6 +21,7 @@ import type {
   ReadNote,
   RecordPlace,
 } from '../catalog.js';
+import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { findGroupRow, groupRow } from './groups.js';
 import { isSkipped, passFault, readSkips, saveSkip } from './listener-skips.js';
@@ -29,7 +30,8 @@ import { type GroupRow, groupRowOf, integerOf, textOf } from '../rows.js';
 
 const IS_PASSED = `(f.is_reset = 1 OR (f.by_listener = 0 AND COALESCE(o.stored_offset, -1) >= f.fault_offset)
   OR COALESCE(g.filter_id, 0) <> f.filter_id OR COALESCE(g.revision, 0) <> f.revision)`;
-const SELECT_FAULTS = `SELECT f.*, g.stream, g.topic, g.group_name,
+const SELECT_FAULTS = `SELECT f.identity, f.partition_id, f.fault_offset, f.reason, f.at_micros, f.filter_id, f.revision,
+  f.is_open, f.is_reset, f.by_listener, g.stream, g.topic, g.group_name,
   CASE WHEN f.is_open = 1 AND NOT ${IS_PASSED} THEN 1 ELSE 0 END AS is_stuck
   FROM group_faults f JOIN group_identities g ON g.identity = f.identity
   LEFT JOIN stored_offsets o ON o.identity = f.identity AND o.partition_id = f.partition_id`;
@@ -48,7 +50,7 @@ export class SqlGroupProgress implements GroupProgress {
   }
 
   async *groups(before = Number.MAX_SAFE_INTEGER): AsyncGenerator<GroupRow> {
-    const select = `SELECT * FROM group_identities
+    const select = `SELECT ${GROUP_COLUMNS} FROM group_identities g
       WHERE identity < ? AND group_name <> '' AND is_current = 1 ORDER BY identity DESC LIMIT ?`;
     for (let below = before; ;) {
       const rows = (await this.#database.read((sql) => sql.rows(select, below, LIST_PAGE_MAX))).map(groupRowOf);
@@ -118,7 +120,10 @@ export class SqlGroupProgress implements GroupProgress {
 
 async function readProgress(sql: Sql, { group, identity }: GroupRow): Promise<Progress> {
   const { binding } = group;
-  const offsets = await sql.rows('SELECT * FROM stored_offsets WHERE identity = ?', identity);
+  const offsets = await sql.rows(
+    'SELECT partition_id, stored_offset, log_identity FROM stored_offsets WHERE identity = ?',
+    identity,
+  );
   const faults = await sql.rows(`${SELECT_FAULTS} WHERE f.identity = ?`, identity);
   return {
     group,

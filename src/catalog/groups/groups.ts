@@ -10,6 +10,7 @@ import { refuse } from '../../core/error-codes.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { GroupIdentity, GroupKey, GroupObject, Mutation } from '../catalog.js';
 import type { Change } from '../change.js';
+import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql } from '../db/database.js';
 import { checkGeneration, checkGroupKey } from '../naming.js';
 import { type GroupRow, groupRowOf, textOf } from '../rows.js';
@@ -120,7 +121,7 @@ export async function groupWithId(
   groupId: number,
 ): Promise<GroupObject> {
   const [row, another] = await sql.rows(
-    `SELECT * FROM group_identities
+    `SELECT ${GROUP_COLUMNS} FROM group_identities g
       WHERE group_id = ? AND stream = ? AND topic = ? AND group_name <> '' AND is_current = 1 LIMIT 2`,
     groupId,
     stream,
@@ -165,7 +166,7 @@ export function checkIdentity({ identity }: GroupObject, expected: GroupIdentity
 /** Like {@link groupRow}, but returns undefined if the group doesn't exist. */
 export async function findGroupRow(sql: Sql, { stream, topic, group }: GroupKey): Promise<GroupRow | undefined> {
   const [row] = await sql.rows(
-    'SELECT * FROM group_identities WHERE stream = ? AND topic = ? AND group_name = ? AND is_current = 1',
+    `SELECT ${GROUP_COLUMNS} FROM group_identities g WHERE stream = ? AND topic = ? AND group_name = ? AND is_current = 1`,
     stream,
     topic,
     group,

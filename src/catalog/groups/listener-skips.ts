@@ -13,7 +13,10 @@ import { type GroupRow, integerOf } from '../rows.js';
 /** Returns the skipped offsets by partition. */
 export async function readSkips(sql: Sql, identity: number): Promise<Map<number, number[]>> {
   const skips = new Map<number, number[]>();
-  for (const row of await sql.rows('SELECT * FROM group_skips WHERE identity = ?', identity)) {
+  for (const row of await sql.rows(
+    'SELECT partition_id, skipped_offset FROM group_skips WHERE identity = ?',
+    identity,
+  )) {
     const partition = integerOf(row, 'partition_id');
     if (!skips.has(partition)) skips.set(partition, []);
     skips.get(partition)!.push(integerOf(row, 'skipped_offset'));
@@ -51,7 +54,13 @@ export async function saveSkip(
     identity,
   );
   const sequence = integerOf(last!, 'sequence') + 1;
-  await sql.run('INSERT INTO group_skips VALUES (?, ?, ?, ?)', identity, partition_id, offset, sequence);
+  await sql.run(
+    'INSERT INTO group_skips (identity, partition_id, skipped_offset, sequence) VALUES (?, ?, ?, ?)',
+    identity,
+    partition_id,
+    offset,
+    sequence,
+  );
   await sql.run(
     'DELETE FROM group_skips WHERE identity = ? AND sequence <= ?',
     identity,

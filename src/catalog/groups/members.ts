@@ -48,7 +48,10 @@ export class Leases {
     const { member, sequence, lease_ms, partitions } = heartbeat;
     const { identity, group } = await groupRow(sql, heartbeat.group);
     checkIdentity(group, { ...group.identity, source_generation: heartbeat.generation });
-    const rows = await sql.rows('SELECT * FROM group_members WHERE identity = ?', identity);
+    const rows = await sql.rows(
+      'SELECT member, sequence, stamp, lease_ms, held FROM group_members WHERE identity = ?',
+      identity,
+    );
     const own = rows.find((row) => row['member'] === member);
     if (own !== undefined && sequence < integerOf(own, 'sequence')) {
       refuse('conflict', 'A later heartbeat of this member has already arrived.', { field: '/sequence' });

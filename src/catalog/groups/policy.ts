@@ -7,13 +7,14 @@
 import { refuse } from '../../core/error-codes.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { GroupKey, Policy } from '../catalog.js';
+import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql } from '../db/database.js';
 import { checkIdentity, refuseMissing } from './groups.js';
 import { groupRowOf, integerOf, revisionOf } from '../rows.js';
 import { inView } from '../selection.js';
 
 /** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
-const SELECT_POLICY = `SELECT g.*, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
+const SELECT_POLICY = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
     catalog_position
   FROM catalog_state, group_identities g
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.digest = g.digest

@@ -1,6 +1,7 @@
 /** Reads views, and which topics of a stream have a filter (docs/contract/catalog.md §9). */
 import { refuse } from '../../core/error-codes.js';
 import type { StreamTopics } from '../catalog.js';
+import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql, SqlRow } from '../db/database.js';
 import { groupRowOf, refuseDamage, textOf } from '../rows.js';
 import { VIEW_STATES, type ViewName, type ViewObject } from './view.js';
@@ -17,7 +18,7 @@ export interface KafkaTopics {
 }
 
 /** A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary. */
-const SELECT_VIEWS = `SELECT g.*, v.base, v.base_id, v.topic_id, v.state FROM views v
+const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state FROM views v
   LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
   WHERE v.stream = ?`;
 

@@ -3,6 +3,7 @@ import { validationOf } from '../../catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey } from '../../config/toml.js';
 import { planFilterText, writtenOptions } from '../../scan/plan/plan-filter.js';
+import { planSavedFilter } from '../../scan/plan/plan-resolved.js';
 import type { FilterEntryInput } from '../../wire/scan-request.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
@@ -36,8 +37,10 @@ export function definitionOf(dialect: string, filter: string, options: object): 
   return { dialect, filter, ...writtenOptions(spec), ...(spec.validate && { validate: spec.validate }) };
 }
 
-export function definitionIn({ dialect, filter_text, beside }: Revision): Definition {
-  return definitionOf(dialect, filter_text, beside);
+/** Refuses an option of a later release, because the filter could select more without it. */
+export function definitionIn(revision: Revision): Definition {
+  planSavedFilter(revision, '');
+  return definitionOf(revision.dialect, revision.filter_text, revision.beside);
 }
 
 export function isSame(a: Definition | undefined, b: Definition | undefined): boolean {

@@ -21,7 +21,7 @@ import { refuse } from '../../core/error-codes.js';
 import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
-import { type DefineRequest, entryOf } from '../../run/definition.js';
+import { type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus } from '../../wire/group-status.js';
 import * as wire from '../../wire/groups.js';
@@ -260,7 +260,7 @@ export const GROUPS: Resource = {
       reply: TEST_REPLY,
       handle: async ({ group, body, trace, runner, catalog }) => {
         const { revision } = await groupFilter(catalog(), group);
-        const request = { ...entryOf(revision), ...body };
+        const request = { ...runnableEntryOf(revision), ...body };
         const reply = await runner().test(request, trace.shard, trace.arrivedAtMs, trace.gone);
         return withWarnings({ trace, runner }, reply, request, group);
       },
@@ -284,7 +284,7 @@ async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<Prev
   const { group, trace, runner, catalog } = call;
   const { segments, store, broker } = granted(trace.caller, body);
   const { revision } = await groupFilter(catalog(), group);
-  const filter = { ...entryOf(revision), schemas: body.schemas ?? [] };
+  const filter = { ...runnableEntryOf(revision), schemas: body.schemas ?? [] };
   const place = (segments ?? store ?? broker) === undefined && (await lastPlaceOf(call, group));
   const request = { ...filter, ...place, ...body, source: { stream: group.stream, topic: group.topic } };
   // For segments, `filter:read` on the group stands in for a grant on its stream.

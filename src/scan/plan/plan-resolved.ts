@@ -96,7 +96,7 @@ export function planResolvedFilter(
     return { resolved: policy, dialect: '', text: '', pointer, asText: true, strict: false };
   }
   checkExpected(entry, definition.digest, field);
-  const saved = savedFilter(definition, pointer);
+  const saved = planSavedFilter(definition, pointer);
   const { dialect, text, filterOptions } = saved;
   const validate = entry.validate ?? saved.validate;
   return {
@@ -113,7 +113,8 @@ export function planResolvedFilter(
   };
 }
 
-function savedFilter({ dialect, filter_text: text, beside }: SavedDefinition, pointer: string) {
+/** Throws `unsupported` if the filter has anything that this release doesn't know. */
+export function planSavedFilter({ dialect, filter_text: text, beside }: SavedDefinition, pointer: string) {
   if (!DIALECTS.has(dialect)) {
     refuse(
       'unsupported',
