@@ -316,6 +316,7 @@ export interface GroupProgress {
   /** Yields the groups whose `identity` is below `before`, newest first, but no views. `partitions` have an offset. */
   groups(
     before?: number,
+    only?: Partial<Record<keyof GroupKey, string | undefined>>,
   ): AsyncGenerator<{ readonly group: GroupObject; readonly identity: number; readonly partitions: number }>;
   /** Returns undefined if the group is gone. */
   of(key: GroupKey): Promise<Progress | undefined>;

@@ -74,6 +74,9 @@ export async function runProgram(): Promise<void> {
     if (fault.code !== 'EPIPE') process.stderr.write(`winnow: The output can't be written (${fault.message}).\n`);
     process.exit(fault.code === 'EPIPE' ? 0 : EXIT_TROUBLE);
   });
+  // Node ends with 1 after an error that nobody catches, but 1 is a verdict here. `serve` has exit codes of its own.
+  if (process.argv[2] !== 'serve')
+    process.on('uncaughtExceptionMonitor', () => process.once('exit', () => (process.exitCode = EXIT_TROUBLE)));
 
   try {
     await newProgram().parseAsync();

@@ -30,10 +30,9 @@ export function percent(part: number, whole: number): string {
 
 /** Aligns rows in columns, two spaces apart. `leftColumns` are aligned left, the others right. */
 export function aligned(rows: readonly (readonly string[])[], leftColumns: readonly number[]): string[] {
-  const columns = Math.max(...rows.map((row) => row.length));
-  const widths = Array.from({ length: columns }, (_, at) =>
-    Math.max(...rows.map((row) => [...(row[at] ?? '')].length)),
-  );
+  const widths: number[] = [];
+  for (const row of rows)
+    for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, [...cell].length);
   return rows.map((row) =>
     row
       .map((cell, at) => {

@@ -246,7 +246,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
         if (trouble !== undefined) throw trouble;
         return undefined;
       }
-      const wakeAtMs = Math.min(endAtMs, ...ready.map(({ restsUntilMs }) => restsUntilMs));
+      const wakeAtMs = ready.reduce((first, { restsUntilMs }) => Math.min(first, restsUntilMs), endAtMs);
       if (wakeAtMs <= nowMs) continue;
       this.waking = new AbortController();
       await timer.sleep(wakeAtMs - nowMs, this.waking.signal);

@@ -1,16 +1,21 @@
 /**
  * Measures all groups and views when the metrics are scraped (docs/contract/catalog.md §8).
  *
- * Invariant: a slow or failed catalog or log never fails a scrape. It then gets the last figures, with their age.
+ * Invariants:
+ * - A slow or failed catalog or log never fails a scrape.
+ * - A scrape gets the figures of the last round, or none: before the first, after one that failed, and when the next
+ *   is long overdue. Their age stays, and tells since when.
  */
 import type { Catalog } from '../catalog/catalog.js';
 import { Refusal } from '../core/error-codes.js';
-import { SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/limits/status-limits.js';
+import { SCRAPE_OVERDUE_MS, SCRAPE_REST_FACTOR, SCRAPE_WAIT_MS } from '../core/limits/status-limits.js';
 import { viewKey } from '../core/view-key.js';
 import { GroupFigures } from '../metrics/group-figures.js';
 import type { AppOptions } from './app-options.js';
 import { faultPlace } from './log.js';
 import { lagMeasurementOf } from './routes/group-log.js';
+
+const NO_FIGURES = Object.fromEntries(Object.keys(new GroupFigures().series()).map((name) => [name, []]));
 
 export class GroupGauges {
   readonly #options: AppOptions;
@@ -18,11 +23,11 @@ export class GroupGauges {
   #waited: Promise<void> | undefined;
   /** Infinite while a round runs. */
   #dueAtMs = -Infinity;
-  #measuredAtMs: number;
+  #measuredAtMs: number | undefined;
+  #staleAtMs = -Infinity;
 
   constructor(options: AppOptions) {
     this.#options = options;
-    this.#measuredAtMs = options.clock.nowMs();
   }
 
   async refresh(): Promise<void> {
@@ -38,6 +43,8 @@ export class GroupGauges {
       });
     }
     await this.#waited;
+    if (this.#measuredAtMs === undefined) return;
+    if (clock.nowMs() > this.#staleAtMs) metrics.replaceGauges(NO_FIGURES);
     metrics.replaceGauges({
       group_status_age_seconds: [[{}, Math.floor((clock.nowMs() - this.#measuredAtMs) / 1000)]],
     });
@@ -67,9 +74,13 @@ export class GroupGauges {
         );
         if (stopped.aborted) return;
       }
-      metrics.replaceGauges(figures.series());
+      // Only a replica with the listener knows of views.
+      metrics.replaceGauges({ ...figures.series(), ...(kafka === undefined && { views: [] }) });
       this.#measuredAtMs = startedAtMs;
+      // The next round ends after a rest and about the same time again.
+      this.#staleAtMs = clock.nowMs() + (clock.nowMs() - startedAtMs) * (SCRAPE_REST_FACTOR + 1) + SCRAPE_OVERDUE_MS;
     } catch (thrown) {
+      this.#staleAtMs = -Infinity;
       if (!(thrown instanceof Refusal)) log.error({ fault: faultPlace(thrown) }, 'internal fault');
     } finally {
       this.#dueAtMs = clock.nowMs() + (clock.nowMs() - startedAtMs) * SCRAPE_REST_FACTOR;

@@ -70,15 +70,20 @@ export class GroupFigures {
   #addSeries(names: Labels, { partitions, waiting = [], left_out = {} }: Figures): void {
     for (const one of partitions)
       this.#worst.push({ stuck: false, ...one, labels: { ...names, partition: String(one.partition_id) } });
-    this.#worst.sort((a, b) => Number(b.stuck) - Number(a.stuck) || (b.lag ?? 0) - (a.lag ?? 0));
-    this.#omitted += this.#worst.splice(PARTITION_LABELS_MAX).length;
+    if (this.#worst.length > 2 * PARTITION_LABELS_MAX) this.#keepWorst();
     for (const { partition_id, offset, reason } of waiting) {
       this.#waiting.push([{ ...names, partition: String(partition_id), reason }, offset]);
     }
     for (const [reason, count] of Object.entries(left_out)) this.#leftOut.push([{ ...names, reason }, count]);
   }
 
+  #keepWorst(): void {
+    this.#worst.sort((a, b) => Number(b.stuck) - Number(a.stuck) || (b.lag ?? 0) - (a.lag ?? 0));
+    this.#omitted += this.#worst.splice(PARTITION_LABELS_MAX).length;
+  }
+
   series(): GaugeSeries {
+    this.#keepWorst();
     const worst = this.#worst;
     return {
       groups: Object.entries(this.#groups).map(([state, count]) => [{ state }, count]),

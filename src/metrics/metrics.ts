@@ -90,6 +90,7 @@ export class Metrics {
     this.rows = metricRows(dialects, routes);
     this.live = live;
     for (const name of Object.keys(METRICS) as MetricName[]) this.register(name);
+    this.gauges.get('scans_running')!.set({ shard: 'other' }, 0);
     const info = new Gauge({
       name: `${METRIC_PREFIX}build_info`,
       help: 'Version of the service and of its evaluator',
@@ -224,8 +225,8 @@ export class Metrics {
     const metricOf = (name: MetricName): Gauge | Counter => this.gauges.get(name) ?? this.counters.get(name)!;
     for (const [name, series] of Object.entries(gauges)) {
       const [own, ofViews] = [metricOf(name as MetricName), metricOf(viewMetric(name) ?? (name as MetricName))];
-      own.reset();
-      ofViews.reset();
+      empty(own);
+      empty(ofViews);
       for (const [labels, value] of series)
         if (value !== undefined) ('view' in labels ? ofViews : own).inc(safeLabels(labels), value);
     }
@@ -269,7 +270,7 @@ export class Metrics {
       this.counters.set(name, metric);
     } else if (row.kind === 'gauge') {
       const metric = new Gauge(options);
-      for (const labels of combinations(row.labels)) metric.set(labels, 0);
+      empty(metric);
       this.gauges.set(name, metric);
     } else {
       const metric = new Histogram({ ...options, buckets: [...row.buckets!] });
@@ -311,6 +312,12 @@ export class Metrics {
     this.gauges.get('workers')!.set({ state: 'busy' }, workersBusy);
     this.gauges.get('workers')!.set({ state: 'idle' }, workersIdle);
   }
+}
+
+/** Removes all series. The library would give a metric without labels the value 0, as if that had been measured. */
+function empty(metric: Gauge | Counter): void {
+  metric.reset();
+  metric.remove({});
 }
 
 /** Replaces label values that aren't in the table with `other`. Throws if the label has no such value. */

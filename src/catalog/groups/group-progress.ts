@@ -49,11 +49,21 @@ export class SqlGroupProgress implements GroupProgress {
     this.#nowMicros = nowMicros;
   }
 
-  async *groups(before = Number.MAX_SAFE_INTEGER): AsyncGenerator<GroupRow> {
+  async *groups(
+    before = Number.MAX_SAFE_INTEGER,
+    { stream, topic, group }: Parameters<GroupProgress['groups']>[1] = {},
+  ): AsyncGenerator<GroupRow> {
+    const given = Object.entries({ stream, topic, group_name: group }).filter(([, name]) => name !== undefined);
+    const names = given.map(([, name]) => name!);
+    // No name has this character, and PostgreSQL refuses to look for it.
+    if (names.some((name) => name.includes('\0'))) return;
+    const named = given.map(([column]) => `${column} = ? AND `).join('');
     const select = `SELECT ${GROUP_COLUMNS} FROM group_identities g
-      WHERE identity < ? AND group_name <> '' AND is_current = 1 ORDER BY identity DESC LIMIT ?`;
+      WHERE ${named}identity < ? AND group_name <> '' AND is_current = 1 ORDER BY identity DESC LIMIT ?`;
     for (let below = before; ;) {
-      const rows = (await this.#database.read((sql) => sql.rows(select, below, LIST_PAGE_MAX))).map(groupRowOf);
+      const rows = (await this.#database.read((sql) => sql.rows(select, ...names, below, LIST_PAGE_MAX))).map(
+        groupRowOf,
+      );
       yield* rows;
       if (rows.length < LIST_PAGE_MAX) return;
       below = rows.at(-1)!.identity;

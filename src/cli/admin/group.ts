@@ -351,7 +351,7 @@ function listCommand(parent: Command): void {
         const rows = [LIST_HEADINGS];
         for await (const status of winnow.groups({ stream, topic, group })) {
           if (options.json === true) output.out(JSON.stringify(status));
-          else rows.push(...listRows(status));
+          else for (const row of listRows(status)) rows.push(row);
         }
         if (options.json !== true) for (const line of aligned(rows, [0, LIST_HEADINGS.length - 1])) output.out(line);
         return EXIT_DONE;

@@ -65,9 +65,9 @@ export async function checkListener(
       );
     }
     const nodes = [...(seen?.nodes ?? [])].sort(([a], [b]) => a - b);
-    const groups: KafkaGroup[] = [];
-    for (const [nodeId, address] of nodes) groups.push(...(await visitNode(listener, nodeId, address, findings)));
-    const readers = await checkReaders(settings, groups, access, findings);
+    const groups: (readonly KafkaGroup[])[] = [];
+    for (const [nodeId, address] of nodes) groups.push(await visitNode(listener, nodeId, address, findings));
+    const readers = await checkReaders(settings, groups.flat(), access, findings);
     if (seen !== undefined) {
       for (const topic of new Set(readers.flatMap(({ topic: name, view }) => (view === undefined ? (name ?? []) : []))))
         await checkTopic(listener, topic, findings);

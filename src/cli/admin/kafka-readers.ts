@@ -37,13 +37,14 @@ export async function checkReaders(
   const { winnow } = access;
   try {
     // A service from before views, or without a listener, has none.
-    const readers = (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? [];
-    const ofGroups = await groupReaders(stream, inKafka, readers, winnow, findings);
-    readers.push(...ofGroups);
+    const ofViews = (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? [];
+    const ofGroups = await groupReaders(stream, inKafka, ofViews, winnow, findings);
+    const readers = [...ofViews, ...ofGroups];
     // A view is the same for every client, so the client ids of a group that reads only views don't matter.
     const names = new Set(ofGroups.map(({ name }) => name));
     const guessed = inKafka.filter(({ group }) => names.has(group));
-    findings.warnings.push(...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients));
+    for (const warning of [...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients)])
+      findings.warnings.push(warning);
     for (const { client_id, topic } of (await summaryOf(access))?.unknown_readers ?? []) {
       findings.problems.push(
         `Client "${client_id}" waits for ${topic}, because its group is unknown. Let it read a view. Or list it in kafka.clients, which takes patterns such as "flink-*=SAVED_FILTER". If it has a group, give it a client.id of its own.`,
@@ -71,7 +72,7 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Pr
   const readers: ReaderDelivery[] = [];
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
-    if (state !== 'deleted') problems.push(...viewProblems(status));
+    if (state !== 'deleted') for (const problem of viewProblems(status)) problems.push(problem);
     else if (groups.length === 0) continue;
     else warnings.push(`View ${view} is deleted, so any consumer that still reads it waits.`);
     const delivery: Delivery = isServed(status)
@@ -129,7 +130,7 @@ async function groupReaders(
 async function groupDelivery(status: GroupStatus, filters: SavedFilters, findings: Findings): Promise<Delivery> {
   const { group, binding } = status;
   if (binding === undefined) return { receives: 'everything' };
-  findings.problems.push(...readerProblems(status, groupSubject(status)));
+  for (const problem of readerProblems(status, groupSubject(status))) findings.problems.push(problem);
   return revisionDelivery(`Group ${group}`, binding.filter_id, binding.revision, filters, findings);
 }
 

@@ -17,7 +17,9 @@ export function viewRow(status: ViewStatus): string[] {
     name,
     topic,
     groups_problem === undefined ? String(groups.length) : '-',
-    groups_problem === undefined && lags.length === groups.length && lags.length > 0 ? String(Math.max(...lags)) : '-',
+    groups_problem === undefined && lags.length === groups.length && lags.length > 0
+      ? String(lags.reduce((a, b) => Math.max(a, b)))
+      : '-',
     stateText(status),
     cut(shown(revision?.filter_text ?? '-'), FILTER_CHARACTERS_SHOWN),
   ];

@@ -75,7 +75,7 @@ async function sampleList<Answer extends RangeRead>(
       if (input.kind === 'topic' || (input.kind === 'partition' && options.from === undefined)) {
         const { log, partitions } = logOf(input);
         const ranges = await rangesOf(runner, { ...log, partitions }, {}, cliAsker(clock), NEVER);
-        tails.push(...tailsOf(sample, log, ranges, named));
+        for (const tail of tailsOf(sample, log, ranges, named)) tails.push(tail);
         continue;
       }
       const origin = input.kind === 'partition' ? { ...named, partition: input.place.partition_id } : named;

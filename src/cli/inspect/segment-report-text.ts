@@ -27,7 +27,7 @@ export function segmentReportLines(report: SegmentReport): string[] {
   if (report.torn_bytes !== undefined) {
     lines.push(row('torn tail', `${grouped(report.torn_bytes)} bytes of an unfinished frame at the end`));
   }
-  lines.push(...damageLines(report));
+  for (const line of damageLines(report)) lines.push(line);
   return lines;
 }
 
@@ -92,7 +92,9 @@ function frameLines({ listed }: SegmentReport): string[] {
     `${frame.header_bytes}`,
     frame.timestamp ?? '–',
   ]);
-  const widths = titles.map((title, column) => Math.max(title.length, ...cells.map((line) => line[column]!.length)));
+  const widths = titles.map((title, column) =>
+    cells.reduce((width, line) => Math.max(width, line[column]!.length), title.length),
+  );
   const lines = [titles, ...cells].map((line) => line.map((cell, column) => cell.padStart(widths[column]!)).join('  '));
   return ['', ...lines, ''];
 }

@@ -7,14 +7,14 @@ export const FILTER_NAME_BYTES_MAX = 128;
 export const FILTER_DESCRIPTION_BYTES_MAX = 1024;
 
 /**
- * The default limits of a catalog, where 0 means no limit (docs/contract/catalog.md §2). 1,024 definitions with 256
- * revisions each could have 2 GiB of canonical text, so the bytes have a limit of their own.
+ * The default limits of a catalog, where 0 means no limit (docs/contract/catalog.md §2). They leave room for 10,000
+ * groups with a filter each. Their revisions could have gigabytes of text, so the bytes have a limit of their own.
  */
 export const CATALOG_LIMITS = {
-  definitions: 1024,
+  definitions: 16_384,
   tombstones: 4096,
   revisions_per_filter: 256,
-  group_identities: 4096,
+  group_identities: 16_384,
   revision_bytes: 64 * MIB,
 } as const;
 
@@ -22,7 +22,7 @@ export const CATALOG_LIMITS = {
 export const OUTCOMES_CACHED = 256;
 
 /**
- * How many filter ids a new epoch skips. The least is 16 times a full default catalog, so it passes the ids that were
+ * How many filter ids a new epoch skips. The least is a full default catalog, so it passes the ids that were
  * lost. The most leaves room in 32 bits for about 8,000 epochs that save a filter.
  */
 export const ID_GAP_MIN = 2 ** 14;

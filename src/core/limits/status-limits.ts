@@ -16,6 +16,9 @@ export const SCRAPE_WAIT_MS = 2000;
 /** After measuring for a scrape, the service rests this many times as long. That leaves it a tenth of one worker. */
 export const SCRAPE_REST_FACTOR = 9;
 
+/** Figures are withdrawn when the next ones are this late. Prometheus keeps a sample for as long. */
+export const SCRAPE_OVERDUE_MS = 300_000;
+
 /** The partitions of groups that get series. Each has up to five, so they add about 250 KB to a scrape. */
 export const PARTITION_LABELS_MAX = 512;
 
@@ -26,7 +29,7 @@ export const FAULT_CHECK_MS = 2000;
 export const PLACE_REPEAT_MS = 600_000;
 
 /** The notes that a replica remembers or queues: four for each group of a full catalog. A dropped one comes again. */
-export const NOTES_KEPT = 16_384;
+export const NOTES_KEPT = 65_536;
 
 /** The notes in one transaction. Acknowledgments wait behind it, so it must take only a few milliseconds. */
 export const NOTES_PER_WRITE = 64;

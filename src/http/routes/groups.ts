@@ -50,8 +50,6 @@ interface GroupFilter {
   readonly revision: Revision;
 }
 
-const NAMES = ['stream', 'topic', 'group'] as const;
-
 const { BINDING, FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, groupExample, PAST_GROUP_EXAMPLE } = example;
 const BOUND_GROUP = { ...groupExample(GROUP_EXAMPLE, 1, 2, 3), binding: BINDING };
 const GROUP_REPLY = { description: 'The group.', schema: { ...GroupObjectSchema, $id: 'Group' }, example: BOUND_GROUP };
@@ -307,8 +305,7 @@ async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | k
   await groupMonitor?.saved();
   const groups: GroupStatus[] = [];
   let lastId: number | undefined;
-  for await (const { group, identity } of progress.groups(before_id)) {
-    if (NAMES.some((name) => (query[name] ?? group[name]) !== group[name])) continue;
+  for await (const { group, identity } of progress.groups(before_id, query)) {
     if (caller !== undefined && !mayDo(caller, 'source:read', group)) continue;
     const isOver = groups.length === page_size || gone.aborted || clock.nowMs() > arrivedAtMs + STATUS_LIST_MS;
     if (isOver && lastId !== undefined) return { groups, next_before_id: lastId };

@@ -1,5 +1,5 @@
 /**
- * A mock cluster that has topics and their settings, but no records or groups: enough to manage views. Node 0 is the
+ * A mock cluster that has topics and their settings, but no records or group members: enough to manage views. Node 0 is the
  * controller, and only it takes changes, as with ZooKeeper. The last node leads every partition.
  */
 import { randomBytes } from 'node:crypto';
@@ -9,7 +9,7 @@ import * as admin from '../../../src/kafka/protocol/admin-messages.js';
 import { type ApiName, APIS_BY_KEY, headerVersions } from '../../../src/kafka/protocol/apis.js';
 import type { Messages } from '../../../src/kafka/protocol/declare.js';
 import type { Given } from '../../../src/kafka/protocol/fields.js';
-import { LIST_GROUPS } from '../../../src/kafka/protocol/group-messages.js';
+import * as groups from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
 
 export interface MockTopic {
@@ -31,6 +31,8 @@ const [NO_TOPIC, INVALID_TOPIC, FORBIDDEN, EXISTS, ENOUGH_PARTITIONS, NOT_CONTRO
 
 export class AdminBroker {
   readonly topics = new Map<string, MockTopic>();
+  /** For each group, the topic on all of whose partitions it has committed offset 1. */
+  readonly commits = new Map<string, string>();
   /** The requests that the login may not make. */
   readonly denied = new Set<ApiName>();
   readonly asked: ApiName[] = [];
@@ -49,6 +51,7 @@ export class AdminBroker {
   static async start(nodes = 1): Promise<AdminBroker> {
     const broker = new AdminBroker();
     broker.declareReads();
+    broker.declareGroups();
     broker.declareChanges();
     for (let node = 0; node < nodes; node += 1) {
       const server = createServer((socket) => broker.serve(socket, node));
@@ -86,7 +89,6 @@ export class AdminBroker {
   private declareReads(): void {
     const leaderId = (): number => this.ports.length - 1;
     this.on(messages.API_VERSIONS, () => ({ apis: [...APIS_BY_KEY.values()] }));
-    this.on(LIST_GROUPS, () => ({}));
     this.on(messages.METADATA, ({ topics, createsTopics }, node) => ({
       brokers: this.ports.map((port, nodeId) => ({ nodeId, host: '127.0.0.1', port })),
       controllerId: 0,
@@ -127,6 +129,25 @@ export class AdminBroker {
         };
       }),
     }));
+  }
+
+  private declareGroups(): void {
+    const commitsOf = (group: string) => {
+      const name = this.commits.get(group);
+      if (name === undefined) return [];
+      const length = this.topics.get(name)!.partitions;
+      const commit = { offset: 1n, leaderEpoch: -1, metadata: null, error: 0 };
+      return [{ name, partitions: { decode: () => Array.from({ length }, (_, index) => ({ ...commit, index })) } }];
+    };
+    this.on(groups.LIST_GROUPS, (_, node) => ({
+      groups: node === 0 ? [...this.commits.keys()].map((group) => ({ group })) : [],
+    }));
+    this.on(groups.FIND_COORDINATOR, () => ({ nodeId: 0, host: '127.0.0.1', port: this.ports[0]! }));
+    this.on(groups.COMMITS, (asked) => ({
+      groups: asked.groups.map(({ group }) => ({ group, topics: commitsOf(group) })),
+    }));
+    this.on(groups.DESCRIBE_GROUPS, (asked) => ({ groups: asked.groups.map((group) => ({ group })) }));
+    this.on(groups.CONSUMER_GROUP_DESCRIBE, (asked) => ({ groups: asked.groups.map((group) => ({ group })) }));
   }
 
   private declareChanges(): void {
