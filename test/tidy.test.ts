@@ -406,6 +406,13 @@ describe('the files', () => {
         where: product.filter(({ path }) => path !== 'src/core/clock.ts'),
         why: 'the clocks are in core/clock.ts',
       },
+      {
+        pattern: /\b(Math\.(max|min)\([^()]*|(push|unshift)\(\s*)(?<!\[)\.\.\./,
+        where: source.filter(({ path }) =>
+          /^src\/(cli\/(admin|apply|browse|terminal)|client|http|kafka|metrics|run|views)/.test(path),
+        ),
+        why: 'lists here grow with an installation, and a call with 125,000 arguments overflows the stack',
+      },
       { pattern: /catch\s*(\([^)]*\))?\s*\{\s*\}/, where: product, why: 'no error is swallowed' },
       {
         pattern: /\bprocess\.|\bsetTimeout\b|\bsetInterval\b|\bMath\.random\b/,

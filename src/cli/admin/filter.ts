@@ -253,7 +253,7 @@ async function dropFilter(
 /** One row for each group or view that runs the filter, or each group that its drop released. */
 function groupMembers({ state, groups = [], group_count = 0, views = [], view_count = 0 }: FilterObject): Member[] {
   const names = groups.map(({ stream, topic, group }) => `${stream}/${topic}/${group}`);
-  names.push(...views.map(({ name }) => `view ${name}`));
+  for (const { name } of views) names.push(`view ${name}`);
   if (group_count + view_count > names.length) names.push(`${group_count + view_count - names.length} not listed`);
   return names.map((name) => [state === 'dropped' ? 'released' : 'used by', name]);
 }

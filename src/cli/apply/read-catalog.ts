@@ -84,7 +84,7 @@ async function everyGroup({ connection }: ServiceAccess): Promise<GroupFilterLis
   do {
     const path = `/v1/group-filters${queryText({ page_size: LIST_PAGE_MAX, before_id })}`;
     const page: GroupFilterList = await connection.askAgain({ path });
-    groups.push(...page.groups);
+    for (const group of page.groups) groups.push(group);
     before_id = page.next_before_id;
   } while (before_id !== undefined);
   return groups;

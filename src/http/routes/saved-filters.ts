@@ -247,7 +247,7 @@ async function visibleFilters({ trace: { caller }, catalog }: Call, query: ListQ
   let before = query;
   do {
     page = await catalog().listFilters(before);
-    seen.push(...page.filter((one) => caller === undefined || mayDo(caller, 'filter:read', ownerKey(one))));
+    for (const one of page) if (caller === undefined || mayDo(caller, 'filter:read', ownerKey(one))) seen.push(one);
     if (page.length < before.page_size) break;
     // Switch to the largest page size. Otherwise a caller who sees few filters could cause thousands of queries.
     before = { ...query, page_size: LIST_PAGE_MAX, before_id: page.at(-1)!.id };

@@ -1,0 +1,45 @@
+/** A gauge of groups or views is there only while it is measured, since 0 or an old value would look like good news. */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Refusal } from '../../src/core/error-codes.js';
+import { SCRAPE_OVERDUE_MS, SCRAPE_WAIT_MS } from '../../src/core/limits/status-limits.js';
+import type { AppOptions } from '../../src/http/app-options.js';
+import { GroupGauges } from '../../src/http/group-gauges.js';
+import { Metrics } from '../../src/metrics/metrics.js';
+
+const FIGURES = ['ok', 'stuck', 'unmeasured'].map((state) => `groups{state="${state}"} 0`);
+
+it('figures are absent before the first round, after one that failed, and when the next is overdue', async () => {
+  const metrics = new Metrics('0.1.0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 1 }));
+  let nowMs = 0;
+  let answer: () => Promise<never[]>;
+  const groups = async function* () {
+    yield* await answer();
+  };
+  const gauges = new GroupGauges({
+    metrics,
+    catalog: { progress: { groups } },
+    clock: { nowMs: () => nowMs },
+    runner: () => ({ stopped: new AbortController().signal }),
+  } as unknown as AppOptions);
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const scrapeAt = async (atMs: number): Promise<string[]> => {
+    nowMs = atMs;
+    await Promise.all([gauges.refresh(), vi.advanceTimersByTimeAsync(SCRAPE_WAIT_MS)]);
+    return (await metrics.exposition()).match(/(?<=^winnow_)(group|view|column_b[ly]).*/gm) ?? [];
+  };
+  const down = () => Promise.reject(new Refusal({ code: 'catalog_unavailable', detail: 'It is down.' }));
+  const measured = (age: number) => [...FIGURES, 'group_partitions_omitted 0', `group_status_age_seconds ${age}`];
+
+  answer = down;
+  expect(await scrapeAt(0)).toEqual([]);
+  answer = async () => [];
+  expect(await scrapeAt(1000)).toEqual(measured(0));
+  answer = down;
+  expect(await scrapeAt(4000)).toEqual(['group_status_age_seconds 3']);
+  answer = async () => [];
+  expect(await scrapeAt(5000)).toEqual(measured(0));
+  answer = () => new Promise(() => undefined);
+  expect(await scrapeAt(5000 + SCRAPE_OVERDUE_MS)).toEqual(measured(300));
+  expect(await scrapeAt(6000 + SCRAPE_OVERDUE_MS)).toEqual(['group_status_age_seconds 301']);
+});
