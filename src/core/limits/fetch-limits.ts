@@ -19,7 +19,7 @@ export const STOPS_AGE_MS_MAX = 60_000;
 export const VIEW_STOP_HELD_MS = 10_000;
 
 /** The groups whose stops and counts are kept in memory: those of a full catalog. */
-export const LISTENER_GROUPS_KEPT = 4096;
+export const LISTENER_GROUPS_KEPT = 16_384;
 
 /** The groups that get series. Each has six, so they add about 150 KB to a scrape. */
 export const LISTENER_GROUP_LABELS_MAX = 256;
