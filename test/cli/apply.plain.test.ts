@@ -6,9 +6,10 @@ import type { Catalog } from '../../src/catalog/catalog.js';
 import { Winnow } from '../../src/client/winnow.js';
 import { ACTIONS } from '../../src/config/permission.js';
 import { newCatalog } from '../support/catalog/catalog.js';
-import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
-import { serviceWith, stopServices, type TestService } from '../support/http-service.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
+import { longTest } from '../support/long-test.js';
 import { randomExpression } from '../support/random/random-expressions.js';
 import { randomFilter } from '../support/random/random-filter.js';
 import { randomIiiFilter } from '../support/random/random-iii-filter.js';
@@ -21,6 +22,7 @@ const ALL = ACTIONS.map((action) => `${action}:*/*/*`).join(' ');
 const GRANTS = {
   ops: ALL,
   ci: 'filter:read:*/*/*',
+  view: 'filter:read:kafka/v/*',
   team: 'filter:read:s/*/*',
   denied: `${ALL} deny:filter:read:s/t/g`,
 };
@@ -146,44 +148,48 @@ it('exports the file that was applied, and changes nothing the second time, even
   expect(await catalog.position()).toBe(position);
 });
 
-it('carries random catalogs in all dialects to an empty one', async () => {
-  const random = new Seeded(fuzzSeed(29));
-  const writers = { cel: randomExpression, laser: randomFilter, net: randomNetFilter, iii: randomIiiFilter };
-  const definition = () => {
-    const dialect = random.pick(['cel', 'laser', 'net', 'iii'] as const);
-    const policy = dialect !== 'laser' && { fault_policy: random.pick(['stop', 'pass', 'drop'] as const) };
-    const validate = random.next() < 0.5 && { validate: random.pick(['all', 'candidates'] as const) };
-    return { dialect, filter: writers[dialect](random), ...policy, ...validate };
-  };
-  const odd = () => Array.from({ length: 3 }, () => random.pick([...`a.'"\\ é🛰\n\x7f\u202e/%#`, "'''"])).join('');
-  const unlessInvalid = (error: { code: string }) => expect(error.code).toMatch(/invalid_request|unsupported/);
-  const selections = async () => {
-    const all = [];
-    for await (const { group: key } of catalog.progress.groups()) {
-      const { digest, options, beside } = (await catalog.progress.of(key))!.revision ?? {};
-      all.push(JSON.stringify([key.group, digest, options, beside]));
+it(
+  'carries random catalogs in all dialects to an empty one',
+  async () => {
+    const random = new Seeded(fuzzSeed(29));
+    const writers = { cel: randomExpression, laser: randomFilter, net: randomNetFilter, iii: randomIiiFilter };
+    const definition = () => {
+      const dialect = random.pick(['cel', 'laser', 'net', 'iii'] as const);
+      const policy = dialect !== 'laser' && { fault_policy: random.pick(['stop', 'pass', 'drop'] as const) };
+      const validate = random.next() < 0.5 && { validate: random.pick(['all', 'candidates'] as const) };
+      return { dialect, filter: writers[dialect](random), ...policy, ...validate };
+    };
+    const odd = () => Array.from({ length: 3 }, () => random.pick([...`a.'"\\ é🛰\n\x7f\u202e/%#`, "'''"])).join('');
+    const unlessInvalid = (error: { code: string }) => expect(error.code).toMatch(/invalid_request|unsupported/);
+    const selections = async () => {
+      const all = [];
+      for await (const { group: key } of catalog.progress.groups()) {
+        const { digest, options, beside } = (await catalog.progress.of(key))!.revision ?? {};
+        all.push(JSON.stringify([key.group, digest, options, beside]));
+      }
+      return all.sort();
+    };
+    for (let round = 0; round < fuzzScale(20, 200); round++) {
+      await startOver();
+      for (let at = 0; at < 4; at++) {
+        await group(odd()).filter().configure(definition(), { create: true, replace: true }).catch(unlessInvalid);
+        await winnow.view(`v${at}`).create('orders', definition()).catch(unlessInvalid);
+        const saved = await winnow.filters
+          .register({ name: `f.${at}`, description: odd(), ...definition() })
+          .catch(unlessInvalid);
+        if (!saved) continue;
+        await group(odd()).filter().configureWith(saved.id, 1, { create: true, replace: true });
+        if (at % 2 === 0) await winnow.filters.revise(saved.id, 1, definition()).catch(unlessInvalid);
+      }
+      const [text, before] = [await exportText(), await selections()];
+      await startOver();
+      await applied(text);
+      expect([await exportText(), await selections()]).toEqual([text, before]);
+      expect(await applied(text)).toBe('No changes.\n');
     }
-    return all.sort();
-  };
-  for (let round = 0; round < fuzzScale(40); round++) {
-    await startOver();
-    for (let at = 0; at < 4; at++) {
-      await group(odd()).filter().configure(definition(), { create: true, replace: true }).catch(unlessInvalid);
-      await winnow.view(`v${at}`).create('orders', definition()).catch(unlessInvalid);
-      const saved = await winnow.filters
-        .register({ name: `f.${at}`, description: odd(), ...definition() })
-        .catch(unlessInvalid);
-      if (!saved) continue;
-      await group(odd()).filter().configureWith(saved.id, 1, { create: true, replace: true });
-      if (at % 2 === 0) await winnow.filters.revise(saved.id, 1, definition()).catch(unlessInvalid);
-    }
-    const [text, before] = [await exportText(), await selections()];
-    await startOver();
-    await applied(text);
-    expect([await exportText(), await selections()]).toEqual([text, before]);
-    expect(await applied(text)).toBe('No changes.\n');
-  }
-}, 240_000);
+  },
+  FUZZ_SUITE.timeout,
+);
 
 it('takes another spelling of a filter, and a validate that a policy overrides, for no change', async () => {
   const text = `${own('g', 'a==1 // why')}fault_policy = "pass"\nvalidate = "candidates"\n`;
@@ -330,7 +336,13 @@ it('exports nothing rather than a part, to a narrow key or from a service withou
   });
 });
 
-it('reads more groups than a page holds', async () => {
+it("tells whether a base exists only to a key that may read the base's filters", async () => {
+  const headers = { authorization: 'Bearer view' };
+  const { status } = await ask(service, { path: '/v1/views/v/check', headers, body: '{"topic":"orders"}' });
+  expect(status).toBe(403);
+});
+
+longTest('reads more groups than a page holds', async () => {
   const names = Array.from({ length: 201 }, (_, at) => `g${1000 + at}`);
   for (const [at, name] of names.entries()) {
     const mutation = {
