@@ -181,7 +181,7 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
       ? [
           JSON.stringify({
             ...group,
-            validate,
+            validate: validate === 'all' ? undefined : validate,
             examined: status?.examined,
             left_out: status?.left_out,
             unvalidated: status?.unvalidated,
