@@ -4,10 +4,12 @@
  */
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { BrokerConnection } from '../../src/kafka/client/connection.js';
 import { chunkOf } from '../../src/kafka/client/log-chunk.js';
 import { batchesFrom, OUTLINE, topicsNamed } from '../../src/kafka/client/questions.js';
+import { METADATA } from '../../src/kafka/protocol/messages.js';
 import { fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { RawWriter } from '../support/kafka/raw-writer.js';
 import { Seeded } from '../support/random/seeded.js';
@@ -73,6 +75,21 @@ describe('a connection', () => {
     connection.closeWhenIdle();
     expect(await asked).toBe(7);
     expect(connection.isUsable).toBe(false);
+  });
+
+  it("adds a quota's wait to the time that it allows", async () => {
+    const throttled = framed(2, new RawWriter().noTags().raw(METADATA.reply.write({ throttleMs: 50_000 }, 12)));
+    const address = await serverOf(versions(), throttled, new Uint8Array(0));
+    const connection = await BrokerConnection.open(address, NO_LOGIN);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
+    const clock = vi.spyOn(PROCESS_CLOCK, 'nowMs').mockImplementation(() => Date.now());
+    onTestFinished(() => void (vi.useRealTimers(), clock.mockRestore()));
+    await connection.ask(OUTLINE);
+    const asked = connection.ask(OUTLINE);
+    vi.advanceTimersByTime(79_999);
+    expect(connection.isUsable).toBe(true);
+    vi.advanceTimersByTime(1);
+    await expect(asked).rejects.toThrow("doesn't answer");
   });
 
   it('fails all requests that wait when one reply is broken', async () => {

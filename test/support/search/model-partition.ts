@@ -27,11 +27,26 @@ export class ModelPartition {
   readonly aborted: { producerId: bigint; firstOffset: number; lastOffset: number }[] = [];
   start = 0;
   end = 0;
+  /** The first offset of each leader epoch that the log has. */
+  readonly epochs = [{ epoch: 0, first: 0 }];
   private folder: string | undefined;
   private written = 0;
 
   get records(): ModelRecord[] {
     return this.batches.flatMap(({ records }) => records).filter(({ offset }) => offset >= this.start);
+  }
+
+  get epoch(): number {
+    return this.epochs.at(-1)!.epoch;
+  }
+
+  /** Elects a leader whose log ends at `end`, between two batches. It knows no epoch that began later. */
+  elect(end = this.end): this {
+    const epoch = this.epoch + 1;
+    while (this.epochs.length > 0 && this.epochs.at(-1)!.first >= end) this.epochs.pop();
+    while ((this.batches.at(-1)?.first ?? -1) >= end) this.batches.pop();
+    this.epochs.push({ epoch, first: (this.end = end) });
+    return this;
   }
 
   /** Appends one batch. `gap` offsets before a record were compacted away. */
@@ -49,6 +64,7 @@ export class ModelPartition {
       35,
       BigInt(Math.max(...given.map(({ timeMs }) => timeMs))),
     );
+    new DataView(bytes.buffer, bytes.byteOffset).setInt32(12, this.epoch);
     this.batches.push({
       first,
       last: this.end - 1,
@@ -64,6 +80,7 @@ export class ModelPartition {
       producerId,
       attributes: TRANSACTIONAL | CONTROL,
     });
+    new DataView(control.buffer, control.byteOffset).setInt32(12, this.epoch);
     this.batches.push({ first: last, last, bytes: control, records: [] });
     if (ending === 'abort') this.aborted.push({ producerId, firstOffset: first, lastOffset: last });
     return this;

@@ -6,7 +6,7 @@ import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { BrokerFault } from '../../../src/kafka/client/broker-fault.js';
 import { LOG_END, LOG_START } from '../../../src/kafka/client/questions.js';
-import { FETCH, LIST_OFFSETS, METADATA } from '../../../src/kafka/protocol/messages.js';
+import { FETCH, LIST_OFFSETS, METADATA, OFFSET_FOR_LEADER_EPOCH } from '../../../src/kafka/protocol/messages.js';
 import { loadModules } from '../../../src/pool/modules.js';
 import { ScanPool } from '../../../src/pool/scan-pool.js';
 import { NO_METRICS } from '../../../src/run/run-metrics.js';
@@ -114,7 +114,10 @@ export class SearchStage {
 
   private answer(name: string, body: Buffer, version: number): Uint8Array {
     if (name === 'Metadata') {
-      const partitions = { decode: () => this.partitions.map((_, index) => ({ index, leaderId: 1 + (index % 2) })) };
+      const partitions = {
+        decode: () =>
+          this.partitions.map(({ epoch }, index) => ({ index, leaderId: 1 + (index % 2), leaderEpoch: epoch })),
+      };
       const asked = METADATA.request.read(body, version).topics!;
       const topics = asked.map((topic) => ({ name: topic.name, id: this.topicId, partitions }));
       const brokers = [1, 2].map((nodeId) => ({ nodeId, host: 'broker.invalid', port: nodeId }));
@@ -130,9 +133,19 @@ export class SearchStage {
       });
       return LIST_OFFSETS.reply.write({ topics: [{ partitions }] }, version);
     }
+    if (name === 'OffsetForLeaderEpoch') {
+      const { index, epoch: asked } = OFFSET_FOR_LEADER_EPOCH.request.read(body, version).topics[0]!.partitions[0]!;
+      const { epochs } = this.partitions[index]!;
+      const epoch = epochs.findLast((one) => one.epoch <= asked)?.epoch ?? asked;
+      const partitions = [{ index, epoch, endOffset: BigInt(epochs.find((one) => one.epoch > asked)!.first) }];
+      return OFFSET_FOR_LEADER_EPOCH.reply.write({ topics: [{ partitions }] }, version);
+    }
     this.onFetch();
-    const { index, offset, bytesMax } = FETCH.request.read(body, version).topics[0]!.partitions[0]!;
-    const partitions = [{ index, ...this.fetch(this.partitions[index]!, Number(offset), bytesMax) }];
+    const { index, offset, bytesMax, leaderEpoch } = FETCH.request.read(body, version).topics[0]!.partitions[0]!;
+    const log = this.partitions[index]!;
+    const partitions = [
+      { index, ...(leaderEpoch < log.epoch ? { error: 74 } : this.fetch(log, Number(offset), bytesMax)) },
+    ];
     return FETCH.reply.write({ topics: [{ id: this.topicId, partitions }] }, version);
   }
 

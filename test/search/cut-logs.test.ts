@@ -1,0 +1,117 @@
+/** Scans and searches of a broker's log whose leader changes (docs/contract/logs.md §3 "Leader epochs"). */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { PROCESS_CLOCK } from '../../src/core/clock.js';
+import { areOfTwoLogs } from '../../src/core/log-identity.js';
+import { checkStoredOffset } from '../../src/core/same-log.js';
+import type { SearchQuery } from '../../src/search/query.js';
+import { scanPage } from '../../src/run/scan-page.js';
+import type { StartInput } from '../../src/wire/scan-request.js';
+import { ModelPartition } from '../support/search/model-partition.js';
+import { cel, SearchStage } from '../support/search/search-stage.js';
+
+let stage: SearchStage;
+
+beforeAll(async () => void (stage = await SearchStage.start()));
+afterAll(() => stage.close());
+
+const filter = cel('true');
+const cutAt = (offset: number) => ({ code: 'source_changed', detail: expect.stringContaining(`at offset ${offset}`) });
+
+/** Appends a batch for each record. */
+function grow(partition: ModelPartition, count: number, bytes = 0): ModelPartition {
+  for (let n = 0; n < count; n++) partition.append([{ timeMs: 2000, value: `{"text":"${'x'.repeat(bytes)}"}` }]);
+  return partition;
+}
+
+function scan({ source }: SearchQuery['log'], start: StartInput, count = 100) {
+  const filters = [{ id: 'f', ...filter }];
+  const request = { v: 1, source, broker: 'main', partition_id: 0, filters, start, count, reply: 'offsets' } as const;
+  const asker = { shard: 'default', arrivedAtMs: PROCESS_CLOCK.nowMs(), requestId: 'test' };
+  return scanPage(stage.runtime.runner, { request }, asker, new AbortController().signal);
+}
+
+describe('a scan', () => {
+  it('is refused only if it had passed the cut, also after a page without records', async () => {
+    const partition = grow(new ModelPartition(), 6);
+    const log = stage.topic([partition]);
+    const [before, past] = [await scan(log, 'first', 4), await scan(log, 'first')];
+    const idle = await scan(log, { continue: past.continuation });
+    grow(partition.elect(4), 3);
+    for (const { continuation } of [past, idle])
+      await expect(scan(log, { continue: continuation })).rejects.toMatchObject({ problem: cutAt(4) });
+    expect((await scan(log, { continue: before.continuation })).offsets).toEqual([4, 5, 6]);
+  });
+
+  it('goes on through ordinary changes of leader, and asks about epochs only after one', async () => {
+    const partition = grow(new ModelPartition(), 2);
+    const log = stage.topic([partition]);
+    const { continuation } = await scan(log, { continue: (await scan(log, 'first', 1)).continuation });
+    expect(stage.asked).not.toContain('OffsetForLeaderEpoch 1');
+    grow(grow(partition.elect().elect(), 1).elect(), 1);
+    const page = await scan(log, { continue: continuation }, 1);
+    expect(page).toMatchObject({ offsets: [2], log_identity: expect.stringMatching(/\/2@2$/) });
+  });
+
+  it('is refused if the new leader never saw its epoch', async () => {
+    const partition = grow(grow(new ModelPartition(), 2).elect(), 2);
+    const log = stage.topic([partition]);
+    const { continuation } = await scan(log, 'first');
+    grow(partition.elect(2), 5);
+    await expect(scan(log, { continue: continuation })).rejects.toMatchObject({ problem: cutAt(2) });
+  });
+
+  it('notices a cut between two of its fetches', async () => {
+    const partition = grow(new ModelPartition(), 5, 30_000);
+    const log = stage.topic([partition]);
+    let fetches = 0;
+    stage.onFetch = () => void ((fetches += 1) === 2 && grow(partition.elect(1), 5));
+    await expect(scan(log, 'first')).rejects.toMatchObject({ problem: cutAt(1) });
+  });
+});
+
+describe('a search', () => {
+  it.each(['oldest', 'newest'] as const)('is told of a cut when it goes on: %s', async (order) => {
+    const partition = grow(new ModelPartition(), 6);
+    const query = { log: stage.topic([partition]), filter, order };
+    const { continuation } = (await stage.search({ ...query, limit: 4 })).end;
+    partition.elect();
+    expect((await stage.search({ ...query, continuation })).records).toHaveLength(2);
+    grow(partition.elect(3), 5);
+    expect(await stage.search({ ...query, continuation })).toMatchObject({ problems: [{ problem: cutAt(3) }] });
+  });
+
+  it.each([1, 9])('that follows is told of a cut, after which %i records came', async (count) => {
+    const partition = grow(new ModelPartition(), 6);
+    const { problems, end } = await stage.search(
+      { log: stage.topic([partition]), filter, follow: true },
+      ({ kind }) => {
+        if (kind === 'records' && partition.epoch === 0) grow(partition.elect(3), count);
+      },
+    );
+    expect(problems).toMatchObject([{ problem: cutAt(3) }]);
+    expect(end.isComplete).toBe(false);
+  });
+});
+
+describe('a stored offset', () => {
+  const log = { topicId: 'a', epochEnds: [{ asked: 1, epoch: 1, end: 10 }] };
+  const check = (offset: number, log_identity: string) => () =>
+    checkStoredOffset(log, { offset, log_identity }, 'g', '');
+
+  it('past the cut is refused with the offset to read from', () => {
+    expect(check(10, 'kafka=a/1@15')).toThrow('Offset 10 is the first');
+  });
+
+  it('fits if it is before the cut, or its identity is from an earlier page or release', () => {
+    for (const fits of [check(9, 'kafka=a/1@15'), check(20, 'kafka=a/1@9'), check(20, 'kafka=a')])
+      expect(fits).not.toThrow();
+  });
+
+  it('belongs to the same log in another epoch, and after the broker has given the topic an id', () => {
+    expect(['kafka=a/2@9', 'kafka=/1@5', 'kafka=b/1@5'].map((one) => areOfTwoLogs('kafka=a/1@5', one))).toEqual([
+      false,
+      false,
+      true,
+    ]);
+  });
+});
