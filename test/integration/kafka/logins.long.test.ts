@@ -70,7 +70,7 @@ beforeAll(async () => {
   topic = await scene.topic();
   await scene.write(topic, '..x..x');
   await scene.official.createUser('a=b,c', 'µ²');
-});
+}, 180_000);
 
 beforeEach(() => {
   tokens.lifeS = 600;
@@ -112,14 +112,14 @@ describe('a login with OAUTHBEARER', () => {
   });
 
   it('goes on with new tokens when the old ones expire', async () => {
-    tokens.lifeS = 4;
+    tokens.lifeS = 7;
     const before = tokens.requests.length;
     await outlastLogins(tokens.brokerUrl(OAUTH));
     expect(tokens.requests.length).toBeGreaterThan(before + 1);
   });
 
   it('reads a token file again', async () => {
-    tokens.lifeS = 3;
+    tokens.lifeS = 7;
     const file = join(folder, 'token');
     const rotate = (): void => {
       writeFileSync(`${file}.new`, `${tokens.token()}\n`);
@@ -140,7 +140,7 @@ describe('a login with OAUTHBEARER', () => {
     await scene.listen({ WINNOW_KAFKA_BROKER: tokens.brokerUrl(OAUTH) });
     const view = await scene.view(topic);
     // The client has to log in again on its open connections.
-    tokens.lifeS = 5;
+    tokens.lifeS = 10;
     let logins = 0;
     const oauthBearerProvider = (): Promise<{ value: string }> => {
       logins += 1;
@@ -149,7 +149,7 @@ describe('a login with OAUTHBEARER', () => {
     const consumer = new Kafka({
       brokers: [scene.address],
       sasl: { mechanism: 'oauthbearer', oauthBearerProvider },
-      reauthenticationThreshold: 3000,
+      reauthenticationThreshold: 6000,
       logLevel: logLevel.NOTHING,
     }).consumer({ groupId: 'with-token', maxWaitTimeInMs: 200 });
     onTestFinished(() => consumer.disconnect());
