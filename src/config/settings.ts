@@ -30,6 +30,7 @@ import {
   REPLY_FLUSH_MS_MAX,
   REQUEST_ARRIVAL_MS_MAX,
 } from '../core/limits/service-limits.js';
+import { readAllowedHosts } from './allowed-hosts.js';
 import { FILE_OPTIONS, readBrokerUrl } from './broker-url.js';
 import { API_KEYS_MAX, type GrantPattern, readApiKeys, readPattern } from './grant.js';
 import {
@@ -62,6 +63,10 @@ export const SETTINGS = {
   http: {
     host: text('127.0.0.1', { doc: 'Address to listen on. Anything but loopback needs [access control](access.md).' }),
     port: integer(7373, { min: 0, max: 65_535, doc: 'Port to listen on. 0 picks a free one.' }),
+    allowed_hosts: list(readAllowedHosts, {
+      range: '`NAME`, `NAME:PORT`, `*.DOMAIN`',
+      doc: 'Names under which [browsers](access.md) may reach the service, besides `localhost` and its addresses.',
+    }),
     json_body_max: size('8 MiB', { min: '1 KiB', max: JSON_BODY_BYTES_MAX, doc: 'Largest JSON body.' }),
     msgpack_body_max: size('65 MiB', { min: '1 KiB', max: MSGPACK_BODY_BYTES_MAX, doc: 'Largest MessagePack body.' }),
     headers_max: size('16 KiB', {
