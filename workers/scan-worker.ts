@@ -84,7 +84,9 @@ function replyTo(task: WorkerTask): WorkerReply<unknown> {
       return { ok: listPartition(stores, task, setup.continuationKeys, PROCESS_CLOCK, runner.cursor) };
     case 'topic':
       return {
-        ok: task.topic ? stores.partitionIds(task.store, task.topic, '/store') : stores.topics(task.store, '/store'),
+        ok: task.topic
+          ? stores.partitionIds(task.store, task.topic, '/store', task.grants)
+          : stores.topics(task.store, '/store'),
       };
     case 'schema':
       runner.compiler.schemaCache.check(task.id);

@@ -24,6 +24,8 @@ export interface Admission {
   readonly slots: FairSemaphore;
   /** Units: open searches over HTTP, each of which takes slots for its scans. When it is full, it refuses at once. */
   readonly searches: FairSemaphore;
+  /** Units: requests with a large body, other than scans and searches. A full shard waits. */
+  readonly uploads: FairSemaphore;
   /** Units: bytes of inline segments. */
   readonly inlineBytes: FairSemaphore;
   /** Units: worker tasks other than scans, running or waiting for a turn. When it is full, it refuses at once. */
@@ -47,6 +49,12 @@ export function createAdmission(caps: AdmissionCaps, onTurnsAwaited?: (waiting: 
       units: caps.scans_total,
       holdersPerShard: caps.scans_per_shard,
       queue: 0,
+    }),
+    uploads: new FairSemaphore({
+      units: caps.scans_total,
+      holdersPerShard: caps.scans_per_shard,
+      queuePerShard: ADMISSION_QUEUE_MAX,
+      queue: ADMISSION_QUEUE_MAX,
     }),
     inlineBytes: new FairSemaphore({ ...anyShard, units: caps.inline_bytes_max, queue: ADMISSION_QUEUE_MAX }),
     tasks: new FairSemaphore({ ...anyShard, units: ADMISSION_QUEUE_MAX, queue: 0 }),

@@ -7,7 +7,7 @@
 import { realpathSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join, sep } from 'node:path';
-import { type GrantPattern, isGranted } from '../config/grant.js';
+import { type GrantPattern, isGranted } from '../core/access/grant-pattern.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import type { TopicName } from '../source/files/listed-partition.js';

@@ -6,6 +6,7 @@
  * - Only what is listed is granted. An empty list means nothing, and "everything" must be written as `*`.
  * - An error gives the position of a mistake but never its text, in case an operator pasted a secret there.
  */
+import type { GrantPattern } from '../core/access/grant-pattern.js';
 import { type Permission, readPermission } from './permission.js';
 
 /**
@@ -15,14 +16,7 @@ import { type Permission, readPermission } from './permission.js';
 export const SCOPES = ['scan', 'admin', 'index'] as const;
 export type Scope = (typeof SCOPES)[number];
 
-/** One half of a pattern, split at its wildcards. For example, `a*b` is `['a', 'b']`. */
-type Parts = readonly string[];
-
-/** `HEAD/TAIL` of a stream and topic, a store and path, or a broker and topic. */
-export interface GrantPattern {
-  readonly head: Parts;
-  readonly tail: Parts;
-}
+export type { GrantPattern };
 
 export interface Grant {
   readonly scopes: readonly Scope[];
@@ -50,25 +44,6 @@ export function readPattern(text: string): GrantPattern | undefined {
     // Invalid percent-encoding.
     return undefined;
   }
-}
-
-/** True if one of the patterns matches `head` and `tail`. Each pattern takes time linear in the text. */
-export function isGranted(patterns: readonly GrantPattern[], head: string, tail: string): boolean {
-  return patterns.some((pattern) => matches(pattern.head, head) && matches(pattern.tail, tail));
-}
-
-function matches(parts: Parts, text: string): boolean {
-  const first = parts[0]!;
-  if (parts.length === 1) return text === first;
-  const last = parts.at(-1)!;
-  if (!text.startsWith(first) || !text.endsWith(last) || text.length < first.length + last.length) return false;
-  let at = first.length;
-  for (const part of parts.slice(1, -1)) {
-    const found = text.indexOf(part, at);
-    if (found < 0) return false;
-    at = found + part.length;
-  }
-  return at <= text.length - last.length;
 }
 
 /** An authenticated caller. */

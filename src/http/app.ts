@@ -14,6 +14,7 @@ import swagger from '@fastify/swagger';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, type RouteOptions } from 'fastify';
 import { Refusal, refuse, type Problem } from '../core/error-codes.js';
 import { Guard, isGuarded } from './auth/access.js';
+import { refuseForeignPage } from './auth/browsers.js';
 import type { AppOptions } from './app-options.js';
 import { addBodyReaders } from './body.js';
 import { GROUP_NAME_BYTES_MAX } from './routes/catalog-request.js';
@@ -86,6 +87,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   app.addHook('onRequest', async (request, reply) => {
     request.trace = traceOf(request, reply.raw);
     refuseBroken(request);
+    refuseForeignPage(request.headers, options.config);
     // Refuse now, to avoid reading a body that no route will use.
     if (request.is404) refuseUnknown(routes, request, reply);
     if (options.runner().stopped.aborted) {
@@ -104,10 +106,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   });
   // Handles missing files under /docs. They match a wildcard route, so the `is404` check above misses them.
   app.setNotFoundHandler((request, reply) => replyWithProblem(request, reply, NOTHING_HERE));
-  addBodyReaders(app, http, (request) => {
-    waiting.get(request.raw)?.writeContinue();
-    return options.runner().stopped;
-  });
+  addBodyReaders(app, options, (request) => waiting.get(request.raw)?.writeContinue());
   await app.register(swagger, openApiOptions(RESOURCES, options.version, isGuarded(auth)));
   const deps: RouteDeps = {
     ...options,

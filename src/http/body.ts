@@ -5,26 +5,25 @@
  * - An oversized body should get an error reply, not a closed connection. The server drains the rest afterwards.
  * - A shutdown must be able to interrupt an upload.
  * - Inline segments should be copied only once on their way to the workers.
+ *
+ * Invariant: on every route, more than a small body is read only while the request holds a slot.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Readable } from 'node:stream';
-import type { Config } from '../config/load.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import { Refusal, type Problem } from '../core/error-codes.js';
-import { SHARED_BODY_BYTES_MIN } from '../core/limits/service-limits.js';
+import { SHARED_BODY_BYTES_MIN, SMALL_BODY_BYTES_MAX } from '../core/limits/service-limits.js';
 import { readJsonBody } from '../wire/body.js';
 import { readMsgpackBody } from '../wire/msgpack-body.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
+import type { AppOptions } from './app-options.js';
 import { unsupportedMediaType } from './problem-reply.js';
 
-/**
- * Registers readers for JSON and MessagePack and removes all others. `begin` is called just before a body is read. It
- * returns a signal that aborts on shutdown.
- */
+/** Registers readers for JSON and MessagePack and removes all others. `begin` is called just before a body is read. */
 export function addBodyReaders(
   app: FastifyInstance,
-  http: Config['http'],
-  begin: (request: FastifyRequest) => AbortSignal,
+  { config: { http }, runner }: Pick<AppOptions, 'config' | 'runner'>,
+  begin: (request: FastifyRequest) => void,
 ): void {
   const readers = [
     { type: JSON_TYPE, limit: http.json_body_max, read: readJsonBody, isShared: false },
@@ -34,13 +33,30 @@ export function addBodyReaders(
   for (const { type, limit, read, isShared } of readers) {
     app.addContentTypeParser(type, async (request: FastifyRequest, body: FastifyRequest['raw']) => {
       if (isEncoded(request.headers)) throw new Refusal(unsupportedMediaType());
-      const announced = request.headers['content-length'];
-      if (announced !== undefined && Number(announced) > limit) {
-        throw new Refusal(tooLarge(limit, Number(announced)));
+      const announced = Number(request.headers['content-length'] ?? 0);
+      if (announced > limit) throw new Refusal(tooLarge(limit, announced));
+      const { trace } = request;
+      const { stopped } = runner();
+      const bytes = new BodyBytes(announced, isShared && announced >= SHARED_BODY_BYTES_MIN);
+      const admit = async (): Promise<void> => {
+        trace.slot ??= await runner().admitUpload(trace, trace.gone);
+        // The reply may have closed just after the slot was granted. Nothing else would release it then.
+        if (trace.gone.aborted) trace.slot.release();
+      };
+      if (announced > SMALL_BODY_BYTES_MAX) await admit();
+      begin(request);
+      try {
+        // A chunked body shows only now that it is large.
+        if (!(await readBody(body, bytes, Math.min(limit, SMALL_BODY_BYTES_MAX), stopped))) {
+          if (bytes.length <= limit) await admit();
+          if (bytes.length > limit || !(await readBody(body, bytes, limit, stopped)))
+            throw new Refusal(tooLarge(limit, bytes.length));
+        }
+      } finally {
+        // Drain what is left of a refused body.
+        body.resume();
       }
-      const place =
-        isShared && Number(announced) >= SHARED_BODY_BYTES_MIN ? new SharedPlace(Number(announced)) : new Chunks();
-      const whole = await readBody(body, limit, begin(request), place);
+      const whole = bytes.whole();
       // Some clients set a content type on every request, even on those without a body.
       return whole.byteLength === 0 && request.routeOptions.config.route?.mayLackBody ? undefined : read(whole);
     });
@@ -54,71 +70,58 @@ function isEncoded(headers: FastifyRequest['headers']): boolean {
   return coding.toLowerCase() !== 'identity' || (charset !== undefined && charset.toLowerCase() !== 'utf-8');
 }
 
-/** Collects the chunks of a body. */
-interface BodyPlace {
-  add(chunk: Buffer): void;
-  whole(): Uint8Array;
-}
-
-/** Keeps the chunks and concatenates them at the end. */
-class Chunks implements BodyPlace {
-  private readonly chunks: Buffer[] = [];
-
-  add(chunk: Buffer): void {
-    this.chunks.push(chunk);
-  }
-
-  whole(): Uint8Array {
-    return Buffer.concat(this.chunks);
-  }
-}
-
 /**
- * Collects a body of known length in shared memory, so that workers can read inline segments in place.
+ * Collects a body in one piece of memory. A list of chunks would cost a hundred times its bytes if they came one by one.
  *
  * The memory is allocated when the first chunk arrives, and the system maps its pages only as they are written. A
  * client that announces a large body and sends nothing therefore uses no memory.
  */
-class SharedPlace implements BodyPlace {
+class BodyBytes {
+  length = 0;
   private readonly announcedBytes: number;
-  private memory: Uint8Array | undefined;
-  private bytes = 0;
+  private readonly isShared: boolean;
+  private memory: Uint8Array = new Uint8Array(0);
 
-  constructor(announcedBytes: number) {
+  /** Workers can read inline segments in place if the memory `isShared`. A chunked body announces 0 bytes. */
+  constructor(announcedBytes: number, isShared: boolean) {
     this.announcedBytes = announcedBytes;
+    this.isShared = isShared;
   }
 
-  /** This can't overflow: the HTTP parser never delivers more than `Content-Length` bytes. */
   add(chunk: Buffer): void {
-    this.memory ??= new Uint8Array(new SharedArrayBuffer(this.announcedBytes));
-    copyBytes(chunk, this.memory, this.bytes);
-    this.bytes += chunk.byteLength;
+    const end = this.length + chunk.byteLength;
+    if (end > this.memory.byteLength) {
+      const size = Math.max(this.announcedBytes, end, 2 * this.length);
+      const larger = this.isShared ? new Uint8Array(new SharedArrayBuffer(size)) : Buffer.allocUnsafe(size);
+      larger.set(this.whole());
+      this.memory = larger;
+    }
+    copyBytes(chunk, this.memory, this.length);
+    this.length = end;
   }
 
   whole(): Uint8Array {
-    return this.memory === undefined ? new Uint8Array(0) : this.memory.subarray(0, this.bytes);
+    return this.memory.subarray(0, this.length);
   }
 }
 
 /**
- * Reads a whole body into `place`. Throws `too_large` if it exceeds `limit` (the rest is drained), `unavailable` if
- * `stopped` aborts, and `invalid_request` if the client disconnects.
+ * Reads into `bytes` until the body ends, which gives true, or has more than `limit` bytes, which pauses it. Throws
+ * `unavailable` if `stopped` aborts, and `invalid_request` if the client disconnects.
  */
-function readBody(body: Readable, limit: number, stopped: AbortSignal, place: BodyPlace): Promise<Uint8Array> {
+function readBody(body: Readable, bytes: BodyBytes, limit: number, stopped: AbortSignal): Promise<boolean> {
   return new Promise((resolve, reject) => {
-    let bytes = 0;
-    const settle = (problem: Problem | null): void => {
-      body.off('data', onData).off('end', onEnd).off('close', onClose);
+    const settle = (outcome: Problem | boolean): void => {
+      body.off('data', onData).off('end', onEnd).off('close', onClose).pause();
       stopped.removeEventListener('abort', onStop);
-      if (problem !== null) reject(new Refusal(problem));
-      else resolve(place.whole());
+      if (typeof outcome === 'boolean') resolve(outcome);
+      else reject(new Refusal(outcome));
     };
     const onData = (chunk: Buffer): void => {
-      bytes += chunk.byteLength;
-      if (bytes > limit) settle(tooLarge(limit, bytes));
-      else place.add(chunk);
+      bytes.add(chunk);
+      if (bytes.length > limit) settle(false);
     };
-    const onEnd = (): void => settle(null);
+    const onEnd = (): void => settle(true);
     const onClose = (): void =>
       settle({
         code: 'invalid_request',
@@ -126,8 +129,11 @@ function readBody(body: Readable, limit: number, stopped: AbortSignal, place: Bo
       });
     const onStop = (): void => settle({ code: 'unavailable', detail: 'The service is shutting down.' });
     if (stopped.aborted) return onStop();
+    // Either can happen while the request waits for its slot.
+    if (body.readableEnded) return onEnd();
+    if (body.destroyed) return onClose();
     stopped.addEventListener('abort', onStop, { once: true });
-    body.on('data', onData).on('end', onEnd).on('close', onClose);
+    body.on('data', onData).on('end', onEnd).on('close', onClose).resume();
   });
 }
 

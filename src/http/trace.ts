@@ -13,11 +13,11 @@ import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
 import type { Metrics } from '../metrics/metrics.js';
-import type { Asker, ScanSlot } from '../run/run-request.js';
+import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Log } from './log.js';
-import { permit, type Permit } from './auth/permissions.js';
+import { mayDo, permit, type Permit } from './auth/permissions.js';
 
 interface TraceDeps {
   readonly clock: Clock;
@@ -38,9 +38,10 @@ export class RequestTrace implements RequestAtWork {
   shard: string = DEFAULT_SHARD;
   /** The caller and its grants when the request arrived. `undefined` if authentication is off. */
   caller: Caller | undefined;
+  rights: Rights | undefined;
   /** `ok`, or the code of the problem in the reply. */
   outcome = 'ok';
-  /** A scan's admission slot. It is released when the reply closes, unless the handler has taken it over. */
+  /** The slot of a scan, a search or an upload. It is released when the reply closes, unless the handler has taken it over. */
   slot: ScanSlot | null = null;
 
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
@@ -96,6 +97,7 @@ export class RequestTrace implements RequestAtWork {
   isCalledBy(caller: Caller, now: () => Caller | undefined): void {
     this.caller = caller;
     this.callerNow = now;
+    this.rights = { stores: caller.grant.stores, consumes: (group) => mayDo(caller, 'offset:store', group) };
   }
 
   get replyState(): 'not_begun' | 'sending' | 'sent' {

@@ -1,8 +1,10 @@
 /** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
 import type { Permit } from '../admission/fair-semaphore.js';
+import type { GroupKey } from '../catalog/catalog.js';
 import type { Problem } from '../core/error-codes.js';
 import type { ReaderPlace } from '../core/same-log.js';
 import type { ReplyEncoding, ScanSpec, SegmentSpec } from '../scan/plan/spec.js';
+import type { StoreGrants } from '../source/files/links.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import type { BrokerLog } from './broker-log.js';
 import type { CheckOwner, ResolvedEntries } from './groups/policies.js';
@@ -16,8 +18,17 @@ export interface ScanSlot {
   release(): void;
 }
 
+/** What a caller with a key or token may do, where that can't be told from its request. */
+export interface Rights {
+  /** Where the links in a store may lead. */
+  readonly stores: StoreGrants;
+  /** True if the caller may store the group's offsets. Anybody else's reads leave no mark on the group. */
+  consumes(group: GroupKey): boolean;
+}
+
 export interface RunRequest {
   readonly slot: ScanSlot;
+  readonly rights: Rights | undefined;
   /** Checked against its schema. */
   readonly request: ScanRequest;
   readonly requestId: string;
@@ -54,13 +65,15 @@ export interface RunRequest {
 }
 
 /** A request for which the runner takes the slot. */
-export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId'>;
+export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId' | 'rights'>;
 
 /** The shard, arrival time and id of a request. */
 export interface Asker {
   readonly shard: string;
   readonly arrivedAtMs: number;
   readonly requestId: string;
+  /** Absent if nothing limits the caller. */
+  readonly rights?: Rights | undefined;
   /** True if a message may name topics that weren't asked for. */
   readonly mayList?: () => boolean;
   /** Returns the base of the view whose empty topic has this id. */

@@ -51,7 +51,6 @@ import { type RecordForm, RecordFrames } from './record-frames.js';
 import type { RunMetrics } from './run-metrics.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
-import { SentIdentities } from './groups/sent-identities.js';
 import type { ScanSink } from './sink.js';
 import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.js';
 import { TopicPartitions } from './topic-partitions.js';
@@ -88,7 +87,6 @@ const TESTED_RECORDS = '';
 type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 
 export class Runner {
-  readonly sent = new SentIdentities();
   readonly topics: TopicPartitions;
   readonly waits: ScanWaits;
   private readonly options: RunnerOptions;
@@ -131,13 +129,13 @@ export class Runner {
   /** Admits and prepares a scan, and keeps its slot until `use` is done. */
   async withPrepared<T>(
     request: UnadmittedRequest,
-    { shard, arrivedAtMs, requestId }: Asker,
+    { shard, arrivedAtMs, requestId, rights }: Asker,
     gone: AbortSignal,
     use: (prepared: PreparedScan) => Promise<T>,
   ): Promise<T> {
     const slot = (await this.admit(shard, arrivedAtMs, gone)) ?? refuseClientGone();
     try {
-      return await use(await this.prepare({ ...request, slot, requestId }, gone));
+      return await use(await this.prepare({ ...request, slot, requestId, rights }, gone));
     } finally {
       slot.release();
     }
@@ -190,6 +188,14 @@ export class Runner {
     );
   }
 
+  /** Waits for a slot for a large body. It isn't a scan's, because the request may go on to run scans. */
+  async admitUpload({ shard, arrivedAtMs }: Asker, gone: AbortSignal): Promise<ScanSlot> {
+    const { admission, clock } = this.options;
+    const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
+    const permit = await this.takePermit(admission.uploads, { shard, units: 1, deadlineAtMs }, gone);
+    return { shard, arrivedAtMs, release: () => void permit.release(clock.nowMs()) };
+  }
+
   /** Returns what writes the frames of one search's records. */
   recordFrames(form: RecordForm, topic: string, shard: string, gone: AbortSignal): RecordFrames {
     const { fetched, clock, bounds } = this.options;
@@ -206,7 +212,7 @@ export class Runner {
    * don't fit before the scan's deadline.
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
-    const { slot, request, span, search, mayRead, isCounted } = run;
+    const { slot, request, span, search, mayRead, isCounted, rights } = run;
     const { policies, brokers, continuationKeys } = this.options;
     const resolved =
       run.resolved ??
@@ -243,8 +249,8 @@ export class Runner {
       ...(run.wantsWarnings && { warns: true }),
     };
     const spec = { ...plan.spec, segments, ...more };
-    if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log);
-    const { planned, inlinePermit } = await this.place({ ...plan, spec }, slot.shard, gone);
+    if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log, rights);
+    const { planned, inlinePermit } = await this.place({ ...plan, spec }, { shard: slot.shard, rights }, gone);
     return { planned: { ...planned, mayRead, isCounted, log: log?.reading }, inlinePermit };
   }
 
@@ -301,7 +307,7 @@ export class Runner {
     this.shed();
     const { scan, job } = plan({ ...asker, caps: this.options.caps });
     // This function doesn't wait, because that would keep the request's body alive.
-    return this.place(scan, asker.shard, gone, ...('other' in job ? [job.other] : [])).then((prepared) => ({
+    return this.place(scan, asker, gone, ...('other' in job ? [job.other] : [])).then((prepared) => ({
       prepared,
       job,
     }));
@@ -333,6 +339,7 @@ export class Runner {
     const { admission, clock } = this.options;
     this.stopping.abort();
     admission.slots.drain(clock.nowMs());
+    admission.uploads.drain(clock.nowMs());
     admission.inlineBytes.drain(clock.nowMs());
     for (const stop of this.running.keys()) stop.abort();
     await Promise.allSettled(this.running.values());
@@ -340,13 +347,14 @@ export class Runner {
 
   /** Lists as much of the partition as the request needs. */
   private async list(
-    { request, slot, known }: RunRequest,
+    { request, slot, known, rights }: RunRequest,
     store: string,
     resolved: ResolvedEntries,
     gone: AbortSignal,
   ): Promise<ListedPartition> {
     const wanted = {
       store,
+      grants: rights?.stores,
       partition: partitionName(request),
       starts: plannedStarts(request, resolved),
       stored: storedOffsets(resolved).concat(known ?? []),
@@ -364,11 +372,13 @@ export class Runner {
   /** Fetches a plan's schemas and those of `more`, reserves its inline bytes and puts them in shared memory. */
   private async place(
     plan: ScanPlan,
-    shard: string,
+    { shard, rights }: Pick<Asker, 'shard' | 'rights'>,
     gone: AbortSignal,
     ...more: FilterTextSpec[]
   ): Promise<PreparedScan> {
-    const { spec, deadlineAtMs } = plan;
+    const { deadlineAtMs } = plan;
+    const limited = rights && plan.spec.segments.map((one) => (one.isListed ? one : { ...one, grants: rights.stores }));
+    const spec = limited ? { ...plan.spec, segments: limited } : plan.spec;
     const patience = { deadlineAtMs, signals: [gone, this.stopped] };
     const schemas = await this.options.fetched?.complete(spec.schemas, [...spec.filters, ...more], patience);
     const bytes = plan.inline.reduce((sum, view) => sum + view.byteLength, 0);
@@ -396,7 +406,7 @@ export class Runner {
     const onGone = (): void => stop.abort();
     gone.addEventListener('abort', onGone, { once: true });
     if (gone.aborted || this.stopped.aborted) stop.abort();
-    const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, fetched, sent: this.sent };
+    const deps = { pool, turns: admission.turns, metrics, clock, pageMemory, onSlice, fetched };
     const run = start(deps, { gone, stop: stop.signal });
     this.running.set(stop, run);
     try {

@@ -144,7 +144,6 @@ class ScanRun {
     const { framed, encoding } = this.scan.spec;
     if (framed && isFirst) this.sink.begin?.(encodeFrame(encoding, beginFrame(this.scan.spec, reply.begin ?? [])));
     for (const page of reply.pages) {
-      this.deps.sent?.note(this.scan.spec, page);
       this.scan.onPage?.(page);
       const { bytes } = page;
       if (isShared(bytes)) this.sink.borrowPage!(bytes, this.deps.pageMemory!.lend(this.pageHolder!, bytes));

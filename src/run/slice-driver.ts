@@ -37,7 +37,6 @@ import { compileMsOf } from './compile-time.js';
 import { acquire } from './acquire.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
 import type { RunMetrics } from './run-metrics.js';
-import type { SentIdentities } from './groups/sent-identities.js';
 
 /** A scan that is ready for its first slice. */
 export interface PlannedScan {
@@ -71,7 +70,6 @@ export interface ScanDeps {
   readonly pageMemory?: PageMemory | undefined;
   /** Absent without a schema registry. */
   readonly fetched?: FetchedSchemas | undefined;
-  readonly sent?: Pick<SentIdentities, 'note'>;
   /** Called after each slice of a scan, with what the slice did with columns. */
   readonly onSlice?: ((scan: PlannedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
 }

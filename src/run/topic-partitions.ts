@@ -26,6 +26,7 @@ export interface WantedTopic {
   readonly stream: string;
   readonly topic: string;
   readonly log: LogName;
+  readonly grants?: TopicTask['grants'];
 }
 
 interface Listing {
@@ -88,7 +89,7 @@ export class TopicPartitions {
 
   #listing(wanted: WantedTopic, shard: string): Listing {
     const { clock } = this.#deps;
-    const key = JSON.stringify([wanted.stream, wanted.topic, wanted.log]);
+    const key = JSON.stringify([wanted.stream, wanted.topic, wanted.log, wanted.grants]);
     const last = this.#listings.get(key);
     if (last !== undefined && clock.nowMs() < last.staleAtMs) return last;
     const found = this.#find(wanted, shard).catch((thrown: unknown) => {
@@ -113,9 +114,11 @@ export class TopicPartitions {
     return listed.map(({ name, partitions }) => ({ stream, topic: name, ids: idsBelow(partitions) }));
   }
 
-  async #find({ log, ...source }: WantedTopic, shard: string): Promise<number[]> {
+  async #find({ log, grants, ...source }: WantedTopic, shard: string): Promise<number[]> {
     if ('store' in log)
-      return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source) }, shard) as Promise<number[]>;
+      return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source), grants }, shard) as Promise<
+        number[]
+      >;
     return idsBelow(await partitionCount(this.clusterOf(log.broker, source.stream), source.topic, this.#stopped));
   }
 }

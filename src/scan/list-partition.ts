@@ -28,7 +28,7 @@ export function listPartition(
     cursor,
     isOver: () => clock.nowMs() >= endsAtMs,
   };
-  return stores.list(task.store, task.partition, request, '/store');
+  return stores.list(task.store, task.partition, request, '/store', task.grants);
 }
 
 /** Works out which records are needed, given where all the filters start. */

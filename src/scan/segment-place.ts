@@ -11,7 +11,7 @@ import type { SliceTask } from './task.js';
 /** Opens segment `index` of the request. `before` is what an earlier slice saw of it. Throws like {@link Stores}. */
 export function openPlace(
   stores: Stores,
-  { place, isListed, listed }: SegmentSpec,
+  { place, isListed, listed, grants }: SegmentSpec,
   index: number,
   { inline, chunk }: Pick<SliceTask, 'inline' | 'chunk'>,
   before: OpenedBefore | null,
@@ -20,6 +20,6 @@ export function openPlace(
   // A broker's log is empty until its first chunk arrives.
   if ('broker' in place) return inlineSource(chunk?.bytes ?? new Uint8Array(0));
   const { store, path } = place;
-  if (isListed !== true) return stores.open(store, path, `/segments/${index}`, before ?? listed);
+  if (isListed !== true) return stores.open(store, path, `/segments/${index}`, before ?? listed, grants);
   return stores.openListed(store, path, '/store', { listed, before: before ?? undefined });
 }

@@ -18,6 +18,7 @@ import type { TimeCounts } from '../core/histogram.js';
 import type { StoreRoot } from '../core/store-root.js';
 import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
+import type { StoreGrants } from '../source/files/links.js';
 import type { Isolation, PartitionListing, PartitionName, PartitionSeen } from '../source/files/listed-partition.js';
 import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
 import type { OpenedBefore } from '../source/segment-source.js';
@@ -348,6 +349,7 @@ export interface SchemaTask {
 export interface ListTask {
   readonly kind: 'list';
   readonly store: string;
+  readonly grants?: StoreGrants;
   readonly partition: PartitionName;
   /** Where the filters start, with `next` already resolved. */
   readonly starts: readonly StartInput[];
@@ -365,6 +367,7 @@ export type ListReply = PartitionListing;
 export interface TopicTask {
   readonly kind: 'topic';
   readonly store: string;
+  readonly grants?: StoreGrants;
   readonly topic?: Omit<PartitionName, 'partition'>;
 }
 

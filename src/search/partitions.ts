@@ -63,7 +63,10 @@ export class Partitions {
     const { source, store, partitions } = this.#query.log;
     if (broker === undefined) {
       const isWhole = store !== undefined && partitions === undefined;
-      const ids = isWhole ? await this.#runner.topics.list({ ...source, log: { store } }, this.#asker.shard) : [];
+      const { shard, rights } = this.#asker;
+      const ids = isWhole
+        ? await this.#runner.topics.list({ ...source, log: { store }, grants: rights?.stores }, shard)
+        : [];
       for (const id of ids) if (!this.#cursors.has(id)) this.#cursor(id).measure(0, 0);
       for (const cursor of this.#cursors.values()) if (isOpen(cursor)) cursor.end = Infinity;
       return;

@@ -62,7 +62,7 @@ export async function rangesOf(
     const ids =
       store === undefined
         ? [log.partitions?.[0] ?? 0]
-        : await runner.topics.list({ ...source, log: { store } }, asker.shard);
+        : await runner.topics.list({ ...source, log: { store }, grants: asker.rights?.stores }, asker.shard);
     if (ids.length === 0) return refuseMissing(runner, log, asker, signal);
     for (const partition of wantedOf(log, ids)) {
       const range = await inStore(probeOf(runner, log, partition, asker, signal), times).catch(asRefusal);

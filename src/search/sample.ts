@@ -180,11 +180,11 @@ export class Sample<Answer extends RangeRead> {
   /** Finds the part's records as an unfiltered scan would, and fetches the first of them from a broker. */
   private async open(part: Part, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
     const { place, from: offset, end } = part;
-    const { requestId, mayRead } = this.asker;
+    const { requestId, mayRead, rights } = this.asker;
     const request: ScanRequest = { v: 1, ...place, filters: [{ id: 'part', group: 'part' }], start: { offset } };
     const resolved = new Map([[0, UNFILTERED]]);
     const { planned: whole, inlinePermit } = await this.runner.prepare(
-      { slot, request, requestId, resolved, encoding: 'json', framed: false },
+      { slot, rights, request, requestId, resolved, encoding: 'json', framed: false },
       this.gone,
     );
     const planned = end === undefined ? whole : scanEndingAt(end, whole);

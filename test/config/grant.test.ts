@@ -2,7 +2,8 @@
 import fc from 'fast-check';
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { isGranted, readApiKeys, readPattern } from '../../src/config/grant.js';
+import { readApiKeys, readPattern } from '../../src/config/grant.js';
+import { isGranted } from '../../src/core/access/grant-pattern.js';
 import { type Action, isPermitted, readPermission, type Resource } from '../../src/config/permission.js';
 
 function grants(pattern: string, head: string, tail: string): boolean {

@@ -26,6 +26,12 @@ export const JSON_BODY_BYTES_MAX = 8 * MIB;
 export const MSGPACK_BODY_BYTES_MAX = 65 * MIB;
 
 /**
+ * The largest body that is read without a slot, so that no upload can hold up an acknowledgment. A heartbeat that names
+ * all 4,096 partitions has about 20 KiB. On the default of 4,096 connections, such bodies take 128 MiB.
+ */
+export const SMALL_BODY_BYTES_MAX = 32 * KIB;
+
+/**
  * MessagePack bodies of at least this size are read into shared memory. For smaller ones, allocating that memory costs
  * more than the copy it saves.
  */

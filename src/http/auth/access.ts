@@ -11,7 +11,8 @@
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Config } from '../../config/load.js';
-import { isGranted, SCOPES, type Caller, type Scope } from '../../config/grant.js';
+import { SCOPES, type Caller, type Scope } from '../../config/grant.js';
+import { isGranted } from '../../core/access/grant-pattern.js';
 import type { Action } from '../../config/permission.js';
 import type { WallClock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';

@@ -4,7 +4,8 @@
  * The check runs on every route, again inside the transaction of a change, and before every slice of a read. It caches
  * nothing, because a token can expire or a key can be revoked in between.
  */
-import { type Caller, isGranted } from '../../config/grant.js';
+import type { Caller } from '../../config/grant.js';
+import { isGranted } from '../../core/access/grant-pattern.js';
 import { type Action, isPermitted, isRuledOut, type Resource } from '../../config/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { isViewKey } from '../../core/view-key.js';

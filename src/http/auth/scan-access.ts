@@ -12,7 +12,8 @@
  * - The listener's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read` on
  *   its groups just to watch them.
  */
-import { isGranted, type Caller } from '../../config/grant.js';
+import type { Caller } from '../../config/grant.js';
+import { isGranted } from '../../core/access/grant-pattern.js';
 import { isPermitted } from '../../config/permission.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import type { ScanRequest } from '../../wire/scan-request.js';

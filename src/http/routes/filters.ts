@@ -197,7 +197,7 @@ export function explained<Answer extends RangeRead>(
   const { source, segments, partition_id } = granted(trace.caller, request);
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const mayRead = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
-  const { shard, arrivedAtMs, requestId, mayList, baseOfView, gone } = trace;
-  const asker = { shard, arrivedAtMs, requestId, mayList, baseOfView, ...(mayRead && { mayRead }) };
+  const { shard, arrivedAtMs, requestId, mayList, baseOfView, rights, gone } = trace;
+  const asker = { shard, arrivedAtMs, requestId, mayList, baseOfView, rights, ...(mayRead && { mayRead }) };
   return explainRange(runner(), question, asker, gone);
 }

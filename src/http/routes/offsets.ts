@@ -16,7 +16,7 @@ import { route, type GroupCall, type Resource } from '../route.js';
 import { applyChange, change } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
-import { logOf } from './group-log.js';
+import { checkNamedLog, logOf } from './group-log.js';
 import { onlyInKafka, refuseMove, refuseMoveOnView, unmovedMembers } from './kafka-offsets.js';
 
 const STORED_REPLY = {
@@ -77,7 +77,7 @@ export const OFFSETS: Resource = {
       handle: async (call) => {
         const { group, catalog } = call;
         const { generation = '', ...page } = call.body;
-        const completed = call.runner().sent.completed({ group, generation, ...page });
+        const completed = call.groupMonitor!.sent.completed({ group, generation, ...page });
         // A log's identity shows that a consumer has read this page over HTTP.
         if (completed.log_identity !== undefined) return catalog().acknowledge(completed, permitOf(call));
         const isFirst = (await catalog().offset(group, page.partition_id)) === null;
@@ -103,7 +103,8 @@ export const OFFSETS: Resource = {
         const { group, body, trace, runner, config, catalog } = call;
         const { member, sequence, held, lease_ms = LEASE_MS_DEFAULT, generation = '' } = body;
         const { topics } = runner();
-        const topic = { ...group, log: logOf(body, group.stream, config) };
+        await checkNamedLog(call, body);
+        const topic = { ...group, log: logOf(body, group.stream, config), grants: trace.rights?.stores };
         // A slow broker or busy workers must not cost a lease, so only a member with no partitions waits here.
         const partitions = held.length === 0 ? await topics.list(topic, trace.shard) : topics.known(topic, trace.shard);
         if (partitions !== undefined && partitions.length > SHARED_PARTITIONS_MAX) {
@@ -143,6 +144,7 @@ export const OFFSETS: Resource = {
       reply: STORED_REPLY,
       handle: async ({ body: { partition_id, offset, isolation = 'committed', ...named }, ...call }) => {
         const { group, trace, catalog, groupMonitor, runner, config, log } = call;
+        await checkNamedLog(call, { ...named, partition_id });
         await groupMonitor?.saved();
         const isNew = await catalog().progress.skipInListener(group, { partition_id, offset }, permitOf(call));
         const skipStored = () =>
@@ -179,6 +181,7 @@ async function resetOffset(
   const { group, trace, config, runner } = call;
   const to = targetOf(wanted);
   const locate = async (): Promise<StoredOffset | null> => {
+    await checkNamedLog(call, { ...named, partition_id });
     await refuseMoveOnView(call, partition_id, to);
     // A caller who names a log means the consumers that read it over HTTP.
     const kafkas = (named.store ?? named.broker) === undefined ? await onlyInKafka(call) : undefined;

@@ -144,6 +144,7 @@ async function prepare(
   const { encoding, framed } = form;
   const run: RunRequest = {
     slot: held.slot,
+    rights: trace.rights,
     request: body,
     requestId: trace.requestId,
     encoding,
@@ -159,9 +160,9 @@ async function prepare(
       held.slot = await runner().waits.wait(run, bodyBytes, trace.gone);
     }
     const prepared = await runner().prepare({ ...run, slot: held.slot }, trace.gone);
-    return { form, prepared: groupMonitor?.monitored(body, prepared) ?? prepared };
+    return { form, prepared: groupMonitor?.monitored(body, prepared, trace.rights) ?? prepared };
   } catch (thrown) {
-    groupMonitor?.refused(body, thrown);
+    groupMonitor?.refused(body, thrown, trace.rights);
     throw thrown;
   }
 }

@@ -1,5 +1,6 @@
 /** The routes that show what there is to search: sources, their topics, and the fields of records (docs/contract/topics.md). */
-import { type Caller, isGranted } from '../../config/grant.js';
+import type { Caller } from '../../config/grant.js';
+import { isGranted } from '../../core/access/grant-pattern.js';
 import { type Config, readableBrokers } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';

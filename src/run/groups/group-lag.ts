@@ -18,6 +18,7 @@ import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { GroupStatus, ViewFigures, ViewReader } from '../../wire/group-status.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
+import type { Rights } from '../run-request.js';
 import type { Runner } from '../runner.js';
 import { scanPage } from '../scan-page.js';
 import { NO_GROUP, type Probe, storedRange, UNFILTERED } from '../stored-range.js';
@@ -40,6 +41,7 @@ export interface LagOptions {
   isInKafka(progress: Progress): boolean;
   /** Chooses the log of a group that has not read yet. Throws if there is no obvious one. */
   defaultPlace(stream: string): LogPlace;
+  readonly rights?: Rights | undefined;
   /** Throws unless the caller could run this scan itself. */
   checkAccess?(request: ScanRequest): void;
 }
@@ -189,8 +191,8 @@ export class LagMeasurement {
   }
 
   async #inStore({ group: { stream, topic } }: Progress, log: LogPlace, endsAtMs: number): Promise<Ranged> {
-    const { runner, clock } = this.#options;
-    const wanted = { stream, topic, log };
+    const { runner, clock, rights } = this.#options;
+    const wanted = { stream, topic, log, grants: rights?.stores };
     const ids = await kept(this.#topics, JSON.stringify(wanted), () => runner.topics.list(wanted, SHARD));
     if (ids.length === 0) refuse('not_found', 'No partition of this topic was found.');
     const rangeOf: Ranged['rangeOf'] = async (request, done) => {
@@ -239,8 +241,8 @@ export class LagMeasurement {
   }
 
   async #scan(request: ScanRequest, entry: ResolvedEntry): Promise<Page> {
-    const { runner, clock, gone } = this.#options;
-    const asker = { shard: SHARD, arrivedAtMs: clock.nowMs(), requestId: SHARD };
+    const { runner, clock, gone, rights } = this.#options;
+    const asker = { shard: SHARD, arrivedAtMs: clock.nowMs(), requestId: SHARD, rights };
     const page = await scanPage(runner, { request, resolved: new Map([[0, entry]]), isCounted: false }, asker, gone);
     return page.stop === 'deadline' || page.stop === 'cancelled' ? refuseLate() : page;
   }

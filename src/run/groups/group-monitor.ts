@@ -2,7 +2,9 @@
  * Tells the catalog what the reads of groups run into, and reports when a group gets stuck or goes on
  * (docs/contract/catalog.md §8).
  *
- * Invariant: no scan waits for this or fails by it. A page without news costs one lookup in a map.
+ * Invariants:
+ * - No scan waits for this or fails by it. A page without news costs one lookup in a map.
+ * - Over HTTP, only the reads of callers who may store the group's offsets count.
  */
 import type { FaultEvent, GroupKey, GroupProgress, LogPlace, NotedReader, ReadNote } from '../../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
@@ -13,8 +15,9 @@ import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '..
 import { kindOf, namesOf } from '../../core/view-key.js';
 import type { PageOut } from '../../scan/task.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
-import type { PreparedScan } from '../run-request.js';
+import type { PreparedScan, Rights } from '../run-request.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
+import { SentIdentities } from './sent-identities.js';
 import { UnknownReaders } from './unknown-readers.js';
 
 export interface GroupMonitorOptions {
@@ -39,6 +42,7 @@ export function logFaultEvent(log: Record<'info' | 'warn', Warn>, { group, fault
 }
 
 export class GroupMonitor {
+  readonly sent = new SentIdentities();
   readonly tallies: GroupTallies;
   readonly unknownReaders: UnknownReaders;
   readonly #options: GroupMonitorOptions;
@@ -70,18 +74,19 @@ export class GroupMonitor {
   }
 
   /** Returns the scan with a listener for the pages of its groups. The listener doesn't keep the request alive. */
-  monitored(request: ScanRequest, prepared: PreparedScan): PreparedScan {
-    const { stream, topic, generation, partitionId, filters, diagnostic } = prepared.planned.spec;
-    if (diagnostic || request.filters.every(({ group }) => group === undefined)) return prepared;
-    const names = request.filters.map(({ group }) => group);
+  monitored(request: ScanRequest, prepared: PreparedScan, rights?: Rights): PreparedScan {
+    const { spec } = prepared.planned;
+    const { stream, topic, generation, partitionId, filters, diagnostic } = spec;
+    const names = consumedGroups(request, rights);
+    if (diagnostic || names.every((group) => group === undefined)) return prepared;
     const place = placeOf(request);
     if (place === undefined)
       for (const group of names) this.#scanners.set(JSON.stringify([stream, topic, group]), true, 0);
     const source = JSON.stringify([stream, topic, generation, place]);
-    const onPage = ({ filter, fault, counts }: Pick<PageOut, 'filter' | 'fault' | 'counts'>): void => {
+    const note = ({ filter, fault, counts }: Pick<PageOut, 'filter' | 'fault' | 'counts'>): void => {
       const { group: policy, revision } = filters[filter]!.resolved ?? {};
-      if (policy === undefined) return;
-      const group = names[filter]!;
+      const group = names[filter];
+      if (policy === undefined || group === undefined) return;
       const key = `${source}${policy.group_id} ${policy.policy_generation} ${group}`;
       const reader = { group: { stream, topic, group }, generation, policy };
       if (place !== undefined) this.#take(key, PLACE_REPEAT_MS, { place, ...reader });
@@ -94,7 +99,11 @@ export class GroupMonitor {
     const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
       if (segment === undefined) return;
       const fault = { reason, ...(offset_before === undefined ? {} : { offset_before }) };
-      for (const filter of names.keys()) onPage({ filter, fault, counts: { examined: 0 } });
+      for (const filter of names.keys()) note({ filter, fault, counts: { examined: 0 } });
+    };
+    const onPage = (page: PageOut): void => {
+      if (names[page.filter] !== undefined) this.sent.note(spec, page);
+      note(page);
     };
     return { ...prepared, onRefusal, planned: { ...prepared.planned, onPage } };
   }
@@ -105,12 +114,13 @@ export class GroupMonitor {
   }
 
   /** Takes note if a scan was refused because a group's offset doesn't fit its log. */
-  refused({ source: { stream, topic, generation = '' }, partition_id, filters }: ScanRequest, thrown: unknown): void {
+  refused(request: ScanRequest, thrown: unknown, rights?: Rights): void {
     const { code, field } = problemOf(thrown);
     if (code !== 'source_changed') return;
-    const group = filters.find((_, index) => field === `/filters/${index}/group`)?.group;
+    const group = consumedGroups(request, rights).find((_, index) => field === `/filters/${index}/group`);
     if (group === undefined) return;
-    const fault = { partition_id, offset: undefined, reason: code };
+    const { stream, topic, generation = '' } = request.source;
+    const fault = { partition_id: request.partition_id, offset: undefined, reason: code };
     this.takeFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
   }
 
@@ -157,6 +167,13 @@ export class GroupMonitor {
       this.#saving = undefined;
     }
   }
+}
+
+/** Returns, for each filter of a scan, its group if the caller is one of that group's consumers. */
+function consumedGroups({ source: { stream, topic }, filters }: ScanRequest, rights?: Rights): (string | undefined)[] {
+  return filters.map(({ group }) =>
+    group && rights?.consumes({ stream, topic, group }) === false ? undefined : group,
+  );
 }
 
 function placeOf({ store, broker, isolation }: ScanRequest): LogPlace | undefined {

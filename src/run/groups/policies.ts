@@ -22,6 +22,7 @@ import { checkStoredOffset, identityAt, type LogState } from '../../core/same-lo
 import { isViewKey } from '../../core/view-key.js';
 import type { ResolvedRevision } from '../../wire/policy.js';
 import type { FilterEntryInput, ScanRequest } from '../../wire/scan-request.js';
+import type { Rights } from '../run-request.js';
 import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
 import { PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
 
@@ -123,12 +124,13 @@ export class Policies {
 
   /**
    * Refuses `source_changed` if the stored offset of a group doesn't fit the log. An offset that fits takes on the
-   * log's identity, for example one that an older release stored.
+   * log's identity, for example one that an older release stored, unless the caller may only read.
    */
   async checkLog(
     { source, partition_id, filters }: ScanRequest,
     resolved: ResolvedEntries,
     log: LogState,
+    rights: Rights | undefined,
   ): Promise<void> {
     const checked = new Set<string>();
     for (const [index, { stored = null }] of resolved) {
@@ -147,6 +149,7 @@ export class Policies {
         stored,
         log_identity,
       };
+      if (rights?.consumes(finding.group) === false) continue;
       await this.reads.lookUp(field, (catalog) => catalog.adoptIdentity(finding));
     }
   }

@@ -2,6 +2,7 @@
 import type { SchemaSource } from '../../codec/schema-source.js';
 import type { SegmentFormatName } from '../../segment/formats.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
+import type { StoreGrants } from '../../source/files/links.js';
 import type { OpenedBefore } from '../../source/segment-source.js';
 import type { FilterOptions } from '../../filter/dialect/compiled-filter.js';
 import type { ResolvedPolicy } from '../../wire/policy.js';
@@ -83,6 +84,8 @@ export interface SegmentSpec {
   readonly isListed?: boolean;
   /** The file's identity and the length to read, if they were fixed before the scan, as by a listing. */
   readonly listed?: OpenedBefore;
+  /** For a path from the request: where its links may lead. */
+  readonly grants?: StoreGrants;
   /** For a broker's own file: the first offset, according to the file name. */
   readonly firstOffset?: number;
   /** True if the broker leaves no gap between offsets, so that a missing one is damage. */

@@ -13,6 +13,7 @@
  */
 import { lstatSync, opendirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { isGranted } from '../../core/access/grant-pattern.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { RecordStamp } from '../../core/log-identity.js';
@@ -20,6 +21,7 @@ import { PARTITION_ENTRIES_MAX } from '../../core/limits/read-limits.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
 import { FileFolder } from './file-folder.js';
 import type { FrameCursor } from '../frame-cursor.js';
+import { checkLink, nameInStore, type StoreGrants } from './links.js';
 import { listLog } from './kafka/list-log.js';
 import type {
   FoundTopic,
@@ -39,6 +41,7 @@ import { attempt, fileSeen, folderUnder, isNotFound } from './stored-file.js';
 /** A store whose folder exists, with links resolved. */
 export interface OpenStore extends StoreRoot {
   readonly name: string;
+  readonly grants?: StoreGrants;
 }
 
 /** The input of a listing: the wanted records, the progress of earlier turns, and when to stop. */
@@ -63,6 +66,7 @@ export function listPartitionFolder(
   const layout = attempt(field, () => layoutOf(store, partition));
   const folder = folderOf(store, layout, partition);
   const path = partitionPath(store, layout, folder, field);
+  checkReached(store, layout, partition, path, field);
   const names = namesIn(path, field);
   const segments = segmentsIn(path, names, field);
   const listed = { store: store.name, folder, layout };
@@ -153,7 +157,11 @@ export function listTopicFolder(store: OpenStore, topic: TopicName, field: strin
       .filter((name) => name.startsWith(prefix) && /^(0|[1-9]\d*)$/.test(name.slice(prefix.length)))
       .map((name) => Number(name.slice(prefix.length)))
       .filter((id) => id <= 0xffff_ffff);
-    if (ids.length > 0) return ids.toSorted((a, b) => a - b);
+    if (ids.length === 0) continue;
+    const real = folderUnder(store.folder, dirname(first), field);
+    for (const partition of ids)
+      checkReached(store, layout, { ...topic, partition }, join(real, prefix + partition), field);
+    return ids.toSorted((a, b) => a - b);
   }
   return [];
 }
@@ -221,6 +229,21 @@ function folderOf({ name, stream = name }: OpenStore, layout: StoreLayout, parti
     case 'winnow':
       return `${partition.stream}/${partition.topic}/${partition.partition}`;
   }
+}
+
+/** Throws `forbidden` if links have led from a partition to a folder `real` that the caller may not read. */
+function checkReached(store: OpenStore, layout: StoreLayout, wanted: PartitionName, real: string, field: string): void {
+  const { name, stream = name, grants } = store;
+  if (grants === undefined || real === join(store.folder, folderOf(store, layout, wanted))) return;
+  // In every layout, grants call a partition `STREAM/TOPIC/PARTITION/`.
+  let reached = `${nameInStore(store.folder, real)}/`;
+  if (layout === 'kafka') reached = reached.replace(/^([^/]+)-(\d+)\/$/, (_, topic, id) => `${stream}/${topic}/${id}/`);
+  if (layout === 'iggy') reached = reached.replace(/^streams\/(\d+)\/topics\/(\d+)\/partitions\//, '$1/$2/');
+  const topic = `${wanted.stream}/${wanted.topic}/`;
+  const asked = `${topic}${wanted.partition}/`;
+  // Whoever got here without a grant on the partition reads through a group, which opens the whole topic.
+  if (reached.startsWith(topic) && !isGranted(grants, name, asked)) return;
+  checkLink(grants, name, asked, reached, field);
 }
 
 /** The absolute path of a partition's folder, or `not_found` with the relative one. */

@@ -3,10 +3,11 @@
  *
  * `stored-file.ts` opens the files, and makes sure that no path leaves its store.
  */
-import { isAbsolute } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { STORE_PATH_BYTES_MAX } from '../../core/limits/limits.js';
 import type { StoreRoot } from '../../core/store-root.js';
+import { checkLink, nameInStore, type StoreGrants } from './links.js';
 import type { FoundTopic, PartitionListing, PartitionName, TopicName } from './listed-partition.js';
 import {
   listPartitionFolder,
@@ -57,13 +58,19 @@ export class Stores {
    * Lists a partition. `field` points to the store in the request. Refuses an unknown store with `not_found`, and
    * otherwise like {@link listPartitionFolder}.
    */
-  list(store: string, partition: PartitionName, request: ListingRequest, field: string): PartitionListing {
-    return listPartitionFolder(this.#opened(store, field), partition, request, field);
+  list(
+    store: string,
+    partition: PartitionName,
+    request: ListingRequest,
+    field: string,
+    grants?: StoreGrants,
+  ): PartitionListing {
+    return listPartitionFolder({ ...this.#opened(store, field), grants }, partition, request, field);
   }
 
   /** Returns the ids of a topic's partitions, ascending. Refuses an unknown store with `not_found`. */
-  partitionIds(store: string, topic: TopicName, field: string): number[] {
-    return listTopicFolder(this.#opened(store, field), topic, field);
+  partitionIds(store: string, topic: TopicName, field: string, grants?: StoreGrants): number[] {
+    return listTopicFolder({ ...this.#opened(store, field), grants }, topic, field);
   }
 
   topics(store: string, field: string): FoundTopic[] {
@@ -75,13 +82,15 @@ export class Stores {
    * segment in the request. `before` makes it the same segment as in an earlier slice: its length then holds again.
    *
    * Refuses `not_found` (unknown store, no such file), `invalid_request` (a path that is not plain or leaves the root,
-   * not a regular file), `forbidden` (not readable for the service), `unavailable` (the store fails),
+   * not a regular file), `forbidden` (not readable for the service, or a link beyond `grants`), `unavailable` (the store fails),
    * `source_changed` (another file than `before`, or a shorter one).
    */
-  open(store: string, path: string, field: string, before?: OpenedBefore): SegmentSource {
+  open(store: string, path: string, field: string, before?: OpenedBefore, grants?: StoreGrants): SegmentSource {
     const root = this.#rootOf(store, `${field}/store`);
     checkStorePath(path, `${field}/path`);
-    const source = openUnder(root.folder, path, `${field}/path`);
+    const source = openUnder(root.folder, path, `${field}/path`, (realRoot, real) => {
+      if (real !== join(realRoot, path)) checkLink(grants, store, path, nameInStore(realRoot, real), `${field}/path`);
+    });
     if (before === undefined) return source;
     try {
       checkSame(source, before, field);

@@ -35,10 +35,16 @@ export function openFile(path: string): SegmentSource {
   }
 }
 
-/** Opens the file at `path`, which `checkStorePath` accepted, under the folder `root`. */
-export function openUnder(root: string, path: string, field: string): StoredSource {
+/** Opens the file at `path`, which `checkStorePath` accepted, under the folder `root`. `check` may refuse its real path. */
+export function openUnder(
+  root: string,
+  path: string,
+  field: string,
+  check?: (realRoot: string, real: string) => void,
+): StoredSource {
   const realRoot = realRootOf(root, field);
   const wanted = attempt(field, () => realpathSync.native(join(realRoot, path)));
+  if (isInside(wanted, realRoot)) check?.(realRoot, wanted);
   return openReal(wanted, field, (real) => isInside(real, realRoot));
 }
 

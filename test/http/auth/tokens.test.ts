@@ -5,7 +5,7 @@
 import { createHmac, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { exportJWK, SignJWT, type JWTPayload } from 'jose';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { isGranted } from '../../../src/config/grant.js';
+import { isGranted } from '../../../src/core/access/grant-pattern.js';
 import { problemOf } from '../../../src/core/error-codes.js';
 import { TokenReader, type TokenSettings } from '../../../src/http/auth/tokens.js';
 import { Seeded } from '../../support/random/seeded.js';
