@@ -26,7 +26,11 @@ let service: TestService;
 
 function writeLog(folder: string, ...payloads: string[]): void {
   mkdirSync(join(root, folder), { recursive: true });
-  const records = payloads.map((text, offset) => ({ offset, timestamp: offset + 1, payload: Buffer.from(text) }));
+  const records = payloads.map((text, offset) => ({
+    offset,
+    timestamp: BigInt(offset + 1),
+    payload: Buffer.from(text),
+  }));
   writeFileSync(join(root, folder, FILE), encodeIggySegment(records));
 }
 
