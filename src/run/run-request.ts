@@ -23,7 +23,7 @@ export interface Rights {
   /** Where the links in a store may lead. */
   readonly stores: StoreGrants;
   /** True if the caller may store the group's offsets. Anybody else's reads leave no mark on the group. */
-  consumes(group: GroupKey): boolean;
+  readonly consumes: (group: GroupKey) => boolean;
 }
 
 export interface RunRequest {

@@ -249,7 +249,7 @@ export class Runner {
       ...(run.wantsWarnings && { warns: true }),
     };
     const spec = { ...plan.spec, segments, ...more };
-    if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log, rights);
+    if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log, rights?.consumes);
     const { planned, inlinePermit } = await this.place({ ...plan, spec }, { shard: slot.shard, rights }, gone);
     return { planned: { ...planned, mayRead, isCounted, log: log?.reading }, inlinePermit };
   }

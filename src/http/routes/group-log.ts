@@ -1,14 +1,12 @@
 /** Finds the log that a group reads, for the routes and gauges that need more than its stored offsets. */
 import type { Catalog, GroupKey, LogPlace, Progress } from '../../catalog/catalog.js';
 import type { Config } from '../../config/load.js';
-import { isGranted } from '../../core/access/grant-pattern.js';
 import { refuse } from '../../core/error-codes.js';
 import { LagMeasurement, type LagOptions } from '../../run/groups/group-lag.js';
 import type { WantedPlace } from '../../run/groups/locate-offset.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
 import type { AppOptions } from '../app-options.js';
-import { isAllowed, topicAccess } from '../auth/scan-access.js';
-import type { Call, GroupCall } from '../route.js';
+import type { RequestTrace } from '../trace.js';
 
 /**
  * Chooses where to read the log: the place in the request, else the broker or store named like the stream, else the
@@ -36,41 +34,10 @@ export function logOf(
   );
 }
 
-function defaultLogOf(stream: string, { stores, brokers }: Config): WantedPlace['log'] | undefined {
+export function defaultLogOf(stream: string, { stores, brokers }: Config): WantedPlace['log'] | undefined {
   if (Object.hasOwn(brokers, stream)) return { broker: stream };
   const names = Object.hasOwn(stores, stream) ? [stream] : Object.keys(stores);
   return names.length === 1 ? { store: names[0]! } : undefined;
-}
-
-/**
- * Throws `forbidden` if a request about offsets names a log that is neither the group's own nor granted to the caller.
- * Its answer would tell that log's partitions, end and times.
- */
-export async function checkNamedLog(
-  call: GroupCall,
-  { store, broker, partition_id = 0 }: Partial<Pick<ResetOffsetRequest, 'store' | 'broker' | 'partition_id'>>,
-): Promise<void> {
-  const { group, trace, config, catalog, groupMonitor } = call;
-  if (trace.caller === undefined || (store ?? broker) === undefined) return;
-  const path = store === undefined ? group.topic : `${group.stream}/${group.topic}/${partition_id}/`;
-  const kind = store === undefined ? 'broker' : 'store';
-  const name = store ?? broker!;
-  const isNamed = (place: object): boolean => Reflect.get(place, kind) === name;
-  if (isGranted(trace.caller.grant[`${kind}s`], name, path)) return;
-  if (isAllowed(() => topicAccess(trace, { source: group, [kind]: name }, group.group))) return;
-  // The request could have left this one out.
-  if (isNamed(defaultLogOf(group.stream, config) ?? {})) return;
-  await groupMonitor?.saved();
-  const place = (await catalog().progress.of(group))?.place;
-  if (typeof place === 'object' && isNamed(place)) return;
-  const grant = `${kind}:${name}/${path}${store === undefined ? '' : '*'}`;
-  refuse(
-    'forbidden',
-    `The group doesn't read from this ${kind}. To name it, your API key or token needs the grant ${grant}.`,
-    {
-      field: `/${kind}`,
-    },
-  );
 }
 
 /**
@@ -98,8 +65,9 @@ export async function lastPlaceOf(
 }
 
 export function lagMeasurementOf(
-  options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'> &
-    Partial<Pick<Call, 'trace'>>,
+  options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'> & {
+    trace?: RequestTrace;
+  },
   more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'checkAccess'>,
 ): LagMeasurement {
   const { runner, clock, config, kafka, groupMonitor, metrics } = options;

@@ -22,7 +22,6 @@ import { checkStoredOffset, identityAt, type LogState } from '../../core/same-lo
 import { isViewKey } from '../../core/view-key.js';
 import type { ResolvedRevision } from '../../wire/policy.js';
 import type { FilterEntryInput, ScanRequest } from '../../wire/scan-request.js';
-import type { Rights } from '../run-request.js';
 import { CatalogReads, type CatalogReadsOptions, checkPosition } from './catalog-reads.js';
 import { PolicyCache, type PolicyCacheBounds } from './policy-cache.js';
 
@@ -130,7 +129,7 @@ export class Policies {
     { source, partition_id, filters }: ScanRequest,
     resolved: ResolvedEntries,
     log: LogState,
-    rights: Rights | undefined,
+    consumes: (group: GroupKey) => boolean = () => true,
   ): Promise<void> {
     const checked = new Set<string>();
     for (const [index, { stored = null }] of resolved) {
@@ -149,7 +148,7 @@ export class Policies {
         stored,
         log_identity,
       };
-      if (rights?.consumes(finding.group) === false) continue;
+      if (!consumes(finding.group)) continue;
       await this.reads.lookUp(field, (catalog) => catalog.adoptIdentity(finding));
     }
   }

@@ -1,0 +1,38 @@
+/** Checks the store or broker that a reset, skip or heartbeat names (docs/contract/catalog.md §5). */
+import { isGranted } from '../../core/access/grant-pattern.js';
+import { refuse } from '../../core/error-codes.js';
+import type { ResetOffsetRequest } from '../../wire/groups.js';
+import { isAllowed, topicAccess } from '../auth/scan-access.js';
+import type { GroupCall } from '../route.js';
+import { defaultLogOf } from './group-log.js';
+
+/**
+ * Throws `forbidden` if a request about offsets names a log that is neither the group's own nor granted to the caller.
+ * Its answer would tell that log's partitions, end and times.
+ */
+export async function checkNamedLog(
+  call: GroupCall,
+  { store, broker, partition_id = 0 }: Partial<Pick<ResetOffsetRequest, 'store' | 'broker' | 'partition_id'>>,
+): Promise<void> {
+  const { group, trace, config, catalog, groupMonitor } = call;
+  if (trace.caller === undefined || (store ?? broker) === undefined) return;
+  const path = store === undefined ? group.topic : `${group.stream}/${group.topic}/${partition_id}/`;
+  const kind = store === undefined ? 'broker' : 'store';
+  const name = store ?? broker!;
+  const isNamed = (place: object): boolean => Reflect.get(place, kind) === name;
+  if (isGranted(trace.caller.grant[`${kind}s`], name, path)) return;
+  if (isAllowed(() => topicAccess(trace, { source: group, [kind]: name }, group.group))) return;
+  // The request could have left this one out.
+  if (isNamed(defaultLogOf(group.stream, config) ?? {})) return;
+  await groupMonitor?.saved();
+  const place = (await catalog().progress.of(group))?.place;
+  if (typeof place === 'object' && isNamed(place)) return;
+  const grant = `${kind}:${name}/${path}${store === undefined ? '' : '*'}`;
+  refuse(
+    'forbidden',
+    `The group doesn't read from this ${kind}. To name it, your API key or token needs the grant ${grant}.`,
+    {
+      field: `/${kind}`,
+    },
+  );
+}
