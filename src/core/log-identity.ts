@@ -4,15 +4,15 @@
  * created again.
  *
  *     kafka=vPeOCWypqUOSepEvx0cbog               the topic's id
- *     kafka=vPeOCWypqUOSepEvx0cbog/7@120         and offset 120 was written in leader epoch 7
- *     kafka=/7@120                               the same from a broker that gives topics no id
+ *     kafka=vPeOCWypqUOSepEvx0cbog/7@90-120      and offsets 90 to 120 were written in leader epoch 7
+ *     kafka=/7@90-120                            the same from a broker that gives topics no id
  *     iggy@120=9f3c01d2-1700000000000120/7680    fingerprint and timestamp of record 120, found at byte 7680 of its file
  *
  * Iggy gives its logs no id, so one record stands for the log. The byte position only saves a search and is never
  * compared. Nor is the epoch: only the partition's leader can say whether it still holds.
  */
 
-/** Most bytes of an identity. The forms above take up to 70. */
+/** Most bytes of an identity. The forms above take up to 73. */
 export const LOG_IDENTITY_BYTES_MAX = 128;
 
 /** Distinguishes a record from another one that later gets the same offset. */
@@ -26,19 +26,20 @@ export interface RecordStamp {
   readonly position: number;
 }
 
-/** Says in which leader epoch an offset was written. A log that is cut and grows again has a later epoch there. */
-export interface EpochMark {
+/** The offsets from `first` to `last` were written in this leader epoch. A log that was cut has another one there. */
+export interface EpochRun {
   readonly epoch: number;
-  readonly offset: number;
+  readonly first: number;
+  readonly last: number;
 }
 
-export function identityOfTopic(topicId: string, mark?: EpochMark): string {
-  return `kafka=${topicId}${mark === undefined ? '' : `/${mark.epoch}@${mark.offset}`}`;
+export function identityOfTopic(topicId: string, run?: EpochRun): string {
+  return `kafka=${topicId}${run === undefined ? '' : `/${run.epoch}@${run.first}-${run.last}`}`;
 }
 
-export function markOfIdentity(identity: string | null | undefined): EpochMark | undefined {
-  const parts = /^kafka=[\w-]*\/(\d{1,9})@(\d{1,16})$/.exec(identity ?? '');
-  return parts === null ? undefined : { epoch: Number(parts[1]), offset: Number(parts[2]) };
+export function markOfIdentity(identity: string | null | undefined): EpochRun | undefined {
+  const parts = /^kafka=[\w-]*\/(\d{1,9})@(\d{1,16})-(\d{1,16})$/.exec(identity ?? '');
+  return parts === null ? undefined : { epoch: Number(parts[1]), first: Number(parts[2]), last: Number(parts[3]) };
 }
 
 export function identityOfStamp({ offset, fingerprint, timestamp, position }: RecordStamp): string {

@@ -5,7 +5,7 @@
  * with `source_changed`, so it never looks like "nothing new".
  */
 import { refuse } from './error-codes.js';
-import { areOfTwoLogs, type EpochMark, identityOfStamp, identityOfTopic, markOfIdentity } from './log-identity.js';
+import { areOfTwoLogs, type EpochRun, identityOfStamp, identityOfTopic, markOfIdentity } from './log-identity.js';
 import { type RecordStamp, stampOfIdentity } from './log-identity.js';
 
 /**
@@ -32,13 +32,6 @@ export interface LogState {
   readonly epochEnds?: readonly EpochEnd[] | undefined;
 }
 
-/** The offsets from `first` to `last`, both included, were written in this leader epoch. */
-export interface EpochRun {
-  readonly epoch: number;
-  readonly first: number;
-  readonly last: number;
-}
-
 /** `epoch` is the log's latest one that isn't above `asked`, and `end` is the offset after it. */
 export interface EpochEnd {
   readonly asked: number;
@@ -46,16 +39,16 @@ export interface EpochEnd {
   readonly end: number;
 }
 
-/** Returns the offset from which the log differs from the one that had `mark`. It is above the mark if that holds. */
-export function cutOf(mark: EpochMark, { epoch, end }: EpochEnd): number {
-  return epoch === mark.epoch ? end : Math.min(end, mark.offset);
+/** Returns the offset from which the log differs from the one that had `run`. It is past the run if that holds. */
+export function cutOf(run: EpochRun, { epoch, end }: EpochEnd): number {
+  return epoch === run.epoch ? end : Math.min(end, run.first);
 }
 
 /** Returns the identity for a reader that is done with `offset` of a Kafka log, with the nearest epoch that is known. */
 export function kafkaIdentityAt({ topicId, epochs = [] }: LogState, offset: number): string | undefined {
   const run = offset < 0 ? undefined : (epochs.findLast(({ first }) => first <= offset) ?? epochs[0]);
-  const mark = run && { epoch: run.epoch, offset: Math.max(run.first, Math.min(offset, run.last)) };
-  return topicId === undefined && mark === undefined ? undefined : identityOfTopic(topicId ?? '', mark);
+  const known = run && { ...run, last: Math.max(run.first, Math.min(offset, run.last)) };
+  return topicId === undefined && known === undefined ? undefined : identityOfTopic(topicId ?? '', known);
 }
 
 /** Where a reader left a log. */
@@ -100,12 +93,12 @@ export function checkContinued(log: LogState, place: ReaderPlace, field: string)
   );
 }
 
-/** Returns where the log was cut, if the reader had got that far. The mark may lie before or after its offset. */
+/** Returns where the log was cut, if the reader had got that far. Its identity may end before or after its offset. */
 function cutBefore({ epochEnds }: LogState, { offset, log_identity }: ReaderPlace): number | undefined {
-  const mark = markOfIdentity(log_identity);
-  const found = epochEnds?.find(({ asked }) => asked === mark?.epoch);
-  const cut = mark && found ? cutOf(mark, found) : Infinity;
-  return cut <= Math.min(offset, mark?.offset ?? -1) ? cut : undefined;
+  const run = markOfIdentity(log_identity);
+  const found = epochEnds?.find(({ asked }) => asked === run?.epoch);
+  const cut = run && found ? cutOf(run, found) : Infinity;
+  return cut <= Math.min(offset, run?.last ?? -1) ? cut : undefined;
 }
 
 /** Says what has changed, as a part of a sentence. Undefined if nothing has. */

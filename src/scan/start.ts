@@ -23,7 +23,7 @@ export function startOf(scan: CompiledScan, index: number, keys: readonly Uint8A
   const before = start.at === 'offset' ? start.offset - 1 : -1;
   if (logIdentity !== undefined) {
     // A token without a hint has read no record. It may wait for an offset that is still to come.
-    const offset = hint === undefined ? Math.min(before, markOfIdentity(logIdentity)?.offset ?? -1) : before;
+    const offset = hint === undefined ? Math.min(before, markOfIdentity(logIdentity)?.last ?? -1) : before;
     checkContinued(log, { offset, log_identity: logIdentity }, spec.pointer);
   }
   return { start, hint, stamp: stampOfIdentity(logIdentity ?? identityAt(log, before)) };

@@ -4,7 +4,7 @@
  * The worker asks with a `ChunkWanted`, and the thread that talks to the broker answers with a `LogChunk`. For example,
  * a scan from offset 500 asks for `{offset: 500}`, gets the batches 480–620, and then asks for `{offset: 621}`.
  */
-import type { EpochRun } from '../core/same-log.js';
+import type { EpochRun } from '../core/log-identity.js';
 import type { AbortedTransaction } from '../segment/frame.js';
 
 /** What a scan needs next of a log. */

@@ -49,7 +49,7 @@ describe('a scan', () => {
     expect(stage.asked).not.toContain('OffsetForLeaderEpoch 1');
     grow(grow(partition.elect().elect(), 1).elect(), 1);
     const page = await scan(log, { continue: continuation }, 1);
-    expect(page).toMatchObject({ offsets: [2], log_identity: expect.stringMatching(/\/2@2$/) });
+    expect(page).toMatchObject({ offsets: [2], log_identity: expect.stringMatching(/\/2@2-2$/) });
   });
 
   it('is refused if the new leader never saw its epoch', async () => {
@@ -58,6 +58,22 @@ describe('a scan', () => {
     const { continuation } = await scan(log, 'first');
     grow(partition.elect(2), 5);
     await expect(scan(log, { continue: continuation })).rejects.toMatchObject({ problem: cutAt(2) });
+  });
+
+  it('is told where its epoch began if the earlier leader comes back with a longer log', async () => {
+    const log = stage.topic([grow(grow(new ModelPartition(), 2).elect(), 3)]);
+    const { continuation } = await scan(log, { continue: (await scan(log, 'first', 3)).continuation });
+    stage.partitions = [grow(new ModelPartition(), 9).elect().elect()];
+    await expect(scan(log, { continue: continuation })).rejects.toMatchObject({ problem: cutAt(2) });
+  });
+
+  it('goes on at a new replica that lacks its epoch because of compaction', async () => {
+    const partition = grow(grow(new ModelPartition(), 2).elect(), 1);
+    const log = stage.topic([partition]);
+    const { continuation } = await scan(log, 'first');
+    grow(partition.elect(), 1).batches.splice(2, 1);
+    partition.epochs.splice(1, 1);
+    expect((await scan(log, { continue: continuation })).offsets).toEqual([3]);
   });
 
   it('notices a cut between two of its fetches', async () => {
@@ -99,19 +115,17 @@ describe('a stored offset', () => {
     checkStoredOffset(log, { offset, log_identity }, 'g', '');
 
   it('past the cut is refused with the offset to read from', () => {
-    expect(check(10, 'kafka=a/1@15')).toThrow('Offset 10 is the first');
+    expect(check(10, 'kafka=a/1@0-15')).toThrow('Offset 10 is the first');
   });
 
   it('fits if it is before the cut, or its identity is from an earlier page or release', () => {
-    for (const fits of [check(9, 'kafka=a/1@15'), check(20, 'kafka=a/1@9'), check(20, 'kafka=a')])
+    for (const fits of [check(9, 'kafka=a/1@0-15'), check(20, 'kafka=a/1@0-9'), check(20, 'kafka=a')])
       expect(fits).not.toThrow();
   });
 
   it('belongs to the same log in another epoch, and after the broker has given the topic an id', () => {
-    expect(['kafka=a/2@9', 'kafka=/1@5', 'kafka=b/1@5'].map((one) => areOfTwoLogs('kafka=a/1@5', one))).toEqual([
-      false,
-      false,
-      true,
-    ]);
+    expect(['kafka=a/2@0-9', 'kafka=/1@0-5', 'kafka=b/1@0-5'].map((one) => areOfTwoLogs('kafka=a/1@0-5', one))).toEqual(
+      [false, false, true],
+    );
   });
 });

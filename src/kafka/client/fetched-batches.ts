@@ -1,6 +1,6 @@
 /** The batches that a broker sent for one partition. Only their headers are read here; a worker unpacks the records. */
 import { copyBytes } from '../../core/copy-bytes.js';
-import type { EpochRun } from '../../core/same-log.js';
+import type { EpochRun } from '../../core/log-identity.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import {
   BATCH_ATTRIBUTES_AT,

@@ -10,8 +10,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
-import { areOfTwoLogs, identityOfTopic, markOfIdentity } from '../../core/log-identity.js';
-import { cutOf, type EpochEnd, type EpochRun, type LogState } from '../../core/same-log.js';
+import { areOfTwoLogs, type EpochRun, identityOfTopic, markOfIdentity } from '../../core/log-identity.js';
+import { cutOf, type EpochEnd, type LogState } from '../../core/same-log.js';
 import type { LogChunk } from '../../source/log-chunk.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault, faultOf } from './broker-fault.js';
@@ -69,15 +69,15 @@ export class PartitionLog {
   /** Returns what is needed to check the readers that left the log with these identities (`core/same-log.ts`). */
   async stateFor(identities: readonly (string | null | undefined)[], signal: AbortSignal): Promise<LogState> {
     const own = identityOfTopic(this.topicId);
-    const marks = identities.flatMap((one) => (one && !areOfTwoLogs(one, own) && markOfIdentity(one)) || []);
+    const runs = identities.flatMap((one) => (one && !areOfTwoLogs(one, own) && markOfIdentity(one)) || []);
     const ends = new Map<number, EpochEnd | undefined>();
-    for (const { epoch } of marks)
-      if (!ends.has(epoch)) ends.set(epoch, await this.asked(signal, (leader) => this.endOf(leader, epoch)));
+    for (const run of runs)
+      if (!ends.has(run.epoch)) ends.set(run.epoch, await this.asked(signal, (leader) => this.endOf(leader, run)));
     this.remember(
-      marks.flatMap(({ epoch, offset }) => {
-        const found = ends.get(epoch);
-        const last = Math.min(offset, (found?.end ?? Infinity) - 1);
-        return last < 0 || (found?.epoch ?? epoch) !== epoch ? [] : { epoch, first: last, last };
+      runs.flatMap((run) => {
+        const found = ends.get(run.epoch);
+        const last = Math.min(run.last, (found === undefined ? Infinity : cutOf(run, found)) - 1);
+        return last < run.first ? [] : { ...run, last };
       }),
     );
     const epochEnds = [...ends.values()].filter((found) => found !== undefined);
@@ -109,14 +109,16 @@ export class PartitionLog {
    * least one batch. Refuses with `source_changed` if the log ends before `fromOffset`.
    */
   async read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
-    let chunk = await this.asked(signal, (leader) => this.fetch(leader, fromOffset, bytesMax));
+    const fetch = (bytes: number) =>
+      this.asked(signal, (leader) => this.checkUncut(leader).then(() => this.fetch(leader, fromOffset, bytes)));
+    let chunk = await fetch(bytesMax);
     // A broker sends nothing unless the whole reply fits the quota, so smaller ones keep the records coming.
     for (let bytes = bytesMax; chunk !== undefined && 'throttleMs' in chunk;) {
       await pause(Math.min(chunk.throttleMs, BROKER_THROTTLE_MS_MAX), undefined, { signal }).catch(() =>
         signal.throwIfAborted(),
       );
       bytes = Math.min(bytes, Math.max(bytes >> 1, BROKER_FIRST_CHUNK_BYTES));
-      chunk = await this.asked(signal, (leader) => this.fetch(leader, fromOffset, bytes));
+      chunk = await fetch(bytes);
     }
     if (chunk !== undefined) return { ...chunk, epochs: this.remember(chunk.epochs ?? []) };
     const start = await this.start(signal);
@@ -135,7 +137,6 @@ export class PartitionLog {
     bytesMax: number,
   ): Promise<LogChunk | { throttleMs: number } | undefined> {
     const { cluster, name, topicId } = this;
-    await this.checkUncut(leader);
     const question = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch);
     // A quota mutes the connection of the fetch, and other requests must not wait for that.
     const fetched = await cluster.ask(leader.address, question, `fetch ${leader.address.host}:${leader.address.port}`);
@@ -153,9 +154,9 @@ export class PartitionLog {
 
   private async checkUncut(leader: Leader): Promise<void> {
     const run = this.epochs.at(-1);
-    const found = run && (await this.endOf(leader, run.epoch));
+    const found = run && (await this.endOf(leader, run));
     if (run === undefined || found === undefined) return;
-    const cut = cutOf({ epoch: run.epoch, offset: run.first }, found);
+    const cut = cutOf(run, found);
     if (cut > run.last) return;
     refuse(
       'source_changed',
@@ -164,14 +165,23 @@ export class PartitionLog {
   }
 
   /** Undefined if the epoch goes on, or the leader can't tell. */
-  private async endOf({ address, epoch: current, ends }: Leader, epoch: number): Promise<EpochEnd | undefined> {
+  private async endOf(leader: Leader, { epoch, first }: EpochRun): Promise<EpochEnd | undefined> {
+    const { address, epoch: current, ends } = leader;
     if (current < 0 || current === epoch) return undefined;
     if (current < epoch) {
       const advice = 'Try again. If the topic was created again, start a new scan or reset the group';
       throw new BrokerFault(`is at leader epoch ${current}, but records of epoch ${epoch} were read. ${advice}`);
     }
-    if (!ends.has(epoch)) ends.set(epoch, await this.cluster.ask(address, epochEnd(this.name, current, epoch)));
-    return ends.get(epoch);
+    if (ends.has(epoch)) return ends.get(epoch);
+    let found = await this.cluster.ask(address, epochEnd(this.name, current, epoch));
+    if (found !== undefined && found.epoch < epoch && found.end > first) {
+      // A replica that was made after compaction emptied an epoch lacks it too, but has no older records in its place.
+      const there = await this.fetch(leader, first, 1);
+      if (there !== undefined && 'throttleMs' in there) throw new BrokerFault("holds records back for Winnow's quota");
+      if ((there?.epochs?.[0]?.epoch ?? epoch) >= epoch) found = { ...found, epoch };
+    }
+    ends.set(epoch, found);
+    return found;
   }
 
   /** Adds runs to the known ones, and returns them all. */

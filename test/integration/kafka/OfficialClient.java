@@ -34,6 +34,8 @@ import org.apache.kafka.common.TopicPartitionInfo;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.header.internals.RecordHeader;
+import org.apache.kafka.common.quota.ClientQuotaAlteration;
+import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -93,6 +95,7 @@ public final class OfficialClient {
       case "committed" -> committed(command.get("group").asText());
       case "shareLags" -> shareLags(command.get("group").asText());
       case "configureGroup" -> configureGroup(command);
+      case "limitFetches" -> limitFetches(command.get("bytesPerSecond").asDouble());
       case "move" -> move(command);
       case "elect" -> admin.electLeaders(ElectionType.PREFERRED, Set.of(partition(command))).partitions().get().size();
       case "leaders" -> leaders(topic(command));
@@ -135,6 +138,14 @@ public final class OfficialClient {
   private List<Long> shareLags(String group) throws Exception {
     var found = admin.listShareGroupOffsets(Map.of(group, new ListShareGroupOffsetsSpec())).all().get().get(group);
     return found.values().stream().map(info -> info == null ? -1 : info.lag().orElse(-1L)).toList();
+  }
+
+  private Object limitFetches(double bytesPerSecond) throws Exception {
+    Map<String, String> everyClient = new HashMap<>();
+    everyClient.put(ClientQuotaEntity.CLIENT_ID, null);
+    var rate = List.of(new ClientQuotaAlteration.Op("consumer_byte_rate", bytesPerSecond));
+    var change = new ClientQuotaAlteration(new ClientQuotaEntity(everyClient), rate);
+    return admin.alterClientQuotas(List.of(change)).all().get();
   }
 
   private Object configureGroup(JsonNode command) throws Exception {

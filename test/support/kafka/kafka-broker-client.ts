@@ -122,6 +122,11 @@ export class KafkaClient {
     await this.ask({ do: 'configureGroup', group, name, value });
   }
 
+  /** Gives every client id this quota. */
+  async limitFetches(bytesPerSecond: number): Promise<void> {
+    await this.ask({ do: 'limitFetches', bytesPerSecond });
+  }
+
   /** Starts to move a partition's copies to these brokers. */
   async move(request: KafkaPartition & { readonly nodes: readonly number[] }): Promise<void> {
     await this.ask({ do: 'move', ...request });
