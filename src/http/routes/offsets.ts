@@ -151,7 +151,7 @@ export const OFFSETS: Resource = {
         const skipStored = () =>
           skipRecord(
             catalog(),
-            { group, partitionId: partition_id, offset, isolation, log: logOf(named, group.stream, config) },
+            { group, partitionId: partition_id, offset, isolation, log: () => logOf(named, group.stream, config) },
             (scan) => {
               // The answer tells which record matches next, so the caller must be allowed to read the partition.
               scanAccess(trace, scan);

@@ -2,15 +2,19 @@
  * Moves a group past one record (docs/contract/catalog.md §4).
  *
  * Invariant: a skip loses only the record that it names. A scan first shows that the group has nothing to receive before
- * it. The skip is then an acknowledgment, not a reset, so the readers of other partitions aren't disturbed.
+ * it. For a group that reads `segments`, which can't be found again, the stored offset must show that. The skip is
+ * then an acknowledgment, not a reset, so the readers of other partitions aren't disturbed.
  */
 import type { Catalog } from '../../catalog/catalog.js';
-import { refuse } from '../../core/error-codes.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { commandText } from '../../core/shell-word.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { WantedPlace } from './locate-offset.js';
 
-export interface Skip extends Omit<WantedPlace, 'to'> {
+export interface Skip extends Omit<WantedPlace, 'to' | 'log'> {
+  /** Throws if it isn't clear which log is meant. */
+  log(this: void): WantedPlace['log'];
   readonly offset: number;
   /** That of the group's consumers. It decides whether an aborted record can be the next one. */
   readonly isolation: NonNullable<ScanRequest['isolation']>;
@@ -27,27 +31,48 @@ export async function skipRecord(
   const stored = await catalog.offset(group, partition_id);
   if (stored !== null && stored.offset >= offset) return { offset: stored.offset, isMoved: false };
   const { source_generation: generation, group_id } = identity;
-  const request: ScanRequest = {
-    v: 1,
-    source: { stream: group.stream, topic: group.topic, generation },
-    partition_id,
-    ...log,
-    isolation,
-    filters: [{ id: 'skip', group: group.group }],
-    reply: 'offsets',
-    count: 1,
+  const progress = await catalog.progress.of(group);
+  const met = progress?.faults.get(partition_id);
+  // Damage isn't one record, and a skip doesn't mend an offset of another log.
+  const isInSegments =
+    progress?.place === undefined &&
+    met?.isStuck === true &&
+    met.fault.offset === offset &&
+    !met.fault.reason.startsWith('source_');
+  const findInLog = async (): Promise<Page> => {
+    const request: ScanRequest = {
+      v: 1,
+      source: { stream: group.stream, topic: group.topic, generation },
+      partition_id,
+      ...log(),
+      isolation,
+      filters: [{ id: 'skip', group: group.group }],
+      reply: 'offsets',
+      count: 1,
+    };
+    let page = await scan({ ...request, start: 'next' });
+    // All these scans share the request's deadline.
+    while (
+      ['budget', 'flushed'].includes(page.stop) &&
+      nextOn(page) === undefined &&
+      (page.next_scan_offset ?? 0) <= offset
+    ) {
+      page = await scan({ ...request, start: { continue: page.continuation } });
+    }
+    return nextOn(page) === offset ? page : refuseSkip(page, offset);
   };
-  let page = await scan({ ...request, start: 'next' });
-  // All these scans share the request's deadline.
-  while (
-    ['budget', 'flushed'].includes(page.stop) &&
-    nextOn(page) === undefined &&
-    (page.next_scan_offset ?? 0) <= offset
-  ) {
-    page = await scan({ ...request, start: { continue: page.continuation } });
-  }
-  if (nextOn(page) !== offset) refuseSkip(page, offset);
-  const { log_identity } = page;
+  const refuseUnproven = (thrown: unknown): never => {
+    if (!isInSegments || !(thrown instanceof Refusal) || thrown.code === 'forbidden') throw thrown;
+    const names = [group.stream, group.topic, group.group];
+    const ack = commandText('winnow group ack', names, `--partition ${partition_id} --offset ${offset}`);
+    return refuse(
+      'conflict',
+      `Record ${offset} of partition ${partition_id} was not skipped, because the group reads "segments" and has not acknowledged the records before it. If its consumer has handled them, run: ${ack}`,
+      { field: '/offset' },
+    );
+  };
+  const isNext = isInSegments && offset === (stored?.offset ?? -1) + 1;
+  const log_identity = isNext ? undefined : (await findInLog().catch(refuseUnproven)).log_identity;
   const mode = binding === undefined ? 'unfiltered' : 'filtered';
   const acknowledgment = {
     group,
