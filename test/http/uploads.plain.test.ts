@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { ClientRequest } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { SMALL_BODY_BYTES_MAX } from '../../src/core/limits/service-limits.js';
-import { allRoutes } from '../support/all-routes.js';
+import { allRoutes } from './all-routes.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { ask, open, replyTo, scanBody, serviceWith, stopServices, type TestService } from '../support/http-service.js';
 

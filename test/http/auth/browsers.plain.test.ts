@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.js';
 import { problemOf } from '../../../src/core/error-codes.js';
 import { refuseForeignPage } from '../../../src/http/auth/browsers.js';
-import { allRoutes } from '../../support/all-routes.js';
+import { allRoutes } from '../all-routes.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 
 /** What Chromium 156 sent for a page's GET and HEAD of its own site, with rebound.example mapped to 127.0.0.1. */

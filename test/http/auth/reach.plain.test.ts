@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { allRoutes } from '../../support/all-routes.js';
+import { allRoutes } from '../all-routes.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
