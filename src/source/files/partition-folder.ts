@@ -158,7 +158,7 @@ export function listTopicFolder(store: OpenStore, topic: TopicName, field: strin
       .map((name) => Number(name.slice(prefix.length)))
       .filter((id) => id <= 0xffff_ffff);
     if (ids.length === 0) continue;
-    const real = folderUnder(store.folder, dirname(first), field);
+    const real = realFolder(store, dirname(first), field);
     for (const partition of ids)
       checkReached(store, layout, { ...topic, partition }, join(real, prefix + partition), field);
     return ids.toSorted((a, b) => a - b);
@@ -201,11 +201,15 @@ export function listStoreFolder(store: OpenStore, field: string): FoundTopic[] {
 
 function namesUnder(store: OpenStore, folder: string, field: string): string[] {
   try {
-    return namesIn(folder === '.' ? store.folder : folderUnder(store.folder, folder, field), field);
+    return namesIn(realFolder(store, folder, field), field);
   } catch (thrown) {
     if (isNotFound(thrown)) return [];
     throw thrown;
   }
+}
+
+function realFolder(store: OpenStore, folder: string, field: string): string {
+  return folder === '.' ? store.folder : folderUnder(store.folder, folder, field);
 }
 
 /** Where the partition is, relative to the store. */
