@@ -3,6 +3,7 @@
  * that a permission is asked again when a change is applied.
  */
 import { createHash } from 'node:crypto';
+import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Catalog } from '../../../src/catalog/catalog.js';
 import { ACTIONS, type Action } from '../../../src/config/permission.js';
@@ -68,7 +69,7 @@ let remove: () => Promise<void>;
 beforeAll(async () => {
   ({ catalog, remove } = await newCatalog());
   const keys = Object.entries(KEYS).map(([name, grants]) => `${name} ${hashOf(name)} ${grants}`);
-  service = await serviceWith({ WINNOW_AUTH_KEYS: keys.join(',') }, { catalog });
+  service = await serviceWith({ WINNOW_AUTH_KEYS: keys.join(','), WINNOW_STORES_DATA: tmpdir() }, { catalog });
   for (const group of ['g', 'h']) {
     await as('everything', 'PUT', `/v1/groups/s/t/${group}`);
     await as('everything', 'PUT', `/v1/groups/s/t/${group}/filter`, { filter });
