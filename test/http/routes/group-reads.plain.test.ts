@@ -15,7 +15,7 @@ const KEYS = {
   operator:
     'scan admin stream:*/* store:data/* filter:read:*/*/* filter:admin:*/*/* filter:write:*/*/* filter:delete:*/*/* ' +
     'offset:store:*/*/*',
-  consumer: 'source:read:s/t/g',
+  consumer: 'source:read:s/t/g offset:store:s/t/g',
   inline: 'scan stream:s/*',
 };
 const filterOn = (field: string): object => ({ v: 1, evaluator_version: 1, expr: { present: field }, codec: 'json' });
