@@ -1,5 +1,5 @@
 /** Reads a secret from a file as people and platforms save it. A message never repeats the content. */
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import type { Fault } from './setting.js';
 
@@ -21,6 +21,8 @@ export function readSecretFile(path: unknown): string | Fault {
     return text.trim() === '' ? refused('is empty') : text.replace(/(?<![\r\n])[\r\n]+$/, '');
   } catch (thrown) {
     const { code } = thrown as NodeJS.ErrnoException;
+    // A name that no file has may be the secret too.
+    if (!existsSync(path)) return { fault: `its file can't be read (${code}), so check the path` };
     return refused(thrown instanceof TypeError ? 'is not UTF-8 text' : `can't be read (${code})`);
   }
 }

@@ -9,14 +9,20 @@ const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 /** A request's path has a URL percent-encoded, a JSON pointer has `~1` for a slash, and a resolved path has one slash. */
 const COLON = '(?::|%3[Aa])';
 const USER = String.raw`${COLON}(?:/|%2[Ff]|~1){1,2}(?:(?!${COLON})[^\s/"\\[]){0,256}${COLON}(?!PASSWORD@)`;
+/** A quote before an operator or a bracket ends a string. A password that ran past it would hide terms of a filter. */
+const IN_STRING = String.raw`(?!"[\s&|,)\]}])`;
+const NO_PORT = String.raw`(?!\d{1,5}(?![\w!$*+^-])|PORT\b)`;
 /** The bounds keep the search linear. A longer password is masked as one that was cut off. */
 const PASSWORD = [
-  String.raw`\S{1,512}(?=@|%40)`,
-  // A password with a space, and one that a message has cut off before its `@`. Neither looks like a port.
-  String.raw`(?!\d{1,5}\b|PORT\b)(?:[^@\n]{1,64}(?=@)|[^\s"'\\]+)`,
+  String.raw`(?:${IN_STRING}\S){1,512}(?=@|%40)`,
+  String.raw`${NO_PORT}(?:${IN_STRING}[^@\n]){1,64}(?=@)`,
+  // Messages cut a long value off, maybe before its `@`. A short one is whole, so it has a wrong port and no password.
+  String.raw`${NO_PORT}[^\s"'\\]+(?<=\S{32})`,
 ].join('|');
+/** `USER:PASSWORD@HOST:PORT`, without a scheme. */
+const BARE = String.raw`\b(\w{1,64}:)[^\s/"\\]{1,128}(?=@[\w.-]{1,255}:\d)`;
 const OPTION = String.raw`[?&]\w{0,32}(?:password|secret|token)=(?!(?:PASSWORD|SECRET)\b)`;
-const SECRETS = new RegExp(String.raw`(${USER})(?:${PASSWORD})|(${OPTION})[^\s&"'\\]+`, 'g');
+const SECRETS = new RegExp(String.raw`(${USER})(?:${PASSWORD})|(${OPTION})[^\s&"'\\]+|${BARE}`, 'g');
 
 /** Writes unsafe characters as `\u` escapes, except for those in `kept`. */
 export function escaped(text: string, kept = ''): string {
@@ -29,7 +35,7 @@ export function escapeOf(character: string): string {
 
 /** Puts `***` in place of the password of each URL. */
 export function masked(text: string): string {
-  return text.replace(SECRETS, '$1$2***');
+  return text.replace(SECRETS, '$1$2$3***');
 }
 
 /** Escapes and masks compact JSON. Each string is masked on its own, so that no match can span two. */

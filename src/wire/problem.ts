@@ -6,6 +6,7 @@
  */
 import Type from 'typebox';
 import { ERROR_CATALOGUE, type ErrorCode, type Problem } from '../core/error-codes.js';
+import { masked } from '../core/safe-text.js';
 import { words } from './primitives.js';
 
 const CODES = Object.keys(ERROR_CATALOGUE) as ErrorCode[];
@@ -65,6 +66,8 @@ export function problemDocument(problem: Problem, requestId: string, instance?: 
     status,
     ...(instance === undefined ? {} : { instance }),
     ...members,
+    // The frames of a streamed reply hold records too, so they aren't masked as a whole.
+    detail: masked(problem.detail),
     retryable: retryable ?? (row.retryable || status === 408),
     request_id: requestId,
     ...(errors === undefined ? {} : { errors: errors.map(membersOf) }),

@@ -146,6 +146,7 @@ describe('a secret in a file', () => {
 
   it.each([
     [() => join(folder, 'missing'), "can't be read (ENOENT)"],
+    [() => join(folder, 'hunter2'), 'check the path'],
     [() => folder, 'is not a regular file'],
     [() => fileWith('\n'), 'is empty'],
     [() => fileWith('a'.repeat(2 ** 20 + 1)), 'has more than 1048576 bytes'],

@@ -1,5 +1,7 @@
 /** Turns the first argument and the options of `winnow grep` into what is asked, and advises where they don't fit. */
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { masked } from '../../core/safe-text.js';
+import { shellWord } from '../../core/shell-word.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { parseTime } from '../../filter/term-times.js';
 import { filterOf, type GivenFilter } from '../filter-options.js';
@@ -64,7 +66,9 @@ export function refuseExpression(thrown: unknown, { filter, isText }: Question):
 }
 
 function offerOf(text: string): string {
-  const word = /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  // The message would have `***` in it, and a search for that finds nothing.
+  if (masked(text) !== text) return 'To search for this as text, add -F.';
+  const word = /^[\w@%+=:,./-]+$/.test(text) ? text : shellWord(text);
   return `To search for this as text, give -F ${text.startsWith('-') ? '-- ' : ''}${word}`;
 }
 
