@@ -186,7 +186,8 @@ export class RequestSource {
     for (const [name, values] of Object.entries(BUDGETS)) {
       if (this.chance(0.3)) body[name] = this.random.pick(values);
     }
-    if (this.chance(0.5))
+    // Even a short run must meet each language often, whatever its seed.
+    if (this.chance(0.9))
       body['filters'] = (body['filters'] as Members[]).map((entry) => withFilter(entry, wholeEntry(this.random)));
     const accept = this.random.pick(['application/x-ndjson', 'application/vnd.winnow.frames+msgpack', '*/*']);
     return this.shot('valid', 'POST', path, body, { accept });
