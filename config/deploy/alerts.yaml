@@ -26,7 +26,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Partition {{ $labels.partition }} of the view {{ $labels.view }} is stuck at offset {{ $value | printf "%.0f" }}
-          description: The filter can't judge that record. "winnow view show" says why, and how to get past it.
+          description: The filter can't judge that record. "winnow view show {{ $labels.view }}" says why, and how to get past it.
 
       - alert: WinnowGroupStuck
         expr: max without (instance, pod) (winnow_group_stuck_offset)
@@ -34,7 +34,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The group {{ $labels.group }} is stuck at offset {{ $value | printf "%.0f" }} of {{ $labels.topic }}, partition {{ $labels.partition }}
-          description: The filter can't judge that record. "winnow group show" says why, and how to get past it.
+          description: The filter can't judge that record. "winnow group show {{ $labels.stream }} {{ $labels.topic }} {{ $labels.group }}" says why, and how to get past it.
 
       - alert: WinnowViewBroken
         expr: max without (instance, pod) (winnow_views{state="broken"}) > 0
@@ -42,7 +42,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Views with a broken base or empty topic: {{ $value }}"
-          description: '"winnow view list" names them, and "winnow view show" says what to do.'
+          description: '"winnow view list" names them, and "winnow view show NAME" says what to do.'
 
       # A stuck partition has its own alert, and somebody meant to pause a view or a revision.
       - alert: WinnowConsumersWait
@@ -65,7 +65,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Records for {{ or $labels.view $labels.group }} are left out ({{ $labels.reason }})
-          description: The filter didn't say no to them. The log has advice for that reason. Silence it where a topic mixes formats on purpose.
+          description: The filter didn't say no to them, and the log has advice. A record that you skip counts too. This ends 15 minutes after the last one.
 
       - alert: WinnowLagGrows
         expr: |
@@ -85,7 +85,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: No replica can measure the lag of some views or groups
-          description: '"winnow view show" and "winnow group list" say why.'
+          description: '"winnow view show NAME" and "winnow group list" say why.'
 
       # The figures of groups are absent while they can't be measured, but their age stays.
       - alert: WinnowCatalogFails

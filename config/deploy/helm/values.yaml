@@ -5,6 +5,7 @@ image:
   repository: ''
   # Empty takes the chart's appVersion.
   tag: ''
+  # Such as [{name: registry-login}].
   pullSecrets: []
 
 replicas: 2

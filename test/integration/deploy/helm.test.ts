@@ -188,6 +188,11 @@ it('leaves the listener out if there is no broker', async () => {
 
 it.each<[string, object]>([
   ['Set image.repository', { image: { repository: '' } }],
+  ['Move the tag', { image: { repository: 'registry.example:5000/winnow:0.3.0' } }],
+  ['pullSecrets', { image: { pullSecrets: ['registry-login'] } }],
+  ['replicaCount', { replicaCount: 3 }],
+  ['brokerPorts', { listener: { brokerPorts: [9193, 9194] } }],
+  ['as a name alone', { listener: { advertisedHost: 'winnow.example:9192' } }],
   ["can't share a SQLite file", { settings: { catalog: { file: '/var/lib/winnow/catalog.db' } } }],
   ['Give the secret continuation_keys', { secrets: { existingKeys: ['catalog_url', 'auth_keys'] } }],
   ['Give the secret auth_keys', { secrets: { existingKeys: ['catalog_url', 'continuation_keys'] } }],

@@ -5,6 +5,12 @@
 {{- if not .Values.image.repository }}
   {{- fail "Set image.repository. Winnow has no public image, so build config/deploy/Dockerfile and push it." }}
 {{- end }}
+{{- if regexMatch ":[^/]*$" .Values.image.repository }}
+  {{- fail "Move the tag from image.repository to image.tag." }}
+{{- end }}
+{{- if regexMatch "^[^:]*:[0-9]+$|://" .Values.listener.advertisedHost }}
+  {{- fail "Give listener.advertisedHost as a name alone. Its ports are listener.port and listener.brokerPorts." }}
+{{- end }}
 
 {{- if ne (empty .Values.secrets.existing) (empty .Values.secrets.existingKeys) }}
   {{- fail "Set secrets.existing and secrets.existingKeys together: the Secret's name, and the keys to take from it." }}
