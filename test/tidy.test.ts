@@ -143,7 +143,12 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     files: /^src\/codec\/(value|slots|walker|path-trie|schema-(shape|source|decoders)|json\/decode)\.ts$/,
     why: 'a filter knows values, slots and the JSON in `json(text)`, never the codec of a payload',
   },
-  { from: 'guard', to: 'scan', files: /\/compile\/program-inputs\.ts$/, why: 'the guard builds programs as scans do' },
+  {
+    from: 'guard',
+    to: 'scan',
+    files: /\/(program-inputs|plan-options)\.ts$/,
+    why: 'the guard reads options and builds programs as scans do',
+  },
   {
     from: 'column-cache',
     to: 'scan',

@@ -12,6 +12,7 @@ import { DEFAULT_DIALECT, dialectNamed } from '../filter/dialect/dialects.js';
 import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../filter/ir.js';
 import { finderOf } from '../filter/listed-schemas.js';
 import type { RegexEngine } from '../filter/text/regex.js';
+import { optionMembers } from '../scan/plan/plan-options.js';
 import type { FilterEntryInput, SchemaInput } from '../wire/scan-request.js';
 import { RecordJudge } from './record-judge.js';
 
@@ -119,8 +120,12 @@ export class FilterGuard {
   }
 }
 
-/** The cast is safe because the service validated these settings when it saved them. */
+/** The service validated the values when it saved them. An option of a later release may change what is selected. */
 function entryOf({ dialect, filter_text: filter, beside }: SavedFilter): GuardedFilter {
+  const known: readonly string[] = optionMembers(dialectNamed(dialect));
+  const other = Object.keys(beside).find((member) => !known.includes(member));
+  if (other !== undefined)
+    refuse('unsupported', `its filter has the option "${other}". Upgrade Winnow in this program.`);
   return { ...(beside as GivenOptions), dialect, filter };
 }
 

@@ -143,6 +143,13 @@ function guardOf(options: GuardOptions): FilterGuard {
 
 const NOT_ASKED = () => Promise.reject(new Error('nobody has to ask for the revision'));
 
+it('refuses a saved filter with an option of a later release', async () => {
+  const saved = { dialect: 'cel', filter_text: 'true', beside: { codec: 'json', sample_rate: 2 } };
+  await expect(guardOf({}).judgeOf({ mode: 'filtered' }, async () => saved)).rejects.toMatchObject({
+    problem: { code: 'unsupported', detail: expect.stringContaining('"sample_rate"') },
+  });
+});
+
 describe.each(CASES)('a page of $name', (one) => {
   const { filter } = one;
   const page = pageBy(filter, segmentOf(one));
