@@ -71,7 +71,7 @@ async function check({ views = [], filtered = [], members = {}, clients = [], wa
       filters: { revisions: async () => [{ enabled: true, filter_text: 'b' }] },
     },
     connection: {
-      askAgain: async () => ({ unknown_readers: waiting.map((client_id) => ({ client_id, topic: 't' })) }),
+      askAgain: async () => ({ groups: [], unknown_readers: waiting.map((client_id) => ({ client_id, topic: 't' })) }),
     },
   } as unknown as ServiceAccess;
   const settings = { stream: 's', require_filter: false, clients: new Map(clients.map((key) => [key, null])) };

@@ -5,12 +5,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Catalog } from '../../src/catalog/catalog.js';
 import type { Database, Sql } from '../../src/catalog/db/database.js';
 import { migrate } from '../../src/catalog/db/migrations.js';
 import { sqlCatalog } from '../../src/catalog/sql-catalog.js';
 import { aligned } from '../../src/cli/terminal-text.js';
+import { SavedFilters } from '../../src/client/filters.js';
 import { CATALOG_LIMITS } from '../../src/core/limits/catalog-limits.js';
 import { runHere } from '../cli/run-here.js';
 import { CatalogScene, PAID } from '../support/catalog/catalog-scene.js';
@@ -128,8 +129,11 @@ describe.each(testDatabases())('%s', (_name, databases) => {
     expect(await linesOf(command)).toHaveLength(1 + rows);
   });
 
-  it('"kafka check" names every reader', async () => {
+  it('"kafka check" names every reader, without a request for each', async () => {
+    const asked = vi.spyOn(SavedFilters.prototype, 'revisions');
+    onTestFinished(() => asked.mockRestore());
     expect((await linesOf('kafka check')).length).toBeGreaterThan(GROUPS + VIEWS);
+    expect(asked).not.toHaveBeenCalled();
   });
 
   it('"topics" gets all of them through the listener', async () => {

@@ -11,6 +11,7 @@ import {
   type KafkaGroup,
   OUTLINE,
   isNoTopic,
+  topicsNamed,
   VERSIONS,
 } from '../../kafka/client/questions.js';
 import { APIS_BY_KEY } from '../../kafka/protocol/apis.js';
@@ -22,6 +23,9 @@ import { isLoopback } from '../../core/loopback.js';
 import { checkReaders, summaryOf } from './kafka-readers.js';
 import type { CheckReport, Findings } from './kafka-report.js';
 import type { ServiceAccess } from './service-command.js';
+
+/** With 1,000 partitions each, the reply has 4 MB. */
+const TOPICS_PER_QUESTION = 100;
 
 /** The service doesn't tell `broker`, which may hold a password. Without it, only the listener is asked. */
 type Settings = Pick<ListenerSettings, 'listen' | 'advertised_host' | 'stream' | 'clients' | 'require_filter'> & {
@@ -69,8 +73,9 @@ export async function checkListener(
     for (const [nodeId, address] of nodes) groups.push(await visitNode(listener, nodeId, address, findings));
     const readers = await checkReaders(settings, groups.flat(), access, findings);
     if (seen !== undefined) {
-      for (const topic of new Set(readers.flatMap(({ topic: name, view }) => (view === undefined ? (name ?? []) : []))))
-        await checkTopic(listener, topic, findings);
+      const topics = [...new Set(readers.flatMap(({ topic, view }) => (view === undefined ? (topic ?? []) : [])))];
+      for (let at = 0; at < topics.length; at += TOPICS_PER_QUESTION)
+        await checkTopics(listener, topics.slice(at, at + TOPICS_PER_QUESTION), findings);
     }
     const brokers = nodes.map(([nodeId, advertised]) => {
       const own = direct instanceof BrokerFault ? undefined : direct?.nodes.get(nodeId);
@@ -148,11 +153,15 @@ async function visitNode(
   return [];
 }
 
-async function checkTopic(listener: Cluster, topic: string, { warnings }: Findings): Promise<void> {
-  const place = await orFault(listener.topic(topic));
-  if (place instanceof BrokerFault) warnings.push(`The topic ${topic} wasn't checked: the listener ${place.message}.`);
-  else if (isNoTopic(place.error)) {
-    warnings.push(`Kafka has no topic ${topic}. If that name is misspelt, its groups read the real topic unfiltered.`);
+async function checkTopics(listener: Cluster, topics: readonly string[], { warnings }: Findings): Promise<void> {
+  const found = await orFault(listener.ask(undefined, topicsNamed(topics)));
+  for (const [at, topic] of topics.entries()) {
+    if (found instanceof BrokerFault)
+      warnings.push(`The topic ${topic} wasn't checked: the listener ${found.message}.`);
+    else if (isNoTopic(found[at]!.error))
+      warnings.push(
+        `Kafka has no topic ${topic}. If that name is misspelt, its groups read the real topic unfiltered.`,
+      );
   }
 }
 

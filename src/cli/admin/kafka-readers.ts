@@ -4,6 +4,7 @@
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
 import type { KafkaGroup } from '../../kafka/client/questions.js';
+import type { Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { Winnow } from '../../client/winnow.js';
@@ -11,6 +12,7 @@ import { clientEntry } from '../../config/client-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { KafkaSummary } from '../../wire/capabilities.js';
 import type { GroupStatus } from '../../wire/group-status.js';
+import { everyGroup } from '../apply/read-catalog.js';
 import { groupSubject, readerProblems } from './group-status.js';
 import type { Delivery, Findings, ReaderDelivery } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
@@ -38,7 +40,7 @@ export async function checkReaders(
   try {
     // A service from before views, or without a listener, has none.
     const ofViews = (await unless(viewReaders(winnow, findings), 'not_found', 'unsupported')) ?? [];
-    const ofGroups = await groupReaders(stream, inKafka, ofViews, winnow, findings);
+    const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings);
     const readers = [...ofViews, ...ofGroups];
     // A view is the same for every client, so the client ids of a group that reads only views don't matter.
     const names = new Set(ofGroups.map(({ name }) => name));
@@ -101,15 +103,20 @@ async function groupReaders(
   stream: string,
   inKafka: readonly KafkaGroup[],
   ofViews: readonly ReaderDelivery[],
-  winnow: Winnow,
+  access: ServiceAccess,
   findings: Findings,
 ): Promise<ReaderDelivery[]> {
+  const { winnow } = access;
   const readers: ReaderDelivery[] = [];
   const otherStreams = new Map<string, string>();
+  // An older service lacks this list, and a narrow key may not read it. Then each revision takes a request.
+  const listed = (await unless(everyGroup(access), 'not_found', 'forbidden')) ?? [];
+  const revisions = new Map(listed.flatMap(({ revision }) => (revision ? [[keyOf(revision), revision]] : [])));
+  const revisionOf: RevisionOf = async (wanted) => revisions.get(keyOf(wanted)) ?? askRevision(winnow.filters, wanted);
   for await (const status of winnow.groups()) {
     const { group: name, topic } = status;
     if (status.stream === stream)
-      readers.push({ kind: 'group', name, topic, ...(await groupDelivery(status, winnow.filters, findings)) });
+      readers.push({ kind: 'group', name, topic, ...(await groupDelivery(status, revisionOf, findings)) });
     else if (status.binding !== undefined) otherStreams.set(name, status.stream);
   }
   const inCatalog = new Set(
@@ -127,11 +134,11 @@ async function groupReaders(
   return readers.sort((a, b) => a.name.localeCompare(b.name, 'en'));
 }
 
-async function groupDelivery(status: GroupStatus, filters: SavedFilters, findings: Findings): Promise<Delivery> {
+async function groupDelivery(status: GroupStatus, revisionOf: RevisionOf, findings: Findings): Promise<Delivery> {
   const { group, binding } = status;
   if (binding === undefined) return { receives: 'everything' };
   for (const problem of readerProblems(status, groupSubject(status))) findings.problems.push(problem);
-  return revisionDelivery(`Group ${group}`, binding.filter_id, binding.revision, filters, findings);
+  return revisionDelivery(`Group ${group}`, binding, await revisionOf(binding), findings);
 }
 
 async function clientDelivery(
@@ -142,8 +149,9 @@ async function clientDelivery(
 ): Promise<Delivery> {
   if (filter === null) return { receives: 'everything' };
   for await (const { id, name, revision, state } of everyFilter(filters, { name_contains: filter })) {
+    const wanted = { filter_id: id, revision };
     if (name === filter && state === 'active')
-      return revisionDelivery(`Client ${clientId}`, id, revision, filters, findings);
+      return revisionDelivery(`Client ${clientId}`, wanted, await askRevision(filters, wanted), findings);
   }
   findings.problems.push(
     `Client ${clientId} waits, because no active filter is called ${filter}. Save it with "winnow filter register", or correct kafka.clients.`,
@@ -151,17 +159,24 @@ async function clientDelivery(
   return { receives: 'nothing' };
 }
 
-async function revisionDelivery(
+type RevisionName = Pick<Revision, 'filter_id' | 'revision'>;
+type RevisionOf = (wanted: RevisionName) => Promise<Revision | undefined>;
+
+const keyOf = ({ filter_id, revision }: RevisionName): string => `${filter_id} ${revision}`;
+
+async function askRevision(filters: SavedFilters, { filter_id, revision }: RevisionName) {
+  return (await filters.revisions(filter_id, { before_id: revision + 1, page_size: 1 }))[0];
+}
+
+function revisionDelivery(
   reader: string,
-  filterId: number,
-  revision: number,
-  filters: SavedFilters,
+  name: RevisionName,
+  found: Revision | undefined,
   { problems }: Findings,
-): Promise<Delivery> {
-  const [found] = await filters.revisions(filterId, { before_id: revision + 1, page_size: 1 });
+): Delivery {
   if (found?.enabled === true) return { receives: 'matches', filter_text: found.filter_text };
   problems.push(
-    `${reader} waits, because its filter is paused. To resume it: winnow filter enable ${filterId} ${revision}`,
+    `${reader} waits, because its filter is paused. To resume it: winnow filter enable ${name.filter_id} ${name.revision}`,
   );
   return { receives: 'nothing' };
 }

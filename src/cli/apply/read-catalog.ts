@@ -78,7 +78,7 @@ export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
   return { entries, views };
 }
 
-async function everyGroup({ connection }: ServiceAccess): Promise<GroupFilterList['groups']> {
+export async function everyGroup({ connection }: ServiceAccess): Promise<GroupFilterList['groups']> {
   const groups: GroupFilterList['groups'] = [];
   let before_id: number | undefined;
   do {
