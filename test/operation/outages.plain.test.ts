@@ -80,10 +80,13 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Starts a server that answers each request with this status, or that hangs up on everyone. Returns its address. */
-async function serverThat(does: number | 'hangs up'): Promise<string> {
-  const server = createServer((_, reply) => (does === 'hangs up' ? reply.destroy() : reply.writeHead(does).end()));
-  server.on('clientError', (_, socket) => socket.destroy());
+/** Starts a server that answers each request with this status, hangs up on everyone, or hangs. Returns its address. */
+async function serverThat(does: number | 'hangs up' | 'hangs'): Promise<string> {
+  const server = createServer((_, reply) => {
+    if (does === 'hangs up') reply.destroy();
+    else if (does !== 'hangs') reply.writeHead(does).end();
+  });
+  server.on('clientError', (_, socket) => does === 'hangs' || socket.destroy());
   servers.push(server);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -119,6 +122,10 @@ longTest('if the server is down', async () =>
     [OF_SERVICE[0]!, ...OF_REGISTRY.slice(0, 3), ...OF_BROKER, ...OF_CATALOG],
     await serverThat('hangs up'),
   ),
+);
+
+longTest('if the server never answers', async () =>
+  expectTrouble([...OF_REGISTRY.slice(0, 3), ...OF_BROKER.slice(1, 4), OF_CATALOG[0]!], await serverThat('hangs')),
 );
 
 longTest('after an error that nobody catches', () => {
