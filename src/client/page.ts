@@ -51,6 +51,8 @@ export interface ScanPage {
   readonly safeAckOffset: number | undefined;
   /** Tells this log from a later one of the same name. An acknowledgment repeats it. */
   readonly logIdentity?: string | undefined;
+  /** Also shows a cut in a broker's log. An acknowledgment repeats it in place of `logIdentity`. */
+  readonly logMark?: string | undefined;
   /** Offsets that were wanted but that the broker had already deleted; undefined for none. */
   readonly skippedOffsets?: number | undefined;
   /** The highest offset that is known to be there. */
@@ -99,6 +101,7 @@ export function pageOf(wire: WirePage, wanted: Wanted): ScanPage {
     nextScanOffset: wire.next_scan_offset,
     safeAckOffset: wire.safe_ack_offset,
     logIdentity: wire.log_identity,
+    logMark: wire.log_mark,
     skippedOffsets: wire.skipped_offsets,
     frontier: wire.frontier,
     stop: wire.stop,

@@ -198,7 +198,8 @@ export class PartitionReading {
       this.origin = 'first';
       this.continuation = undefined;
     }
-    if (page.safeAckOffset !== undefined) this.acks.add(page.offsets, page.safeAckOffset, page.logIdentity);
+    if (page.safeAckOffset !== undefined)
+      this.acks.add(page.offsets, page.safeAckOffset, page.logMark ?? page.logIdentity);
     return page;
   }
 

@@ -42,6 +42,19 @@ export function markOfIdentity(identity: string | null | undefined): EpochRun | 
   return parts === null ? undefined : { epoch: Number(parts[1]), first: Number(parts[2]), last: Number(parts[3]) };
 }
 
+/** Programs compare the `log_identity` of two Kafka pages, so the epoch goes only into `log_mark`. */
+export function identityMembers(identity: string | undefined): { log_identity?: string; log_mark?: string } {
+  if (identity === undefined) return {};
+  if (markOfIdentity(identity) === undefined) return { log_identity: identity };
+  const topic = identity.slice(0, identity.indexOf('/'));
+  return { ...(topic !== identityOfTopic('') && { log_identity: topic }), log_mark: identity };
+}
+
+/** The reverse of {@link identityMembers}. */
+export function identityOfPage(page: { log_identity?: string; log_mark?: string }): string | undefined {
+  return page.log_mark ?? page.log_identity;
+}
+
 export function identityOfStamp({ offset, fingerprint, timestamp, position }: RecordStamp): string {
   return `iggy@${offset}=${fingerprint.toString(16).padStart(8, '0')}-${timestamp}/${position}`;
 }

@@ -169,7 +169,7 @@ export interface PageOut {
   readonly stop: StopName;
   readonly fault?: PageFault | undefined;
   readonly counts: { readonly examined: number; readonly unvalidated?: number; readonly leftOut?: LeftOut };
-  /** The page's `safe_ack_offset` and `log_identity`, if it has both. */
+  /** The page's `safe_ack_offset` and the log's identity there, if it has both. */
   readonly end?: { readonly offset: number; readonly logIdentity: string };
 }
 

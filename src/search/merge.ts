@@ -8,7 +8,7 @@
  * - A window that is read backwards counts only if it was read whole.
  */
 import { Histogram } from '../core/histogram.js';
-import { markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
+import { identityOfPage, markOfIdentity, stampOfIdentity } from '../core/log-identity.js';
 import { AT_ONCE, type Cursor, type Finding, type Window } from './cursor.js';
 import { HELD_BYTES_MAX, WINDOW_BYTES_MAX, WINDOW_GROWTH, WINDOW_RECORDS_MAX, WINDOWS_AT_ONCE } from './limits.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from './query.js';
@@ -140,7 +140,7 @@ export class Merge {
     const last = pages.at(-1);
     // Backwards, the first page is the one that a cut would reach first.
     const isFixed = isNewest && (stampOfIdentity(cursor.identity) ?? markOfIdentity(cursor.identity)) !== undefined;
-    if (!isFixed) cursor.identity = last?.log_identity ?? cursor.identity;
+    if (!isFixed) cursor.identity = identityOfPage(last ?? {}) ?? cursor.identity;
     if (this.#query.log.segments !== undefined && last?.next_scan_offset !== undefined)
       cursor.resume = { offset: last.next_scan_offset, token: last.continuation };
     cursor.isClosed ||= stop === 'until';

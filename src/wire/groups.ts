@@ -141,7 +141,7 @@ export const AcknowledgeRequestSchema = Type.Object(
     log_identity: Type.Optional(
       Type.String({
         maxLength: LOG_IDENTITY_BYTES_MAX,
-        description: 'Copy this from the page. If omitted, the stored identity is kept.',
+        description: 'Copy `log_mark`, or else `log_identity`, from the page. If omitted, the stored identity is kept.',
       }),
     ),
   },

@@ -139,6 +139,9 @@ const PAGE_MEMBERS = {
       description: 'Distinguishes this log from a recreated one with the same name. Send it with the acknowledgment.',
     }),
   ),
+  log_mark: Type.Optional(
+    Type.String({ description: "Also shows a cut in a broker's log. Acknowledge with it in place of `log_identity`." }),
+  ),
   skipped_offsets: Type.Optional(
     Type.Integer({ minimum: 1, description: 'How many of the requested offsets the broker had already deleted.' }),
   ),

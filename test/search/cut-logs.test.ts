@@ -4,6 +4,7 @@ import { PROCESS_CLOCK } from '../../src/core/clock.js';
 import { areOfTwoLogs } from '../../src/core/log-identity.js';
 import { checkStoredOffset } from '../../src/core/same-log.js';
 import type { SearchQuery } from '../../src/search/query.js';
+import { SentIdentities } from '../../src/run/groups/sent-identities.js';
 import { scanPage } from '../../src/run/scan-page.js';
 import type { StartInput } from '../../src/wire/scan-request.js';
 import { ModelPartition } from '../support/search/model-partition.js';
@@ -49,7 +50,22 @@ describe('a scan', () => {
     expect(stage.asked).not.toContain('OffsetForLeaderEpoch 1');
     grow(grow(partition.elect().elect(), 1).elect(), 1);
     const page = await scan(log, { continue: continuation }, 1);
-    expect(page).toMatchObject({ offsets: [2], log_identity: expect.stringMatching(/\/2@2-2$/) });
+    expect(page).toMatchObject({ offsets: [2], log_mark: expect.stringMatching(/\/2@2-2$/) });
+  });
+
+  it('has the same log_identity on every page', async () => {
+    const log = stage.topic([grow(grow(new ModelPartition(), 2).elect(), 1)]);
+    const first = await scan(log, 'first', 1);
+    expect(first.log_identity).toMatch(/^kafka=[\w-]{22}$/);
+    expect((await scan(log, { continue: first.continuation })).log_identity).toBe(first.log_identity);
+  });
+
+  it('reads files from another cluster, whose epochs are above those of the leader', async () => {
+    const partition = grow(new ModelPartition().elect().elect(), 5, 30_000);
+    partition.epochs.splice(0, Infinity, { epoch: 0, first: 0 });
+    const log = stage.topic([partition]);
+    const { continuation } = await scan(log, 'first', 4);
+    expect((await scan(log, { continue: continuation })).offsets).toEqual([4]);
   });
 
   it('is refused if the new leader never saw its epoch', async () => {
@@ -121,6 +137,22 @@ describe('a stored offset', () => {
   it('fits if it is before the cut, or its identity is from an earlier page or release', () => {
     for (const fits of [check(9, 'kafka=a/1@0-15'), check(20, 'kafka=a/1@0-9'), check(20, 'kafka=a')])
       expect(fits).not.toThrow();
+  });
+
+  it("gets the epoch of its page from the service if the client sends only the topic's id", () => {
+    const reader = { generation: '', group_id: 1, policy_generation: 1 };
+    const spec = {
+      stream: 's',
+      topic: 't',
+      generation: '',
+      partitionId: 0,
+      filters: [{ resolved: { group: reader } }],
+    };
+    const sent = new SentIdentities();
+    sent.note(spec as never, { filter: 0, end: { offset: 5, logIdentity: 'kafka=a/1@0-5' } } as never);
+    const ack = { ...reader, group: { stream: 's', topic: 't', group: 'g' }, partition_id: 0, offset: 5 };
+    const stored = (log_identity: string) => sent.completed({ ...ack, mode: 'filtered', log_identity }).log_identity;
+    expect(['kafka=a', 'kafka=b', 'kafka=a/0@0-5'].map(stored)).toEqual(['kafka=a/1@0-5', 'kafka=b', 'kafka=a/0@0-5']);
   });
 
   it('belongs to the same log in another epoch, and after the broker has given the topic an id', () => {

@@ -145,7 +145,9 @@ export class PartitionLog {
     if (fetched.throttleMs > 0 && isEmpty) return { throttleMs: fetched.throttleMs };
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
     const chunk = chunkOf(fetched, fromOffset, name.isCommitted);
-    if (chunk.bytes.length > 0 || fromOffset >= chunk.end) return chunk;
+    // Files that were copied from another cluster may have epochs that this leader has never reached.
+    const epochs = (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch);
+    if (chunk.bytes.length > 0 || fromOffset >= chunk.end) return { ...chunk, epochs };
     // An empty reply doesn't prove that those offsets are empty, and must not be mistaken for the end of the log.
     const localStart = await this.listOffsets(leader, LOCAL_START);
     if (fromOffset < localStart) throw new BrokerFault("doesn't get the records from its remote storage in time");

@@ -6,6 +6,7 @@
 import type { GroupKey, ResetTarget, StoredOffset } from '../../catalog/catalog.js';
 import { refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
+import { identityOfPage } from '../../core/log-identity.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Asker } from '../run-request.js';
@@ -54,7 +55,7 @@ function storedBefore(to: WantedPlace['to'], page: Page): StoredOffset | null {
       { field: '/to' },
     );
   }
-  if (to !== 'latest' && 'offset' in to) return { offset: to.offset - 1, log_identity: page.log_identity ?? null };
+  if (to !== 'latest' && 'offset' in to) return { offset: to.offset - 1, log_identity: identityOfPage(page) ?? null };
   const last = next === undefined ? frontier : to === 'latest' ? next - 1 : next - examined - 1;
-  return last < 0 ? null : { offset: last, log_identity: page.log_identity ?? null };
+  return last < 0 ? null : { offset: last, log_identity: identityOfPage(page) ?? null };
 }

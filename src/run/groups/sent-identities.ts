@@ -3,7 +3,7 @@
  *
  * Clients of the first release acknowledge without `log_identity`. The service fills it in from here, so these clients
  * notice a purge too. After a restart or on another replica the identity isn't known; the offset then gets it at the
- * group's next read.
+ * group's next read. Likewise it adds the leader epoch for clients that don't know `log_mark`.
  */
 import type { Acknowledgment } from '../../catalog/catalog.js';
 import { SENT_PAGES_KEPT, SENT_PARTITIONS_KEPT } from '../../core/limits/read-limits.js';
@@ -25,11 +25,13 @@ export class SentIdentities {
     this.#pages.set(key, [...before, end].slice(-SENT_PAGES_KEPT), 0);
   }
 
-  /** Returns the acknowledgment with the identity of the page that holds its offset, unless it brings its own. */
+  /** Returns the acknowledgment with the identity of the page that holds its offset, unless its own says as much. */
   completed(acknowledgment: Acknowledgment): Acknowledgment {
     const pages = this.#pages.get(keyOf(acknowledgment.group, acknowledgment));
     const page = pages?.find(({ offset }) => offset >= acknowledgment.offset);
-    return page === undefined ? acknowledgment : { log_identity: page.logIdentity, ...acknowledgment };
+    const own = acknowledgment.log_identity;
+    if (page === undefined || (own !== undefined && !page.logIdentity.startsWith(`${own}/`))) return acknowledgment;
+    return { ...acknowledgment, log_identity: page.logIdentity };
   }
 }
 

@@ -7,6 +7,7 @@
  */
 import type { Catalog } from '../../catalog/catalog.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
+import { identityOfPage } from '../../core/log-identity.js';
 import { commandText } from '../../core/shell-word.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
@@ -72,7 +73,7 @@ export async function skipRecord(
     );
   };
   const isNext = isInSegments && offset === (stored?.offset ?? -1) + 1;
-  const log_identity = isNext ? undefined : (await findInLog().catch(refuseUnproven)).log_identity;
+  const log_identity = isNext ? undefined : identityOfPage(await findInLog().catch(refuseUnproven));
   const mode = binding === undefined ? 'unfiltered' : 'filtered';
   const acknowledgment = {
     group,

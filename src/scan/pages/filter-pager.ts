@@ -11,7 +11,7 @@
  * - A record that stops a page isn't counted.
  * - The offsets and the token in a `FilterChange` belong to the last closed page.
  */
-import { identityOfStamp } from '../../core/log-identity.js';
+import { identityMembers, identityOfStamp } from '../../core/log-identity.js';
 import { kafkaIdentityAt } from '../../core/same-log.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
 import { type Outcome, type Reason, REASON_NAMES, reasonOf, SELECTED, verdictOf } from '../../core/record/verdict.js';
@@ -274,7 +274,7 @@ export class FilterPager {
       ...rest,
       ...(budget === undefined || budget === 'pages' ? {} : { budget }),
       ...offsets,
-      ...(logIdentity === undefined ? {} : { log_identity: logIdentity }),
+      ...identityMembers(logIdentity),
       ...(skipped === 0 ? {} : { skipped_offsets: skipped }),
       ...(frontier < 0 ? {} : { frontier }),
       // A stream has them in its first frame.
