@@ -17,25 +17,26 @@ export function refuseForeignPage(headers: IncomingHttpHeaders, { http, auth }: 
   if (!isFromBrowser(headers) || (isGuarded(auth) && http.allowed_hosts.length === 0)) return;
   const { host = '', origin } = headers;
   const isListed = (place: string): boolean => http.allowed_hosts.some((entry) => covers(entry, place));
-  const asked = host.toLowerCase();
-  if (!isListed(asked) && !isOwn(nameOf(asked), http.host)) refuseHeader('Host', host);
+  const asked = placeOf(host);
+  if (!isListed(asked) && !isOwn(nameOf(asked), http.host)) refuseHeader('Host', host, asked);
   if (origin === undefined) return;
-  // Another port is another site, also on localhost. `null` names no site.
-  const page = /^https?:\/\/(.+)$/.exec(origin.toLowerCase())?.[1] ?? '';
-  if (page !== asked && !isListed(page)) refuseHeader('Origin', origin);
+  // Another port is another site, also on localhost. `null` names no site, and an extension has its own scheme.
+  const page = placeOf(/^[\w+.-]+:\/\/(.+)$/.exec(origin)?.[1] ?? '');
+  if (!(page === asked && /^https?:/i.test(origin)) && !isListed(page)) refuseHeader('Origin', origin, page);
 }
 
 /**
  * Over plain HTTP, a page's GET of its own site has neither `Origin` nor `Sec-Fetch-*`, and some browsers let the page
  * choose `User-Agent`. It always has `Accept-Language`, which a page can change but not remove. Two programs send that
- * too, and no page can imitate them: Node's fetch adds `Sec-Fetch-Mode` alone, and Deno's sends no `Connection`.
+ * too: Node's fetch adds `Sec-Fetch-Mode` alone, and Deno's sends no `Connection`. No page can imitate either, but a
+ * proxy replaces `Connection`.
  */
 function isFromBrowser(headers: IncomingHttpHeaders): boolean {
   if (headers.origin !== undefined || headers['sec-fetch-site'] !== undefined) return true;
   if (headers['sec-fetch-mode'] !== undefined) return false;
+  if (/^Mozilla\/.*Gecko/.test(headers['user-agent'] ?? '')) return true;
   const language = headers['accept-language'];
-  if (language === undefined) return /^Mozilla\/.*Gecko/.test(headers['user-agent'] ?? '');
-  return language !== '*' || headers.connection?.toLowerCase() === 'keep-alive';
+  return language !== undefined && (language !== '*' || headers.connection?.toLowerCase() === 'keep-alive');
 }
 
 /** True for the names that no stranger's DNS server decides. Any port will do, since a tunnel changes it. */
@@ -51,14 +52,22 @@ function covers(entry: string, place: string): boolean {
   return entry.startsWith('*') ? compared.endsWith(entry.slice(1)) : compared === entry;
 }
 
+/** Returns `NAME` or `NAME:PORT` as the setting has it: in lower case, and without the dot that may end a name. */
+function placeOf(text: string): string {
+  return text.toLowerCase().replace(/\.(:\d+)?$/, '$1');
+}
+
 function nameOf(place: string): string {
   return place.replace(/:\d+$/, '');
 }
 
-function refuseHeader(header: string, value: string): never {
+function refuseHeader(header: string, value: string, place: string): never {
+  // `shown` would cut a long name. DNS allows 253 characters, and a port takes 6.
+  const isEntry = /^[\w.:[\]-]{1,259}$/.test(place);
+  const advice = isEntry ? `add "${place}"` : 'load it from a web server, and add the name of that server';
   refuse(
     'forbidden',
-    `This service doesn't answer browsers with the ${header} ${shown(value)}. If that site is yours, add its host ` +
-      'name to the setting http.allowed_hosts.',
+    `This service doesn't answer browsers with the ${header} ${shown(value)}. If the page is yours, ${advice} to ` +
+      'the setting http.allowed_hosts.',
   );
 }

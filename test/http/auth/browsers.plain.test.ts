@@ -70,6 +70,9 @@ describe('a service without keys', () => {
 it.each([
   ['an empty language', { ...DISCREET, 'user-agent': 'curl/8.5.0', 'accept-language': '' }],
   ["the headers of Node's fetch that it can set", { ...DISCREET, 'user-agent': 'node', 'accept-language': '*' }],
+  ["Deno's language, behind a proxy", { ...DISCREET, connection: 'close', 'accept-language': '*' }],
+  ['a foreign name that ends with a dot', pageAt('rebound.example.:7373')],
+  ['another scheme than HTTP', pageAt('localhost', 'app://localhost')],
   ['another port on localhost', pageAt('localhost:7373', 'http://localhost:3000')],
   ['the origin null', pageAt('localhost:7373', 'null')],
   ['a foreign address as its origin', pageAt('127.0.0.1:7373', 'http://192.0.2.1:7373')],
@@ -107,6 +110,22 @@ it.each([
   ['*', REBOUND, true],
 ])('http.allowed_hosts = %s decides about a page (%#)', (allowed, headers, expected) => {
   expect(isServed(headers, { WINNOW_HTTP_ALLOWED_HOSTS: allowed })).toBe(expected);
+});
+
+it.each([
+  pageAt('Winnow.example.:8443'),
+  pageAt(`${'a'.repeat(63)}.example`),
+  pageAt('localhost:7373', 'http://localhost:3000'),
+  pageAt('localhost:7373', 'chrome-extension://abcdefghijklmnop'),
+])('the entry that a refusal names lets $origin in', (headers) => {
+  let entry = '';
+  try {
+    refuseForeignPage(headers, loadConfig('', {}));
+  } catch (thrown) {
+    entry = /add "(.+)" to/.exec(problemOf(thrown).detail)![1]!;
+  }
+  expect(entry).not.toBe('');
+  expect(isServed(headers, { WINNOW_HTTP_ALLOWED_HOSTS: entry })).toBe(true);
 });
 
 it('a service with keys checks pages only once names are listed', () => {
