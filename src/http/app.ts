@@ -98,6 +98,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     await guard.admit(request, reply);
   });
   app.setErrorHandler((error, request, reply) => {
+    if (!options.runner().stopped.aborted) connections.linger(request.raw);
     const problem = problemOfError(error);
     if (problem !== undefined) return replyWithProblem(request, reply, problem);
     const { requestId, route } = request.trace;

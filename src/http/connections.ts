@@ -7,6 +7,7 @@
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { finished } from 'node:stream';
 import type { Config } from '../config/load.js';
 import type { Clock } from '../core/clock.js';
 import type { Metrics } from '../metrics/metrics.js';
@@ -79,6 +80,22 @@ export class Connections {
       atWork.delete(trace);
       this.idleSinceMs.set(socket, this.clock.nowMs());
     });
+  }
+
+  /**
+   * Keeps reading a refused request that said `Connection: close`, until its body has arrived or timed out. Node would
+   * close at once, and a client that reads only after it has sent everything, such as Python's urllib, would get a broken
+   * pipe instead of the reply.
+   */
+  linger(request: IncomingMessage): void {
+    const { socket, headers, complete } = request;
+    if (complete || headers.expect !== undefined || headers.connection?.toLowerCase() !== 'close') return;
+    const close = socket.destroySoon.bind(socket);
+    // Node calls this after the last reply of a connection.
+    socket.destroySoon = (): void => {
+      socket.end();
+      finished(request, close);
+    };
   }
 
   /** Answers, counts and logs a request that Node couldn't parse or that timed out. */

@@ -1,6 +1,7 @@
 /** A large body is read only with a slot, on every route, and a small one never waits (docs/contract/scan-protocol.md §4). */
 import { once } from 'node:events';
 import type { ClientRequest } from 'node:http';
+import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { SMALL_BODY_BYTES_MAX } from '../../src/core/limits/service-limits.js';
 import { allRoutes } from './all-routes.js';
@@ -70,6 +71,19 @@ it('a chunked body over the limit is refused, and gives its slot back', async ()
   expect((await replyTo(request.end(PADDING.repeat(4)))).status).toBe(413);
   request.destroy();
   expect((await ask(service, { path: VALIDATE, body: LARGE_FILTER })).status).toBe(200);
+});
+
+it('a refused client that said "Connection: close" can send the rest of its body', async () => {
+  // More than the system's buffers take.
+  const body = Buffer.alloc(16 << 20);
+  const socket = connect({ port: service.port, host: '127.0.0.1', allowHalfOpen: true });
+  const headers = `Host: a\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: ${body.length}`;
+  socket.write(`POST ${VALIDATE} HTTP/1.1\r\n${headers}\r\n\r\n`);
+  let reply = '';
+  socket.on('data', (bytes) => (reply += bytes.toString()));
+  await once(socket, 'end');
+  expect(reply).toMatch(/^HTTP\/1.1 413/);
+  expect(await once(socket.end(body), 'close')).toEqual([false]);
 });
 
 it('a large scan needs no slot of uploads', async () => {
