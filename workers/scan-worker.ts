@@ -86,7 +86,7 @@ function replyTo(task: WorkerTask): WorkerReply<unknown> {
       return {
         ok: task.topic
           ? stores.partitionIds(task.store, task.topic, '/store', task.grants)
-          : stores.topics(task.store, '/store'),
+          : stores.topics(task.store, '/store', task.grants),
       };
     case 'schema':
       runner.compiler.schemaCache.check(task.id);

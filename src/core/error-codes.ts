@@ -92,3 +92,14 @@ export function problemOf(thrown: unknown): Problem {
 function isProblem(value: unknown): value is Problem {
   return typeof value === 'object' && value !== null && 'code' in value && String(value.code) in ERROR_CATALOGUE;
 }
+
+/** False if `check` throws a {@link Refusal}. */
+export function isAllowed(check: () => void): boolean {
+  try {
+    check();
+    return true;
+  } catch (thrown) {
+    if (thrown instanceof Refusal) return false;
+    throw thrown;
+  }
+}

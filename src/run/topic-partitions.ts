@@ -29,6 +29,11 @@ export interface WantedTopic {
   readonly grants?: TopicTask['grants'];
 }
 
+interface WantedTopics extends Pick<WantedTopic, 'grants'> {
+  readonly topic?: string | undefined;
+  readonly withInternal?: boolean;
+}
+
 interface Listing {
   readonly ids: Promise<readonly number[]>;
   /** Infinite while the listing runs. */
@@ -69,12 +74,12 @@ export class TopicPartitions {
   /** Returns the topics in the order of {@link pathOf}. Kafka's own are left out, unless they are asked for. */
   async all(
     log: LogName,
-    { topic: only, withInternal }: { readonly topic?: string | undefined; readonly withInternal?: boolean },
+    { topic: only, withInternal, grants }: WantedTopics,
     shard: string,
     signal: AbortSignal,
   ): Promise<FoundTopic[]> {
     const found = await ('store' in log
-      ? (this.#askWorker({ kind: 'topic', store: log.store }, shard) as Promise<FoundTopic[]>)
+      ? (this.#askWorker({ kind: 'topic', store: log.store, grants }, shard) as Promise<FoundTopic[]>)
       : this.#onBroker(log.broker, only, signal));
     return found
       .filter(({ topic }) => (only === undefined ? withInternal === true || !topic.startsWith('__') : topic === only))

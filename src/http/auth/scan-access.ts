@@ -15,7 +15,7 @@
 import type { Caller } from '../../config/grant.js';
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { isPermitted } from '../../config/permission.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { isAllowed, refuse } from '../../core/error-codes.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import { checkSegments, checkSource } from './access.js';
 import { mayDo } from './permissions.js';
@@ -118,14 +118,4 @@ interface Resource {
 /** True if every filter of the scan is a group on which the caller has `source:read`. */
 function isOpened({ grant: { permissions } }: Caller, resources: readonly Resource[]): boolean {
   return resources.every((one) => one.group !== NO_GROUP && isPermitted(permissions, 'source:read', one));
-}
-
-export function isAllowed(check: () => void): boolean {
-  try {
-    check();
-    return true;
-  } catch (thrown) {
-    if (thrown instanceof Refusal) return false;
-    throw thrown;
-  }
 }

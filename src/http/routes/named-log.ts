@@ -1,8 +1,8 @@
 /** Checks the store or broker that a reset, skip or heartbeat names (docs/contract/catalog.md §5). */
 import { isGranted } from '../../core/access/grant-pattern.js';
-import { refuse } from '../../core/error-codes.js';
+import { isAllowed, refuse } from '../../core/error-codes.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
-import { isAllowed, topicAccess } from '../auth/scan-access.js';
+import { topicAccess } from '../auth/scan-access.js';
 import type { GroupCall } from '../route.js';
 import { defaultLogOf } from './group-log.js';
 

@@ -2,7 +2,7 @@
 import type { Caller } from '../../config/grant.js';
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { type Config, readableBrokers } from '../../config/load.js';
-import { refuse } from '../../core/error-codes.js';
+import { isAllowed, refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { pathOf } from '../../run/topic-partitions.js';
 import { entryOf, measureTopics } from '../../search/topics.js';
@@ -10,7 +10,7 @@ import { FieldsReplySchema, FieldsRequestSchema } from '../../wire/browse/fields
 import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/browse/topics.js';
 import { SourceListSchema, TOPIC_QUERY, TopicListSchema, TopicQuerySchema } from '../../wire/browse/topics.js';
 import { checked } from '../../wire/check.js';
-import { isAllowed, topicAccess } from '../auth/scan-access.js';
+import { topicAccess } from '../auth/scan-access.js';
 import { type Call, type Query, type Resource, route } from '../route.js';
 import { explained } from './filters.js';
 import { RANGE_READ, SEGMENTS } from './openapi-examples.js';
@@ -115,7 +115,8 @@ async function topicPage({ config, trace, clock, runner }: Call, query: Query<st
     sourcesOf(config, trace.caller).find((one) => one.name === source && one.kind === (kind ?? one.kind)) ??
     refuse('not_found', `There is no source ${JSON.stringify(source)} that you may read. GET /v1/sources lists them.`);
   const log = found.kind === 'broker' ? { broker: source } : { store: source };
-  const all = await runner().topics.all(log, { topic, withInternal: internal === 'true' }, trace.shard, trace.gone);
+  const asked = { topic, withInternal: internal === 'true', grants: trace.rights?.stores };
+  const all = await runner().topics.all(log, asked, trace.shard, trace.gone);
   const left = all.filter(
     (one) => pathOf(one) > after && isAllowed(() => topicAccess(trace, { ...log, source: one, partitions: one.ids })),
   );

@@ -11,19 +11,20 @@ import { refuse } from '../../core/error-codes.js';
 export type StoreGrants = readonly GrantPattern[] | undefined;
 
 /**
- * Returns a real path as it is known in the store at `realRoot`. Kubernetes keeps the files of a volume in a folder such
- * as `..2026_01_31_08_00_00.1`, and links to them. That folder is no part of their names.
+ * Kubernetes keeps the files of a volume in a folder such as `..2026_01_31_08_00_00.1`, and links to them through `..data`.
+ * Neither is a part of their names.
  */
+const VOLUME_FOLDERS = /(?<=^|\/)\.\.(data|\d{4}(_\d\d){5}\.\d+)(\/|$)/g;
+
+/** Returns a real path as it is known in the store at `realRoot`. */
 export function nameInStore(realRoot: string, real: string): string {
-  return relative(realRoot, real)
-    .split(sep)
-    .filter((part) => !part.startsWith('..'))
-    .join('/');
+  return relative(realRoot, real).replaceAll(sep, '/').replace(VOLUME_FOLDERS, '').replace(/\/$/, '');
 }
 
 /** Throws `forbidden` unless the name that was `asked` for has `reached` itself, or a place that the grants cover. */
 export function checkLink(grants: StoreGrants, store: string, asked: string, reached: string, field: string): void {
-  if (grants === undefined || reached === asked || isGranted(grants, store, reached)) return;
+  if (grants === undefined || reached === asked.replace(VOLUME_FOLDERS, '') || isGranted(grants, store, reached))
+    return;
   refuse(
     'forbidden',
     'A link in the store leads to a place that your API key or token may not read. It needs a store grant for ' +

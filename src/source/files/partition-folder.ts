@@ -14,7 +14,7 @@
 import { lstatSync, opendirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isGranted } from '../../core/access/grant-pattern.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { isAllowed, Refusal, refuse } from '../../core/error-codes.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { RecordStamp } from '../../core/log-identity.js';
 import { PARTITION_ENTRIES_MAX } from '../../core/limits/read-limits.js';
@@ -158,22 +158,27 @@ export function listTopicFolder(store: OpenStore, topic: TopicName, field: strin
       .map((name) => Number(name.slice(prefix.length)))
       .filter((id) => id <= 0xffff_ffff);
     if (ids.length === 0) continue;
-    const real = realFolder(store, dirname(first), field);
-    for (const partition of ids)
-      checkReached(store, layout, { ...topic, partition }, join(real, prefix + partition), field);
+    checkTopicReached(store, layout, { ...topic, ids }, field);
     return ids.toSorted((a, b) => a - b);
   }
   return [];
 }
 
-/** Returns a store's topics. Refuses with `too_large` if it has more than PARTITION_ENTRIES_MAX folders to look into. */
+/**
+ * Returns a store's topics, except those behind a link that the caller may not follow. Refuses with `too_large` if it has
+ * more than PARTITION_ENTRIES_MAX folders to look into.
+ */
 export function listStoreFolder(store: OpenStore, field: string): FoundTopic[] {
   const layout = store.layout ?? attempt(field, () => recognisedLayout(store.folder));
   let folders = 0;
+  // A link that is broken or leaves the store is no folder of it.
+  const leadsToFolder = (path: string): boolean =>
+    isFolder(join(store.folder, path)) ||
+    (isAllowed(() => realFolder(store, path, field)) && isFolder(realFolder(store, path, field)));
   const foldersIn = (folder: string): string[] => {
     // A volume's `lost+found` can't be read.
     const names = namesUnder(store, folder, field).filter(
-      (name) => name !== 'lost+found' && attempt(field, () => isFolder(join(store.folder, folder, name))),
+      (name) => name !== 'lost+found' && attempt(field, () => leadsToFolder(join(folder, name))),
     );
     if ((folders += names.length) <= PARTITION_ENTRIES_MAX) return names;
     return refuse('too_large', `The store has over ${PARTITION_ENTRIES_MAX} folders, which is too many to list.`);
@@ -195,8 +200,8 @@ export function listStoreFolder(store: OpenStore, field: string): FoundTopic[] {
   const [streams, topics] = layout === 'iggy' ? ['streams', 'topics'] : ['.', '.'];
   return foldersIn(streams)
     .flatMap((stream) => foldersIn(join(streams, stream, topics)).map((topic) => ({ stream, topic })))
-    .map((name) => ({ ...name, ids: listTopicFolder({ ...store, layout }, name, field) }))
-    .filter(({ ids }) => ids.length > 0);
+    .map((name) => ({ ...name, ids: listTopicFolder({ ...store, layout, grants: undefined }, name, field) }))
+    .filter((found) => found.ids.length > 0 && isAllowed(() => checkTopicReached(store, layout, found, field)));
 }
 
 function namesUnder(store: OpenStore, folder: string, field: string): string[] {
@@ -233,6 +238,15 @@ function folderOf({ name, stream = name }: OpenStore, layout: StoreLayout, parti
     case 'winnow':
       return `${partition.stream}/${partition.topic}/${partition.partition}`;
   }
+}
+
+/** Like {@link checkReached}, for the folder that names a topic's partitions. */
+function checkTopicReached(store: OpenStore, layout: StoreLayout, { ids, ...topic }: FoundTopic, field: string): void {
+  if (store.grants === undefined) return;
+  const pathOf = (partition: number): string => folderOf(store, layout, { ...topic, partition });
+  const real = realFolder(store, dirname(pathOf(0)), field);
+  for (const partition of ids)
+    checkReached(store, layout, { ...topic, partition }, join(real, basename(pathOf(partition))), field);
 }
 
 /** Throws `forbidden` if links have led from a partition to a folder `real` that the caller may not read. */

@@ -73,8 +73,8 @@ export class Stores {
     return listTopicFolder({ ...this.#opened(store, field), grants }, topic, field);
   }
 
-  topics(store: string, field: string): FoundTopic[] {
-    return listStoreFolder(this.#opened(store, field), field);
+  topics(store: string, field: string, grants?: StoreGrants): FoundTopic[] {
+    return listStoreFolder({ ...this.#opened(store, field), grants }, field);
   }
 
   /**

@@ -17,6 +17,7 @@ const KEYS = {
   consumer: 'source:read:shop/*/g offset:store:shop/*/g',
   mover: 'offset:store:shop/*/g',
   grantedMover: 'offset:store:shop/*/g store:other/shop/*',
+  volumeReader: 'scan stream:shop/* store:volume/..data/shop/*',
   kafkaReader: 'scan stream:kafka/* store:kafka/kafka/shop*',
 };
 
@@ -72,6 +73,8 @@ beforeAll(async () => {
   for (const topic of ['marked', 'named']) writeLog(`other/shop/${topic}/0`, '{"n":');
   writeLog('data/hr/pay/0', '{"n":7}');
   link('data/shop/file.log', `../hr/pay/0/${FILE}`);
+  writeLog('data/..private/shop', '{"n":7}');
+  link('data/shop/dots.log', `../..private/shop/${FILE}`);
   link('data/shop/topic', '../hr/pay');
   link('data/shop/partition/0', '../../hr/pay/0');
   link('data/shop/alias', 'orders');
@@ -84,6 +87,8 @@ beforeAll(async () => {
   writeFileSync(join(root, 'kafka/meta.properties'), '');
   link('kafka/shop-pay-0', 'pay-0');
   link('kafka/shop-alias-0', 'shop-0');
+  link('data/shop/broken', 'nowhere');
+  link('data/shop/outside', '../../other/shop/named');
   made = await newCatalog();
   const keys = Object.entries(KEYS).map(
     ([name, grants]) => `${name} sha256:${createHash('sha256').update(name).digest('hex')} ${grants}`,
@@ -166,6 +171,7 @@ describe('a link in a store', () => {
   it.each([
     ['orders', file('data', 'shop/file.log')],
     ['orders', file('data', `shop/topic/0/${FILE}`)],
+    ['orders', file('data', 'shop/dots.log')],
     ['topic', { store: 'data' }],
     ['partition', { store: 'data' }],
   ])('leads past a narrower grant on no route: %s %j', async (topic, place) => {
@@ -189,6 +195,11 @@ describe('a link in a store', () => {
     }
   });
 
+  it('is followed with a grant that names the folder ..data of a volume', async () => {
+    const scan = scanOf('orders', file('volume', `..data/shop/orders/0/${FILE}`));
+    expect((await as('volumeReader', 'POST', '/v1/scan', scan)).status).toBe(200);
+  });
+
   it("takes a group's consumer anywhere in its topic, and nowhere else", async () => {
     const read = async (topic: string, store: string) =>
       (await as('consumer', 'POST', '/v1/scan', scanOf(topic, { store }, { group: 'g' }))).status;
@@ -205,6 +216,18 @@ describe('a link in a store', () => {
       expect((await as('operator', 'GET', path)).text).toContain('end_offset');
       expect((await as('reader', 'GET', path)).text).not.toContain('end_offset');
     }
+  });
+
+  it('is listed as a topic for those who may follow it, unless it is broken or leaves the store', async () => {
+    const listed = async (key: keyof typeof KEYS, store: string): Promise<string[]> => {
+      const { topics } = JSON.parse((await as(key, 'GET', `/v1/topics?source=${store}&offsets=false`)).text);
+      return topics.map(({ topic }: { topic: string }) => topic);
+    };
+    const own = ['alias', 'marked', 'moved', 'named', 'orders', 'partition'];
+    expect(await listed('operator', 'data')).toEqual(['pay', ...own, 'topic']);
+    expect(await listed('reader', 'data')).toEqual(own);
+    expect(await listed('reader', 'volume')).toEqual(['orders']);
+    expect(await listed('kafkaReader', 'kafka')).toContain('shop-alias');
   });
 
   it("is judged by the topic's name in a folder of Kafka", async () => {
