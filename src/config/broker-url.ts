@@ -53,6 +53,7 @@ export interface TokenEndpoint {
 
 export const BROKER_URL_FORM = 'kafka://HOST:PORT or kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512';
 
+export const ENCODING_ADVICE = ' (percent-encode the user and the password: / is %2F, ? is %3F, and @ is %40)';
 const URL_PATTERN = /^(kafkas?):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
 const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
 const PORT = 9092;
@@ -68,14 +69,16 @@ const EXTENSION_PATTERN = /^(?!auth=)[A-Za-z]+=[ -~]+$/;
 /** Parses a cluster's URL. An error names the invalid part without quoting it. */
 export function readBrokerUrl(url: string): BrokerSettings | { readonly fault: string } {
   const parts = URL_PATTERN.exec(url);
-  if (parts === null) return { fault: `expected ${BROKER_URL_FORM}` };
+  // A reserved character in a password ends it early, which leaves its @ in a later part.
+  const advice = (parts === null ? url : parts[4])?.includes('@') ? ENCODING_ADVICE : '';
+  if (parts === null) return { fault: `expected ${BROKER_URL_FORM}${advice}` };
   const [, scheme, userInfo, hosts, query = ''] = parts;
   const addresses = hosts!.split(',').map((text) => readAddress(text));
   const wrong = addresses.indexOf(undefined);
-  if (wrong >= 0) return { fault: `address ${wrong + 1} isn't HOST:PORT` };
+  if (wrong >= 0) return { fault: `address ${wrong + 1} isn't HOST:PORT${advice}` };
   const options = new URLSearchParams(query);
   if ([...options.keys()].some((name) => !OPTIONS.includes(name)))
-    return { fault: `unknown option in the URL: the options are ${OPTIONS.join(', ')}` };
+    return { fault: `unknown option in the URL: the options are ${OPTIONS.join(', ')}${advice}` };
   const tls = readTls(scheme === 'kafkas', options);
   if (tls !== undefined && 'fault' in tls) return tls;
   const relative = FILE_OPTIONS.find((name) => !isAbsolute(options.get(name) ?? '/'));

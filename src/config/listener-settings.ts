@@ -1,4 +1,5 @@
 /** Reads the `kafka` section: the settings of the Kafka listener (docs/contract/kafka-listener.md). */
+import { isIPv6 } from 'node:net';
 import { isLoopback } from '../core/loopback.js';
 import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } from './broker-url.js';
 import { shown } from './setting.js';
@@ -41,9 +42,11 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
   const ports = readPorts(kafka.ports, refuse);
   const clients = readClients(kafka.clients, refuse);
   if (listen === undefined || broker === undefined || compression === undefined) return undefined;
-  const advertisedHost = kafka.advertised_host === '' ? listen.host : kafka.advertised_host;
+  const advertisedHost = kafka.advertised_host === '' ? listen.host : kafka.advertised_host.replace(/^\[(.+)\]$/, '$1');
   if (/^[0.:]+$/.test(advertisedHost)) {
     refuse('advertised_host', `clients can't connect to ${advertisedHost}, so give this machine's name`);
+  } else if (/[\s:/@,[\]]/.test(advertisedHost) && !isIPv6(advertisedHost)) {
+    refuse('advertised_host', `expected one host without a scheme or a port, given ${shown(kafka.advertised_host)}`);
   }
   if (broker.addresses.some(({ host, port }) => port === listen.port && [listen.host, advertisedHost].includes(host))) {
     refuse('broker', "this is the listener's own address, so give the broker's");

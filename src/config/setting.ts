@@ -46,6 +46,8 @@ type Units = Readonly<Record<string, number>>;
 
 const BYTE_UNITS: Units = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 };
 const DURATION_UNITS: Units = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+/** libpq's `host=db password=x`. Taken as a path, it would be printed, and would become the name of a file. */
+const CONNECTION_TEXT = /\bpassword *=|[\s;](?:host|port|dbname|user) *=/i;
 
 export function integer(fallback: number, bounds: Bounded): Setting<number> {
   return quantity(fallback, bounds, { form: 'a whole number', unit: '', read: readInteger, show: String });
@@ -81,10 +83,13 @@ export function text(fallback: string, described: Described): Setting<string> {
 
 /** A path, which only the file may give as a relative one. The default is empty. */
 export function path(kind: 'file' | 'folder', described: Described): Setting<string> {
-  const read = (given: unknown): string | Fault =>
-    typeof given === 'string' && (given === '' || isAbsolute(given))
+  const read = (given: unknown): string | Fault => {
+    if (CONNECTION_TEXT.test(String(given)))
+      return { fault: 'expected a path. Give PostgreSQL as postgres://USER:PASSWORD@HOST:PORT/DATABASE' };
+    return typeof given === 'string' && (given === '' || isAbsolute(given))
       ? given
       : { fault: `expected an absolute ${kind} path or "", given ${shown(given)}` };
+  };
   return { range: 'path', ...described, fallback: '', read, anchor: absolutePath };
 }
 

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { Catalog } from '../../src/catalog/catalog.js';
+import { SavedFilters } from '../../src/client/filters.js';
 import { Winnow } from '../../src/client/winnow.js';
 import { ACTIONS } from '../../src/config/permission.js';
 import { newCatalog } from '../support/catalog/catalog.js';
@@ -20,7 +21,11 @@ import { runHere } from './run-here.js';
 
 const ALL = ACTIONS.map((action) => `${action}:*/*/*`).join(' ');
 const GRANTS = {
-  ops: ALL,
+  ops: `${ALL} scan stream:kafka/* broker:kafka/*`,
+  admin: ALL,
+  blind: 'filter:admin:*/*/*',
+  advised: 'filter:read:*/*/* scan stream:kafka/orders broker:kafka/orders',
+  brokerless: 'filter:read:*/*/* scan stream:kafka/*',
   ci: 'filter:read:*/*/*',
   view: 'filter:read:kafka/v/*',
   team: 'filter:read:s/*/*',
@@ -202,6 +207,8 @@ it('takes another spelling of a filter, and a validate that a policy overrides, 
 
 it.each([
   ['[views.v]\ntopic = "orders"\nfliter = "a"', '[views.v]: fliter is not a known member'],
+  ['[views.v]\ntopik = "orders"', '[views.v]: topik is not a known member'],
+  ['[views.eu.nominal]\ntopic = "orders"', 'Quote a name that has a dot, as in [views."eu.nominal"]'],
   ['[view.v]', '[view]: The sections are'],
   ['[groups.s.u]\nfilter = "a"', 'has the form [groups.STREAM.TOPIC.GROUP]'],
   ['[groups.s.u]', 'has the form [groups.STREAM.TOPIC.GROUP]'],
@@ -227,7 +234,9 @@ it('shows old and new text with --dry-run, to a key that may only read', async (
   const text = `${own('g', 'a == 2')}[views.v]\ntopic = "orders"\nfilter = "b == 1"`;
   expect(await apply(text, '--dry-run', '--exit-code', '--token', 'ci')).toEqual({
     code: 1,
-    error: '',
+    error:
+      "warning   Couldn't check the views of orders against recent records. " +
+      'That needs these grants: scan stream:kafka/orders broker:kafka/orders\n',
     out:
       'change [groups.s.t.g]\n  - filter = "a == 1"\n  + filter = "a == 2"\n' +
       'create [views.v]\n  + topic = "orders"\n  + filter = "b == 1"\n2 changes to make.\n',
@@ -239,6 +248,53 @@ it('shows old and new text with --dry-run, to a key that may only read', async (
     after: { filter: 'a == 2' },
   });
   expect([await catalog.position(), broker.topics.has('v')]).toEqual([1, false]);
+});
+
+it("tries a view's filter on recent records if it is new or changed", async () => {
+  // The mock broker has no records, so the service gets one in their place.
+  const segments = [{ format: 'ndjson' as const, bytes: Buffer.from('{"mode":"nominal"}\n') }];
+  const real = winnow.filters.preview.bind(winnow.filters);
+  const spy = vi.spyOn(SavedFilters.prototype, 'preview').mockImplementation((filter) => real(filter, { segments }));
+  onTestFinished(() => spy.mockRestore());
+  const text = `[views.v]\ntopic = "orders"\nfilter = 'mdoe == "nominal"'`;
+  const hint = /^\[views\.v\] warning .*did you mean `mode`\?/m;
+  expect((await apply(text, '--dry-run')).error).toMatch(hint);
+  expect(spy.mock.lastCall![1]).toMatchObject({ broker: 'kafka', source: { stream: 'kafka', topic: 'orders' } });
+  expect((await apply(text.replace('mdoe', 'mode'))).error).toBe('');
+  expect((await apply(text)).error).toMatch(hint);
+  expect((await apply(text)).error).toBe('');
+});
+
+it("warns of a group whose topic the listener's broker lacks, with one question for all groups", async () => {
+  const right = `[groups.kafka.orders.a]\n[groups.kafka.orders.b]\n${own('g', 'a == 1')}`;
+  const [wrong, warning] = [right.replace('orders', 'ordres'), "The listener's broker has no topic ordres"];
+  const spy = vi.spyOn(Winnow.prototype, 'topics');
+  onTestFinished(() => spy.mockRestore());
+  expect(await applied(right)).not.toContain('!');
+  expect(spy).toHaveBeenCalledOnce();
+  expect(await applied(wrong)).toContain(`create [groups.kafka.ordres.a]\n  ! ${warning}`);
+  expect((await apply(wrong, '--prune', '--dry-run')).error).toContain(`[groups.kafka.ordres.a] warning   ${warning}`);
+  for (const token of ['ci', 'brokerless'])
+    expect(await apply(wrong, '--prune', '--dry-run', '--token', token)).toMatchObject({
+      code: 0,
+      error: expect.stringMatching(/^warning .* topics exist\. .*: scan stream:kafka\/\* broker:kafka\/\*\n$/),
+    });
+});
+
+it('names the grants that the check of a view against recent records needs', async () => {
+  const create = (token: string) =>
+    runHere([...'view create v --topic orders --where a==1 --token'.split(' '), token, '--address', service.address]);
+  const start = "warning   Couldn't check the filter against recent records. That needs these grants:";
+  const grants = 'scan stream:kafka/orders broker:kafka/orders\n';
+  expect(await create('admin')).toMatchObject({ code: 0, error: `${start} ${grants}` });
+  expect(await create('blind')).toMatchObject({ code: 0, error: `${start} filter:read:kafka/v/* ${grants}` });
+  const text = '[views.v]\ntopic = "orders"\nfilter = "a == 2"';
+  expect(await apply(text, '--dry-run', '--token', 'advised')).toMatchObject({ code: 0, error: '' });
+});
+
+it('names WINNOW_TOKEN if the service wants a key and the command has none', async () => {
+  expect((await run('export', '--token', '')).error).toMatch(/^winnow export: .* Set WINNOW_TOKEN .*\n$/);
+  expect((await run('export', '--token', 'wrong')).error).toContain('Unknown API key');
 });
 
 it('creates a group with its filter in one change, and keeps its offsets when a saved filter changes', async () => {

@@ -37,6 +37,17 @@ it("doesn't take the URL of another database for a file", async () => {
   await expect(configOf('', { catalog: 'mysql://db/winnow' })).rejects.toThrow('expected postgres://');
 });
 
+it.each(['host=db password=hunter2', "password = 'hunter2/'", 'host=/run/hunter2 dbname=winnow'])(
+  "refuses libpq's %j as a catalog, and doesn't repeat it",
+  async (catalog) => {
+    const refusal = /^(?![^]*hunter2)[^]*postgres:\/\/USER/;
+    await expect(configOf('', { catalog })).rejects.toThrow(refusal);
+    await expect(configOf(`catalog.file = "${catalog}"`, {})).rejects.toThrow(refusal);
+    vi.stubEnv('WINNOW_CATALOG_FILE', catalog);
+    await expect(configOf('', {})).rejects.toThrow(refusal);
+  },
+);
+
 it('winnow serve --kafka says that it needs --catalog', async () => {
   expect(await winnow(['serve', '--kafka', 'broker.invalid:9092'])).toMatchObject({
     code: 2,

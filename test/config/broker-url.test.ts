@@ -1,5 +1,6 @@
 /** What the URL of a Kafka cluster means, and that no fault repeats a password. */
 import { describe, expect, it } from 'vitest';
+import { brokerOf } from '../../src/cli/input/broker-argument.js';
 import { readBrokerUrl } from '../../src/config/broker-url.js';
 
 describe('the URL of a cluster', () => {
@@ -39,6 +40,10 @@ describe('the URL of a cluster', () => {
     ['kafka://hunter2@host?sasl=plain', 'expected USER:PASSWORD'],
     ['kafka://user:hunter2%@host?sasl=plain', 'a literal % as %25'],
     ['kafka://user:hunter2/3@host?sasl=plain', 'expected kafka://HOST:PORT'],
+    ['kafka://user:hunter2/c+r=@host?sasl=plain', 'percent-encode'],
+    ['kafka://user:hunter2?3@host?sasl=plain', 'percent-encode'],
+    ['kafka://user:1?hunter2@host?sasl=plain', 'percent-encode'],
+    ['kafka://user:a@hunter2@host?sasl=plain', 'percent-encode'],
     ['kafka://host?sasl=plain', 'needs USER:PASSWORD'],
     ['kafka://host?sasl=oauthbearer', 'needs either'],
     ['kafka://id:hunter2@host?sasl=oauthbearer', 'needs either'],
@@ -59,4 +64,9 @@ describe('the URL of a cluster', () => {
     expect(read).toEqual({ fault: expect.stringContaining(why) as string });
     expect(JSON.stringify(read)).not.toContain('hunter2');
   });
+});
+
+it.each(['se/c+r=', '12/c+r='])('an input with the unencoded password %s gets the advice too', (password) => {
+  for (const topic of ['', '/orders'])
+    expect(() => brokerOf(`kafka://user:${password}@host${topic}?sasl=plain`)).toThrow('percent-encode');
 });

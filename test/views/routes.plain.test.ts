@@ -280,7 +280,9 @@ describe('changing a view', () => {
     expect(await refusal(() => view.skip(0, 2))).toMatchObject({ code: 'conflict' });
     await view.skip(0, 1);
     expect(await view.status()).toMatchObject({ stuck: false });
-    expect(service.lines).toContainEqual(expect.objectContaining({ message: 'record skipped', view: name, offset: 1 }));
+    expect(service.lines).toContainEqual(
+      expect.objectContaining({ message: 'record skipped', caller: 'all', view: name, offset: 1 }),
+    );
   });
 });
 

@@ -65,6 +65,8 @@ export async function withService(
       const refusal = error instanceof ServiceError ? error : error.cause;
       const lines =
         refusal instanceof ServiceError ? problemLines({ ...refusal.problem, detail: error.message }) : [error.message];
+      if (error.code === 'unauthenticated' && !token)
+        lines[0] = 'Authentication is required. Set WINNOW_TOKEN to an API key or token.';
       if (/^(Unknown (path|query parameter)|\S+ is not a known member)/.test(error.message))
         lines.push('If --address is right, the service is older than this command. Upgrade it.');
       for (const line of lines) output.error(`winnow ${command}: ${shown(line)}`);

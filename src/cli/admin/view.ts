@@ -7,15 +7,15 @@ import type { Command } from 'commander';
 import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import { faultText } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { countOf } from '../command-output.js';
 import { filterOptions } from '../filter-options.js';
-import { aligned, shown } from '../terminal-text.js';
+import { aligned } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, choiceOptions, chosenFilter, resetOption } from './chosen-filter.js';
 import { presentOf, type PreviewArguments, previewOptions, previewView } from './preview-commands.js';
+import { grantsText, notCheckedLine, recentRecordWarnings } from './recent-records.js';
 import {
   EXIT_DONE,
   type ServiceAccess,
@@ -160,17 +160,14 @@ async function described(
 ): Promise<Result> {
   printWarnings(output, reply.warnings, options.where);
   const status: ViewObject & Partial<ViewStatus> = (await unless(view.status())) ?? reply;
-  // A misspelt field matches nothing, and is no fault. Only the topic's records show it.
-  const { stream, topic, revision } = status;
-  const range = { source: { stream, topic }, broker: stream, max_records: 0 };
-  const preview = revision && (await unless(winnow.filters.preview(presentOf(revision), range)));
-  for (const hint of preview?.hints ?? []) output.error(`warning   ${shown(hint)}`);
-  // A view passes over the records of a wrong codec, so its consumers would miss them before anyone looks.
-  if (preview?.fault?.reason !== undefined) {
-    const fault = shown(faultText({ ...preview.fault, reason: preview.fault.reason }));
-    const more = commandText('winnow view preview', [status.name]);
-    output.error(`warning   The filter can't judge a recent record (${fault}). To see which: ${more}`);
-  }
+  const { stream, topic, name, revision } = status;
+  const what = 'the filter against recent records';
+  const lines = revision
+    ? await recentRecordWarnings(winnow, presentOf(revision), { stream, topic }, name).catch((thrown: unknown) => [
+        notCheckedLine(what, `${stream}/${topic}`, thrown),
+      ])
+    : [`warning   Couldn't check ${what}. ${grantsText(`${stream}/${topic}`, `filter:read:${stream}/${name}/*`)}`];
+  for (const line of lines) output.error(line);
   return [{ ...reply, address: status.address }, [...definitionLines(status), '', lastLine(status)]];
 }
 

@@ -46,14 +46,14 @@ export function entriesIn(text: string): Map<string, Entry> {
   const read = (section: Entry['section'], names: string[], value: unknown): void => {
     const heading = headingOf(section, ...names);
     const wanted = SECTIONS[section].names;
-    const isTable = typeof value === 'object' && !Array.isArray(value) && !(value instanceof Date);
-    if (!isTable || (names.length < wanted.length && names.length > 0 && Object.keys(value!).length === 0))
+    if (!isTable(value) || (names.length < wanted.length && names.length > 0 && Object.keys(value).length === 0))
       refuse('invalid_request', `${heading}: A heading here has the form ${headingOf(section, ...wanted)}.`);
     if (names.length < wanted.length) {
-      for (const [name, inner] of Object.entries(value!)) read(section, [...names, name], inner);
+      for (const [name, inner] of Object.entries(value)) read(section, [...names, name], inner);
       return;
     }
     try {
+      refuseUnknownKey(section, names, value);
       entries.set(heading, entryOf(section, names, checked(SECTIONS[section].schema, value) as Table));
     } catch (thrown) {
       throw placed(heading, thrown);
@@ -65,6 +65,20 @@ export function entriesIn(text: string): Map<string, Entry> {
     read(section as Entry['section'], [], value);
   }
   return entries;
+}
+
+function isTable(value: unknown): value is object {
+  return typeof value === 'object' && !Array.isArray(value) && !(value instanceof Date);
+}
+
+/** An unknown key is often the reason why another is missing, so it is named first. */
+function refuseUnknownKey(section: Entry['section'], [name]: string[], table: object): void {
+  for (const [key, value] of Object.entries(table)) {
+    if (Object.hasOwn(SECTIONS[section].schema.properties, key)) continue;
+    const quoted = section === 'groups' ? '[groups.kafka."orders.eu".alerts]' : headingOf(section, `${name}.${key}`);
+    const advice = isTable(value) ? `Quote a name that has a dot, as in ${quoted}` : 'Check its spelling, or remove it';
+    refuse('invalid_request', `${key} is not a known member. ${advice}.`);
+  }
 }
 
 function entryOf(section: Entry['section'], names: string[], table: Table): Entry {

@@ -24,6 +24,8 @@ export interface Step {
   /** What the lines of the difference don't show. */
   readonly note?: string | undefined;
   readonly warnings?: readonly Warning[] | undefined;
+  /** Of a view that gets another filter. */
+  readonly base?: { readonly stream: string; readonly topic: string } | undefined;
   run(): Promise<unknown>;
 }
 
@@ -46,6 +48,7 @@ export class Planner {
   /** The entries of the file. Those that have been checked have their definition, as canonical text. */
   readonly #wanted: Map<string, Entry>;
   readonly #warnings = new Map<string, readonly Warning[]>();
+  readonly #bases = new Map<string, Step['base']>();
   /** By the JSON of a saved filter's name and a definition. Steps add the revisions that they make. */
   readonly #revisions = new Map<string, { filter_id: number; revision: number }>();
   /** By saved filter: the definitions that groups and views are to move to. */
@@ -89,6 +92,7 @@ export class Planner {
   async #check(heading: string, entry: Entry, held: Held | undefined): Promise<void> {
     const { section, names, saved } = entry;
     const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
+    if (section === 'views') this.#bases.set(heading, source);
     const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
     if (saved !== undefined && latest === undefined)
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
@@ -104,8 +108,8 @@ export class Planner {
     this.#wanted.set(heading, { ...entry, definition: definition ?? latest });
   }
 
-  async #baseOf({ names: [name], topic }: Entry, held: Held | undefined): Promise<{ stream?: string; topic?: string }> {
-    if (topic === undefined) return {};
+  async #baseOf({ names: [name], topic }: Entry, held: Held | undefined): Promise<Step['base']> {
+    if (topic === undefined) return undefined;
     if (this.#wanted.has(headingOf('views', topic))) refuse('conflict', `${topic} is a view, so it can't be a base.`);
     const check = { method: 'POST', path: `/v1/views/${name}/check`, body: { topic } } as const;
     const { stream } =
@@ -161,7 +165,8 @@ export class Planner {
       if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
-    return { ...step, note: endsPause ? 'Its filter is paused. Another filter ends that pause.' : undefined, run };
+    const note = endsPause ? 'Its filter is paused. Another filter ends that pause.' : undefined;
+    return { ...step, note, base: isBound ? undefined : this.#bases.get(heading), run };
   }
 
   /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */

@@ -3,7 +3,7 @@
  *
  * The part before the topic and any options after a `?` have the same syntax as `[brokers]` in the configuration.
  */
-import { type BrokerSettings, readBrokerUrl } from '../../config/broker-url.js';
+import { type BrokerSettings, ENCODING_ADVICE, readBrokerUrl } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 
 const PATTERN = /^(kafkas?:\/\/[^/?]+)(?:\/([^/?]+)(?:\/([0-9]{1,9}))?)?\/?(\?.*)?$/;
@@ -22,10 +22,11 @@ export interface BrokerArgument {
 export function brokerOf(argument: string, broker = 'kafka'): BrokerArgument | undefined {
   if (!/^kafkas?:\/\//.test(argument)) return undefined;
   const [, cluster, topic, partition, options = ''] = PATTERN.exec(argument) ?? [];
-  if (cluster === undefined) {
+  if (cluster === undefined || topic?.includes('@')) {
+    const advice = argument.includes('@') ? ENCODING_ADVICE : '';
     return refuse(
       'invalid_request',
-      'Expected kafka://HOST:PORT/TOPIC or kafka://HOST:PORT/TOPIC/PARTITION, for example kafka://localhost:9092/orders.',
+      `Expected kafka://HOST:PORT/TOPIC or kafka://HOST:PORT/TOPIC/PARTITION, for example kafka://localhost:9092/orders${advice}.`,
     );
   }
   const settings = readBrokerUrl(cluster + options);

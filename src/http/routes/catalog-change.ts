@@ -52,6 +52,11 @@ export function change(
   };
 }
 
+/** Returns the members that tell in the log who made a change. */
+export function whoOf({ trace }: Pick<Call, 'trace'>): { request_id: string; caller: string } {
+  return { request_id: trace.requestId, caller: trace.caller?.name ?? 'anybody' };
+}
+
 /** Returns the identity that owns the request's operations. Without authentication, all callers share one. */
 export function callerOf({ trace }: Call): string {
   return trace.caller?.identity ?? 'anybody';
@@ -75,7 +80,7 @@ export async function applyChange(
       ...(positions === undefined ? {} : { if_changed_at: positions }),
       ...(isNew ? { located: await locate() } : {}),
     };
-    const who = { request_id: trace.requestId, caller: trace.caller?.name ?? operation.caller };
+    const who = whoOf(call);
     const log = (fields: object, message: string): void => call.log.info({ ...who, ...fields }, message);
     const outcome = await catalog().apply(operation, () => trace.permit(actions, resource), log);
     return appliedOutcome(call, outcome);

@@ -13,7 +13,7 @@ import * as wire from '../../wire/groups.js';
 import { AssignmentSchema, HeartbeatRequestSchema, LeaveReplySchema, LeaveRequestSchema } from '../../wire/members.js';
 import { scanAccess } from '../auth/scan-access.js';
 import { route, type GroupCall, type Resource } from '../route.js';
-import { applyChange, change } from './catalog-change.js';
+import { applyChange, change, whoOf } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
 import { logOf } from './group-log.js';
@@ -160,7 +160,7 @@ export const OFFSETS: Resource = {
             permitOf(call),
           );
         const stored = isNew === undefined ? await skipStored() : { offset, isMoved: isNew };
-        if (stored.isMoved) log.info({ request_id: trace.requestId, ...group, partition_id, offset }, 'record skipped');
+        if (stored.isMoved) log.info({ ...whoOf(call), ...group, partition_id, offset }, 'record skipped');
         return { offset: stored.offset };
       },
     }),

@@ -21,7 +21,7 @@ import * as wire from '../../wire/views.js';
 import type { KafkaSide } from '../app-options.js';
 import { mayDo } from '../auth/permissions.js';
 import { type Call, type Resource, route } from '../route.js';
-import { appliedOutcome, applyChange, change, firstOutcome, ifThere } from './catalog-change.js';
+import { appliedOutcome, applyChange, change, firstOutcome, ifThere, whoOf } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
 import { lagMeasurementOf } from './group-log.js';
@@ -137,7 +137,7 @@ export const VIEWS: Resource = {
         await call.groupMonitor?.saved();
         const { progress } = call.catalog();
         const isNew = await progress.skipInListener(viewKey(stream, name), body, () => permit(call, SKIP, name));
-        if (isNew) call.log.info({ request_id: call.trace.requestId, stream, view: name, ...body }, 'record skipped');
+        if (isNew) call.log.info({ ...whoOf(call), stream, view: name, ...body }, 'record skipped');
         return { offset: body.offset };
       },
     }),

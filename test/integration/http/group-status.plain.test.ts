@@ -91,6 +91,7 @@ it('a stuck group is named everywhere, and logged once when it stops and once wh
   expect(out).toMatch(/s\/bad\/g +0 +- +6 +6 +3 +stuck at 1: malformed/);
 
   await group.skip(0, 1);
+  expect(serving.lines).toContainEqual(expect.objectContaining({ message: 'record skipped', caller: 'anybody' }));
   expect(await statusOf('bad')).toMatchObject({ stuck: false, last_fault, lag: 4 });
   await eventually(async () => expect(await stat(serving, 'winnow_group_stuck_offset')).toBe(0));
   await eventually(() =>

@@ -30,9 +30,16 @@ describe('the settings', () => {
     });
   });
 
+  it.each(['2001:db8::1', '[2001:db8::1]'])('advertise the IPv6 address %s', (host) => {
+    expect(loadConfig(base, { WINNOW_KAFKA_ADVERTISED_HOST: host }).kafka?.advertised_host).toBe('2001:db8::1');
+  });
+
   it.each([
     [{ WINNOW_KAFKA_LISTEN: '9192' }, 'kafka.listen'],
     [{ WINNOW_KAFKA_LISTEN: '[::]:9192' }, 'kafka.advertised_host'],
+    [{ WINNOW_KAFKA_ADVERTISED_HOST: '127.0.0.1:28724' }, 'without a scheme or a port'],
+    [{ WINNOW_KAFKA_ADVERTISED_HOST: '[::1]:28724' }, 'without a scheme or a port'],
+    [{ WINNOW_KAFKA_ADVERTISED_HOST: 'kafka://winnow.example' }, 'without a scheme or a port'],
     [{ WINNOW_KAFKA_BROKER: '' }, 'kafka.broker'],
     [{ WINNOW_KAFKA_CLIENTS: 'audit=' }, 'kafka.clients'],
     [{ WINNOW_KAFKA_CLIENTS: 'audit=cards,audit=*' }, 'named twice'],
