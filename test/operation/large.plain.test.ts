@@ -46,7 +46,8 @@ describe.each(testDatabases())('%s', (_name, databases) => {
       run: (statement, ...values) => sql.run(statement, ...values),
       rows: async (statement, ...values) => {
         const rows = await sql.rows(statement, ...values);
-        if (!statement.includes('FROM views')) rowsRead += rows.length;
+        // The service's own check of views reads these two lists, at any moment.
+        if (!/FROM views|SELECT DISTINCT topic/.test(statement)) rowsRead += rows.length;
         return rows;
       },
     });
