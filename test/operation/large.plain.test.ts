@@ -151,9 +151,13 @@ describe.each(testDatabases())('%s', (_name, databases) => {
   });
 
   it('a scrape counts every group, and stays small', async () => {
-    const scrape = () => timed('scrape', () => ask(service, { method: 'GET', path: '/metrics' }));
-    let { text } = await scrape();
-    while (!text.includes('\nwinnow_groups{')) ({ text } = await scrape());
+    const scrape = async () => (await ask(service, { method: 'GET', path: '/metrics' })).text;
+    let text = await timed('first scrape', scrape);
+    // Scrapes without a pause would take the thread from the measuring.
+    const patience = { timeout: 600_000, interval: 500 };
+    await timed('measuring', () =>
+      vi.waitUntil(async () => (text = await scrape()).includes('\nwinnow_groups{'), patience),
+    );
     expect(text.length).toBeLessThan(500_000);
     expect(await stat(service, 'winnow_groups')).toBe(GROUPS);
     expect(await stat(service, 'winnow_group_partitions_omitted')).toBe((GROUPS + VIEWS) * PARTITIONS - 512);
