@@ -15,7 +15,7 @@ import { listedSchema } from './registry/listed-schema.js';
 import { openCatalog } from './catalog/open-catalog.js';
 import { readSchemaFolder } from './registry/schema-folder.js';
 import type { ApiKey } from './config/grant.js';
-import type { ListenerSettings } from './config/listener-settings.js';
+import { type ListenerSettings, NO_CATALOG } from './config/listener-settings.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from './core/clock.js';
 import { isLoopback } from './core/loopback.js';
 import { slowEngineWarning } from './core/engine.js';
@@ -123,7 +123,7 @@ export async function startService(config: Config, options: ServiceOptions): Pro
 async function startWithCatalog(config: Config, options: ServiceOptions): Promise<Service> {
   const { log } = options;
   if (config.kafka !== undefined && options.catalog === undefined) {
-    refuse('invalid_request', 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.');
+    refuse('invalid_request', NO_CATALOG);
   }
   const workers = config.pool.workers === 0 ? usableProcessors() : config.pool.workers;
   const { folder } = config.schemas;

@@ -1,6 +1,6 @@
 /** A worker's side of the column cache: it reads blocks, and knows which topics must have none. */
 import type { BlockName } from '../scan/columns/exchange.js';
-import type { GrantPattern } from '../config/grant.js';
+import type { GrantPattern } from '../core/access/grant-pattern.js';
 import { WALL_CLOCK } from '../core/clock.js';
 import type { ColumnDeps } from '../scan/columns/worker-columns.js';
 import { readBlockFile } from './block-file.js';

@@ -16,8 +16,6 @@ import { type Permission, readPermission } from './permission.js';
 export const SCOPES = ['scan', 'admin', 'index'] as const;
 export type Scope = (typeof SCOPES)[number];
 
-export type { GrantPattern };
-
 export interface Grant {
   readonly scopes: readonly Scope[];
   /** `STREAM/TOPIC` patterns: the sources that a scan may name. */

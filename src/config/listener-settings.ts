@@ -5,6 +5,8 @@ import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } f
 import { shown } from './setting.js';
 import type { Settings } from './settings.js';
 
+export const NO_CATALOG = 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.';
+
 /** The section's settings, with those that only a running listener needs parsed. */
 export interface ListenerSettings extends Omit<
   Settings['kafka'],

@@ -32,7 +32,8 @@ import {
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
 import { FILE_OPTIONS, readBrokerUrl } from './broker-url.js';
-import { API_KEYS_MAX, type GrantPattern, readApiKeys, readPattern } from './grant.js';
+import type { GrantPattern } from '../core/access/grant-pattern.js';
+import { API_KEYS_MAX, readApiKeys, readPattern } from './grant.js';
 import {
   absolutePath,
   choice,

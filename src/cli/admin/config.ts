@@ -46,11 +46,11 @@ async function check(options: ConfigArguments): Promise<void> {
 
 /** Runs those steps of a start that need no network. */
 async function checkFiles({ auth, brokers, catalog, kafka, schemas, stores }: Config): Promise<void> {
+  const { NO_CATALOG } = await import('../../config/listener-settings.js');
   if (catalog.url !== '') (await import('../../catalog/db/postgres-url.js')).planPostgres(catalog.url);
   else if (catalog.file !== '' && !existsSync(dirname(catalog.file)))
     refuse('not_found', `The folder of catalog.file, ${dirname(catalog.file)}, does not exist. Create it.`);
-  else if (catalog.file === '' && kafka !== undefined)
-    refuse('invalid_request', 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.');
+  else if (catalog.file === '' && kafka !== undefined) refuse('invalid_request', NO_CATALOG);
   if (auth.jwt !== undefined) await (await import('../../http/auth/tokens.js')).TokenReader.open(auth.jwt, WALL_CLOCK);
   if (kafka !== undefined) (await import('../../listener/transport.js')).greeterOf(kafka, () => undefined);
   for (const [name, { folder }] of Object.entries(stores)) {

@@ -21,11 +21,13 @@ export async function recentRecordWarnings(
   return [...hints, ...faults].map((text) => shown(`warning   ${text}`));
 }
 
-/** Says why a check failed that reads `topics`, which is `STREAM/TOPIC`. Such a failure never fails the command. */
-export function notCheckedLine(what: string, topics: string, thrown: unknown): string {
+/**
+ * Returns the warning for a check that couldn't read `topics`, such as `kafka/orders`. The command goes on. `deniedAs`
+ * is a further error code that means a missing grant.
+ */
+export function notCheckedLine(what: string, topics: string, thrown: unknown, deniedAs = 'forbidden'): string {
   if (!(thrown instanceof WinnowError)) throw thrown;
-  // The list of topics hides a broker that the caller may not read.
-  const isDenied = thrown.code === 'forbidden' || thrown.message.startsWith('There is no source');
+  const isDenied = thrown.code === 'forbidden' || thrown.code === deniedAs;
   return shown(`warning   Couldn't check ${what}. ${isDenied ? grantsText(topics) : thrown.message}`);
 }
 

@@ -20,7 +20,8 @@ export async function missingTopics(
     const warning = (topic: string) => `The listener's broker has no topic ${topic}, or you may not read it.`;
     return new Map(missing.map(([heading, { names }]) => [heading, warning(names[1]!)]));
   } catch (thrown) {
-    output.error(notCheckedLine("that the groups' topics exist", `${listener.stream}/*`, thrown));
+    // The list of topics hides a broker that the caller may not read.
+    output.error(notCheckedLine("that the groups' topics exist", `${listener.stream}/*`, thrown, 'not_found'));
     return new Map();
   }
 }
