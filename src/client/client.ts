@@ -28,6 +28,7 @@ export {
   type Warned,
 } from './change.js';
 export { View, type ChangeViewOptions, type DeleteViewOptions, type ViewFilter } from './view.js';
+export { Me, type GroupRights, type ViewRights } from './me.js';
 export { ReaderBuilder, type Start } from './reader-builder.js';
 export { GroupReader, type Waiting } from './reader.js';
 export { Commit, Consumer, type CommitPolicy, type ConsumerOptions } from './consumer.js';

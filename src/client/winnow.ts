@@ -13,6 +13,7 @@ import { Connection, type WinnowOptions } from './connection.js';
 import { queryText, SavedFilters } from './filters.js';
 import type { TopicAddress } from './group-address.js';
 import { ConsumerGroup } from './group.js';
+import { Me } from './me.js';
 import type { ScanPage } from './page.js';
 import { integer } from './reader-builder.js';
 import { type ScanEnd, scanPages } from './scan.js';
@@ -33,6 +34,11 @@ export class Winnow {
   /** What the service evaluates, reads and allows. */
   capabilities(): Promise<Capabilities> {
     return this.connection.askAgain({ path: '/v1/capabilities' });
+  }
+
+  /** Who the caller is, and what it may do. */
+  async me(): Promise<Me> {
+    return new Me(await this.connection.askAgain({ path: '/v1/me' }));
   }
 
   /**

@@ -1,59 +1,14 @@
 /**
  * Parses API keys and their grants: scopes, streams, stores and brokers (docs/contract/catalog.md §5). Tokens use the
- * same patterns. Permissions on consumer groups are in `permission.ts`.
+ * same patterns. Permissions on consumer groups are in `core/access/permission.ts`.
  *
  * Invariants:
  * - Only what is listed is granted. An empty list means nothing, and "everything" must be written as `*`.
  * - An error gives the position of a mistake but never its text, in case an operator pasted a secret there.
  */
-import type { GrantPattern } from '../core/access/grant-pattern.js';
-import { type Permission, readPermission } from './permission.js';
-
-/**
- * `scan` allows reading records and trying out filters. `admin` allows reading the service's metrics. `index` allows
- * building and deleting columns.
- */
-export const SCOPES = ['scan', 'admin', 'index'] as const;
-export type Scope = (typeof SCOPES)[number];
-
-export interface Grant {
-  readonly scopes: readonly Scope[];
-  /** `STREAM/TOPIC` patterns: the sources that a scan may name. */
-  readonly streams: readonly GrantPattern[];
-  /** `STORE/PATH` patterns: the stored segments that it may read. */
-  readonly stores: readonly GrantPattern[];
-  /** `BROKER/TOPIC` patterns: the topics that it may read from a broker. */
-  readonly brokers: readonly GrantPattern[];
-  /** The allowed and denied actions on consumer groups and their filters. */
-  readonly permissions: readonly Permission[];
-}
-
-/**
- * Parses `HEAD/TAIL`, split at the first `/`. Returns `undefined` if the text is invalid. In each half, `*` matches
- * zero or more characters, including `/`. Special characters are written as `%XX`.
- */
-export function readPattern(text: string): GrantPattern | undefined {
-  const at = text.indexOf('/');
-  if (at <= 0 || at === text.length - 1) return undefined;
-  try {
-    const [head, tail] = [text.slice(0, at), text.slice(at + 1)].map((half) => half.split('*').map(decodeURIComponent));
-    return { head: head!, tail: tail! };
-  } catch {
-    // Invalid percent-encoding.
-    return undefined;
-  }
-}
-
-/** An authenticated caller. */
-export interface Caller {
-  /** For the log: the name of a key, the subject of a token. */
-  readonly name: string;
-  /** Identifies the owner of catalog operations. A key and a token never share one, even if their names are equal. */
-  readonly identity: string;
-  readonly grant: Grant;
-  /** When the token expires, in ms since the epoch. API keys don't expire. */
-  readonly endsAtMs?: number;
-}
+import { type Caller, type Scope, SCOPES } from '../core/access/caller.js';
+import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
+import { type Permission, readPermission } from '../core/access/permission.js';
 
 /** A configured API key. Only its hash is stored. */
 export interface ApiKey extends Caller {

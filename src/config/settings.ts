@@ -32,8 +32,8 @@ import {
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
 import { FILE_OPTIONS, readBrokerUrl } from './broker-url.js';
-import type { GrantPattern } from '../core/access/grant-pattern.js';
-import { API_KEYS_MAX, readApiKeys, readPattern } from './grant.js';
+import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
+import { API_KEYS_MAX, readApiKeys } from './grant.js';
 import {
   absolutePath,
   choice,
@@ -99,6 +99,12 @@ export const SETTINGS = {
       min: 1,
       max: 65_536,
       doc: 'Most open connections, on all addresses together. Further ones are closed without being read.',
+    }),
+  },
+  console: {
+    enabled: flag(true, { doc: 'Whether the service serves the web console at `/console/`.' }),
+    export: flag(true, {
+      doc: 'If false, the console hides its export button. That is no access control: who may search can still copy records.',
     }),
   },
   pool: {

@@ -12,7 +12,7 @@
 import type { FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
 import { shardOf } from '../admission/shard.js';
 import type { Catalog, GroupKey } from '../catalog/catalog.js';
-import type { Action } from '../config/permission.js';
+import type { Action } from '../core/access/permission.js';
 import { refuse } from '../core/error-codes.js';
 import { encodeCbor } from '../wire/cbor.js';
 import { checked, type Checked, type Schema } from '../wire/check.js';

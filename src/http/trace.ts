@@ -8,7 +8,7 @@ import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
-import type { Caller } from '../config/grant.js';
+import { type Caller, mayDo, permit, type Permit } from '../core/access/caller.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
@@ -17,7 +17,6 @@ import type { Asker, Rights, ScanSlot } from '../run/run-request.js';
 import { statusOf } from '../wire/problem.js';
 import type { RequestAtWork } from './client-error.js';
 import type { Log } from './log.js';
-import { mayDo, permit, type Permit } from './auth/permissions.js';
 
 interface TraceDeps {
   readonly clock: Clock;

@@ -1,6 +1,7 @@
 /**
  * The reply of `GET /v1/capabilities`: the supported dialects, codecs, formats and limits
- * (docs/contract/scan-protocol.md §2). And that of `GET /v1/kafka`: how the Kafka listener is set up.
+ * (docs/contract/scan-protocol.md §2). Also those of `GET /v1/me` and `GET /v1/kafka`: what the caller may do, and
+ * how the Kafka listener is set up.
  */
 import Type from 'typebox';
 import { ENGINE_NAMES, type EngineName } from '../core/engine.js';
@@ -52,6 +53,42 @@ export const CapabilitiesSchema = Type.Object(
   { $id: 'Capabilities' },
 );
 export type Capabilities = Type.Static<typeof CapabilitiesSchema>;
+
+const texts = (description: string) => Type.Array(Type.String(), { description });
+
+export const MeSchema = Type.Object(
+  {
+    name: Type.Optional(Type.String({ description: "The key's name or the token's subject." })),
+    expires_at_ms: Type.Optional(Type.Number({ description: 'When the token stops working, in ms since 1970.' })),
+    grants: Type.Optional(
+      Type.Object(
+        {
+          scopes: texts('Any of `scan`, `admin` and `index`.'),
+          streams: texts('`STREAM/TOPIC` patterns.'),
+          stores: texts('`STORE/PATH` patterns.'),
+          brokers: texts('`BROKER/TOPIC` patterns.'),
+          permissions: texts('`[deny:]ACTION:STREAM/TOPIC/GROUP`.'),
+        },
+        { description: 'Absent, like `name`, if the service has no keys or tokens. Then everything is allowed.' },
+      ),
+    ),
+    has_catalog: Type.Boolean({ description: 'False if there can be no groups, views or saved filters.' }),
+    kafka: Type.Optional(
+      Type.Object(
+        {
+          stream: Type.String({ description: 'The stream of its views and groups, and its name as a source.' }),
+          address: Type.Optional(Type.String({ description: 'Only for a caller that may see groups or views.' })),
+          tls: Type.Boolean(),
+          needs_broker_grant: Type.Boolean({ description: "If true, a group's permissions don't open its broker." }),
+        },
+        { description: 'The Kafka listener, if there is one.' },
+      ),
+    ),
+    may_export: Type.Boolean({ description: 'The setting `console.export`. No route checks it.' }),
+  },
+  { $id: 'Me' },
+);
+export type MeReply = Type.Static<typeof MeSchema>;
 
 export const KafkaSummarySchema = Type.Object(
   {

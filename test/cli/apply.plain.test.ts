@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 
 import type { Catalog } from '../../src/catalog/catalog.js';
 import { SavedFilters } from '../../src/client/filters.js';
 import { Winnow } from '../../src/client/winnow.js';
-import { ACTIONS } from '../../src/config/permission.js';
+import { ACTIONS } from '../../src/core/access/permission.js';
 import { newCatalog } from '../support/catalog/catalog.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';

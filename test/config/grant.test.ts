@@ -2,9 +2,9 @@
 import fc from 'fast-check';
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { readApiKeys, readPattern } from '../../src/config/grant.js';
-import { isGranted } from '../../src/core/access/grant-pattern.js';
-import { type Action, isPermitted, readPermission, type Resource } from '../../src/config/permission.js';
+import { readApiKeys } from '../../src/config/grant.js';
+import { readPattern, isGranted } from '../../src/core/access/grant-pattern.js';
+import { type Action, isPermitted, readPermission, type Resource } from '../../src/core/access/permission.js';
 
 function grants(pattern: string, head: string, tail: string): boolean {
   return isGranted([readPattern(pattern)!], head, tail);

@@ -1,7 +1,7 @@
 /** Compares what the documentation says about permissions and tokens with a running service. */
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { SCOPES } from '../../src/config/grant.js';
+import { SCOPES } from '../../src/core/access/caller.js';
 import { LIST_PAGE_MAX } from '../../src/core/limits/catalog-limits.js';
 import { LIST_PAGE_DEFAULT } from '../../src/http/routes/catalog-request.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';

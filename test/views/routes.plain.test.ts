@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import type { Catalog } from '../../src/catalog/catalog.js';
 import { openCatalog } from '../../src/catalog/open-catalog.js';
 import { cel, type ServiceError, type View, Winnow } from '../../src/client/client.js';
-import { ACTIONS } from '../../src/config/permission.js';
+import { ACTIONS } from '../../src/core/access/permission.js';
 import { loadConfig } from '../../src/config/load.js';
 import { testDatabases } from '../support/catalog/databases.js';
 import { ask, serviceWith, stopServices, type TestService } from '../support/http-service.js';

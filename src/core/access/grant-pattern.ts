@@ -1,4 +1,4 @@
-/** Matches the patterns of grants. Workers need them too, to check where a link in a store leads. */
+/** Reads and matches the patterns of grants. Workers need them too, to check where a link in a store leads. */
 
 /** One half of a pattern, split at its wildcards. For example, `a*b` is `['a', 'b']`. */
 type Parts = readonly string[];
@@ -7,6 +7,32 @@ type Parts = readonly string[];
 export interface GrantPattern {
   readonly head: Parts;
   readonly tail: Parts;
+}
+
+/**
+ * Parses `HEAD/TAIL`, split at the first `/`. Returns `undefined` if the text is invalid. In each half, `*` matches
+ * zero or more characters, including `/`. Special characters are written as `%XX`.
+ */
+export function readPattern(text: string): GrantPattern | undefined {
+  const at = text.indexOf('/');
+  if (at <= 0 || at === text.length - 1) return undefined;
+  try {
+    const [head, tail] = [text.slice(0, at), text.slice(at + 1)].map((half) => half.split('*').map(decodeURIComponent));
+    return { head: head!, tail: tail! };
+  } catch {
+    // Invalid percent-encoding.
+    return undefined;
+  }
+}
+
+/** The opposite of {@link readPattern}. */
+export function patternText({ head, tail }: GrantPattern): string {
+  return `${head.map(escapedName).join('*')}/${tail.map(escapedName).join('*').replaceAll('%2F', '/')}`;
+}
+
+/** Writes the characters that have a meaning in a grant as `%XX`. */
+export function escapedName(name: string): string {
+  return name.replaceAll(/[%/*,\s]/g, (one) => (one === '*' ? '%2A' : encodeURIComponent(one)));
 }
 
 /** True if one of the patterns matches `head` and `tail`. Each pattern takes time linear in the text. */

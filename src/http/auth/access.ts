@@ -11,26 +11,18 @@
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Config } from '../../config/load.js';
-import { SCOPES, type Caller, type Scope } from '../../config/grant.js';
-import { isGranted } from '../../core/access/grant-pattern.js';
-import type { Action } from '../../config/permission.js';
+import { type Caller, mayDoSomewhere, type Scope, SCOPES } from '../../core/access/caller.js';
+import type { Action } from '../../core/access/permission.js';
 import type { WallClock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import type { KeyRing } from './key-ring.js';
-import { mayDoSomewhere } from './permissions.js';
 import { TokenReader } from './tokens.js';
 
 /**
  * What a route requires: nothing (`open`), any valid credentials (`known`), a scope, or one of a list of scopes and
- * actions. The route itself checks whether an action is allowed on the specific group (`permissions.ts`).
+ * actions. The route itself checks whether an action is allowed on the specific group (`core/access/caller.ts`).
  */
 export type Access = 'open' | 'known' | Scope | readonly (Scope | Action)[];
-
-/** The parts of a request that the access checks need. */
-export interface Wanted {
-  readonly source?: { readonly stream: string; readonly topic: string };
-  readonly segments?: readonly { readonly store?: string; readonly path?: string }[];
-}
 
 const REALM = 'Bearer realm="winnow"';
 
@@ -105,36 +97,4 @@ export function askedBy(access: Access): readonly (Scope | Action)[] {
 function has(caller: Caller, asked: Scope | Action): boolean {
   const scope = SCOPES.find((one) => one === asked);
   return scope === undefined ? mayDoSomewhere(caller, asked as Action) : caller.grant.scopes.includes(scope);
-}
-
-/** Returns `wanted` if the caller's grants cover its source and its stored segments. Otherwise throws `forbidden`. */
-export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W): W {
-  if (caller === undefined) return wanted;
-  if (wanted.source !== undefined) checkSource(caller, wanted.source);
-  checkSegments(caller, wanted.segments ?? []);
-  return wanted;
-}
-
-/** Refuses (403) a source outside the caller's streams. */
-export function checkSource({ grant }: Caller, { stream, topic }: NonNullable<Wanted['source']>): void {
-  if (isGranted(grant.streams, stream, topic)) return;
-  refuse(
-    'forbidden',
-    `Your API key or token does not allow reading ${stream}/${topic}. It needs a stream grant for this topic.`,
-    { field: '/source' },
-  );
-}
-
-/** Refuses (403) a stored segment outside the caller's stores. */
-export function checkSegments({ grant: { stores } }: Caller, segments: NonNullable<Wanted['segments']>): void {
-  for (const [place, { store, path }] of segments.entries()) {
-    // The planner refuses a segment that has only one of `store` and `path`, with a better message.
-    if (store === undefined || path === undefined || isGranted(stores, store, path)) continue;
-    refuse(
-      'forbidden',
-      `Your API key or token does not allow reading segment ${place}. It needs a store grant for that store ` +
-        'and path.',
-      { field: `/segments/${place}/path` },
-    );
-  }
 }

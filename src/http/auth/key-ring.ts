@@ -8,7 +8,8 @@
  *   out; it doesn't open the service.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { ApiKey, Caller } from '../../config/grant.js';
+import type { ApiKey } from '../../config/grant.js';
+import type { Caller } from '../../core/access/caller.js';
 
 export class KeyRing {
   private keys: readonly ApiKey[];

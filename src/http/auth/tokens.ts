@@ -22,9 +22,9 @@ import {
 } from 'jose';
 import type { Config } from '../../config/load.js';
 import { HS256_BYTES_MIN } from '../../config/load.js';
-import { readPattern, SCOPES, type Caller } from '../../config/grant.js';
-import type { GrantPattern } from '../../core/access/grant-pattern.js';
-import { ACTIONS, type Permission, permissionOn } from '../../config/permission.js';
+import { readPattern, type GrantPattern } from '../../core/access/grant-pattern.js';
+import { SCOPES, type Caller } from '../../core/access/caller.js';
+import { ACTIONS, type Permission, permissionOn } from '../../core/access/permission.js';
 import type { WallClock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 

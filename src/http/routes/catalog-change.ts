@@ -7,7 +7,7 @@
  * - A rejected change is returned as a problem, with the HTTP status of its code.
  */
 import type { FilterWithGroups, Mutation, Outcome, StoredOffset } from '../../catalog/catalog.js';
-import { isRuledOut, type Action, type Resource } from '../../config/permission.js';
+import { isRuledOut, type Action, type Resource } from '../../core/access/permission.js';
 import { Refusal } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
 import { OutcomeSchema } from '../../wire/catalog.js';

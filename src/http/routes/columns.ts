@@ -5,7 +5,7 @@ import {
   IndexSizeSchema,
   IndexStatusSchema,
 } from '../../wire/column-index.js';
-import { scanAccess } from '../auth/scan-access.js';
+import { scanAccess } from '../../core/access/scan-access.js';
 import { route, type Resource } from '../route.js';
 import { SCAN_EXAMPLE } from './openapi-examples.js';
 

@@ -16,7 +16,7 @@ import type {
   Revision,
 } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
-import type { Action } from '../../config/permission.js';
+import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
@@ -26,9 +26,8 @@ import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus } from '../../wire/group-status.js';
 import * as wire from '../../wire/groups.js';
 import type { PreviewReply, PreviewRequest } from '../../wire/preview.js';
-import { granted } from '../auth/access.js';
-import { mayDo } from '../auth/permissions.js';
-import { scanAccess } from '../auth/scan-access.js';
+import { granted, scanAccess } from '../../core/access/scan-access.js';
+import { mayDo } from '../../core/access/caller.js';
 import { route, type Call, type GroupCall, type Query, type Resource } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, type WantedChange } from './catalog-change.js';
 import * as example from './catalog-examples.js';

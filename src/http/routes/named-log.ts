@@ -2,7 +2,7 @@
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
-import { topicAccess } from '../auth/scan-access.js';
+import { topicAccess } from '../../core/access/scan-access.js';
 import type { GroupCall } from '../route.js';
 import { defaultLogOf } from './group-log.js';
 

@@ -11,7 +11,7 @@ import { skipRecord } from '../../run/groups/skip-record.js';
 import { scanPage } from '../../run/scan-page.js';
 import * as wire from '../../wire/groups.js';
 import { AssignmentSchema, HeartbeatRequestSchema, LeaveReplySchema, LeaveRequestSchema } from '../../wire/members.js';
-import { scanAccess } from '../auth/scan-access.js';
+import { scanAccess } from '../../core/access/scan-access.js';
 import { route, type GroupCall, type Resource } from '../route.js';
 import { applyChange, change, whoOf } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';

@@ -6,12 +6,12 @@
  */
 import type { FilterObject, FilterWithGroups, ListQuery, Outcome } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
-import type { Action } from '../../config/permission.js';
+import type { Action } from '../../core/access/permission.js';
 import { domainDigest } from '../../core/digest.js';
 import { refuse } from '../../core/error-codes.js';
 import { LIST_PAGE_MAX } from '../../core/limits/catalog-limits.js';
 import * as wire from '../../wire/catalog.js';
-import { mayDo } from '../auth/permissions.js';
+import { mayDo } from '../../core/access/caller.js';
 import { route, type Call, type Resource } from '../route.js';
 import {
   applyChange,

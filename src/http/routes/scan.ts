@@ -23,7 +23,7 @@ import {
   scanReplyForm,
   type ScanReplyForm,
 } from '../accept.js';
-import { scanAccess } from '../auth/scan-access.js';
+import { scanAccess } from '../../core/access/scan-access.js';
 import { cutWhenNotTaken, FrameStream, PageSink } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { route, type Call, type Resource } from '../route.js';

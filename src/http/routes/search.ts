@@ -23,7 +23,7 @@ import {
 } from '../../wire/browse/search.js';
 import { CATALOG_MEMBERS, FILTER_MEMBERS } from '../../wire/scan-request.js';
 import { Accept, NDJSON_TYPE } from '../accept.js';
-import { topicAccess } from '../auth/scan-access.js';
+import { topicAccess } from '../../core/access/scan-access.js';
 import { cutWhenNotTaken, FrameStream } from '../frame-stream.js';
 import { faultPlace } from '../log.js';
 import { type Call, route } from '../route.js';

@@ -1,8 +1,11 @@
 /**
- * The routes about the service itself: capabilities, health, metrics and the OpenAPI document
+ * The routes about the service itself: capabilities, the caller, health, metrics and the OpenAPI document
  * (docs/contract/scan-protocol.md §5).
  */
 import { budgetCaps } from '../../config/load.js';
+import { mayDoSomewhere, SEE_VIEW } from '../../core/access/caller.js';
+import { patternText } from '../../core/access/grant-pattern.js';
+import { permissionText } from '../../core/access/permission.js';
 import { CODEC_NAMES } from '../../core/codecs.js';
 import {
   DEPTH_MAX,
@@ -12,7 +15,13 @@ import {
 } from '../../core/limits/limits.js';
 import { VERSION } from '../../core/version.js';
 import { refuse } from '../../core/error-codes.js';
-import { CapabilitiesSchema, EVALUATOR_VERSION, type Capabilities } from '../../wire/capabilities.js';
+import {
+  CapabilitiesSchema,
+  EVALUATOR_VERSION,
+  type Capabilities,
+  type MeReply,
+  MeSchema,
+} from '../../wire/capabilities.js';
 import { FORMAT_NAMES } from '../../wire/scan-request.js';
 import { route, type Call, type Resource } from '../route.js';
 import { CAPABILITIES_EXAMPLE } from './openapi-examples.js';
@@ -69,6 +78,16 @@ export const SERVICE: Resource = {
       summary: 'List the supported dialects, codecs, formats and limits',
       reply: { description: 'The capabilities.', schema: CapabilitiesSchema, example: CAPABILITIES_EXAMPLE },
       handle: capabilitiesOf,
+    }),
+    route({
+      id: 'getMe',
+      method: 'GET',
+      url: '/v1/me',
+      label: 'me',
+      access: 'known',
+      summary: 'Get your own grants, and what the service offers',
+      reply: { description: 'The caller.', schema: MeSchema, example: { has_catalog: true, may_export: true } },
+      handle: meOf,
     }),
     route({
       ...OPERATION,
@@ -179,6 +198,33 @@ export const SERVICE: Resource = {
     }),
   ],
 };
+
+function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } }: Call): MeReply {
+  const maySeeAddress = caller === undefined || SEE_VIEW.some((action) => mayDoSomewhere(caller, action));
+  return {
+    ...(caller && {
+      name: caller.name,
+      ...(caller.endsAtMs !== undefined && { expires_at_ms: caller.endsAtMs }),
+      grants: {
+        scopes: [...caller.grant.scopes],
+        streams: caller.grant.streams.map(patternText),
+        stores: caller.grant.stores.map(patternText),
+        brokers: caller.grant.brokers.map(patternText),
+        permissions: caller.grant.permissions.map(permissionText),
+      },
+    }),
+    has_catalog: groupMonitor !== undefined,
+    ...(kafka && {
+      kafka: {
+        stream: kafka.settings.stream,
+        ...(maySeeAddress && { address: kafka.address() }),
+        tls: kafka.settings.tls !== undefined,
+        needs_broker_grant: listenersBroker !== undefined,
+      },
+    }),
+    may_export: config.console.export,
+  };
+}
 
 function capabilitiesOf({ config, engine, dialects }: Call): Capabilities {
   return {

@@ -1,5 +1,5 @@
 /** The routes that show what there is to search: sources, their topics, and the fields of records (docs/contract/topics.md). */
-import type { Caller } from '../../config/grant.js';
+import type { Caller } from '../../core/access/caller.js';
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { type Config, readableBrokers } from '../../config/load.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
@@ -10,7 +10,7 @@ import { FieldsReplySchema, FieldsRequestSchema } from '../../wire/browse/fields
 import type { Source, SourceList, TopicEntry, TopicList } from '../../wire/browse/topics.js';
 import { SourceListSchema, TOPIC_QUERY, TopicListSchema, TopicQuerySchema } from '../../wire/browse/topics.js';
 import { checked } from '../../wire/check.js';
-import { topicAccess } from '../auth/scan-access.js';
+import { topicAccess } from '../../core/access/scan-access.js';
 import { type Call, type Query, type Resource, route } from '../route.js';
 import { explained } from './filters.js';
 import { RANGE_READ, SEGMENTS } from './openapi-examples.js';

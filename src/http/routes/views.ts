@@ -10,7 +10,7 @@ import { inView, validationOf } from '../../catalog/selection.js';
 import type { ViewName, ViewObject, ViewTopics } from '../../catalog/views/view.js';
 import { checkSameTopics } from '../../catalog/views/view-mutations.js';
 import { refuseMissingView } from '../../catalog/views/views.js';
-import type { Action } from '../../config/permission.js';
+import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { viewKey } from '../../core/view-key.js';
@@ -19,7 +19,7 @@ import { LIST_QUERY } from '../../wire/catalog.js';
 import { AcknowledgeReplySchema } from '../../wire/groups.js';
 import * as wire from '../../wire/views.js';
 import type { KafkaSide } from '../app-options.js';
-import { mayDo } from '../auth/permissions.js';
+import { mayDo, SEE_VIEW } from '../../core/access/caller.js';
 import { type Call, type Resource, route } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, whoOf } from './catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
@@ -30,7 +30,6 @@ import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
 import { withWarnings } from './warnings.js';
 
-const SEE: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
 const ADMIN: readonly Action[] = ['filter:admin'];
 const PLAN: readonly Action[] = ['filter:read', 'filter:admin'];
 const DELETE: readonly Action[] = ['filter:delete'];
@@ -53,7 +52,7 @@ export const VIEWS: Resource = {
       method: 'GET',
       url: '/v1/views',
       label: 'views',
-      access: SEE,
+      access: SEE_VIEW,
       summary: 'List views with their problems, faults and groups',
       query: {
         page_size: LIST_QUERY.page_size,
@@ -67,13 +66,13 @@ export const VIEWS: Resource = {
       handle: async ({ query: { after = '', ...query }, ...call }) => {
         const { page_size } = listQueryOf(query);
         const all = await call.catalog().views(kafkaOf(call).settings.stream);
-        const left = all.filter((view) => view.name > after && SEE.some((action) => may(call, action, view)));
+        const left = all.filter((view) => view.name > after && SEE_VIEW.some((action) => may(call, action, view)));
         const views = await statusesOf(call, left.slice(0, page_size));
         return { views, ...(left.length > page_size && { next_after: left[page_size - 1]!.name }) };
       },
     }),
     route({
-      ...ofView(SEE),
+      ...ofView(SEE_VIEW),
       id: 'getView',
       method: 'GET',
       summary: 'Get a view with its problems, faults and groups',

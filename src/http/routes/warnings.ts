@@ -8,7 +8,7 @@ import { Refusal } from '../../core/error-codes.js';
 import type { ValidateReply, ValidateRequest } from '../../wire/filter-request.js';
 import type { DiffReply, DiffRequest } from '../../wire/preview.js';
 import { notChecked, type Warning } from '../../wire/warnings.js';
-import { mayReadTopic } from '../auth/scan-access.js';
+import { mayReadTopic } from '../../core/access/scan-access.js';
 import type { Call } from '../route.js';
 
 /** Where the filter will read, as far as the request tells. */

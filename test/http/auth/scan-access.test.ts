@@ -1,9 +1,8 @@
 /** Permission to read, asked again while a scan runs (docs/contract/catalog.md §5). */
 import { expect, it } from 'vitest';
-import { readPermission } from '../../../src/config/permission.js';
-import type { Caller } from '../../../src/config/grant.js';
-import { permit, type Permit } from '../../../src/http/auth/permissions.js';
-import { scanAccess } from '../../../src/http/auth/scan-access.js';
+import { readPermission } from '../../../src/core/access/permission.js';
+import { type Caller, permit, type Permit } from '../../../src/core/access/caller.js';
+import { scanAccess } from '../../../src/core/access/scan-access.js';
 
 it('a read is allowed until the token of its caller ends', () => {
   const permissions = [readPermission('source:read:s/t/g')!];

@@ -1,14 +1,47 @@
 /**
- * Checks what a caller may do with a consumer group and its filter (docs/contract/catalog.md §5).
+ * A caller's grants, and what they allow it to do with a consumer group and its filter
+ * (docs/contract/catalog.md §5). The client asks the same functions, so its answers agree with the routes.
  *
  * The check runs on every route, again inside the transaction of a change, and before every slice of a read. It caches
  * nothing, because a token can expire or a key can be revoked in between.
  */
-import type { Caller } from '../../config/grant.js';
-import { isGranted } from '../../core/access/grant-pattern.js';
-import { type Action, isPermitted, isRuledOut, type Resource } from '../../config/permission.js';
-import { refuse } from '../../core/error-codes.js';
-import { isViewKey } from '../../core/view-key.js';
+import { refuse } from '../error-codes.js';
+import { isViewKey } from '../view-key.js';
+import { type GrantPattern, isGranted } from './grant-pattern.js';
+import { type Action, isPermitted, isRuledOut, type Permission, type Resource } from './permission.js';
+
+/**
+ * `scan` allows reading records and trying out filters. `admin` allows reading the service's metrics. `index` allows
+ * building and deleting columns.
+ */
+export const SCOPES = ['scan', 'admin', 'index'] as const;
+export type Scope = (typeof SCOPES)[number];
+
+export interface Grant {
+  readonly scopes: readonly Scope[];
+  /** `STREAM/TOPIC` patterns: the sources that a scan may name. */
+  readonly streams: readonly GrantPattern[];
+  /** `STORE/PATH` patterns: the stored segments that it may read. */
+  readonly stores: readonly GrantPattern[];
+  /** `BROKER/TOPIC` patterns: the topics that it may read from a broker. */
+  readonly brokers: readonly GrantPattern[];
+  /** The allowed and denied actions on consumer groups and their filters. */
+  readonly permissions: readonly Permission[];
+}
+
+/** An authenticated caller. */
+export interface Caller {
+  /** For the log: the name of a key, the subject of a token. */
+  readonly name: string;
+  /** Identifies the owner of catalog operations. A key and a token never share one, even if their names are equal. */
+  readonly identity: string;
+  readonly grant: Grant;
+  /** When the token expires, in ms since the epoch. API keys don't expire. */
+  readonly endsAtMs?: number;
+}
+
+/** Any of these shows a view, and with it the listener's address. */
+export const SEE_VIEW: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
 
 /** Throws `forbidden` unless one of `actions` is allowed on `resource`. */
 export type Permit = (actions: readonly Action[], resource: Resource) => void;

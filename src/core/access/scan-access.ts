@@ -12,25 +12,39 @@
  * - The listener's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read` on
  *   its groups just to watch them.
  */
-import type { Caller } from '../../config/grant.js';
-import { isGranted } from '../../core/access/grant-pattern.js';
-import { isPermitted } from '../../config/permission.js';
-import { isAllowed, refuse } from '../../core/error-codes.js';
-import type { ScanRequest } from '../../wire/scan-request.js';
-import { checkSegments, checkSource } from './access.js';
-import { mayDo } from './permissions.js';
-import type { RequestTrace } from '../trace.js';
+import { isAllowed, refuse } from '../error-codes.js';
+import { type Caller, mayDo, type Permit } from './caller.js';
+import { isGranted } from './grant-pattern.js';
+import { isPermitted } from './permission.js';
 
 /** The group name used to check filters that have no group. No real group has an empty name. */
 const NO_GROUP = '';
 
+/** The parts of a request that the access checks need. */
+interface Wanted {
+  readonly source?: { readonly stream: string; readonly topic: string };
+  readonly segments?: readonly { readonly store?: string; readonly path?: string }[];
+}
+
+/** A topic, and the store or broker that has it. */
+export interface WantedLog extends Pick<Required<Wanted>, 'source'> {
+  readonly store?: string;
+  readonly broker?: string;
+  readonly partitions?: readonly number[] | undefined;
+}
+
 /** What decides whether a scan is allowed. The partition `*` stands for all of them. */
-interface WantedScan extends Pick<ScanRequest, 'source' | 'segments' | 'store' | 'broker'> {
+interface WantedScan extends WantedLog, Pick<Wanted, 'segments'> {
   readonly partition_id: number | '*';
   readonly filters: readonly { readonly group?: string | undefined }[];
 }
 
-type Asking = Pick<RequestTrace, 'caller' | 'permit'> & Partial<Pick<RequestTrace, 'listenersBroker'>>;
+interface Asking {
+  /** `undefined` if authentication is off. */
+  readonly caller: Caller | undefined;
+  readonly permit: Permit;
+  readonly listenersBroker?: string | undefined;
+}
 
 /** Throws `forbidden` if the scan isn't allowed. Returns a function that tells whether it is still allowed. */
 export function scanAccess({ caller, permit, listenersBroker }: Asking, request: WantedScan) {
@@ -67,8 +81,8 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
  * must be allowed any filter. A search can stay open for days, so the returned function checks every grant again.
  */
 export function topicAccess(
-  trace: Asking & Pick<RequestTrace, 'callerNow'>,
-  log: Pick<ScanRequest, 'source' | 'store' | 'broker'> & { readonly partitions?: readonly number[] | undefined },
+  trace: Asking & { readonly callerNow: () => Caller | undefined },
+  log: WantedLog,
   group?: string,
 ): () => boolean {
   // Only the grants on stores tell partitions apart.
@@ -90,6 +104,38 @@ export function mayReadTopic(caller: Caller | undefined, stream: string, topic: 
   if (caller === undefined || isOpened(caller, [{ stream, topic, group }])) return true;
   const anyBroker = caller.grant.brokers.map(({ tail }) => ({ head: [''], tail }));
   return mayDo(caller, 'source:read', { stream, topic, group }) && isGranted(anyBroker, '', topic);
+}
+
+/** Returns `wanted` if the caller's grants cover its source and its stored segments. Otherwise throws `forbidden`. */
+export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W): W {
+  if (caller === undefined) return wanted;
+  if (wanted.source !== undefined) checkSource(caller, wanted.source);
+  checkSegments(caller, wanted.segments ?? []);
+  return wanted;
+}
+
+/** Refuses (403) a source outside the caller's streams. */
+function checkSource({ grant }: Caller, { stream, topic }: NonNullable<Wanted['source']>): void {
+  if (isGranted(grant.streams, stream, topic)) return;
+  refuse(
+    'forbidden',
+    `Your API key or token does not allow reading ${stream}/${topic}. It needs a stream grant for this topic.`,
+    { field: '/source' },
+  );
+}
+
+/** Refuses (403) a stored segment outside the caller's stores. */
+function checkSegments({ grant: { stores } }: Caller, segments: NonNullable<Wanted['segments']>): void {
+  for (const [place, { store, path }] of segments.entries()) {
+    // The planner refuses a segment that has only one of `store` and `path`, with a better message.
+    if (store === undefined || path === undefined || isGranted(stores, store, path)) continue;
+    refuse(
+      'forbidden',
+      `Your API key or token does not allow reading segment ${place}. It needs a store grant for that store ` +
+        'and path.',
+      { field: `/segments/${place}/path` },
+    );
+  }
 }
 
 function checkPartition(

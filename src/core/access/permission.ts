@@ -7,6 +7,7 @@
  * - Each part is a whole name or `*`, so a pattern never covers more than it appears to.
  * - A filter without a group is covered only by a permission on all groups.
  */
+import { escapedName } from './grant-pattern.js';
 
 /** Consuming as a group needs `source:read`. `broker` allows setting a group's id. */
 export const ACTIONS = [
@@ -38,6 +39,11 @@ export function readPermission(word: string): Permission | undefined {
   const text = isDenied ? word.slice(DENY.length) : word;
   const action = ACTIONS.find((one) => text.startsWith(`${one}:`));
   return action === undefined ? undefined : permissionOn(action, text.slice(action.length + 1), isDenied);
+}
+
+/** The opposite of {@link readPermission}. */
+export function permissionText({ action, isDenied, parts }: Permission): string {
+  return `${isDenied ? DENY : ''}${action}:${parts.map((part) => (part === null ? '*' : escapedName(part))).join('/')}`;
 }
 
 /**

@@ -1,0 +1,96 @@
+/**
+ * Tells a program what its key or token allows, so that it offers only that (docs/client.md). The answers come from the
+ * service's own rules and the grants at the time of `winnow.me()`. A task that the service doesn't offer is false too.
+ */
+import { type Caller, mayDo, permit, type Permit, SCOPES, SEE_VIEW } from '../core/access/caller.js';
+import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
+import { type Action, readPermission, type Resource } from '../core/access/permission.js';
+import { topicAccess, type WantedLog } from '../core/access/scan-access.js';
+import { isAllowed } from '../core/error-codes.js';
+import { viewKey } from '../core/view-key.js';
+import type { MeReply } from '../wire/capabilities.js';
+
+/** `change` gives a group any filter, and creates the group if needed. `pause` also stands for resume. */
+export type GroupRights = Record<'see' | 'readFilter' | 'change' | 'release' | 'pause' | 'skip' | 'reset', boolean>;
+
+/** `change` also stands for create. */
+export type ViewRights = Record<'see' | 'readFilter' | 'change' | 'pause' | 'skip' | 'delete', boolean>;
+
+export class Me {
+  /** The reply of `GET /v1/me`. */
+  readonly info: MeReply;
+  private readonly caller: Caller | undefined;
+
+  constructor(info: MeReply) {
+    const { name = '', grants } = info;
+    this.info = info;
+    this.caller = grants && {
+      name,
+      identity: name,
+      grant: {
+        scopes: SCOPES.filter((scope) => grants.scopes.includes(scope)),
+        streams: patternsOf(grants.streams),
+        stores: patternsOf(grants.stores),
+        brokers: patternsOf(grants.brokers),
+        permissions: grants.permissions.flatMap((text) => readPermission(text) ?? []),
+      },
+    };
+  }
+
+  /** True if the caller may list sources and topics. */
+  mayBrowse(): boolean {
+    return this.caller?.grant.scopes.includes('scan') ?? true;
+  }
+
+  /**
+   * True if the caller may search a topic with the filter of `group`, or else with any filter. Previews, diffs, fields
+   * and histograms show rejected records, so ask without `group` for them.
+   */
+  maySearch(log: WantedLog, group?: string): boolean {
+    const { caller, info } = this;
+    const permitted: Permit = (actions, resource) => permit(caller, 0, actions, resource);
+    const listenersBroker = info.kafka?.needs_broker_grant ? info.kafka.stream : undefined;
+    const asking = { caller, callerNow: () => caller, permit: permitted, listenersBroker };
+    return (group === undefined || info.has_catalog) && isAllowed(() => topicAccess(asking, log, group));
+  }
+
+  /** True if `action` is allowed on a group. Without one, it asks about the saved filters that nobody owns. */
+  may(action: Action, group?: Resource): boolean {
+    return this.info.has_catalog && (this.caller === undefined || mayDo(this.caller, action, group));
+  }
+
+  /** Pausing a group pauses its revision. So if its filter `isShared`, that needs the permission on all groups. */
+  onGroup(group: NonNullable<Resource>, { isShared = false } = {}): GroupRights {
+    const [readFilter, change] = [this.may('filter:read', group), this.may('filter:admin', group)];
+    const moves = this.may('offset:store', group);
+    const pause = readFilter && (isShared ? this.may('filter:admin') : change);
+    return {
+      see: this.may('source:read', group),
+      readFilter,
+      change,
+      release: change,
+      pause,
+      skip: moves,
+      reset: moves,
+    };
+  }
+
+  /** `base` is the topic that the view filters. */
+  onView(name: string, base: string): ViewRights {
+    const { kafka } = this.info;
+    const may = (action: Action, topic = name): boolean =>
+      kafka !== undefined && this.may(action, viewKey(kafka.stream, topic));
+    return {
+      see: SEE_VIEW.some((action) => may(action)),
+      readFilter: may('filter:read'),
+      change: may('filter:admin') && may('filter:admin', base),
+      pause: may('filter:admin'),
+      skip: may('offset:store'),
+      delete: may('filter:delete'),
+    };
+  }
+}
+
+function patternsOf(texts: readonly string[]): GrantPattern[] {
+  return texts.flatMap((text) => readPattern(text) ?? []);
+}
