@@ -2,7 +2,7 @@
  * Style is a test, not a wish: the import table, the absence of cycles, file sizes, and the short list of
  * banned things. Each rule says why it exists; a file that needs an exception is a design question, not an entry here.
  */
-import { readFileSync, readdirSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
@@ -18,7 +18,7 @@ interface SourceFile {
 
 function filesBelow(folder: string): string[] {
   return readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith('.ts'))
+    .filter((entry) => entry.isFile() && /\.tsx?$/.test(entry.name))
     .map((entry) => relative(ROOT, join(entry.parentPath, entry.name)))
     .sort();
 }
@@ -40,10 +40,12 @@ function codeOnly(text: string): string {
 }
 
 function localTarget(file: SourceFile, specifier: string): string | null {
-  if (!specifier.startsWith('.')) return null;
+  if (!specifier.startsWith('.') || specifier.endsWith('.css')) return null;
   const path = relative(ROOT, resolve(ROOT, dirname(file.path), specifier));
   // The kernel's compiler wants specifiers without an ending.
-  return file.path.startsWith('workers/kernel/') ? `${path}.ts` : path.replace(/\.js$/, '.ts');
+  if (file.path.startsWith('workers/kernel/')) return `${path}.ts`;
+  const typed = path.replace(/\.js$/, '.ts');
+  return path.startsWith('src/console/') && existsSync(join(ROOT, `${typed}x`)) ? `${typed}x` : typed;
 }
 
 /** `src/filter/ir.ts` → `filter`; `src/service.ts` → `service.ts`; `workers/scan-worker.ts` → `workers`. */
@@ -99,6 +101,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
     'views',
   ],
   client: ['wire', 'filter'],
+  console: ['client'],
   guard: ['wire', 'segment', 'codec', 'filter', 'scan'],
   build: ['config'],
   workers: ['wire', 'segment', 'codec', 'filter', 'source', 'scan', 'column-cache'],
@@ -109,6 +112,17 @@ const LIBRARY_HOME: Record<string, string> = {
   '@bokuweb/zstd-wasm': 'segment',
   '@bufbuild/cel': 'filter',
   '@bufbuild/protobuf': 'codec',
+  '@codemirror/autocomplete': 'console',
+  '@codemirror/commands': 'console',
+  '@codemirror/language': 'console',
+  '@codemirror/lint': 'console',
+  '@codemirror/state': 'console',
+  '@codemirror/view': 'console',
+  '@lezer/highlight': 'console',
+  '@tanstack/virtual-core': 'console',
+  'lossless-json': 'console',
+  preact: 'console',
+  uplot: 'console',
   '@fastify/swagger': 'http',
   '@fastify/swagger-ui': 'http',
   '@node-rs/crc32': 'segment',
@@ -155,6 +169,7 @@ const NARROWED: readonly { from: string; to: string; files: RegExp; why: string 
     files: /\/(columns\/(exchange|worker-columns)|task|plan\/[a-z-]+)\.ts$/,
     why: 'to the cache, a block is only bytes',
   },
+  { from: 'console', to: 'client', files: /\/client\.ts$/, why: 'a program can do whatever the console does' },
   { from: 'pool', to: 'scan', files: /\/(fetch-)?task\.ts$/, why: 'the pool carries tasks, it does not scan' },
   { from: 'search', to: 'filter', files: /\/nearest-word\.ts$/, why: 'filters are compiled in workers' },
   ...['run', 'search', 'listener'].map((from) => ({
@@ -193,7 +208,7 @@ const ENTRY_POINTS = [
   'src/build/generate.ts',
   'src/build/main.ts',
   'src/cli/main.ts',
-  'src/client/client.ts',
+  'src/console/main.tsx',
   'src/core/webassembly.d.ts',
   'src/guard/guard.ts',
   'workers/kernel/index.ts',
@@ -335,9 +350,9 @@ describe('the import table', () => {
 
 describe('a filter language', () => {
   const names = readdirSync(join(ROOT, 'src/filter/dialect')).filter((name) => !name.endsWith('.ts'));
-  /** The list of languages, examples for people, `--where`, and the client, whose builders are the languages' own. */
+  /** The list of languages, examples for people, `--where`, the client with its builders, and the console's editor. */
   const mayName =
-    /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/routes\/openapi-examples\.ts|cli\/filter-options\.ts|client\/)/;
+    /^src\/(filter\/dialect\/([a-z]+\/|dialect-list\.ts)|http\/routes\/openapi-examples\.ts|cli\/filter-options\.ts|client\/|console\/)/;
 
   it('is named nowhere outside its folder but in the list', () => {
     const name = `(?:${names.join('|')})`;
@@ -386,12 +401,12 @@ describe('the files', () => {
   });
 
   it('are named in kebab-case by what they are', () => {
-    const vague = /(^|\/)(utils?|helpers?|common|types|misc|manager|index)\.ts$/;
+    const vague = /(^|\/)(utils?|helpers?|common|types|misc|manager|index)\.tsx?$/;
     const faults = everything
       .map((file) => file.path)
       // What the kernel's compiler is handed is called so by its convention.
       .filter((path) => path !== 'workers/kernel/index.ts')
-      .filter((path) => vague.test(path) || !/^[a-z0-9/-]+(\.[a-z]+)*\.ts$/.test(path));
+      .filter((path) => vague.test(path) || !/^[a-z0-9/-]+(\.[a-z]+)*\.tsx?$/.test(path));
     expect(faults).toEqual([]);
   });
 
@@ -408,16 +423,17 @@ describe('the files', () => {
       },
       {
         pattern: /\b(performance|Date)\.now\b/,
-        where: product.filter(({ path }) => path !== 'src/core/clock.ts'),
+        where: product.filter(({ path }) => path !== 'src/core/clock.ts' && !path.startsWith('src/console/')),
         why: 'the clocks are in core/clock.ts',
       },
       {
         pattern: /\b(Math\.(max|min)\([^()]*|(push|unshift)\(\s*)(?<!\[)\.\.\./,
         where: source.filter(({ path }) =>
-          /^src\/(cli\/(admin|apply|browse|terminal)|client|http|kafka|metrics|run|views)/.test(path),
+          /^src\/(cli\/(admin|apply|browse|terminal)|client|console|http|kafka|metrics|run|views)/.test(path),
         ),
         why: 'lists here grow with an installation, and a call with 125,000 arguments overflows the stack',
       },
+      { pattern: /[iI]nnerHTML|outerHTML|insertAdjacentHTML/, where: product, why: 'user text never becomes markup' },
       { pattern: /catch\s*(\([^)]*\))?\s*\{\s*\}/, where: product, why: 'no error is swallowed' },
       {
         pattern: /\bprocess\.|\bsetTimeout\b|\bsetInterval\b|\bMath\.random\b/,

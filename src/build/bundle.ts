@@ -118,13 +118,15 @@ const ENTRY_URLS: Plugin = {
   transform: {
     filter: { code: 'import.meta.url' },
     handler: (code, id) =>
-      code.replaceAll(/(?<=new URL\(')[^']+\.js(?=', import\.meta\.url\))/g, (path) => {
-        const part = PARTS.find(({ entries }) =>
-          entries.some((entry) => join(COMPILED, entry) === join(id, '..', path)),
-        );
-        if (part === undefined) throw new Error(`${id} loads ${path} by its URL. Add it to PARTS in bundle.ts.`);
-        return basename(path, '.js') + EXTENSIONS[part.format];
-      }),
+      code
+        .replace("'../../bundle/", "'./")
+        .replaceAll(/(?<=new URL\(')[^']+\.js(?=', import\.meta\.url\))/g, (path) => {
+          const part = PARTS.find(({ entries }) =>
+            entries.some((entry) => join(COMPILED, entry) === join(id, '..', path)),
+          );
+          if (part === undefined) throw new Error(`${id} loads ${path} by its URL. Add it to PARTS in bundle.ts.`);
+          return basename(path, '.js') + EXTENSIONS[part.format];
+        }),
   },
 };
 

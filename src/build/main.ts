@@ -40,7 +40,8 @@ function compileBenchmarks(): Promise<boolean> {
 
 async function makeBundle(): Promise<void> {
   const { writeBundle } = await import('./bundle.js');
-  const [sources] = await Promise.all([writeBundle(), writeDeclarations(), kernel]);
-  writeNotices(sources);
+  const { writeConsole } = await import('./console.js');
+  const [program, page] = await Promise.all([writeBundle(), writeConsole(), writeDeclarations(), kernel]);
+  writeNotices([...program, ...page]);
   copyFileSync(join(COMPILED, 'workers/kernel.wasm'), join(BUNDLE, 'kernel.wasm'));
 }

@@ -49,6 +49,12 @@ const PROGRAMS = {
     dnf: 'golang',
     macos: 'brew install go',
   },
+  chromium: {
+    what: 'Chromium or Chrome, for the console (chromium on PATH, or its path in CHROMIUM)',
+    apt: 'chromium',
+    dnf: 'chromium',
+    macos: 'brew install --cask google-chrome',
+  },
   kcat: { what: 'kcat', apt: 'kcat', dnf: 'kcat', macos: 'brew install kcat' },
   tools: {
     what: 'curl, jq and openssl, for the examples in the docs',

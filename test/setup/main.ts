@@ -7,7 +7,15 @@ import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findOnPath, findPgBouncer, findPostgres, hasJdk, namesNewGo, outputOf } from '../support/installed.js';
+import {
+  findChromium,
+  findOnPath,
+  findPgBouncer,
+  findPostgres,
+  hasJdk,
+  namesNewGo,
+  outputOf,
+} from '../support/installed.js';
 import { type Download, TOOL_SETTINGS } from './download.js';
 import { downloads } from './downloads.js';
 import { installPrograms, type Machine, type Program, SetupError } from './install-programs.js';
@@ -29,6 +37,7 @@ const machine: Machine = {
     if (tools.has('Maven') && !machine.hasCommand('mvn')) missing.push('maven');
     if (tools.has('pip') && outputOf('python3', '-m', 'pip', '--version') === undefined) missing.push('pip');
     if (tools.has('Go') && !namesNewGo(outputOf('go', 'version'))) missing.push('go');
+    if (findChromium() === undefined) missing.push('chromium');
     if (!machine.hasCommand('kcat')) missing.push('kcat');
     if (!['curl', 'jq', 'openssl'].every(machine.hasCommand)) missing.push('tools');
     if (!['prometheus', 'promtool'].every(machine.hasCommand)) missing.push('prometheus');

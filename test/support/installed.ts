@@ -86,3 +86,8 @@ export function endingWithUs(signal: 'KILL' | 'QUIT', command: string, parameter
   if (outputOf('setpriv', option, 'true') === undefined) return [command, parameters];
   return ['setpriv', [option, command, ...parameters]];
 }
+
+/** Returns Chromium or Chrome: the program that `CHROMIUM` names, or else the first on `PATH`. */
+export function findChromium(): string | undefined {
+  return process.env['CHROMIUM'] ?? ['chromium', 'chromium-browser', 'google-chrome'].map(findOnPath).find(Boolean);
+}

@@ -1,0 +1,52 @@
+/**
+ * Builds the console into `dist/bundle/console`: one script, one style sheet, the page and its icon. The files are
+ * stored gzipped, as the service sends them.
+ */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { build, type Plugin } from 'rolldown';
+import { BUNDLE, ROOT } from './paths.js';
+
+const SOURCE = join(ROOT, 'src/console');
+
+/** Returns the paths of all files that went into it. Rejects on any warning of the bundler. */
+export async function writeConsole(): Promise<string[]> {
+  const sheets = new Map<string, string>();
+  const { output } = await build({
+    cwd: ROOT,
+    input: join(SOURCE, 'main.tsx'),
+    platform: 'browser',
+    tsconfig: join(SOURCE, 'tsconfig.json'),
+    plugins: [styleSheets(sheets)],
+    checks: { pluginTimings: false },
+    onLog: (level, log, report) => report(level === 'warn' ? 'error' : level, log),
+    write: false,
+    output: { format: 'esm', minify: true, comments: false },
+  });
+  const { code, moduleIds } = output[0];
+  const files = {
+    'console.js': code,
+    'console.css': moduleIds.flatMap((id) => sheets.get(id) ?? []).join(''),
+    'index.html': readFileSync(join(SOURCE, 'index.html')),
+    'icon.svg': readFileSync(join(SOURCE, 'icon.svg')),
+  };
+  mkdirSync(join(BUNDLE, 'console'), { recursive: true });
+  for (const [name, content] of Object.entries(files))
+    writeFileSync(join(BUNDLE, 'console', `${name}.gz`), gzipSync(content, { level: 9 }));
+  return moduleIds;
+}
+
+/** Collects the imported style sheets, which the bundler can't read. Each stays in the list of modules, for its order. */
+function styleSheets(sheets: Map<string, string>): Plugin {
+  return {
+    name: 'style-sheets',
+    load: {
+      filter: { id: /\.css$/ },
+      handler(id) {
+        sheets.set(id, readFileSync(id, 'utf8').replaceAll(/\/\*.*?\*\/|^ +/gms, ''));
+        return { code: '', moduleType: 'js', moduleSideEffects: 'no-treeshake' };
+      },
+    },
+  };
+}

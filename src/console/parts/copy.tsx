@@ -1,0 +1,32 @@
+/** Copies text to the clipboard. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+
+export function CopyButton({ text, label = 'Copy' }: { text: string; label?: string }): VNode {
+  const [outcome, setOutcome] = useState<string>();
+  const copy = (): void => {
+    // Browsers give no `navigator.clipboard` to a page that comes over plain HTTP from another machine.
+    const write = (event: ClipboardEvent): void => {
+      event.clipboardData?.setData('text/plain', text);
+      event.preventDefault();
+    };
+    document.addEventListener('copy', write);
+    setOutcome(document.execCommand('copy') ? 'Copied' : 'Not copied');
+    document.removeEventListener('copy', write);
+  };
+  return (
+    <button type="button" class="quiet" onClick={copy} onBlur={() => setOutcome(undefined)}>
+      {outcome ?? label}
+    </button>
+  );
+}
+
+/** Lines of code or settings, with a button that copies them. */
+export function Snippet({ text }: { text: string }): VNode {
+  return (
+    <div class="snippet">
+      <pre>{text}</pre>
+      <CopyButton text={text} />
+    </div>
+  );
+}

@@ -1,0 +1,46 @@
+/** Writes counts, sizes and times for people. A figure that isn't known is "unavailable", never 0. */
+
+export const UNAVAILABLE = 'unavailable';
+
+const WHOLE = new Intl.NumberFormat('en');
+const BYTE_UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+
+export function countText(count: number | undefined): string {
+  return count === undefined ? UNAVAILABLE : WHOLE.format(count);
+}
+
+/** Such as "1 record" or "1,200 records". */
+export function counted(count: number, one: string, many: string = `${one}s`): string {
+  return `${countText(count)} ${count === 1 ? one : many}`;
+}
+
+export function bytesText(bytes: number | undefined): string {
+  if (bytes === undefined) return UNAVAILABLE;
+  const step = Math.floor(Math.log10(Math.max(bytes, 1)) / 3);
+  return `${Number((bytes / 1000 ** step).toPrecision(3))} ${BYTE_UNITS[step]}`;
+}
+
+/** Only none is "0%", and only all is "100%". */
+export function shareText(part: number, whole: number = 1): string {
+  if (part === 0 || whole === 0) return '0%';
+  const percent = Math.round((100 * part) / whole);
+  return percent === 0 ? '<1%' : percent === 100 && part < whole ? '>99%' : `${percent}%`;
+}
+
+/** Writes microseconds since 1970 in the browser's time zone, such as `2026-01-31 08:00:00.250`. */
+export function timeText(micros: number | bigint | string): string {
+  const ms = Math.floor(Number(micros) / 1000);
+  const shifted = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
+  return Number.isNaN(shifted.getTime()) ? `${micros} µs` : shifted.toISOString().replace('T', ' ').slice(0, -1);
+}
+
+/** Such as "5 min ago". A time that is far away is written as a date. */
+export function agoText(micros: number | bigint | string): string {
+  const seconds = (Date.now() - Number(micros) / 1000) / 1000;
+  if (seconds < -60 || seconds > 30 * 86_400) return timeText(micros).replace(/ \d\d:.*/, '');
+  if (seconds < 60) return 'just now';
+  if (seconds < 3_600) return `${Math.floor(seconds / 60)} min ago`;
+  return seconds < 86_400
+    ? `${Math.floor(seconds / 3_600)} h ago`
+    : `${counted(Math.floor(seconds / 86_400), 'day')} ago`;
+}

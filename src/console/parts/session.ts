@@ -1,0 +1,18 @@
+/** What every screen needs: the client, and what the service and the caller can do. */
+import { createContext } from 'preact';
+import { useContext } from 'preact/hooks';
+import type { Me, Winnow } from '../../client/client.js';
+
+export interface Session {
+  readonly winnow: Winnow;
+  /** Where the service listens, as this browser reaches it. */
+  readonly address: string;
+  readonly me: Me;
+  readonly capabilities: Awaited<ReturnType<Winnow['capabilities']>>;
+}
+
+export const SessionContext = createContext<Session | undefined>(undefined);
+
+export function useSession(): Session {
+  return useContext(SessionContext)!;
+}

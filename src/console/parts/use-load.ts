@@ -1,0 +1,59 @@
+/** Loads a value for a component. An answer to an older question never shows. */
+import { useEffect, useMemo, useState } from 'preact/hooks';
+
+/** While it loads for the first time, it has neither `value` nor `error`. It never has both. */
+export interface Load<T> {
+  readonly value: T | undefined;
+  readonly error: Error | undefined;
+  /** Asks again. The last answer stays until the next one is there. */
+  readonly reload: () => void;
+}
+
+interface Answer<T> {
+  readonly question: object;
+  readonly value?: T;
+  readonly error?: Error;
+}
+
+/** Calls `load` whenever `inputs` change, and with `everyMs` again that long after each answer. */
+export function useLoad<T>(
+  load: (signal: AbortSignal) => Promise<T>,
+  inputs: readonly unknown[],
+  everyMs?: number,
+): Load<T> {
+  const question = useMemo(() => ({}), inputs);
+  const [round, setRound] = useState(0);
+  const [answer, setAnswer] = useState<Answer<T>>();
+  const reload = (): void => setRound((last) => last + 1);
+  useEffect(() => {
+    const over = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    // A hidden tab gets no frames, so it asks nothing until it is shown.
+    const again = (): void => void requestAnimationFrame(() => over.signal.aborted || reload());
+    const settle = (outcome: Omit<Answer<T>, 'question'>): void => {
+      if (over.signal.aborted) return;
+      setAnswer({ question, ...outcome });
+      if (everyMs !== undefined) timer = setTimeout(again, everyMs);
+    };
+    load(over.signal).then(
+      (value) => settle({ value }),
+      (thrown: unknown) => settle({ error: errorOf(thrown) }),
+    );
+    return () => {
+      over.abort();
+      clearTimeout(timer);
+    };
+  }, [question, round]);
+  const current = answer?.question === question ? answer : undefined;
+  return { value: current?.value, error: current?.error, reload };
+}
+
+export function errorOf(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}
+
+export async function listOf<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}

@@ -1,0 +1,7 @@
+/** The search screen. */
+import type { VNode } from 'preact';
+import type { Params } from '../parts/address.js';
+
+export function SearchScreen({ params }: { params: Params }): VNode {
+  return <h1>{params['name'] ?? params['topic']}</h1>;
+}

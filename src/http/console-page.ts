@@ -1,0 +1,52 @@
+/**
+ * Serves the files of the console (docs/console.md) below `/console/`. They hold no data, so they need no key.
+ *
+ * All their links are relative, so a proxy may put the service below a path.
+ */
+import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { gunzip } from 'node:zlib';
+import type { FastifyInstance } from 'fastify';
+
+/** The same folder from `dist/src/http` and from the bundle, where the build rewrites this URL. */
+const FOLDER = new URL('../../bundle/console/', import.meta.url);
+
+const TYPES = {
+  'index.html': 'text/html; charset=utf-8',
+  'console.js': 'text/javascript; charset=utf-8',
+  'console.css': 'text/css; charset=utf-8',
+  'icon.svg': 'image/svg+xml',
+};
+
+const HEADERS = {
+  // The editor draws its underlines with `data:` images. Trusted types forbid every way of turning text into markup.
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'no-referrer',
+  // The browser asks each time, so it never mixes the files of two versions.
+  'cache-control': 'no-cache',
+  vary: 'Accept-Encoding',
+};
+
+const ROUTE = {
+  schema: { hide: true },
+  config: { route: { label: 'other', isOperation: true, access: 'open' } },
+} as const;
+
+export function registerConsolePage(app: FastifyInstance): void {
+  app.get('/console', ROUTE, async (_request, reply) => reply.redirect('console/'));
+  for (const [name, type] of Object.entries(TYPES)) {
+    app.get(`/console/${name === 'index.html' ? '' : name}`, ROUTE, async ({ headers }, reply) => {
+      const packed = await readFile(new URL(`${name}.gz`, FOLDER));
+      const etag = `W/"${createHash('sha256').update(packed).digest('base64url')}"`;
+      reply.headers({ ...HEADERS, etag });
+      if (headers['if-none-match'] === etag) return reply.code(304).send();
+      const takesGzip = /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(headers['accept-encoding'] ?? '');
+      if (takesGzip) reply.header('content-encoding', 'gzip');
+      return reply.type(type).send(takesGzip ? packed : await promisify(gunzip)(packed));
+    });
+  }
+}
