@@ -14,6 +14,7 @@
  */
 import type { Problem } from '../core/error-codes.js';
 import type { Binding } from '../wire/catalog.js';
+import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
@@ -376,6 +377,8 @@ export interface Catalog {
   acknowledge(acknowledgment: Acknowledgment, authorize: () => void): Promise<{ readonly offset: number }>;
   /** Adds a member to its group or renews its lease, and returns its partitions. `authorize` works as in `apply`. */
   heartbeat(heartbeat: Heartbeat, authorize: () => void): Promise<Assignment>;
+  /** Returns the members whose leases this replica has not seen run out. */
+  members(key: GroupKey): Promise<GroupMember[]>;
   /** Removes a member, if it is there, and frees its partitions. */
   leave(key: GroupKey, member: string, authorize: () => void): Promise<void>;
   /** Returns the offsets by partition. A partition without an offset is left out, which doesn't mean 0. */

@@ -7,6 +7,7 @@
  */
 import { WALL_CLOCK, type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
+import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment } from '../wire/members.js';
 import { adoptIdentity, readOffset, readOffsets, storeOffset } from './groups/acknowledge.js';
 import type {
@@ -172,6 +173,10 @@ class SqlCatalog implements Catalog {
       authorize();
       return this.#leases.renew(sql, heartbeat);
     });
+  }
+
+  members(key: GroupKey): Promise<GroupMember[]> {
+    return this.#read((sql) => this.#leases.live(sql, key));
   }
 
   leave(key: GroupKey, member: string, authorize: () => void): Promise<void> {

@@ -59,9 +59,17 @@ export {
   ServiceError,
   WinnowError,
 } from './errors.js';
-export type { GroupFault, GroupStatus, PartitionStatus, PartitionWait, ViewReader } from '../wire/group-status.js';
+export type {
+  GroupFault,
+  GroupMember,
+  GroupStatus,
+  Membership,
+  PartitionStatus,
+  PartitionWait,
+  ViewReader,
+} from '../wire/group-status.js';
 export type { ViewObject, ViewProblem, ViewStatus } from '../wire/views.js';
-export type { Field, FieldsReply, FieldsRequest, TopValue } from '../wire/browse/fields.js';
+export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../wire/browse/fields.js';
 export type { Source, TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 export type { LeftOut } from '../wire/page.js';
 export type { Warning } from '../wire/warnings.js';

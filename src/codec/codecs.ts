@@ -134,6 +134,7 @@ export function decodersOfSchema(writer: WriterSchema, reader?: WriterSchema): S
   const common = {
     family: writer.family,
     decode: schemaDecoder(reader === undefined ? writer : resolveSchema(writer, reader)),
+    describe: (path: Path) => describeSchemaPath(reader?.family === writer.family ? reader : writer, path, true),
     typeName: (datum: Uint8Array) => namedTypeOf(writer, datum, 0)?.name,
   };
   if (writer.family === 'avro') {

@@ -1,4 +1,5 @@
 /** What the obvious evaluator needs to decode the payloads and keys of one filter. */
+import type { DescribePath } from './schema-shape.js';
 import type { SchemaFinder } from './schema-source.js';
 import type { PayloadDecoder, SchemaFamily } from './value.js';
 
@@ -6,6 +7,7 @@ import type { PayloadDecoder, SchemaFamily } from './value.js';
 export interface SchemaDecoder {
   readonly family: SchemaFamily;
   readonly decode: PayloadDecoder;
+  readonly describe?: DescribePath;
   /** Returns the full name of a valid datum's record, message or union branch. */
   readonly typeName?: (datum: Uint8Array) => string | undefined;
   /** Avro: returns the eight bytes by which a single-object prefix names the schema. */

@@ -3,6 +3,10 @@
  * is read (docs/contract/laser-filter.md §5, and `validate` in docs/contract/scan-protocol.md §2).
  */
 import type { Meaning } from '../core/record/meaning.js';
+import type { Path } from '../core/record/path.js';
+
+/** Returns what one schema allows at a path, as `cel` reads it. */
+export type DescribePath = (path: Path) => PathShape;
 
 /** A type in the common value model (docs/contract/laser-filter.md §5). `bytes` and `fixed` are arrays. */
 export type ShapeType = 'null' | 'bool' | 'integer' | 'double' | 'string' | 'array' | 'object';

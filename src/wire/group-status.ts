@@ -80,6 +80,20 @@ const REPLICA_MEMBERS = {
   ),
 } as const;
 
+const GroupMemberSchema = Type.Object({
+  member_id: Type.String(),
+  client_id: Type.Optional(Type.String({ description: 'Only Kafka knows it, like the host.' })),
+  host: Type.Optional(Type.String({ description: "As the broker sees it: the listener's, unless it is bypassed." })),
+  partitions: Type.Optional(Type.Array(Uint53, { description: 'Those of this topic. Absent if they are not known.' })),
+});
+
+/** Only if one group or one view is asked for. Then there is either `members` or `members_problem`. */
+const MembershipSchema = Type.Object({
+  members: Type.Optional(Type.Array(GroupMemberSchema, { description: 'The live consumers, by their id.' })),
+  members_problem: Type.Optional(Type.Object(LagProblemSchema.properties, { description: 'Why they are unknown.' })),
+  kafka_state: Type.Optional(Type.String({ description: "Kafka's word, such as `Stable` or `Empty`." })),
+});
+
 const GroupStatusSchema = Type.Object({
   ...GroupObjectSchema.properties,
   ...SHARED_MEMBERS,
@@ -87,6 +101,7 @@ const GroupStatusSchema = Type.Object({
   offsets_in_kafka: Type.Optional(
     Type.Literal(true, { description: 'The group reads through the Kafka listener, so its offsets are its commits.' }),
   ),
+  ...MembershipSchema.properties,
   ...REPLICA_MEMBERS,
 });
 
@@ -98,6 +113,7 @@ const ViewReaderSchema = Type.Object({
   lag,
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),
+  ...MembershipSchema.properties,
 });
 
 /** The part of a view's status that is measured. */
@@ -126,6 +142,8 @@ export type LagProblem = Type.Static<typeof LagProblemSchema>;
 export type GroupFault = Type.Static<typeof GroupFaultSchema>;
 export type PartitionWait = Type.Static<typeof PartitionWaitSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
+export type GroupMember = Type.Static<typeof GroupMemberSchema>;
+export type Membership = Type.Static<typeof MembershipSchema>;
 export type GroupStatus = Type.Static<typeof GroupStatusSchema>;
 export type ViewReader = Type.Static<typeof ViewReaderSchema>;
 export type ViewFigures = Type.Static<typeof ViewFiguresSchema>;

@@ -17,6 +17,7 @@ import {
 import type { Clock } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import type { GroupMember } from '../../wire/group-status.js';
 import type { Assignment } from '../../wire/members.js';
 import type { GroupKey, Heartbeat } from '../catalog.js';
 import type { Sql, SqlRow } from '../db/database.js';
@@ -29,6 +30,7 @@ interface Holder {
   readonly held: readonly number[];
 }
 
+const MEMBERS = 'SELECT member, sequence, stamp, lease_ms, held FROM group_members WHERE identity = ?';
 const DELETE_MEMBER = 'DELETE FROM group_members WHERE identity = ? AND member = ?';
 const SAVE_MEMBER = `INSERT INTO group_members (identity, member, sequence, stamp, lease_ms, held)
   VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (identity, member) DO UPDATE
@@ -48,10 +50,7 @@ export class Leases {
     const { member, sequence, lease_ms, partitions } = heartbeat;
     const { identity, group } = await groupRow(sql, heartbeat.group);
     checkIdentity(group, { ...group.identity, source_generation: heartbeat.generation });
-    const rows = await sql.rows(
-      'SELECT member, sequence, stamp, lease_ms, held FROM group_members WHERE identity = ?',
-      identity,
-    );
+    const rows = await sql.rows(MEMBERS, identity);
     const own = rows.find((row) => row['member'] === member);
     if (own !== undefined && sequence < integerOf(own, 'sequence')) {
       refuse('conflict', 'A later heartbeat of this member has already arrived.', { field: '/sequence' });
@@ -82,6 +81,13 @@ export class Leases {
     };
   }
 
+  /** See `Catalog.members`. */
+  async live(sql: Sql, key: GroupKey): Promise<GroupMember[]> {
+    const { identity } = await groupRow(sql, key);
+    const rows = (await sql.rows(MEMBERS, identity)).filter((row) => this.#leftMs(identity, row) > 0);
+    return rows.map((row) => ({ member_id: textOf(row, 'member'), partitions: heldIn(row) }));
+  }
+
   /** Removes the members whose leases have run out. Returns the rest, and how soon the next lease could end. */
   async #expire(
     sql: Sql,
@@ -92,13 +98,17 @@ export class Leases {
     let nextEndMs = Infinity;
     for (const row of rows) {
       const member = textOf(row, 'member');
-      const leftMs = integerOf(row, 'lease_ms') - this.#ageMs(identity, member, textOf(row, 'stamp'));
+      const leftMs = this.#leftMs(identity, row);
       if (leftMs > 0) {
         others.push({ member, held: heldIn(row) });
         nextEndMs = Math.min(nextEndMs, leftMs);
       } else await sql.run(DELETE_MEMBER, identity, member);
     }
     return { others, hasExpired: others.length < rows.length, nextEndMs };
+  }
+
+  #leftMs(identity: number, row: SqlRow): number {
+    return integerOf(row, 'lease_ms') - this.#ageMs(identity, textOf(row, 'member'), textOf(row, 'stamp'));
   }
 
   /** Notes a member's stamp, and returns for how long this replica has known it. */

@@ -4,7 +4,14 @@ import { refuse } from '../../core/error-codes.js';
 import { faultAdvice, faultText, groupAdvice, leftOutText } from '../../core/record/fault-advice.js';
 import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
-import type { GroupFault, GroupStatus, PartitionStatus, ViewFigures, ViewReader } from '../../wire/group-status.js';
+import type {
+  GroupFault,
+  GroupStatus,
+  Membership,
+  PartitionStatus,
+  ViewFigures,
+  ViewReader,
+} from '../../wire/group-status.js';
 import { schemaText } from '../faults.js';
 import { shown } from '../terminal-text.js';
 import { type Member, type ServiceAccess, timeText, unless } from './service-command.js';
@@ -81,6 +88,16 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
   const ids = reader.partitions.flatMap(({ partition_id, problem }) => (problem ? partition_id : []));
   if (lag === undefined) return `unknown: ${reader.problem?.detail}`;
   return ids.length === 0 ? String(lag) : `${lag}; no commit yet on partition ${ids.join(', ')}`;
+}
+
+/** The lines about a group's members. A service that doesn't tell them gets none. */
+export function membershipLines({ members, members_problem: problem, kafka_state: state }: Membership): Member[] {
+  if (members === undefined) return [['members', problem && `unknown: ${problem.detail}`]];
+  const lines = members.map(({ member_id, client_id, host, partitions }): Member => {
+    const held = partitions?.length === 0 ? 'no partition' : `partitions ${partitions?.join(', ') ?? 'not known yet'}`;
+    return ['', `${member_id}${host === undefined ? '' : ` (client ${client_id} at ${host})`}: ${held}`];
+  });
+  return [['members', `${members.length}${state ? `; Kafka's state is ${state}` : ''}`], ...lines];
 }
 
 /** The lines that a status adds to `winnow group show` and `winnow view show`. */

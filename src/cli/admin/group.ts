@@ -33,7 +33,16 @@ import {
 import { aligned } from '../terminal-text.js';
 import { printTest } from '../explain/test.js';
 import { printWarnings } from '../warnings.js';
-import { commitsOf, groupSubject, lagText, LIST_HEADINGS, listRows, statusMembers, statusOf } from './group-status.js';
+import {
+  commitsOf,
+  groupSubject,
+  lagText,
+  LIST_HEADINGS,
+  listRows,
+  membershipLines,
+  statusMembers,
+  statusOf,
+} from './group-status.js';
 
 interface GenerationArguments extends ServiceArguments {
   readonly generation?: string;
@@ -186,13 +195,16 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
             left_out: status?.left_out,
             unvalidated: status?.unvalidated,
             lag: status?.offsets_in_kafka && status.lag,
+            members: status?.members,
+            members_problem: status?.members_problem,
+            kafka_state: status?.kafka_state,
           }),
         ]
       : groupLines(group, [
           ['validate', validate],
           ['offsets', status?.offsets_in_kafka && 'in Kafka: it reads through the listener'],
           ['lag', status?.offsets_in_kafka ? lagText(status) : status?.lag],
-          ...(status ? statusMembers(status, groupSubject(group)) : []),
+          ...(status ? [...statusMembers(status, groupSubject(group)), ...membershipLines(status)] : []),
         ]);
   for (const line of lines) access.output.out(line);
   return EXIT_DONE;

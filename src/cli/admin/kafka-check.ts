@@ -4,11 +4,10 @@
  */
 import { BrokerFault } from '../../kafka/client/broker-fault.js';
 import { Cluster } from '../../kafka/client/cluster.js';
+import { askGroups, type KafkaGroup } from '../../kafka/client/group-members.js';
 import {
   type Ask,
-  askGroups,
   type ClusterOutline,
-  type KafkaGroup,
   OUTLINE,
   isNoTopic,
   topicsNamed,

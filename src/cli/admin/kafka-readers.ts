@@ -3,7 +3,7 @@
  *
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
-import type { KafkaGroup } from '../../kafka/client/questions.js';
+import type { KafkaGroup } from '../../kafka/client/group-members.js';
 import type { Revision } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';

@@ -2,7 +2,7 @@
 import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { cut, shown } from '../terminal-text.js';
-import { knownLag, lagText, readerProblems, statusMembers, type Subject } from './group-status.js';
+import { knownLag, lagText, membershipLines, readerProblems, statusMembers, type Subject } from './group-status.js';
 import { type Member, memberLines } from './service-command.js';
 
 export const VIEW_HEADINGS = ['view', 'topic', 'groups', 'highest lag', 'state', 'filter'];
@@ -56,7 +56,10 @@ export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: re
 }
 
 export function viewLines(status: ViewStatus): string[] {
-  const groups = status.groups.map((reader): Member => ['group', `${reader.group}, lag ${lagText(reader)}`]);
+  const groups = status.groups.flatMap((reader): Member[] => [
+    ['group', `${reader.group}, lag ${lagText(reader)}`],
+    ...membershipLines(reader),
+  ]);
   return definitionLines(status, [
     ['address', status.address],
     ...statusMembers(status, subjectOf(status)),

@@ -53,12 +53,17 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
   const { sampleInputs } = await import('../explain/sample-inputs.js');
   const sampled = await sampleInputs<FieldsReply>(names, options, deps, (input) => planFields(request, input));
   const { reply, notes = [], unit } = sampled;
-  const { examined, fields, undecoded, records_with_more: withMore } = reply;
+  const { examined, fields, declared_fields: declared = [], undecoded, records_with_more: withMore } = reply;
   if (options.json === true) out(JSON.stringify(reply));
   else {
     out(`examined ${recordsText(examined)}, ${rangeLine(reply, unit)}`);
     const rows = [['PATH', 'TYPES', 'IN', 'TOP VALUES'], ...fields.map((field) => rowOf(field, examined))];
+    for (const { path, schema_types } of declared) rows.push([shown(path), schema_types.join(', '), '0%', '']);
     if (fields.length > 0) for (const line of ['', ...aligned(rows, [0, 1, 3])]) out(line);
+    const enums = [...fields, ...declared].flatMap(({ path, enum_values: values, has_more_enum_values: hasMore }) =>
+      values ? `${shown(path)} is one of ${shown(values.join(', '))}${hasMore ? ', …' : ''}` : [],
+    );
+    if (enums.length > 0) for (const line of ['', ...enums]) out(line);
     if (fields.some(({ path }) => /\[\d\]/.test(path))) out(`\n${LIST_HINT}`);
   }
   const advise = localAdviser(filter, deps);

@@ -30,7 +30,11 @@ export interface Datum {
   /** How the record names its schema, also if that wasn't found or needed. */
   readonly name?: SchemaName | undefined;
   /** The id of the Avro or Protobuf schema that it was read with, and the full name of its type. */
-  readonly writer?: { readonly id: number | undefined; readonly typeName: string | undefined };
+  readonly writer?: {
+    readonly id: number | undefined;
+    readonly typeName: string | undefined;
+    readonly describe?: SchemaDecoder['describe'];
+  };
   /** The JSON Schema that was looked up for it. */
   readonly jsonSchema?: { readonly id: number | undefined };
   /** The bytes after the prefix. */
@@ -266,7 +270,8 @@ export class DatumReader {
   #decode({ id }: FoundSchema<SchemaDecoder>, decoder: SchemaDecoder | null, bytes: Uint8Array): Datum {
     if (decoder === null) return { ...this.#asJson(bytes), jsonSchema: { id } };
     const decoded = decoder.decode(bytes, this.#setting.limits);
-    return decoded.ok ? { decoded, bytes, writer: { id, typeName: decoder.typeName?.(bytes) } } : { decoded };
+    if (!decoded.ok) return { decoded };
+    return { decoded, bytes, writer: { id, typeName: decoder.typeName?.(bytes), describe: decoder.describe } };
   }
 }
 

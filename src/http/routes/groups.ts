@@ -22,8 +22,9 @@ import { ID_GAP_MIN } from '../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
+import { inOrder } from '../../run/groups/kafka-lag.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../wire/catalog.js';
-import { GroupListSchema, type GroupList, type GroupStatus } from '../../wire/group-status.js';
+import { GroupListSchema, type GroupList, type GroupStatus, type Membership } from '../../wire/group-status.js';
 import * as wire from '../../wire/groups.js';
 import type { PreviewReply, PreviewRequest } from '../../wire/preview.js';
 import { granted, scanAccess } from '../../core/access/scan-access.js';
@@ -65,6 +66,7 @@ export const GROUPS: Resource = {
       label: 'groups',
       access: ['source:read'],
       summary: 'List groups with their lag and faults',
+      description: 'With `stream`, `topic` and `group` together, the one group also has its members.',
       query: {
         page_size: LIST_QUERY.page_size,
         before_id: { ...LIST_QUERY.before_id, description: 'The `next_before_id` of the previous page.' },
@@ -302,6 +304,11 @@ async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | k
     checkAccess: (scan) => scanAccess(trace, scan),
   });
   await groupMonitor?.saved();
+  const isOne = query.stream !== undefined && query.topic !== undefined && query.group !== undefined;
+  const membersOf = async (status: GroupStatus): Promise<Membership> =>
+    status.offsets_in_kafka
+      ? (await lags.kafkaMembers(status.stream, status.topic, [status.group]))[0]!
+      : { members: inOrder((await ifThere(() => catalog().members(status))) ?? []) };
   const groups: GroupStatus[] = [];
   let lastId: number | undefined;
   for await (const { group, identity } of progress.groups(before_id, query)) {
@@ -311,7 +318,8 @@ async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | k
     // The key may have been revoked since the request arrived.
     trace.permit(['source:read'], group);
     const one = await progress.of(group);
-    if (one !== undefined) groups.push(await lags.measure(one));
+    const status = one && (await lags.measure(one));
+    if (status !== undefined) groups.push({ ...status, ...(isOne && (await membersOf(status))) });
     lastId = identity;
   }
   return { groups };

@@ -78,7 +78,11 @@ export const VIEWS: Resource = {
       summary: 'Get a view with its problems, faults and groups',
       reply: { description: 'The view.', schema: wire.ViewStatusSchema, example: VIEW_STATUS },
       handle: async (call) =>
-        (await statusesOf(call, [(await storedView(call)) ?? refuseMissingView(viewOf(call).name)]))[0],
+        (
+          await statusesOf(call, [(await storedView(call)) ?? refuseMissingView(viewOf(call).name)], {
+            hasMembers: true,
+          })
+        )[0],
     }),
     route({
       ...ofView(ADMIN),
@@ -237,7 +241,11 @@ function changeView(
 }
 
 /** All views share their questions to the broker. */
-async function statusesOf(call: Call, views: readonly ViewObject[]): Promise<wire.ViewStatus[]> {
+async function statusesOf(
+  call: Call,
+  views: readonly ViewObject[],
+  { hasMembers = false } = {},
+): Promise<wire.ViewStatus[]> {
   const { keeper, address } = kafkaOf(call);
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
   await call.groupMonitor?.saved();
@@ -246,13 +254,17 @@ async function statusesOf(call: Call, views: readonly ViewObject[]): Promise<wir
     const runs = progress?.revision && inView(progress.revision);
     const revision = may(call, 'filter:read', view) && progress?.revision;
     const filter = revision && (await call.catalog().filter(revision.filter_id));
+    const figures = await lags.ofView(progress, view);
+    const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
+    const members = await lags.kafkaMembers(view.stream, view.name, names);
     return {
       ...view,
       address: address(),
       ...(revision && { revision }),
       ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
       ...(filter && !filter.owner_view && { saved_filter: filter.name }),
-      ...(await lags.ofView(progress, view)),
+      ...figures,
+      groups: figures.groups.map((reader, at) => ({ ...reader, ...members[at] })),
     };
   };
   const inTurn = async () => {

@@ -55,8 +55,6 @@ const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 1, 2);
 const COMMITS = speak(groupMessages.COMMITS, 8, 8);
 const COMMITS_OF_ONE = speak(groupMessages.COMMITS, 3, 7);
 const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 1, 2);
-const DESCRIBE_GROUPS = speak(groupMessages.DESCRIBE_GROUPS, 1, 2);
-const CONSUMER_GROUP_DESCRIBE = speak(groupMessages.CONSUMER_GROUP_DESCRIBE, 0, 0);
 export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
 export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 0, 1);
 
@@ -233,12 +231,6 @@ export function batchesFrom(
   });
 }
 
-export interface KafkaGroup {
-  readonly group: string;
-  /** Share groups and streams groups list none. `clientHost` is the address that the broker sees. */
-  readonly members: readonly { readonly clientId: string; readonly clientHost: string }[];
-}
-
 /** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */
 const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', 'streams', ''];
 
@@ -247,19 +239,6 @@ export const GROUP_NAMES: Question<readonly string[]> = LIST_GROUPS.question({},
   if (error !== KAFKA_ERRORS.none) throw new BrokerFault(`doesn't list its groups (Kafka error ${error})`);
   return groups.filter(({ protocolType }) => READING_PROTOCOLS.includes(protocolType)).map(({ group }) => group);
 });
-
-/** Returns those groups with their members. */
-export async function askGroups(ask: Ask): Promise<readonly KafkaGroup[]> {
-  const groups = await ask(GROUP_NAMES);
-  if (groups.length === 0) return [];
-  const classic = await ask(DESCRIBE_GROUPS.question({ groups }, (reply) => reply.groups));
-  if (!(await ask(VERSIONS)).has(CONSUMER_GROUP_DESCRIBE.api.key)) return classic;
-  const newer = await ask(CONSUMER_GROUP_DESCRIBE.question({ groups }, (reply) => reply.groups));
-  const members = new Map(
-    newer.filter(({ error }) => error === KAFKA_ERRORS.none).map((one) => [one.group, one.members]),
-  );
-  return classic.map((one) => ({ group: one.group, members: members.get(one.group) ?? one.members }));
-}
 
 export function coordinatorOf(group: string): Question<{ readonly error: number } & BrokerAddress> {
   return FIND_COORDINATOR.question({ key: group }, (reply) => reply);

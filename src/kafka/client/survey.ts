@@ -13,10 +13,25 @@ import { GROUPS_PER_QUESTION, SURVEY_ANSWER_MS_MAX, SURVEY_RETRY_MS_MAX } from '
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { BrokerFault, faultOf } from './broker-fault.js';
 import { type Cluster, unlessAborted } from './cluster.js';
-import { type Commits, commitsOf, coordinatorOf, GROUP_NAMES, LOG_END, LOG_START, offsetsAt } from './questions.js';
+import { askGroups, type KafkaGroup } from './group-members.js';
+import {
+  type Ask,
+  type Commits,
+  commitsOf,
+  coordinatorOf,
+  GROUP_NAMES,
+  LOG_END,
+  LOG_START,
+  offsetsAt,
+} from './questions.js';
 import { isNoTopic, type ListedOffset, NEWEST, OUTLINE, type Question } from './questions.js';
 
 const PAUSE_MS = SURVEY_RETRY_MS_MAX / 10;
+
+const HIDDEN = new BrokerFault(
+  "doesn't show Winnow these members. It is a share or streams group, or reads a topic that Winnow may not describe",
+  true,
+);
 
 /** The first offset that exists, and the one after the last that may be seen. */
 export interface Range {
@@ -54,6 +69,7 @@ export class Survey {
   readonly #gone: AbortSignal;
   readonly #ranges = new Map<string, Promise<TopicRanges>>();
   #readers: Promise<TopicReaders> | undefined;
+  readonly #coordinators = new Map<string, BrokerAddress>();
   #pausedMs = 0;
   /** The brokers that didn't answer, by address. */
   readonly #down = new Map<string, Refusal>();
@@ -86,6 +102,7 @@ export class Survey {
   /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
   async commits(group: string, topic: string): Promise<Commits> {
     const coordinator = await this.#ask(undefined, coordinatorOf(group));
+    if (!coordinator.error) this.#coordinators.set(group, coordinator);
     const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));
     const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
     if (error === KAFKA_ERRORS.none) return answer!.topics.get(topic)?.() ?? new Map();
@@ -97,6 +114,26 @@ export class Survey {
   /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */
   readers(): Promise<TopicReaders> {
     return (this.#readers ??= this.#findReaders());
+  }
+
+  /** Describes groups whose commits this survey has asked for, in their order. */
+  async describe(groups: readonly string[]): Promise<(KafkaGroup | Refusal)[]> {
+    const found = new Map<string, KafkaGroup | Refusal>();
+    const askNode = async (node: BrokerAddress): Promise<void> => {
+      const ask: Ask = (question) => this.#ask(node, question);
+      const names = groups.filter((name) => this.#coordinators.get(name) === node);
+      let listed: readonly string[] | undefined;
+      for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
+        for (const one of await askGroups(ask, names.slice(at, at + GROUPS_PER_QUESTION))) {
+          const isHidden = one.state === 'Dead' && (listed ??= await ask(GROUP_NAMES)).includes(one.group);
+          found.set(one.group, one.error ? this.#refusal(one.error) : isHidden ? this.#cluster.refusalOf(HIDDEN) : one);
+        }
+      }
+    };
+    let refusal = this.#cluster.refusalOf(new BrokerFault("didn't say which broker has this group. Try again"));
+    const nodes = new Set(groups.flatMap((name) => this.#coordinators.get(name) ?? []));
+    await Promise.all([...nodes].map((node) => askNode(node).catch((thrown) => (refusal = asRefusal(thrown)))));
+    return groups.map((name) => found.get(name) ?? refusal);
   }
 
   async #findRanges(topic: string, isCommitted: boolean, wanted: Wanted = {}): Promise<TopicRanges> {
@@ -146,6 +183,7 @@ export class Survey {
     const { commits } = readers;
     const askNode = async (node: BrokerAddress): Promise<void> => {
       const names = await this.#ask(node, GROUP_NAMES);
+      for (const name of names) this.#coordinators.set(name, node);
       for (let at = 0; at < names.length; at += GROUPS_PER_QUESTION) {
         const answers = await this.#ask(node, commitsOf(names.slice(at, at + GROUPS_PER_QUESTION)));
         for (const { group, error, topics } of answers) {

@@ -1,10 +1,11 @@
 /** Kafka's messages about consumer groups. `messages.ts` explains the conventions. */
-import { GROUPS_READ_MAX } from '../../core/limits/broker-limits.js';
+import { GROUPS_READ_MAX, REPLY_ITEMS_MAX } from '../../core/limits/broker-limits.js';
 import type { ApiName } from './apis.js';
 import { ADDRESS, api, OUTCOME, UNREAD } from './declare.js';
 import {
   boolean,
   bytes,
+  type Field,
   int8,
   int16,
   int32,
@@ -12,6 +13,7 @@ import {
   lazy,
   list,
   listStart,
+  Message,
   rest,
   string,
   struct,
@@ -106,6 +108,12 @@ export const DESCRIBE_GROUPS = api('DescribeGroups', {
   request: { groups: list(string()), wantsOperations: boolean('3+') },
   reply: { throttleMs: int32('1+'), groups: list(GROUP) },
 });
+
+/** How the `metadata` and the `assignment` of a classic consumer begin, in every version. */
+const topicsFirst = <Topic>(topic: Field<Topic>) =>
+  new Message(struct({ version: int16(), topics: list(topic) }), Infinity, REPLY_ITEMS_MAX);
+export const CLASSIC_SUBSCRIPTION = topicsFirst(string());
+export const CLASSIC_ASSIGNMENT = topicsFirst(struct({ name: string(), partitions: list(int32()) }));
 
 const ASSIGNMENT = struct({ topics: list(struct({ id: uuid(), name: string(), partitions: list(int32()) })) });
 const CONSUMER = struct({

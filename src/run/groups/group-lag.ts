@@ -15,7 +15,7 @@ import { type Commits, printedId } from '../../kafka/client/questions.js';
 import { type Range, Survey } from '../../kafka/client/survey.js';
 import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { GroupStatus, ViewFigures, ViewReader } from '../../wire/group-status.js';
+import type { GroupStatus, Membership, ViewFigures, ViewReader } from '../../wire/group-status.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
 import type { Rights } from '../run-request.js';
@@ -23,7 +23,7 @@ import type { Runner } from '../runner.js';
 import { scanPage } from '../scan-page.js';
 import { NO_GROUP, type Probe, storedRange, UNFILTERED } from '../stored-range.js';
 import type { GroupTallies } from './group-tallies.js';
-import { committedFigures, type Figures, problemFor, totalsOf } from './kafka-lag.js';
+import { committedFigures, type Figures, membershipOf, problemFor, totalsOf } from './kafka-lag.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
@@ -107,6 +107,15 @@ export class LagMeasurement {
     const faults = [...progress.faults].toSorted(([a], [b]) => a - b);
     const partitions = faults.map(([partition_id, met]) => ({ partition_id, ...faultMembers(met) }));
     return this.#completed(progress, { ...faultMembers(worstFault(progress)), partitions, ...readers });
+  }
+
+  /** Returns the members of Kafka groups that have just been measured on `topic`, in their order. */
+  async kafkaMembers(stream: string, topic: string, groups: readonly string[]): Promise<Membership[]> {
+    try {
+      return (await this.#listenerSurvey(stream).describe(groups)).map((one) => membershipOf(one, topic));
+    } catch (thrown) {
+      return groups.map(() => ({ members_problem: problemFor(thrown).problem }));
+    }
   }
 
   /** Adds what only this replica knows. */

@@ -1,8 +1,9 @@
-/** Turns a Kafka group's commits and the ranges of its topic into figures (docs/contract/catalog.md §8). */
+/** Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md §8). */
 import { Refusal } from '../../core/error-codes.js';
+import type { KafkaGroup } from '../../kafka/client/group-members.js';
 import type { Commits } from '../../kafka/client/questions.js';
 import type { Range } from '../../kafka/client/survey.js';
-import type { LagProblem, PartitionStatus } from '../../wire/group-status.js';
+import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../../wire/group-status.js';
 
 export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;
 
@@ -39,6 +40,25 @@ export function totalsOf(partitions: readonly Figures[]): Figures {
     if (!Number.isNaN(total)) totals[name] = total;
   }
   return totals;
+}
+
+/** Leaves out the members that read only other topics, which the caller may have no right to know. */
+export function membershipOf(group: KafkaGroup | Refusal, topic: string): Membership {
+  if (group instanceof Refusal) return { members_problem: problemFor(group).problem };
+  const members = group.members.flatMap(({ memberId, clientId, clientHost, subscribed, assigned }) => {
+    const partitions = assigned?.flatMap((one) => (one.name === topic ? one.partitions.filter((id) => id >= 0) : []));
+    if (!partitions?.length && subscribed?.includes(topic) === false) return [];
+    // Java prints an address as `name/address`, and the name is mostly empty.
+    const host = clientHost.replace(/^\//, '');
+    return { member_id: memberId, client_id: clientId, host, ...(partitions && { partitions }) };
+  });
+  // Kafka calls a group dead that has only never connected.
+  return { members: inOrder(members), ...(group.state !== 'Dead' && { kafka_state: group.state }) };
+}
+
+export function inOrder(members: GroupMember[]): GroupMember[] {
+  for (const { partitions } of members) partitions?.sort((a, b) => a - b);
+  return members.toSorted((a, b) => (a.member_id < b.member_id ? -1 : 1));
 }
 
 export function problemFor(thrown: unknown): { readonly problem: LagProblem } {

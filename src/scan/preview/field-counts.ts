@@ -17,11 +17,11 @@ import { addTo } from '../counters.js';
 const { fieldText, literalText } = EXPRESSIONS.writing!;
 
 /** The counts travel between threads with every slice. These bounds keep them to a few MB, and most to a few KB. */
-const PATHS_MAX = 1000;
+export const PATHS_MAX = 1000;
 const VALUES_MAX = 64;
 const TEXT_LENGTH_MAX = 64;
 /** An object whose keys are ids must leave room for its neighbours. */
-const KEYS_MAX = 256;
+export const KEYS_MAX = 256;
 /** Longer paths are no use to people, and a filter's nesting is limited. */
 const DEPTH_MAX = 16;
 const PATH_LENGTH_MAX = 256;
@@ -41,7 +41,7 @@ export interface Counts {
 }
 
 /** The records that have a path, by type and by CEL literal. */
-interface FieldNode {
+export interface FieldNode {
   readonly types: Record<string, number>;
   readonly values: Map<string, number>;
   isApproximate: boolean;
@@ -122,18 +122,27 @@ function typeAndLiteral(value: Value | Uint8Array): readonly [type: string, lite
   return plain === null ? ['null', 'null'] : [Array.isArray(plain) ? 'list' : 'map'];
 }
 
+/** Equal for paths that differ only in their indexes. For the empty path it is `owner`. */
+export function nameOf(owner: string, path: Path): string {
+  return owner + path.map((step) => `[${typeof step === 'number' ? 0 : JSON.stringify(step)}]`).join('');
+}
+
+export function pathText(owner: string, path: Path): string {
+  return fieldText(path, path.length > 0 ? owner.replace(/^decoded\((.*)\)$/, '$1') : owner);
+}
+
 /** Lists the paths, each before those inside it. Of paths that differ only in indexes, it takes the most frequent. */
-export function listFields({ roots }: Counts): Field[] {
+export function listFields({ roots }: Counts): Map<string, Field> {
   const best = new Map<string, Field>();
   const visit = (owner: string, path: Path, node: FieldNode): void => {
-    const field = fieldOf(fieldText(path, path.length > 0 ? owner.replace(/^decoded\((.*)\)$/, '$1') : owner), node);
-    const name = JSON.stringify([owner, ...path.map((step) => (typeof step === 'number' ? 0 : step))]);
+    const field = fieldOf(pathText(owner, path), node);
+    const name = nameOf(owner, path);
     const isOnlyObjects = path.length === 0 && node.types['map'] === field.records;
     if (!isOnlyObjects && field.records > (best.get(name)?.records ?? 0)) best.set(name, field);
     for (const [step, child] of node.children) visit(owner, [...path, step], child);
   };
   for (const [owner, node] of roots) visit(String(owner), [], node);
-  return [...best.values()];
+  return best;
 }
 
 function fieldOf(path: string, { types, values, isApproximate }: FieldNode): Field {

@@ -4,6 +4,7 @@
  */
 import { deserialize, serialize } from 'node:v8';
 import type { RecordDecoders } from '../../codec/schema-decoders.js';
+import type { DescribePath } from '../../codec/schema-shape.js';
 import type { Value } from '../../codec/value.js';
 import { schemaMembers } from '../../core/record/fault-advice.js';
 import { FAULT, MALFORMED, NO_REASON, type Outcome, outcome, REASON_NAMES } from '../../core/record/verdict.js';
@@ -17,39 +18,67 @@ import type { CompiledScan } from '../compile/compile.js';
 import { sharedDecoders } from '../compile/payload-decoders.js';
 import type { SliceRunner } from '../slice.js';
 import type { ExplainReply, FieldsTask, WorkerReply } from '../task.js';
+import { type Declarations, declare, withDeclarations } from './declared-fields.js';
 import { ExplainingProgram } from './explaining-program.js';
-import { type Counts, countValue, listFields } from './field-counts.js';
+import { type Counts, countValue } from './field-counts.js';
 import { explainSlice, progressMembers } from './preview.js';
 
 /** Binary keys can look like prefixes. After this many schemas they stay undecoded, to spare the registry. */
 const KEY_SCHEMAS_MAX = 16;
 
+const DECODED_KEY = 'decoded(record.key)';
+
+/** Each schema costs a walk over all paths. Later ones still have their records counted. */
+const DECLARING_SCHEMAS_MAX = 32;
+
 interface FieldsFound extends Counts {
+  readonly declared: Declarations;
+  /** For each schema that was asked, how many paths there were then. */
+  readonly askedAt: Map<string, number>;
   withMore: number;
   readonly undecoded: Record<string, FieldsReply['undecoded'][number]>;
   /** The schemas that were looked up for keys. */
   readonly keySchemas: Set<Datum['name']>;
 }
 
+/** The schemas of one slice's records, each with what it is the schema of. */
+type MetSchemas = Map<string, readonly [owner: string, describe: DescribePath]>;
+
 /** Runs one slice. Never throws. */
 export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<ExplainReply<Uint8Array, FieldsReply>> {
   const found: FieldsFound = task.found
     ? deserialize(task.found)
-    : { roots: new Map(), paths: 0, undecoded: {}, withMore: 0, keySchemas: new Set() };
+    : {
+        roots: new Map(),
+        paths: 0,
+        undecoded: {},
+        withMore: 0,
+        keySchemas: new Set(),
+        askedAt: new Map(),
+        declared: { fields: new Map(), textLength: 0 },
+      };
+  const met: MetSchemas = new Map();
+  const settled = (): FieldsFound => {
+    for (const [name, [owner, describe]] of met) {
+      if (found.askedAt.get(name) !== found.paths) declare(found, found.declared, owner, describe);
+      found.askedAt.set(name, found.paths);
+    }
+    return found;
+  };
   let compiled: CompiledScan;
   return explainSlice(runner, task.slice, {
     get found() {
-      return serialize(found);
+      return serialize(settled());
     },
     entry: (entry) => entry,
     program(scan) {
       compiled = scan;
       const { lowered } = scan.entries[0]!;
-      return new FieldsProgram(lowered, sharedDecoders(scan.schemas)(lowered), found, runner.compiler.limits);
+      return new FieldsProgram(lowered, sharedDecoders(scan.schemas)(lowered), found, met, runner.compiler.limits);
     },
     answer: (state) => ({
       ...progressMembers(compiled.spec, state),
-      fields: listFields(found),
+      ...withDeclarations(settled(), found.declared),
       undecoded: Object.values(found.undecoded),
       records_with_more: found.withMore,
     }),
@@ -60,12 +89,20 @@ class FieldsProgram extends ExplainingProgram {
   private readonly filter: LoweredFilter;
   private readonly decoders: RecordDecoders;
   private readonly found: FieldsFound;
+  private readonly met: MetSchemas;
 
-  constructor(filter: LoweredFilter, decoders: RecordDecoders, found: FieldsFound, limits: EvaluationLimits) {
+  constructor(
+    filter: LoweredFilter,
+    decoders: RecordDecoders,
+    found: FieldsFound,
+    met: MetSchemas,
+    limits: EvaluationLimits,
+  ) {
     super(limits);
     this.filter = filter;
     this.decoders = decoders;
     this.found = found;
+    this.met = met;
   }
 
   evaluate(): Outcome {
@@ -89,7 +126,17 @@ class FieldsProgram extends ExplainingProgram {
     values.set('headers', new Map(names.map((name) => [name, header(name)])));
     const counted = [...values].map(([owner, value]) => value === undefined || countValue(found, owner, value));
     if (counted.includes(false)) found.withMore += 1;
+    this.noteSchema('payload', datum);
+    this.noteSchema(DECODED_KEY, key);
     return outcome(SELECTED, NO_REASON);
+  }
+
+  private noteSchema(owner: string, datum: Datum | null): void {
+    if (datum?.writer?.describe === undefined) return;
+    const { askedAt } = this.found;
+    const name = `${owner} ${datum.name} ${datum.writer.typeName}`;
+    if (!askedAt.has(name) && askedAt.size < DECLARING_SCHEMAS_MAX) askedAt.set(name, -1);
+    if (askedAt.has(name)) this.met.set(name, [owner, datum.writer.describe]);
   }
 
   private noteUndecoded(code: Reason, detail: string | undefined, schema?: Datum['name']): void {
@@ -106,7 +153,7 @@ function isPending(datum: Datum | null): boolean {
 /** Returns the most readable way to test a key, and what that gives. `stored` is its text, or else its bytes. */
 function keyField(bytes: Uint8Array, datum: Datum | null, stored: Value): [string, Value] {
   if (datum?.decoded.ok && (datum.name !== undefined || datum.decoded.value instanceof Map))
-    return ['decoded(record.key)', datum.decoded.value];
+    return [DECODED_KEY, datum.decoded.value];
   // No text begins with a zero byte, but most of Kafka's integers do.
   if (bytes[0] !== 0 || (bytes.length !== 4 && bytes.length !== 8)) return ['record.key', stored];
   return ['bigEndian(record.key)', bytes.reduce((sum, byte) => sum * 256n + BigInt(byte), 0n)];

@@ -21,8 +21,17 @@ const TopValueSchema = Type.Object({
 });
 export type TopValue = Type.Static<typeof TopValueSchema>;
 
-const FieldSchema = Type.Object({
+const DeclaredFieldSchema = Type.Object({
   path: Type.String({ description: 'As CEL.' }),
+  schema_types: Type.Array(Type.String(), { description: "The types that the records' schemas allow." }),
+  enum_values: Type.Optional(Type.Array(Type.String(), { description: "CEL literals, in the schema's order." })),
+  has_more_enum_values: Type.Optional(Type.Literal(true)),
+});
+export type DeclaredField = Type.Static<typeof DeclaredFieldSchema>;
+
+const FieldSchema = Type.Object({
+  ...DeclaredFieldSchema.properties,
+  schema_types: Type.Optional(DeclaredFieldSchema.properties.schema_types),
   records: Type.Integer({ minimum: 1, description: 'The examined records that have it.' }),
   types: Type.Record(Type.String(), Uint53, { description: 'Those records by the type of their value.' }),
   top_values: Type.Array(TopValueSchema),
@@ -41,6 +50,9 @@ export const FieldsReplySchema = Type.Object(
   {
     ...PROGRESS_MEMBERS,
     fields: Type.Array(FieldSchema),
+    declared_fields: Type.Optional(
+      Type.Array(DeclaredFieldSchema, { description: 'Fields of the schemas that are not in `fields`.' }),
+    ),
     undecoded: Type.Array(UndecodedSchema),
     records_with_more: Type.Integer({ minimum: 0, description: 'Records with a field that is beyond the limits.' }),
   },

@@ -1,0 +1,65 @@
+/** Asks a coordinator for the members of its groups, in the classic protocol and in the newer one (KIP-848). */
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import type { Message } from '../protocol/fields.js';
+import * as messages from '../protocol/group-messages.js';
+import { BrokenMessage } from '../protocol/message-reader.js';
+import { type Ask, GROUP_NAMES, speak } from './questions.js';
+
+const DESCRIBE_GROUPS = speak(messages.DESCRIBE_GROUPS, 1, 2);
+const CONSUMER_GROUP_DESCRIBE = speak(messages.CONSUMER_GROUP_DESCRIBE, 0, 0);
+
+export interface KafkaMember {
+  readonly memberId: string;
+  readonly clientId: string;
+  /** The address that the broker sees. */
+  readonly clientHost: string;
+  /** Undefined if that can't be told, as for a pattern that the broker resolves. */
+  readonly subscribed: readonly string[] | undefined;
+  /** Undefined during a classic rebalance. */
+  readonly assigned: readonly { readonly name: string; readonly partitions: readonly number[] }[] | undefined;
+}
+
+export interface KafkaGroup {
+  readonly group: string;
+  readonly error: number;
+  /** A share group or streams group is `Dead` here and has no members, like a group that doesn't exist. */
+  readonly state: string;
+  readonly members: readonly KafkaMember[];
+}
+
+/** Describes the named groups, or else all that the broker coordinates. */
+export async function askGroups(ask: Ask, named?: readonly string[]): Promise<readonly KafkaGroup[]> {
+  const groups = named ?? (await ask(GROUP_NAMES));
+  if (groups.length === 0) return [];
+  const classic = await ask(DESCRIBE_GROUPS.question({ groups }, (reply) => reply.groups));
+  const question = CONSUMER_GROUP_DESCRIBE.question({ groups }, (reply) => reply.groups);
+  const newer = new Map((await ask({ ...question, otherwise: () => [] })).map((one) => [one.group, one]));
+  return classic.map((old): KafkaGroup => {
+    const described = newer.get(old.group);
+    if (described?.error === KAFKA_ERRORS.none) {
+      const members = described.members.map((member) => ({
+        ...member,
+        subscribed: member.pattern ? undefined : member.topics,
+        assigned: member.assignment.topics,
+      }));
+      return { ...described, members };
+    }
+    const isConsumer = old.protocolType === 'consumer';
+    const members = old.members.map((member) => ({
+      ...member,
+      subscribed: isConsumer ? tryToRead(messages.CLASSIC_SUBSCRIPTION, member.metadata)?.topics : undefined,
+      assigned: isConsumer ? tryToRead(messages.CLASSIC_ASSIGNMENT, member.assignment)?.topics : undefined,
+    }));
+    return { ...old, members };
+  });
+}
+
+/** Clients write these bytes, and the broker doesn't check them. */
+function tryToRead<Value>(message: Message<Value>, bytes: Uint8Array): Value | undefined {
+  try {
+    return message.read(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), 0);
+  } catch (thrown) {
+    if (thrown instanceof BrokenMessage) return undefined;
+    throw thrown;
+  }
+}
