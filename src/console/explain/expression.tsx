@@ -1,0 +1,68 @@
+/** Draws a tree of results on a filter's own text. The JSON languages have no spans, so they show labels. */
+import './explain.css';
+import type { ComponentChildren, VNode } from 'preact';
+import type { FilterDefinition } from '../../client/client.js';
+import { countText } from '../parts/format.js';
+import { type ExplainNode, type FunnelNode, textOf, worstOf } from './funnel.js';
+
+export interface ExpressionProps {
+  readonly filter: FilterDefinition;
+  /** The root of one record's explanation, or of a preview's funnel. */
+  readonly root: ExplainNode | FunnelNode;
+}
+
+const TRUTHS = { match: '✓ match', no_match: '✕ no match', unknown: '? unknown', none: '– not judged' };
+
+export function Expression({ filter, root }: ExpressionProps): VNode {
+  const bytes = new TextEncoder().encode(textOf(filter));
+  const written = (start: number, end: number): VNode | null => {
+    const text = new TextDecoder().decode(bytes.subarray(start, end)).trim();
+    return text === '' ? null : <code>{text}</code>;
+  };
+  const worst = 'rejected' in root ? worstOf(root) : undefined;
+  const partsOf = ({ label, span, children = [] }: ExplainNode): ComponentChildren => {
+    if (span === undefined) return [<code>{label}</code>, ...children.map(draw)];
+    const ends = [span.start, ...children.map((child) => child.span!.end)];
+    const parts = children.flatMap((child, at) => [written(ends[at]!, child.span!.start), draw(child)]);
+    return [...parts, written(ends.at(-1)!, span.end)];
+  };
+  const draw = (node: ExplainNode | FunnelNode): VNode => {
+    const tone = 'rejected' in node ? (node === worst ? 'no_match' : '') : node.truth;
+    return (
+      <div class={`node ${node.children ? 'branch' : 'leaf'} ${tone ?? ''}`} role="group" aria-label={node.label}>
+        <div class="parts">{partsOf(node)}</div>
+        {'rejected' in node ? (
+          <Counts node={node} isWorst={node === worst} />
+        ) : (
+          <span class="result">{TRUTHS[node.truth ?? 'none']}</span>
+        )}
+      </div>
+    );
+  };
+  return <div class="expression">{draw(root)}</div>;
+}
+
+function Counts({ node, isWorst }: { node: FunnelNode; isWorst: boolean }): VNode {
+  const reached = node.match + node.no_match + node.unknown + node.unjudged;
+  const others = [
+    [node.unknown - node.mismatch, 'unknown'],
+    [node.mismatch, 'of the wrong type'],
+    [node.unjudged, 'not judged'],
+  ] as const;
+  const notes = others.filter(([count]) => count > 0).map(([count, what]) => ` · ${countText(count)} ${what}`);
+  const share = (count: number): object => ({ width: `${(100 * count) / (reached + node.not_reached)}%` });
+  return (
+    <>
+      {node.children === undefined && (
+        <div class="share">
+          <i style={{ ...share(node.match) }} />
+          <i style={{ ...share(reached - node.match) }} />
+        </div>
+      )}
+      <span class="result">
+        {reached === 0 ? 'not reached' : `true for ${countText(node.match)} of ${countText(reached)}${notes.join('')}`}
+        {isWorst && <b> ▲ rejects most</b>}
+      </span>
+    </>
+  );
+}
