@@ -1,8 +1,12 @@
 /** The table of records. Only the visible rows are in the page. */
 import type { VNode } from 'preact';
-import type { SearchRecord } from '../../client/client.js';
+import type { FilterDefinition, SearchRecord } from '../../client/client.js';
+import type { Place } from '../parts/place.js';
 
 export interface RecordTableProps {
+  readonly place?: Place;
+  /** The filter that found the records. Conditions are tried with its codec and schemas. */
+  readonly filter?: FilterDefinition | undefined;
   /** Another array for each change. A record stays the same object, so what is derived from it can be kept. */
   readonly records: readonly SearchRecord[];
   /** Paths in CEL. Without any, the table shows the key and the payload. */

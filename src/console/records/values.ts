@@ -1,0 +1,120 @@
+/** Finds the value that a record has at a path. Paths are CEL, as `POST /v1/fields` writes them. */
+import type { SearchRecord } from '../../client/client.js';
+import { childOf, type Json, jsonOf, type Step, typeOf } from './json.js';
+
+/** Stored bytes that have no other reading. `text` is there if they are UTF-8. */
+export interface Bytes {
+  readonly kind: 'bytes';
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly text: string | undefined;
+  readonly isCut: boolean;
+}
+
+/** Why there is no value. Only `absent` and `tombstone` say that the record has none. */
+export interface NoValue {
+  readonly kind: 'absent' | 'tombstone' | 'cut off' | 'not decoded' | 'not a path';
+}
+
+export type Value = Json | Bytes | NoValue;
+
+/** `owner` is what the steps start at, such as `payload`, `headers` or `record.key`. */
+export interface Path {
+  readonly owner: string;
+  readonly steps: readonly Step[];
+}
+
+const OWNER = /^(?:(?:decoded|bigEndian)\(record\.key\)|(?:record\.\w+|headers|payload)\b)/;
+const STEP = /(?:^|\.)([A-Za-z_]\w*)|\[(0|[1-9]\d*|"(?:\\["\\bfnrt]|\\u[\da-f]{4}|[^"\\\0-\x1f])*")\]/gy;
+
+export function pathOf(text: string): Path | undefined {
+  const owner = OWNER.exec(text)?.[0];
+  const rest = text.slice(owner?.length);
+  const found = [...rest.matchAll(STEP)];
+  if (found.map(([whole]) => whole).join('') !== rest) return undefined;
+  return { owner: owner ?? 'payload', steps: found.map(([, name, index]) => name ?? (JSON.parse(index!) as Step)) };
+}
+
+export function valueAt(record: SearchRecord, path: Path | undefined): Value {
+  if (path === undefined) return { kind: 'not a path' };
+  const [name, ...inside] = path.steps;
+  if (path.owner === 'headers' && name !== undefined && record.cut?.['headers'] === undefined) {
+    const header = record.headers?.findLast(({ key }) => key === name);
+    return header === undefined || inside.length > 0 ? { kind: 'absent' } : headerValue(header);
+  }
+  let value = rootOf(record, path);
+  for (const step of path.steps) {
+    if (value.kind === 'bytes') return { kind: path.owner === 'payload' ? 'not decoded' : 'absent' };
+    if (value.kind !== 'json') return value;
+    value = childOf(value, step) ?? { kind: value.isCut ? 'cut off' : 'absent' };
+  }
+  return value;
+}
+
+function rootOf(record: SearchRecord, { owner, steps }: Path): Value {
+  const json = (text: string | undefined, member: string): Json | undefined => {
+    const start = text ?? record.cut?.[member];
+    return start === undefined ? undefined : jsonOf(start, text === undefined);
+  };
+  const plain = (value: unknown): Value => (value === undefined ? { kind: 'absent' } : jsonOf(JSON.stringify(value)));
+  switch (owner) {
+    case 'payload':
+      if (record.payload_bytes === undefined) return { kind: 'tombstone' };
+      return json(record.payload_json, 'payload') ?? storedBytes(record, 'payload_base64') ?? { kind: 'absent' };
+    case 'headers':
+      return steps.length > 0
+        ? { kind: 'cut off' }
+        : (json(JSON.stringify(record.headers_text), 'headers_text') ?? plain({}));
+    case 'record.key':
+    case 'decoded(record.key)': {
+      const key = json(record.key_json, 'key_value') ?? json(JSON.stringify(record.key_text), 'key_text');
+      return key ?? storedBytes(record, 'key') ?? plain(null);
+    }
+    case 'bigEndian(record.key)': {
+      const { bytes, isCut } = storedBytes(record, 'key') ?? { bytes: new TextEncoder().encode(record.key_text) };
+      if (isCut || bytes.length === 0 || bytes.length > 8) return { kind: 'absent' };
+      return jsonOf(String(BigInt.asIntN(8 * bytes.length, BigInt(`0x${hexOf(bytes, '')}`))));
+    }
+    default: {
+      const name = owner.slice('record.'.length);
+      const known = (['time', 'partition', 'offset', 'schema', 'schema_id'] as const).find((one) => one === name);
+      return known === undefined ? { kind: 'not a path' } : plain(record[known]);
+    }
+  }
+}
+
+export function headerValue({ value }: NonNullable<SearchRecord['headers']>[number]): Json | Bytes {
+  if (value === null) return jsonOf('null');
+  if (value.kind !== 'raw') return jsonOf(/int$/.test(value.kind) ? String(value.value) : JSON.stringify(value.value));
+  const stored = bytesOf(String(value.value), false);
+  return stored.text === undefined ? stored : jsonOf(JSON.stringify(stored.text));
+}
+
+/** Returns the stored payload or key, or its start, if the record came with it. */
+export function storedBytes(record: SearchRecord, member: 'payload_base64' | 'key'): Bytes | undefined {
+  const [whole, start] = [record[member], record.cut?.[member]?.slice(1)];
+  if (typeof whole === 'string') return bytesOf(whole, false);
+  return start === undefined ? undefined : bytesOf(start.slice(0, start.length - (start.length % 4)), true);
+}
+
+function bytesOf(base64: string, isCut: boolean): Bytes {
+  const chars = atob(base64);
+  const bytes = new Uint8Array(chars.length);
+  for (let at = 0; at < chars.length; at += 1) bytes[at] = chars.charCodeAt(at);
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: isCut });
+    return { kind: 'bytes', bytes, text, isCut };
+  } catch {
+    return { kind: 'bytes', bytes, text: undefined, isCut };
+  }
+}
+
+export function hexOf(bytes: Uint8Array, gap: string = ' '): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(gap);
+}
+
+/** A value for a spreadsheet: a string without its quotes, other JSON as it is, and bytes as text or else as `0x…`. */
+export function plainText(value: Value): string | undefined {
+  if (value.kind === 'bytes') return value.text ?? `0x${hexOf(value.bytes, '')}`;
+  if (value.kind !== 'json') return undefined;
+  return typeOf(value) === 'string' && !value.isCut ? (JSON.parse(value.text) as string) : value.text;
+}
