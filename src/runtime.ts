@@ -27,7 +27,7 @@ import { TURNS_AWAITED, TURNS_CELLS, type WorkerModules, type WorkerTask } from 
 
 export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   RunnerOptions,
-  'metrics' | 'policies' | 'loopDelay' | 'onSlice'
+  'metrics' | 'policies' | 'loopDelay' | 'onSlice' | 'inputs'
 > {
   readonly config: Pick<Config, 'admission' | 'slice' | 'limits' | 'stores' | 'brokers'> & {
     readonly schemas: Pick<Config['schemas'], 'id_bytes'>;

@@ -44,7 +44,7 @@ import { usableProcessors } from './pool/processors.js';
 import { ScanPool } from './pool/scan-pool.js';
 import { GroupMonitor, logFaultEvent } from './run/groups/group-monitor.js';
 import { Policies } from './run/groups/policies.js';
-import { type Runtime, startRuntime } from './runtime.js';
+import { type Runtime, type RuntimeOptions, startRuntime } from './runtime.js';
 import { optionMembers } from './scan/plan/plan-options.js';
 import { TopicAdmin } from './views/topic-admin.js';
 import { ViewKeeper } from './views/view-keeper.js';
@@ -72,7 +72,7 @@ export interface Service {
   close(): Promise<void>;
 }
 
-export interface ServiceOptions {
+export interface ServiceOptions extends Pick<RuntimeOptions, 'inputs'> {
   readonly log: Log;
   /** The workers' entry point and its loader. They default to the compiled files of this package. */
   readonly workerUrl?: URL;
@@ -173,6 +173,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     onThrottle: (ms) => metrics.recordThrottle(ms),
     metrics,
     columns: cache.setup,
+    inputs: options.inputs,
     onSlice: (...slice) => index.noteSlice(...slice),
     loopDelay: new LoopDelayGuard(loopDelays, LOOP_DELAY_PERIOD_MS, config.admission.loop_delay_max),
     ...(policies === undefined ? {} : { policies }),

@@ -25,6 +25,7 @@ import { register as registerSchema } from './admin/schema.js';
 import { register as registerServe } from './admin/serve.js';
 import { register as registerTest } from './explain/test.js';
 import { register as registerTopics } from './browse/topics.js';
+import { register as registerUi } from './ui/ui.js';
 import { register as registerValidate } from './explain/validate.js';
 import { register as registerView } from './admin/view.js';
 
@@ -37,6 +38,7 @@ export function newProgram(): Command {
   program.exitOverride().configureOutput({ writeErr: (text) => STANDARD_OUTPUT.error(text.replace(/\n$/, '')) });
   for (const register of [
     registerGrep,
+    registerUi,
     registerTopics,
     registerFields,
     registerServe,

@@ -43,6 +43,7 @@ import { openBrokerLog } from './broker-log.js';
 import { taskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
+import { type InputTopics, type ListedInput, type WantedPartition, withSchemas } from './input-topics.js';
 import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
 import type { ScanSlot, RunRequest, Asker, PreparedScan, UnadmittedRequest } from './run-request.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
@@ -76,6 +77,7 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
   readonly fetched?: FetchedSchemas | undefined;
   /** Detects an overloaded event loop. If absent, no load is shed. */
   readonly loopDelay?: LoopDelayGuard;
+  readonly inputs?: InputTopics | undefined;
 }
 
 /** The tasks that take a single turn. */
@@ -101,6 +103,7 @@ export class Runner {
     this.waits = new ScanWaits(this, options.clock);
     this.partitions = new PartitionList(options.clock);
     this.topics = new TopicPartitions(options, this.stopped, async (task, shard) => {
+      if (options.inputs) return task.topic ? options.inputs.partitionIds(task.topic) : options.inputs.all();
       const endsAtMs = this.waitEndsAtMs({ arrivedAtMs: options.clock.nowMs() });
       return (await this.onTurn<number[]>(task, shard, endsAtMs, this.stopped)).ok;
     });
@@ -213,13 +216,13 @@ export class Runner {
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
     const { slot, request, span, search, mayRead, isCounted, rights } = run;
-    const { policies, brokers, continuationKeys } = this.options;
+    const { policies, brokers, continuationKeys, inputs } = this.options;
     const resolved =
       run.resolved ??
       (policies === undefined ? resolveWithoutCatalog(request) : await policies.resolve(request, run.checkOwner));
     const partition = namesPartition(request) ? await this.list(run, request.store, resolved, gone) : undefined;
     const plan = planScan({
-      request,
+      request: inputs ? withSchemas(request, await inputs.schemasOf(request.source)) : request,
       requestId: run.requestId,
       arrivedAtMs: slot.arrivedAtMs,
       caps: this.options.caps,
@@ -295,7 +298,7 @@ export class Runner {
 
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */
   test(request: TestRequest, shard: string, arrivedAtMs: number, signal: AbortSignal): Promise<TestReply> {
-    return this.task(planTest(request), shard, arrivedAtMs, signal);
+    return this.task(planTest(withSchemas(request, this.options.inputs?.recentSchemas())), shard, arrivedAtMs, signal);
   }
 
   /** Plans a preview or diff of `segments`. The result must be passed to {@link explain}. Throws the request's refusal. */
@@ -351,22 +354,21 @@ export class Runner {
     store: string,
     resolved: ResolvedEntries,
     gone: AbortSignal,
-  ): Promise<ListedPartition> {
+  ): Promise<ListedPartition | ListedInput> {
+    const { inputs } = this.options;
     const wanted = {
       store,
       grants: rights?.stores,
-      partition: partitionName(request),
+      partition: inputs ? { ...request.source, partition: request.partition_id } : partitionName(request),
       starts: plannedStarts(request, resolved),
       stored: storedOffsets(resolved).concat(known ?? []),
       isolation: request.isolation ?? 'committed',
       timeMaxMs: this.options.bounds.timeMaxMs,
     };
     const endsAtMs = this.waitEndsAtMs(slot);
-    return this.partitions.list(
-      wanted,
-      endsAtMs,
-      async (task) => (await this.onTurn<ListReply>(task, slot.shard, endsAtMs, gone)).ok,
-    );
+    const ask = async (task: ListTask) => (await this.onTurn<ListReply>(task, slot.shard, endsAtMs, gone)).ok;
+    const inStore = (partition: WantedPartition) => this.partitions.list(partition, endsAtMs, ask);
+    return inputs?.list(wanted, inStore) ?? inStore(wanted);
   }
 
   /** Fetches a plan's schemas and those of `more`, reserves its inline bytes and puts them in shared memory. */

@@ -17,6 +17,7 @@ import type { TopicTask } from '../scan/task.js';
 import type { FoundTopic } from '../source/files/listed-partition.js';
 import { refuseClientGone } from './acquire.js';
 import { clusterNamed } from './broker-log.js';
+import type { InputTopics } from './input-topics.js';
 
 export type { FoundTopic };
 
@@ -45,6 +46,8 @@ interface Listing {
 interface PartitionsDeps {
   readonly clock: Clock;
   readonly brokers?: ReadonlyMap<string, Cluster>;
+  /** Their names are no folders. */
+  readonly inputs?: InputTopics | undefined;
 }
 
 type AskWorker = (task: TopicTask, shard: string) => Promise<unknown>;
@@ -121,9 +124,10 @@ export class TopicPartitions {
 
   async #find({ log, grants, ...source }: WantedTopic, shard: string): Promise<number[]> {
     if ('store' in log)
-      return this.#askWorker({ kind: 'topic', store: log.store, topic: topicName(source), grants }, shard) as Promise<
-        number[]
-      >;
+      return this.#askWorker(
+        { kind: 'topic', store: log.store, topic: this.#deps.inputs ? source : topicName(source), grants },
+        shard,
+      ) as Promise<number[]>;
     return idsBelow(await partitionCount(this.clusterOf(log.broker, source.stream), source.topic, this.#stopped));
   }
 }

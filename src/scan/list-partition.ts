@@ -32,8 +32,8 @@ export function listPartition(
 }
 
 /** Works out which records are needed, given where all the filters start. */
-function wantedRecords(
-  { starts, stored, isolation }: ListTask,
+export function wantedRecords(
+  { starts, stored, isolation }: Pick<ListTask, 'starts' | 'stored' | 'isolation'>,
   continuationKeys: readonly Uint8Array[],
 ): WantedRecords {
   const offsets: number[] = [];

@@ -10,7 +10,7 @@ import { refuse } from '../../core/error-codes.js';
 import { messageOf, readWhole } from '../command-output.js';
 
 /** Where `--kafka` opens the listener, unless `kafka.listen` is set. */
-const LISTEN = '127.0.0.1:9192';
+export const LISTEN = '127.0.0.1:9192';
 
 export interface ConfigArguments {
   readonly config?: string;

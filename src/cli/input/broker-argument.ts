@@ -12,6 +12,8 @@ export interface BrokerArgument {
   /** The cluster's settings, under the name `broker`. */
   readonly brokers: Readonly<Record<string, BrokerSettings>>;
   readonly broker: string;
+  /** The cluster's URL, which may hold a password. */
+  readonly url: string;
   /** The address without its password and options, for messages. */
   readonly name: string;
   readonly topic: string | undefined;
@@ -34,6 +36,7 @@ export function brokerOf(argument: string, broker = 'kafka'): BrokerArgument | u
   return {
     brokers: { [broker]: settings },
     broker,
+    url: cluster + options,
     name: argument.replaceAll(/[^/?]*@|\/?\?.*|\/$/g, ''),
     topic,
     partition: partition === undefined ? undefined : Number(partition),

@@ -35,16 +35,18 @@ export interface InputReader {
   lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void>;
   /** Takes the failure of a followed file that was rotated inside a record. Its successor is then read. */
   passOver?(thrown: unknown): Promise<void>;
+  /** Is called whenever all that a followed file has was handed on. Nothing is then read ahead. */
+  caughtUp?(): void;
   /** `file` is the segment, if the log is a single one. */
   log(place: Place, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
 }
 
-type Options = InputArguments & { readonly follow?: boolean; readonly codec?: string | undefined };
+export type InputOptions = InputArguments & { readonly follow?: boolean; readonly codec?: string | undefined };
 
 /** Hands the input to `reader`. The caller aborts `signal` once it has read enough, and in the end. */
 export async function readInput(
   input: Input,
-  options: Options,
+  options: InputOptions,
   reader: InputReader,
   signal: AbortSignal,
 ): Promise<void> {
@@ -66,7 +68,8 @@ export async function readInput(
     while (!signal.aborted) {
       let isRotated = false;
       // By its name, because that may be a link that rotation moves.
-      await readChunks(followed(input.name, signal, () => (isRotated = true))).catch(
+      const grown = followed(input.name, signal, () => (isRotated = true), reader.caughtUp?.bind(reader));
+      await (reader.caughtUp ? reader.lines(chunksOf(grown, options, reader)) : readChunks(grown)).catch(
         (thrown: unknown) => (isRotated ? reader.passOver?.(thrown) : undefined) ?? Promise.reject(thrown),
       );
     }
@@ -90,7 +93,7 @@ export async function readInput(
 /** Cuts a stream that is no log into records. */
 export async function* chunksOf(
   source: Bytes,
-  options: Options,
+  options: InputOptions,
   { question, keepsLines = false }: Pick<InputReader, 'question' | 'keepsLines'>,
 ): LineChunks {
   const baseOffset = countOf(options.baseOffset ?? '0', '--base-offset');
@@ -119,7 +122,7 @@ function looksLikeText(bytes: Uint8Array): boolean {
 }
 
 /** True also for what is of no known format, so that it is refused as such. */
-function isLog(head: SegmentHead, { format }: Options, { keepsLines }: InputReader): boolean {
+function isLog(head: SegmentHead, { format }: InputOptions, { keepsLines }: InputReader): boolean {
   if (format !== undefined || head.length === 0) return (format ?? 'ndjson') !== 'ndjson';
   const wrapping = wrappingOf(head);
   if (wrapping !== undefined) return wrapping === 'avro' ? keepsLines === true : !wrapping.startsWith('utf-16');
@@ -128,7 +131,11 @@ function isLog(head: SegmentHead, { format }: Options, { keepsLines }: InputRead
   return !looksLikeText(head.bytes) && (head.bytes[0] !== 0x1e || head.bytes.includes(0));
 }
 
-function placeOf(file: string, options: Options, where: { readonly store: string; readonly path?: string }): Place {
+function placeOf(
+  file: string,
+  options: InputOptions,
+  where: { readonly store: string; readonly path?: string },
+): Place {
   const { segment, partitionId } = segmentOf(file, options);
   return { source: { stream: 'file', topic: 'file' }, partition_id: partitionId, segments: [{ ...segment, ...where }] };
 }

@@ -25,9 +25,7 @@ export async function withSpooled(source: Bytes, use: (file: string) => Promise<
   for (const signal of SIGNALS) process.once(signal, die);
   try {
     const file = join(folder, 'segment');
-    const { bavail, bsize, blocks } = statfsSync(folder);
-    // A file system without a size reports no blocks.
-    await writeFile(file, bounded(source, blocks === 0 ? Infinity : bavail * bsize));
+    await writeFile(file, bounded(source, freeBytesIn(folder)));
     await use(file);
   } finally {
     process.off('exit', remove);
@@ -36,19 +34,28 @@ export async function withSpooled(source: Bytes, use: (file: string) => Promise<
   }
 }
 
+export function freeBytesIn(folder: string): number {
+  const { bavail, bsize, blocks } = statfsSync(folder);
+  // A file system without a size reports no blocks.
+  return blocks === 0 ? Infinity : bavail * bsize;
+}
+
 export async function* bounded(source: Bytes, freeBytes: number): Bytes {
-  const bytesMax = Math.min(SPOOL_BYTES_MAX, freeBytes / 2);
   let written = 0;
   for await (const bytes of source) {
-    written += bytes.length;
-    if (written > bytesMax) {
-      const limit = bytesMax < SPOOL_BYTES_MAX ? `half of the free space in ${tmpdir()}` : 'the most that it may have';
-      refuse(
-        'too_large',
-        `This log needs a temporary file of over ${Math.floor(bytesMax / MIB)} MiB, which is ${limit}. ` +
-          'Save it as an unpacked file, and name that file instead.',
-      );
-    }
+    checkRoom((written += bytes.length), freeBytes);
     yield bytes;
   }
+}
+
+/** Refuses a temporary file of this length if it is too large. */
+export function checkRoom(length: number, freeBytes: number): void {
+  const bytesMax = Math.min(SPOOL_BYTES_MAX, freeBytes / 2);
+  if (length <= bytesMax) return;
+  const limit = bytesMax < SPOOL_BYTES_MAX ? `half of the free space in ${tmpdir()}` : 'the most that it may have';
+  refuse(
+    'too_large',
+    `This log needs a temporary file of over ${Math.floor(bytesMax / MIB)} MiB, which is ${limit}. ` +
+      'Save it as an unpacked file, and name that file instead.',
+  );
 }

@@ -32,7 +32,7 @@ import { planTime, UNTIL_FIELD } from './plan-times.js';
 import type { Budgets, FilterEntrySpec, ReplyEncoding, ScanSpec, SegmentSpec, StartSpec } from './spec.js';
 
 /** Length limits of names in UTF-8 bytes (docs/contract/scan-protocol.md §1). The schema can only count characters. */
-const SOURCE_NAME_BYTES_MAX = 255;
+export const SOURCE_NAME_BYTES_MAX = 255;
 const GENERATION_BYTES_MAX = 128;
 const FILTER_ID_BYTES_MAX = 128;
 
@@ -51,8 +51,8 @@ export interface PlanInput {
   readonly wantsWholePages?: boolean;
   /** The catalog's answers for entries that name a group or a revision, by filter index. */
   readonly resolved?: ReadonlyMap<number, ResolvedEntry>;
-  /** The listing of the partition, if the request names a store. */
-  readonly partition?: ListedPartition;
+  /** The listing of the partition, if the request names a store. That of a command's input is planned already. */
+  readonly partition?: ListedPartition | Pick<ScanSpec, 'segments' | 'log'>;
 }
 
 export interface ScanPlan {
@@ -79,8 +79,9 @@ export function planScan(input: PlanInput): ScanPlan {
   const source = planSource(request.source);
   const { resolved = new Map<number, ResolvedEntry>(), partition } = input;
   const starts = plannedStarts(request, resolved);
-  const { segments, inline } =
-    partition === undefined ? givenSegments(request) : { segments: planPartition(partition), inline: [] };
+  const stored =
+    partition && 'layout' in partition ? { segments: planPartition(partition), log: logStateOf(partition) } : partition;
+  const { segments, inline } = stored === undefined ? givenSegments(request) : { ...stored, inline: [] };
   frameFormatOf([], segments);
   const filters = planFilters(request, segments, starts, resolved);
   const schemas = planSchemas(request.schemas);
@@ -91,7 +92,7 @@ export function planScan(input: PlanInput): ScanPlan {
       ...source,
       partitionId: request.partition_id,
       segments,
-      ...(partition === undefined ? {} : { log: logStateOf(partition) }),
+      ...(stored?.log && { log: stored.log }),
       filters,
       schemas,
       ...(request.until && { until: planTime(request.until.timestamp, segments[0]?.format, UNTIL_FIELD) }),

@@ -1,0 +1,210 @@
+/**
+ * Makes a file or a pipe a log that scans can start anywhere in. It is read when it is first asked for, and again once it
+ * has changed. Plain lines stay in their file. All other records are copied to a private folder.
+ *
+ * Invariants:
+ * - The records are those of `winnow grep`. Once a file has grown, they are those of `winnow grep --follow`.
+ * - A file is listed only when it has been read to its end, so a search never takes a part for the whole.
+ */
+import { appendFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { basename, join } from 'node:path';
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { bytesDigest } from '../../core/digest.js';
+import { refuse } from '../../core/error-codes.js';
+import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
+import type { ListedInput } from '../../run/input-topics.js';
+import { planSegments } from '../../scan/plan/plan.js';
+import type { SegmentSpec } from '../../scan/plan/spec.js';
+import { openFile } from '../../source/files/stored-file.js';
+import type { SchemaInput } from '../../wire/scan-request.js';
+import { transactionNotes } from '../input/file-hints.js';
+import { STEP_BYTES } from '../input/limits.js';
+import type { LineChunk } from '../input/lines.js';
+import { type Input, type Place, SPOOL_STORE } from '../input/list.js';
+import { type InputOptions, type InputReader, readInput } from '../input/open.js';
+import { headOfFile, wrappingOf } from '../input/segment-format.js';
+import { checkRoom, freeBytesIn } from '../input/spool.js';
+import { troubleText } from '../input/trouble.js';
+
+/** The store of the private folder, and the stream of all topics. */
+export const FILES = 'files';
+
+/** A pipe may never end, so it is shown as far as it has come after this time. */
+const PIPE_WAIT_MS = 1000;
+
+/** What all inputs share. */
+export interface Surroundings {
+  readonly folder: string;
+  readonly options: InputOptions;
+  readonly signal: AbortSignal;
+  warn(text: string): void;
+}
+
+/** Records that follow each other in one file. */
+interface Piece extends Pick<SegmentSpec, 'format' | 'place'> {
+  readonly isCopy: boolean;
+  readonly identity: string;
+  /** Where scans may begin. At least one record follows each. */
+  readonly marks: { readonly startsAt: number; readonly baseOffset: number }[];
+  length: number;
+  endsBefore: number;
+}
+
+export class FileLog implements InputReader {
+  /** Why the input couldn't be read to its end. */
+  trouble: string | undefined;
+  schema: SchemaInput | undefined;
+  /** Set if the input is a broker's segment. */
+  segment: Place | undefined;
+  private readonly input: Exclude<Input, { kind: 'partition' }>;
+  private readonly around: Surroundings;
+  private readonly copyName = randomUUID();
+  private pieces: Piece[] = [];
+  private logId: string | undefined;
+  /** The file as it was when its latest reading began. */
+  private seen: { readonly size: number; readonly version: string } | undefined;
+  private follows = false;
+  private isReading = false;
+  private ready: Promise<void> | undefined;
+  private onReady: (() => void) | undefined;
+
+  constructor(input: Exclude<Input, { kind: 'partition' }>, around: Surroundings) {
+    [this.input, this.around] = [input, around];
+    if (input.kind === 'file') this.seen = { size: input.bytes, version: '' };
+    if (input.kind === 'pipe') this.ready = Promise.race([this.read(), setTimeout(PIPE_WAIT_MS)]);
+  }
+
+  get hasRecords(): boolean {
+    return this.pieces.length > 0 || this.segment !== undefined;
+  }
+
+  /** Resolves when all that the input has now was read. */
+  async update(): Promise<void> {
+    if (!this.isReading && (this.hasChanged() || this.ready === undefined)) void this.read();
+    const waiting = new AbortController();
+    const late = setTimeout(DEADLINE_MS_MAX / 2, true, { signal: waiting.signal });
+    if (await Promise.race([this.ready, late]).finally(() => waiting.abort()))
+      refuse('unavailable', `${this.input.name} is large, and is still being read. Try again.`, { field: '/store' });
+  }
+
+  /** Returns what a scan needs that begins at offset `from`. */
+  listFrom(from: number): ListedInput {
+    if (this.segment !== undefined)
+      return { segments: planSegments(this.segment.segments!).segments.map((one) => ({ ...one, isListed: true })) };
+    const { pieces, logId } = this;
+    const needed = pieces.filter((piece) => piece.endsBefore > from || piece === pieces.at(-1));
+    const segments = needed.map(({ format, place, identity, length, marks }): SegmentSpec => {
+      const mark = marks.findLast(({ baseOffset }) => baseOffset <= from) ?? marks[0]!;
+      const listed = { length, identity };
+      return { format: format!, place, listed, ...mark, isListed: true, sealed: true, verifyChecksums: false };
+    });
+    return {
+      segments,
+      log: { start: pieces[0]?.marks[0]!.baseOffset, end: pieces.at(-1)?.endsBefore, topicId: logId },
+    };
+  }
+
+  async lines(chunks: AsyncIterable<LineChunk>): Promise<void> {
+    const { input, around } = this;
+    // A followed file was rotated.
+    if (this.hasRecords) this.forget();
+    const freeBytes = freeBytesIn(around.folder);
+    const copy = join(around.folder, this.copyName);
+    for await (const chunk of chunks) {
+      const { bytes, next, firstOffset, lines } = chunk;
+      let piece = this.pieces.at(-1);
+      const position = (next?.position ?? 0) - bytes.length;
+      // Scans know a byte order mark only at a file's start, so the rest is copied after a gap that may be one.
+      const isPlain = piece ? !piece.isCopy && position - piece.length < 3 : next !== undefined && this.isUnpacked();
+      const startsAt = isPlain ? position : piece?.isCopy ? piece.length : 0;
+      if (!isPlain) {
+        checkRoom(startsAt + bytes.length, freeBytes);
+        appendFileSync(copy, bytes);
+      }
+      if (piece?.isCopy !== !isPlain) {
+        const { segments, schemas } = chunk.place;
+        const [path, store] = isPlain && input.kind === 'file' ? [input.path, input.store] : [copy, FILES];
+        const file = { format: segments![0]!.format as 'ndjson', place: { store, path: basename(path) } };
+        piece = { ...file, isCopy: !isPlain, identity: identityOf(path), marks: [], length: 0, endsBefore: 0 };
+        this.pieces.push(piece);
+        this.schema = schemas?.[0];
+        this.logId ??= bytesDigest('winnow.input', [chunk.text(0)]).slice(0, 22);
+      }
+      if (startsAt - (piece.marks.at(-1)?.startsAt ?? -Infinity) >= STEP_BYTES)
+        piece.marks.push({ startsAt, baseOffset: firstOffset });
+      [piece.length, piece.endsBefore] = [startsAt + bytes.length, firstOffset + lines.length];
+      // Files are read without waiting, which would keep the service from answering.
+      await setImmediate(undefined, { signal: around.signal });
+    }
+  }
+
+  caughtUp(): void {
+    this.onReady?.();
+  }
+
+  async passOver(thrown: unknown): Promise<void> {
+    this.around.warn(`${this.input.name}: ${troubleText(thrown)}`);
+  }
+
+  async log(place: Place, { file }: { readonly file?: string }): Promise<void> {
+    const segment = place.segments![0]!;
+    if (segment.format === 'kafka' && !this.follows)
+      for (const note of await transactionNotes(file!, 0, Infinity)) this.around.warn(`${this.input.name}: ${note}`);
+    this.segment = place;
+    if (segment.store !== SPOOL_STORE) return;
+    renameSync(file!, join(this.around.folder, this.copyName));
+    this.segment = { ...place, segments: [{ ...segment, store: FILES, path: this.copyName }] };
+  }
+
+  private async read(): Promise<void> {
+    const { input, around } = this;
+    this.isReading = true;
+    this.forget();
+    try {
+      // Scans open the file by its path, so a link that moves is not followed.
+      const named = input.kind === 'file' ? { ...input, name: input.path } : input;
+      await readInput(named, { ...around.options, follow: this.follows }, this, around.signal);
+    } catch (thrown) {
+      if (around.signal.aborted) return;
+      this.trouble = troubleText(thrown);
+      around.warn(`${input.name}: ${this.trouble}`);
+    } finally {
+      this.isReading = false;
+      this.caughtUp();
+    }
+  }
+
+  private forget(): void {
+    const { onReady } = this;
+    [this.pieces, this.segment, this.trouble, this.logId] = [[], undefined, undefined, undefined];
+    rmSync(join(this.around.folder, this.copyName), { force: true });
+    this.ready = new Promise((resolve) => (this.onReady = resolve));
+    void this.ready.then(onReady);
+  }
+
+  private isUnpacked(): boolean {
+    return this.input.kind === 'file' && wrappingOf(headOfFile(this.input.path)) === undefined;
+  }
+
+  /** Also notes whether the file has grown. */
+  private hasChanged(): boolean {
+    const { input, seen } = this;
+    if (input.kind !== 'file') return false;
+    const { size = 0, ino, ctimeMs } = statSync(input.path, { throwIfNoEntry: false }) ?? {};
+    const version = `${ino} ${size} ${ctimeMs}`;
+    if (version === seen!.version) return false;
+    this.follows ||= size > seen!.size;
+    this.seen = { size, version };
+    return true;
+  }
+}
+
+function identityOf(path: string): string {
+  const source = openFile(path);
+  try {
+    return source.identity;
+  } finally {
+    source.close();
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Shows files, pipes and partitions' folders as the topics of one store. Nothing else can be reached through it.
+ *
+ * If an input breaks off, its records are partition 0, and a partition 1 refuses every scan with the reason. So a search
+ * finds those records, and never claims to have read everything.
+ */
+import { refuse } from '../../core/error-codes.js';
+import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
+import type { InputTopics, ListedInput, WantedPartition } from '../../run/input-topics.js';
+import { wantedRecords } from '../../scan/list-partition.js';
+import { SOURCE_NAME_BYTES_MAX } from '../../scan/plan/plan.js';
+import type { SearchedLog } from '../../search/ranges.js';
+import type { FoundTopic, ListedPartition, TopicName } from '../../source/files/listed-partition.js';
+import type { SchemaInput } from '../../wire/scan-request.js';
+import { type Input, logOf, type TopicInput } from '../input/list.js';
+import { FileLog, FILES, type Surroundings } from './file-log.js';
+
+/** The schemas of Avro files that go with a tested record, which doesn't say where it is from. Each is compiled. */
+const TESTED_SCHEMAS_MAX = 16;
+
+export class FileTopics implements InputTopics {
+  private readonly topics = new Map<string, FileLog | SearchedLog>();
+  /** Those of the Avro files, by their text. The one that was used last is last. */
+  private readonly ownSchemas = new Map<string | undefined, SchemaInput>();
+  private readonly continuationKeys: readonly Uint8Array[];
+
+  constructor(inputs: readonly (Input | TopicInput)[], around: Surroundings, continuationKeys: readonly Uint8Array[]) {
+    this.continuationKeys = continuationKeys;
+    for (const input of inputs) {
+      if (input.kind !== 'partition' && input.kind !== 'topic') this.add([input.name], new FileLog(input, around));
+      else {
+        const log = input.kind === 'topic' ? input.log : logOf(input.place);
+        const { stream, topic } = log.source;
+        this.add([stream === log.store ? topic : `${stream}/${topic}`, input.name], log);
+      }
+    }
+  }
+
+  all(): FoundTopic[] {
+    return Array.from(this.topics, ([topic, log]) => ({ stream: FILES, topic, ids: idsOf(log) }));
+  }
+
+  async partitionIds(name: TopicName): Promise<readonly number[]> {
+    return idsOf(await this.updated(name));
+  }
+
+  async list(
+    wanted: WantedPartition,
+    inStore: (wanted: WantedPartition) => Promise<ListedPartition>,
+  ): Promise<ListedInput | ListedPartition> {
+    const { topic, partition } = wanted.partition;
+    const log = await this.updated(wanted.partition);
+    if (!idsOf(log).includes(partition)) refuse('not_found', `${topic} has no partition ${partition}.`);
+    if (!(log instanceof FileLog))
+      return inStore({ ...wanted, store: log.store!, grants: undefined, partition: { ...log.source, partition } });
+    if (log.trouble !== undefined && partition === idsOf(log).at(-1))
+      refuse('source_corrupt', `${topic}: ${log.trouble}`, { field: '/store' });
+    const { offset = Infinity, timestamp } = wantedRecords(wanted, this.continuationKeys);
+    if (timestamp !== undefined && log.segment === undefined)
+      refuse('invalid_request', `The records of ${topic} have no times. Test a field of the payload instead.`);
+    return log.listFrom(offset);
+  }
+
+  recentSchemas(): SchemaInput[] {
+    return [...this.ownSchemas.values()].slice(-TESTED_SCHEMAS_MAX);
+  }
+
+  async schemasOf(name: TopicName): Promise<SchemaInput[]> {
+    const { ownSchemas } = this;
+    const log = name.stream === FILES && this.topics.has(name.topic) && (await this.updated(name));
+    if (!(log instanceof FileLog) || log.schema === undefined) return [];
+    const { source } = log.schema;
+    const schema = ownSchemas.get(source.schema) ?? { id: SCHEMA_ID_MAX - ownSchemas.size, source };
+    ownSchemas.delete(source.schema);
+    ownSchemas.set(source.schema, schema);
+    return [schema];
+  }
+
+  private async updated({ stream, topic }: TopicName): Promise<FileLog | SearchedLog> {
+    const log = (stream === FILES && this.topics.get(topic)) || refuse('not_found', `There is no input ${topic}.`);
+    if (log instanceof FileLog) await log.update();
+    return log;
+  }
+
+  /** Takes the first of the names that is free. Lists of topics hide a name that begins with `__`. */
+  private add(names: readonly string[], log: FileLog | SearchedLog): void {
+    const free = [...names, `${names.at(-1)} (${this.topics.size + 1})`].map((name) =>
+      fitted(name.replace(/^__/, './__')),
+    );
+    this.topics.set(
+      free.find((name) => !this.topics.has(name))!,
+      log,
+    );
+  }
+}
+
+function idsOf(log: FileLog | SearchedLog): readonly number[] {
+  if (!(log instanceof FileLog)) return log.partitions!.toSorted((a, b) => a - b);
+  return log.trouble !== undefined && log.hasRecords ? [0, 1] : [log.segment?.partition_id ?? 0];
+}
+
+/** Keeps the end of a long path. */
+function fitted(name: string): string {
+  const bytes = Buffer.from(name);
+  return bytes.length <= SOURCE_NAME_BYTES_MAX ? name : `…${String(bytes.subarray(16 - SOURCE_NAME_BYTES_MAX))}`;
+}

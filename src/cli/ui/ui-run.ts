@@ -1,0 +1,178 @@
+/**
+ * Runs `winnow ui`: the ordinary service on loopback, with the inputs as its topics, until a signal ends it.
+ *
+ * Standard output has only the URL. Notes and warnings are plain lines on standard error.
+ */
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { addressText, readAddress } from '../../config/broker-url.js';
+import { type Config, readableBrokers } from '../../config/load.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
+import { shellWord } from '../../core/shell-word.js';
+import type { Log } from '../../http/log.js';
+import { type Service, type ServiceOptions, startService } from '../../service.js';
+import { type ConfigArguments, configFileOf, LISTEN } from '../admin/config-options.js';
+import { STANDARD_OUTPUT } from '../command-output.js';
+import { InputList } from '../input/list.js';
+import type { InputOptions } from '../input/open.js';
+import { troubleText } from '../input/trouble.js';
+import type { SchemasArgument } from '../schemas-option.js';
+import { FILES } from './file-log.js';
+import { FileTopics } from './file-topics.js';
+import { openBrowser } from './open-browser.js';
+import { visitCluster, type VisitedCluster } from './ui-cluster.js';
+import { type UiConfig, uiConfigOf } from './ui-config.js';
+
+export interface UiArguments extends InputOptions, SchemasArgument, ConfigArguments {
+  readonly port?: string;
+  readonly open: boolean;
+}
+
+/** The time in which running searches get their last frame. Somebody who pressed Ctrl-C is waiting. */
+const GRACE_MS = 500;
+
+function say(text: string): void {
+  STANDARD_OUTPUT.error(`winnow ui: ${text}`);
+}
+
+function sayLogged(fields: { reason?: unknown; detail?: unknown; fault?: unknown }, message: string): void {
+  if (!message.startsWith('the catalog is new'))
+    say([message, fields.reason ?? fields.detail ?? fields.fault ?? []].flat().join(': '));
+}
+
+const LOG: Log = { debug: () => undefined, info: () => undefined, warn: sayLogged, error: sayLogged };
+
+/** Returns the exit code if the service can't start. Otherwise the process ends with 0 at a signal. */
+export async function runUi(names: readonly string[], options: UiArguments): Promise<number> {
+  const stopping = new AbortController();
+  let service: Service | undefined;
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+    process.on(signal, () => {
+      const closed = stopping.signal.aborted ? undefined : service?.close();
+      stopping.abort();
+      void Promise.resolve(closed).finally(() => process.exit(0));
+    });
+  }
+  try {
+    const secret = randomBytes(24).toString('base64url');
+    const wanted = await uiConfigOf(names, options, secret);
+    const { stores, inputs } =
+      wanted.files.length === 0 ? { ...wanted.config, inputs: undefined } : filesOf(wanted, options, stopping.signal);
+    const cluster = await visitAll(wanted);
+    const config = { ...wanted.config, stores, catalog: catalogOf(wanted.config, cluster) };
+    service = await started(config, cluster, { log: LOG, graceMs: GRACE_MS, inputs });
+    const url = `${service.address}/console/#/${pageOf(wanted, inputs)}secret=${secret}`;
+    STANDARD_OUTPUT.out(url);
+    if (service.kafkaAddress !== undefined) sayOfViews(service.kafkaAddress, config, wanted, options);
+    if (process.stderr.isTTY) say('Press Ctrl-C to stop.');
+    if (options.open) attempt("The browser can't be opened", () => openBrowser(url), say);
+    return 0;
+  } catch (thrown) {
+    stopping.abort();
+    throw thrown;
+  }
+}
+
+function filesOf(
+  { files, config }: UiConfig,
+  options: UiArguments,
+  signal: AbortSignal,
+): Pick<Config, 'stores'> & { inputs: FileTopics } {
+  const list = new InputList(files);
+  for (const input of list.inputs) {
+    if (input.kind !== 'unreadable') continue;
+    if (files.includes(input.name)) refuse('not_found', `${input.name}: ${input.why}`);
+    say(`${input.name}: ${input.why}`);
+  }
+  const folder = attempt(`${tmpdir()} can't be written`, () => mkdtempSync(join(tmpdir(), 'winnow-')))!;
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  const inputs = new FileTopics(list.byTopic(), { folder, options, signal, warn: say }, config.continuation.keys);
+  return { stores: { ...list.stores, [FILES]: { folder } }, inputs };
+}
+
+/** Checks every broker, and returns the listener's. */
+async function visitAll({ config, brokers }: UiConfig): Promise<VisitedCluster | undefined> {
+  const visits = Object.entries(readableBrokers(config)).map(async ([name, settings]) => {
+    const topics = brokers.flatMap(({ broker, topic }) => (broker === name && topic) || []);
+    const visited = await visitCluster(settings, topics);
+    return settings === config.kafka?.broker ? visited : undefined;
+  });
+  return (await Promise.all(visits)).find(Boolean);
+}
+
+/** A view leaves a topic on the broker, so its catalog must outlive the run. Each cluster has its own. */
+function catalogOf({ catalog, kafka }: Config, cluster: VisitedCluster | undefined): Config['catalog'] {
+  if (catalog.file !== '' || catalog.url !== '') return catalog;
+  const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
+  const name = kafka ? `kafka-${encodeURIComponent(cluster?.id || addressText(kafka.broker.addresses[0]!))}` : FILES;
+  const file = join(XDG_STATE_HOME || LOCALAPPDATA || join(homedir(), '.local', 'state'), 'winnow', `${name}.db`);
+  const make = (): string => (mkdirSync(dirname(file), { recursive: true, mode: 0o700 }), file);
+  return {
+    ...catalog,
+    file:
+      attempt(
+        `Views and filters can't be saved without --catalog, because ${dirname(file)} can't be made`,
+        make,
+        say,
+      ) ?? '',
+  };
+}
+
+/** The listener takes its usual ports if all of them are free, and otherwise any. */
+async function started(config: Config, cluster: VisitedCluster | undefined, options: ServiceOptions): Promise<Service> {
+  const { kafka, ...browsing } = config;
+  const start = (chosen: Config): Promise<Service> =>
+    startService(chosen, options).catch((thrown: NodeJS.ErrnoException) =>
+      thrown.syscall === 'listen'
+        ? refuse(
+            'unavailable',
+            `Port ${config.http.port} can't be used: ${troubleText(thrown)}. Give another --port, or none.`,
+          )
+        : Promise.reject(thrown),
+    );
+  if (cluster?.obstacle !== undefined) say(`There are no views, because ${cluster.obstacle}.`);
+  if (kafka === undefined || cluster?.obstacle !== undefined || config.catalog.file + config.catalog.url === '')
+    return start({ ...browsing, brokers: readableBrokers(config) });
+  const listen = readAddress(LISTEN)!;
+  const ports = new Map(Array.from(cluster?.nodes.keys() ?? [], (id) => [id, listen.port + 1 + id]));
+  return start({ ...config, kafka: { ...kafka, listen, ports } }).catch((thrown: unknown) =>
+    thrown instanceof Refusal && thrown.code === 'invalid_request' ? start(config) : Promise.reject(thrown as Error),
+  );
+}
+
+/** Returns the page's path and the start of its query. */
+function pageOf({ brokers }: UiConfig, inputs: FileTopics | undefined): string {
+  const topics = new Set([
+    ...brokers.map(({ broker, topic }) => topic && String(new URLSearchParams({ broker, stream: broker, topic }))),
+    ...(inputs?.all() ?? []).map(({ stream, topic }) => String(new URLSearchParams({ store: FILES, stream, topic }))),
+  ]);
+  const [only] = topics;
+  return topics.size === 1 && only !== undefined ? `search?${only}&` : 'topics?';
+}
+
+function sayOfViews(address: string, { catalog, kafka }: Config, { brokers }: UiConfig, options: UiArguments): void {
+  const file = configFileOf(options);
+  const words = [
+    ...(brokers.length === 0 && file !== undefined ? ['--config', file] : []),
+    ...(brokers.length > 0 ? ['--kafka', brokers[0]!.url] : []),
+    ...['--catalog', catalog.file || catalog.url],
+  ];
+  void kafka;
+  say(`Kafka clients read your views at ${address} while this runs. They are kept in ${catalog.file || 'PostgreSQL'}.`);
+  say(`To serve them for good: winnow serve ${words.map(shellWord).join(' ')}`);
+}
+
+/** Runs a step that the operating system may refuse. By default that ends the command. */
+function attempt<T>(
+  failure: string,
+  step: () => T,
+  tell = (text: string): void => refuse('unavailable', text),
+): T | undefined {
+  try {
+    return step();
+  } catch (thrown) {
+    return void tell(`${failure}: ${troubleText(thrown)}.`);
+  }
+}

@@ -1,0 +1,36 @@
+/** `winnow ui [INPUT…]` opens the console on files, pipes and brokers, without any configuration. */
+import { type Command, Option } from 'commander';
+import { configOption } from '../admin/config-options.js';
+import { guarded, STANDARD_OUTPUT } from '../command-output.js';
+import { prefixOption, segmentOptions } from '../input/segment-argument.js';
+import { schemasOption } from '../schemas-option.js';
+import type { UiArguments } from './ui-run.js';
+
+const EXAMPLES = `
+Examples:
+  winnow ui app.ndjson logs/
+  kubectl logs -f deploy/web | winnow ui
+  winnow ui kafka://localhost:9092 --schema-registry http://localhost:8081
+
+Without an input it shows a pipe on standard input, else the configured stores and brokers,
+else the current folder. The URL holds a secret, which lets anybody on this machine read the inputs.`;
+
+export function register(program: Command): void {
+  const command = program
+    .command('ui')
+    .description('search files, pipes and Kafka topics in your browser, and make views')
+    .argument('[inputs...]', 'what winnow grep takes, or kafka://HOST:PORT for a whole cluster')
+    .option('--port <number>', 'port of the page, on 127.0.0.1; default: a free one')
+    .option('--no-open', "only print the URL, and don't open a browser")
+    .option('--catalog <place>', 'SQLite file or postgres:// URL for views and filters; default: in your state folder')
+    .addOption(configOption())
+    .addOption(
+      new Option('--codec <name>', 'text: each line is a record, whatever it holds').choices(['auto', 'text']),
+    );
+  segmentOptions(prefixOption(schemasOption(command)))
+    .addHelpText('after', EXAMPLES)
+    .action(async (inputs: string[], options: UiArguments) => {
+      const { runUi } = await import('./ui-run.js');
+      process.exitCode = await guarded('ui', STANDARD_OUTPUT, () => runUi(inputs, options));
+    });
+}
