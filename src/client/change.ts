@@ -29,6 +29,8 @@ export interface ChangeOptions {
    * default the client makes a new one for each call.
    */
   readonly operationId?: string;
+  /** Makes the call fail with `conflict` unless the group, view or filter still has this `changed_at`. */
+  readonly ifChangedAt?: number;
 }
 
 /** The settings that go with a filter, such as its codec (docs/contract/scan-protocol.md §1). */
@@ -49,13 +51,13 @@ export function definitionBody({ filter, ...options }: FilterDefinition): object
 /** Sends a change, with retries, and resolves to the changed object. */
 export async function change<R extends Result>(
   connection: Connection,
-  { body, ...ask }: Pick<Ask, 'method' | 'path' | 'headers'> & { readonly body?: object },
-  { operationId = newOperationId() }: ChangeOptions = {},
+  { body, ...ask }: Pick<Ask, 'method' | 'path'> & { readonly body?: object },
+  { operationId = newOperationId(), ifChangedAt }: ChangeOptions = {},
 ): Promise<Warned<R>> {
   const outcome = await connection.askAgain<OutcomeReply>({
     ...ask,
     body: body ?? {},
-    headers: { ...ask.headers, 'idempotency-key': operationId },
+    headers: { 'idempotency-key': operationId, ...(ifChangedAt !== undefined && { 'if-match': `"${ifChangedAt}"` }) },
   });
   const { result, catalog_position: position, warnings } = outcome;
   if (result !== undefined && 'identity' in result) {

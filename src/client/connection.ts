@@ -11,8 +11,7 @@ import { HTTPS_ADVICE, tlsTrouble } from '../core/tls/diagnosis.js';
 import type { LeftOut } from '../wire/page.js';
 import type { ProblemDocument } from '../wire/problem.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
-import { retryAfterMsOf } from './retry-after.js';
-import { SYSTEM_TIMER, type Timer } from './timer.js';
+import { retryAfterMsOf, SYSTEM_TIMER, type Timer } from './timer.js';
 import { wireText } from './wire-text.js';
 
 export interface WinnowOptions {

@@ -34,8 +34,6 @@ export interface ConfigureOptions extends ChangeOptions {
   readonly replace?: boolean;
   /** Also creates the group unless it exists. If the filter is refused, no group is created. */
   readonly create?: boolean;
-  /** Makes the call fail with `conflict` unless this is still the group's `changed_at`. */
-  readonly ifChangedAt?: number;
 }
 
 export class GroupFilter {
@@ -125,17 +123,12 @@ export class GroupFilter {
 
   private async put(
     use: object,
-    { expectedIdentity, replace, create, ifChangedAt, ...options }: ConfigureOptions,
+    { expectedIdentity, replace, create, ...options }: ConfigureOptions,
   ): Promise<GroupObject> {
     const source_generation = create ? this.group.generation : undefined;
     const body = { ...use, expected_identity: expectedIdentity, source_generation };
     const query = [...(replace ? ['replace=true'] : []), ...(create ? ['create=true'] : [])].join('&');
-    const headers = ifChangedAt === undefined ? {} : { 'if-match': `"${ifChangedAt}"` };
-    return change(
-      this.connection,
-      { method: 'PUT', path: await this.path(query && `?${query}`), body, headers },
-      options,
-    );
+    return change(this.connection, { method: 'PUT', path: await this.path(query && `?${query}`), body }, options);
   }
 }
 

@@ -36,7 +36,7 @@ export class ConsumerGroupSetupError extends WinnowError {
 /** Where a group continues: at an offset, a time, or either end of the log. */
 export type ResetTo = 'earliest' | 'latest' | number | Date;
 
-export interface CreateGroupOptions extends ChangeOptions {
+export interface CreateGroupOptions extends Pick<ChangeOptions, 'operationId'> {
   /** The group has this filter from its first moment. */
   readonly filter?: FilterDefinition;
 }

@@ -9,10 +9,7 @@ import type { Connection } from './connection.js';
 /** A filter of the view's own, or a revision of a saved filter. */
 export type ViewFilter = FilterDefinition | { readonly filter_id: number; readonly revision: number };
 
-export interface ChangeViewOptions extends ChangeOptions {
-  /** Makes the call fail with `conflict` unless the view still has this `changed_at`. */
-  readonly ifChangedAt?: number;
-}
+export type ChangeViewOptions = ChangeOptions;
 
 export interface DeleteViewOptions extends ChangeOptions {
   /** Also deletes the view's empty topic, and with it the offsets of the groups that read the view. */
@@ -34,10 +31,9 @@ export class View {
   }
 
   /** Replaces the filter. The new one applies from each consumer's position on. */
-  change(filter: ViewFilter, { ifChangedAt, ...options }: ChangeViewOptions = {}): Promise<Warned<ViewObject>> {
+  change(filter: ViewFilter, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
-    const headers = ifChangedAt === undefined ? {} : { 'if-match': `"${ifChangedAt}"` };
-    return change(this.connection, { method: 'PUT', path, headers, body: bodyOf(filter) }, options);
+    return change(this.connection, { method: 'PUT', path, body: bodyOf(filter) }, options);
   }
 
   /** Returns the view with its filter, problems, faults and groups. */

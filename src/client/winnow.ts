@@ -87,7 +87,11 @@ export class Winnow {
 
   /** Yields the groups that this caller may read, newest first, with their lag and faults. */
   async *groups(
-    only: Partial<Record<'stream' | 'topic' | 'group', string | undefined>> = {},
+    only: Partial<Record<'stream' | 'topic' | 'group', string | undefined>> & {
+      page_size?: number;
+      /** False saves the scans behind `estimated_matches_left` where it can. */
+      estimate?: boolean;
+    } = {},
   ): AsyncGenerator<GroupStatus> {
     let before_id: number | undefined;
     do {

@@ -2,7 +2,7 @@
  * The reply of `GET /v1/groups` (docs/contract/catalog.md §8). A figure that isn't known is absent, never 0.
  */
 import Type from 'typebox';
-import { GroupObjectSchema } from './catalog.js';
+import { GroupObjectSchema, RevisionSchema } from './catalog.js';
 import { FAULT_SCHEMA_MEMBERS, LeftOutSchema, UNVALIDATED_MEMBER } from './page.js';
 import { Uint53 } from './primitives.js';
 
@@ -94,9 +94,28 @@ const MembershipSchema = Type.Object({
   kafka_state: Type.Optional(Type.String({ description: "Kafka's word, such as `Stable` or `Empty`." })),
 });
 
+/** The filter that a group or view runs. */
+export const RUNNING_MEMBERS = {
+  revision: Type.Optional(Type.Object(RevisionSchema.properties, { description: 'Requires `filter:read`.' })),
+  saved_filter: Type.Optional(
+    Type.String({ description: "With `revision`: its filter's name, if it is a saved one." }),
+  ),
+} as const;
+
+const PlaceSchema = Type.Object(
+  {
+    store: Type.Optional(Type.String()),
+    broker: Type.Optional(Type.String()),
+    isolation: Type.Optional(Type.Literal('uncommitted')),
+  },
+  { description: 'The log that was measured. Absent if the offsets are in Kafka, or the log is not known.' },
+);
+
 const GroupStatusSchema = Type.Object({
   ...GroupObjectSchema.properties,
   ...SHARED_MEMBERS,
+  ...RUNNING_MEMBERS,
+  place: Type.Optional(PlaceSchema),
   partitions: Type.Array(PartitionStatusSchema),
   offsets_in_kafka: Type.Optional(
     Type.Literal(true, { description: 'The group reads through the Kafka listener, so its offsets are its commits.' }),

@@ -1,7 +1,7 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
 import Type from 'typebox';
-import { OPERATION_MEMBER, DEFINITION_MEMBERS, RevisionSchema, ViewObjectSchema } from './catalog.js';
-import { ViewFiguresSchema } from './group-status.js';
+import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
+import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
 
@@ -54,11 +54,8 @@ export const ViewStatusSchema = Type.Object(
   {
     ...ViewObjectSchema.properties,
     address: Type.String({ description: 'The `HOST:PORT` at which consumers read the view.' }),
-    revision: Type.Optional(Type.Object(RevisionSchema.properties, { description: 'Requires `filter:read`.' })),
+    ...RUNNING_MEMBERS,
     validate: Type.Optional(words(['all', 'candidates'], 'The value that is in effect. A deleted view has none.')),
-    saved_filter: Type.Optional(
-      Type.String({ description: "With `revision`: its filter's name, if it is a saved one." }),
-    ),
     problems: Type.Array(ViewProblemSchema, { description: 'Empty if the view and its topics are in order.' }),
     ...ViewFiguresSchema.properties,
   },

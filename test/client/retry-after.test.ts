@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { backOffMs } from '../../src/client/connection.js';
 import { ConnectionError } from '../../src/client/errors.js';
-import { retryAfterMsOf } from '../../src/client/retry-after.js';
+import { retryAfterMsOf } from '../../src/client/timer.js';
 
 const CLOCK = { unixMs: () => Date.UTC(2027, 0, 1, 12) };
 

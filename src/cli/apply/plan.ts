@@ -235,7 +235,7 @@ export class Planner {
 
   /** `changedAt` is 0 for an object that must not exist. */
   #send(method: 'PUT' | 'PATCH' | 'DELETE', path: string, changedAt: number, body = {}): Promise<GroupObject> {
-    return change(this.#access.connection, { method, path, body, headers: { 'if-match': `"${changedAt}"` } });
+    return change(this.#access.connection, { method, path, body }, { ifChangedAt: changedAt });
   }
 }
 

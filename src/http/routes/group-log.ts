@@ -68,7 +68,7 @@ export function lagMeasurementOf(
   options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'> & {
     trace?: RequestTrace;
   },
-  more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'checkAccess'>,
+  more: Pick<LagOptions, 'gone' | 'groupMsMax' | 'isEstimating' | 'checkAccess'>,
 ): LagMeasurement {
   const { runner, clock, config, kafka, groupMonitor, metrics } = options;
   const defaultPlace: LagOptions['defaultPlace'] = (stream) =>

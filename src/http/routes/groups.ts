@@ -13,6 +13,7 @@ import type {
   ListQuery,
   Mutation,
   Outcome,
+  Progress,
   Revision,
 } from '../../catalog/catalog.js';
 import { ownerKey } from '../../catalog/filter-use.js';
@@ -73,6 +74,10 @@ export const GROUPS: Resource = {
         stream: { type: 'string', description: 'Only groups of this stream.' },
         topic: { type: 'string', description: 'Only groups of topics with this name.' },
         group: { type: 'string', description: 'Only groups with this name.' },
+        estimate: {
+          type: 'boolean',
+          description: 'If false, skips the scans for `estimated_matches_left` where it can.',
+        },
       },
       reply: { description: 'The groups that the caller may read.', schema: GroupListSchema, example: { groups: [] } },
       handle: (call) => listGroups(call, call.query),
@@ -293,7 +298,10 @@ async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<Prev
 }
 
 /** Returns a page of the groups that the caller may read, with their lag and faults. */
-async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | keyof GroupKey>): Promise<GroupList> {
+async function listGroups(
+  call: Call,
+  query: Query<'page_size' | 'before_id' | 'estimate' | keyof GroupKey>,
+): Promise<GroupList> {
   const { trace, catalog, groupMonitor, clock } = call;
   const { caller, gone, arrivedAtMs } = trace;
   const { progress } = catalog();
@@ -301,6 +309,7 @@ async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | k
   const lags = lagMeasurementOf(call, {
     gone,
     groupMsMax: STATUS_LIST_MS,
+    isEstimating: flagOf('estimate', query.estimate ?? 'true'),
     checkAccess: (scan) => scanAccess(trace, scan),
   });
   await groupMonitor?.saved();
@@ -319,10 +328,23 @@ async function listGroups(call: Call, query: Query<'page_size' | 'before_id' | k
     trace.permit(['source:read'], group);
     const one = await progress.of(group);
     const status = one && (await lags.measure(one));
-    if (status !== undefined) groups.push({ ...status, ...(isOne && (await membersOf(status))) });
+    if (status !== undefined)
+      groups.push({ ...status, ...(await runningOf(call, one)), ...(isOne && (await membersOf(status))) });
     lastId = identity;
   }
   return { groups };
+}
+
+/** Returns the filter that a group or view runs, if the caller may read it. */
+export async function runningOf(
+  { trace: { caller }, catalog }: Call,
+  progress: Progress | undefined,
+): Promise<Pick<GroupStatus, 'revision' | 'saved_filter'>> {
+  if (!progress?.revision || (caller !== undefined && !mayDo(caller, 'filter:read', progress.group))) return {};
+  const { revision } = progress;
+  // A filter that has just been deleted must not fail a whole list.
+  const filter = await ifThere(() => catalog().filter(revision.filter_id));
+  return { revision, ...(filter && ownerKey(filter) === undefined && { saved_filter: filter.name }) };
 }
 
 async function listGroupFilters({ trace, catalog }: Call, query: ListQuery): Promise<wire.GroupFilterList> {

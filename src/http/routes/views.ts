@@ -25,7 +25,7 @@ import { appliedOutcome, applyChange, change, firstOutcome, ifThere, whoOf } fro
 import { PAST_VIEW, VIEW, VIEW_STATUS } from './catalog-examples.js';
 import { flagOf, listQueryOf, operationIdOf } from './catalog-request.js';
 import { lagMeasurementOf } from './group-log.js';
-import { filterUseOf, visibleEntry } from './groups.js';
+import { filterUseOf, runningOf, visibleEntry } from './groups.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { SATELLITES } from './openapi-examples.js';
 import { withWarnings } from './warnings.js';
@@ -252,17 +252,14 @@ async function statusesOf(
   const measured = async (view: ViewObject) => {
     const progress = await call.catalog().progress.of(viewKey(view.stream, view.name));
     const runs = progress?.revision && inView(progress.revision);
-    const revision = may(call, 'filter:read', view) && progress?.revision;
-    const filter = revision && (await call.catalog().filter(revision.filter_id));
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);
     return {
       ...view,
       address: address(),
-      ...(revision && { revision }),
+      ...(await runningOf(call, progress)),
       ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
-      ...(filter && !filter.owner_view && { saved_filter: filter.name }),
       ...figures,
       groups: figures.groups.map((reader, at) => ({ ...reader, ...members[at] })),
     };

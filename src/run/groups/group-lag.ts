@@ -34,6 +34,8 @@ export interface LagOptions {
   readonly gone: AbortSignal;
   /** The time for one group. Partitions that aren't reached by then get a problem. */
   readonly groupMsMax: number;
+  /** If false, records are sampled only where nothing else can vouch for a stored offset. */
+  readonly isEstimating?: boolean;
   /** The cluster behind this replica's Kafka listener, and the stream of its groups. */
   readonly kafka: { readonly cluster: Cluster; readonly stream: string } | undefined;
   readonly tallies: GroupTallies | undefined;
@@ -49,6 +51,7 @@ export interface LagOptions {
 /** The partitions of a group's topic, and how to measure one. */
 interface Measurable {
   readonly ids: Iterable<number>;
+  readonly place?: LogPlace;
   figuresOf(id: number): Figures | Promise<Figures>;
 }
 
@@ -90,6 +93,7 @@ export class LagMeasurement {
     return this.#completed(progress, {
       ...progress.group,
       ...('ids' in topic ? totalsOf(partitions) : topic),
+      ...('place' in topic && { place: topic.place }),
       ...(isInKafka ? { offsets_in_kafka: true as const } : {}),
       ...faultMembers(worstFault(progress)),
       partitions,
@@ -150,7 +154,7 @@ export class LagMeasurement {
   }
 
   async #inLog(progress: Progress): Promise<Measurable> {
-    const { clock, groupMsMax, defaultPlace, checkAccess } = this.#options;
+    const { clock, groupMsMax, defaultPlace, checkAccess, isEstimating = true } = this.#options;
     const endsAtMs = clock.nowMs() + groupMsMax;
     const { stream, topic, group } = progress.group;
     const place = typeof progress.place === 'object' ? progress.place : defaultPlace(stream);
@@ -171,6 +175,7 @@ export class LagMeasurement {
         figures.lag = Math.max(end - left.start, 0);
         if (log !== undefined && stored !== null) checkStoredOffset(log, stored, group, '');
         if (log !== undefined && left.start === end) return { ...figures, estimated_matches_left: 0 };
+        if (!isEstimating && (stored === null || (log !== undefined && done <= end))) return figures;
         if (clock.nowMs() > endsAtMs) refuse('unavailable', 'The matches that are left were not estimated in time.');
         return { ...figures, ...(await this.#sample(request, entryOf(progress, stored), left)) };
       } catch (thrown) {
@@ -180,7 +185,7 @@ export class LagMeasurement {
         return { ...figures, problem };
       }
     };
-    return { ids, figuresOf };
+    return { ids, place, figuresOf };
   }
 
   /** A broker tells the ranges of all partitions at once. */
