@@ -56,6 +56,8 @@ export class SearchIncompleteError extends WinnowError {
 export class Search implements AsyncIterable<SearchRecord> {
   /** About the filter. They are there before the first record. */
   warnings: readonly Warning[] = [];
+  /** Each with its range. They are there before the first record. */
+  partitions: SearchSummary['partitions'] = [];
   /** The latest. Its continuation loses nothing, but repeats the records that came after it. */
   progress: SearchProgress | undefined;
   /** Set when the last reply has ended, also if the loop then throws. */
@@ -118,8 +120,10 @@ export class Search implements AsyncIterable<SearchRecord> {
     const exchange = await this.connection.retried(() => this.connection.open(ask, 'application/x-ndjson'), signal);
     for await (const frame of framesOf<SearchFrame>(exchange)) {
       if (frame.frame === 'record') yield frame;
-      else if (frame.frame === 'begin') this.warnings = frame.warnings ?? this.warnings;
-      else if (frame.frame === 'problem') {
+      else if (frame.frame === 'begin') {
+        this.warnings = frame.warnings ?? this.warnings;
+        this.partitions = frame.partitions;
+      } else if (frame.frame === 'problem') {
         if (onProblem !== undefined) onProblem(frame);
         else if (follow === true) throw errorOf(frame);
         else this.unheard ??= frame;
