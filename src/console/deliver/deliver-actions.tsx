@@ -1,8 +1,133 @@
 /** The buttons that take a search's filter further: to a view, to a group, or into the saved filters. */
 import type { VNode } from 'preact';
-import type { FilterDefinition } from '../../client/client.js';
-import type { Place } from '../parts/place.js';
+import { useId, useState } from 'preact/hooks';
+import type { FilterDefinition, Warned } from '../../client/client.js';
+import { hrefOf } from '../parts/address.js';
+import { Dialog } from '../parts/dialog.js';
+import { paramsOf, type Place } from '../parts/place.js';
+import { type Session, useSession } from '../parts/session.js';
+import { listOf, useLoad } from '../parts/use-load.js';
+import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
+import { ChangeFilterDialog } from './change-filter.js';
+import { ConsumerLines } from './consumer-lines.js';
+import { suggestedName } from './definition.js';
+import { TextChange } from './revisions.js';
+import { Notes, Outlook, readPreview } from './sample.js';
+import { readPresent, setFilter, type Target, targetHref, targetText } from './target.js';
 
-export function DeliverActions({ place }: { place: Place; filter: FilterDefinition }): VNode {
-  return <p>{place.topic}</p>;
+const KINDS = {
+  view: { title: 'Make a view', label: 'Make the view', about: 'Kafka clients read a view like a topic of this name.' },
+  group: { title: 'Give to a group', label: 'Give the filter', about: 'A new group, or one that reads this topic.' },
+  saved: { title: 'Save filter', label: 'Save', about: 'Everyone can find it under Saved filters.' },
+} as const;
+type Kind = keyof typeof KINDS;
+
+interface Props {
+  readonly place: Place;
+  readonly filter: FilterDefinition;
+}
+
+export function DeliverActions({ place, filter }: Props): VNode {
+  const session = useSession();
+  const [open, setOpen] = useState<Props & { kind: Kind }>();
+  const kinds = (['saved', 'group', 'view'] as const).filter((kind) => isOffered(session, kind, place));
+  return (
+    <>
+      {kinds.map((kind) => (
+        <button
+          type="button"
+          class={kind === 'view' && !whyNoView(session, place) ? 'primary' : undefined}
+          onClick={() => setOpen({ kind, place, filter })}
+        >
+          {KINDS[kind].title}
+        </button>
+      ))}
+      {open && <DeliverDialog {...open} onClose={() => setOpen(undefined)} />}
+    </>
+  );
+}
+
+/** A grant can be for one name, so this asks whether the caller may use any of the names in its grants, or a new one. */
+function isOffered(session: Session, kind: Kind, place: Place): boolean {
+  const { grants } = session.me.info;
+  if (kind === 'view' && grants === undefined) return true;
+  const names = grants?.permissions.flatMap((text) => text.split('/').slice(1).map(decodeURIComponent)) ?? [];
+  return ['new', ...names].some((name) => mayUse(session, kind, place, name)) && !(kind === 'view' && whyNoView(session, place));
+}
+
+function mayUse({ me }: Session, kind: Kind, { stream, topic }: Place, name: string): boolean {
+  if (kind === 'saved') return me.may('filter:write');
+  return (kind === 'view' ? me.onView(name, topic) : me.onGroup({ stream, topic, group: name })).change;
+}
+
+function whyNoView({ me }: Session, { kind, name }: Place): string | undefined {
+  const { kafka, has_catalog } = me.info;
+  if (kafka === undefined || !has_catalog)
+    return 'Views need a Kafka broker, the listener and a catalog. Start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
+  if (kind === 'broker' && name === kafka.stream) return undefined;
+  return `A view needs a topic on the listener's broker. Choose one from the source ${kafka.stream}.`;
+}
+
+function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kind: Kind; onClose: () => void }): VNode {
+  const session = useSession();
+  const { winnow } = session;
+  const { stream, topic } = place;
+  const { title, label, about } = KINDS[kind];
+  const [name, setName] = useState(suggestedName(searched, topic));
+  const [filter, setFilterOptions] = useState(searched);
+  const [next, setNext] = useState<VNode>();
+  const listId = useId();
+  const preview = useLoad(() => readPreview(session, place, filter), [filter]);
+  const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
+  const obstacle = kind === 'view' ? whyNoView(session, place) : undefined;
+  if (obstacle) return <Dialog title={title} onClose={onClose} children={<p>{obstacle}</p>} />;
+  if (next) return next;
+
+  const target: Target = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
+  const finish = (href: string, what: string, { warnings = [] }: Warned<object>, note?: string): void =>
+    setNext(
+      <Dialog title={`The ${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
+        <Notes texts={[note, ...warnings.map(({ hint }) => hint)]} />
+        {kind !== 'saved' && <ConsumerLines target={target} place={place} />}
+        <a href={href}>Open the {what}</a>
+      </Dialog>,
+    );
+  const save = async (): Promise<void> => {
+    const done = (id: number, reply: Warned<object>): void =>
+      finish(hrefOf('filter', { id: String(id), ...paramsOf(place) }), `saved filter ${name}`, reply);
+    const saved = await findSaved(winnow, name);
+    if (saved === undefined) return winnow.filters.register({ ...filter, name }).then((made) => done(made.id, made));
+    setNext(<ReviseDialog {...{ ...saved, place, onClose }} proposed={filter} onDone={() => done(saved.filter.id, {})} />);
+  };
+  const give = async (): Promise<void> => {
+    const done = (reply: Warned<object> = {}, note?: string): void =>
+      finish(targetHref(target), targetText(target), reply, note);
+    const present = await readPresent(winnow, target);
+    if (present && !present.isDeleted) {
+      if (present.topic !== topic) throw new Error(`The view ${name} filters ${present.topic}. Choose another name.`);
+      return setNext(<ChangeFilterDialog {...{ target, place, onClose }} proposed={filter} onChanged={done} />);
+    }
+    const made = kind === 'view' ? winnow.view(name).create(topic, filter) : setFilter(winnow, target, filter, 0);
+    done(await made, present && 'A deleted view had this name. Its groups go on from their offsets.');
+  };
+  const isAllowed = mayUse(session, kind, place, name);
+  const isKafka = kind === 'group' && !whyNoView(session, place);
+  const action = { label, run: kind === 'saved' ? save : give, isDisabled: !isAllowed || name === '' };
+  return (
+    <Dialog title={title} isWide onClose={onClose} action={action}>
+      <TextChange before={undefined} after={searched} />
+      <label class="labelled">
+        Name
+        <input value={name} list={listId} autofocus spellcheck={false} onInput={(event) => setName(event.currentTarget.value)} />
+      </label>
+      <datalist id={listId} children={groups.value?.map(({ group }) => <option value={group} />)} />
+      <p class="muted">
+        {isKafka ? "For Kafka consumers, this is their group.id. Readers without a group, such as kcat -C, then wait on this topic." : about} If the name
+        is in use, you first see what would change.
+      </p>
+      <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
+      <Outlook filter={filter} preview={preview} onPolicy={(fault_policy) => setFilterOptions({ ...filter, fault_policy })} />
+      <p class="muted">The search's time range is not part of the filter.</p>
+    </Dialog>
+  );
 }

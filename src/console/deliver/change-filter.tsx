@@ -1,0 +1,122 @@
+/** Changes a filter. The button works only once the page shows what the text, as it now stands, would change. */
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { type FilterDefinition, type ViewFilter, WinnowError } from '../../client/client.js';
+import { FilterEditor } from '../editor/filter-editor.js';
+import { Dialog } from '../parts/dialog.js';
+import type { Place } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Loaded, Problem } from '../parts/states.js';
+import { useLoad } from '../parts/use-load.js';
+import { definitionOf, optionsText, readRevision, textOf } from './definition.js';
+import { readDiff, ShownDiff } from './filter-diff.js';
+import { TextChange } from './revisions.js';
+import { Notes, Outlook, rangeOf, readPreview } from './sample.js';
+import { findPlace, readPresent, setFilter, type Target, targetText } from './target.js';
+
+/** Longer than the time between two keys, so that typing takes no samples. */
+const TYPING_MS = 300;
+
+export interface ChangeFilterProps {
+  readonly target: Target;
+  /** The options that it doesn't set stay as they are. A saved revision can't be edited. */
+  readonly proposed?: ViewFilter | undefined;
+  /** By default the dialog looks for the topic. */
+  readonly place?: Place | undefined;
+  readonly onChanged: () => void;
+  readonly onClose: () => void;
+}
+
+export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose }: ChangeFilterProps): VNode {
+  const session = useSession();
+  const { winnow } = session;
+  const saved = proposed && 'filter_id' in proposed ? proposed : undefined;
+  const name = targetText(target);
+  const load = useLoad(async () => {
+    const present = await readPresent(winnow, target);
+    if (present === undefined || present.isDeleted) throw new Error(`There is no ${name}.`);
+    const revision = saved && (await readRevision(winnow, saved.filter_id, saved.revision));
+    // Without a place, the dialog says that it has no sample.
+    const found = place ?? (await findPlace(session, present.stream, present.topic).catch(() => undefined));
+    return { present, revision, found };
+  }, []);
+  const frame = { title: `Change the filter of the ${name}`, onClose };
+  if (load.value === undefined) return <Dialog {...frame} isWide children={<Loaded load={load}>{() => null}</Loaded>} />;
+
+  const { present, revision, found } = load.value;
+  const before = present.revision && definitionOf(present.revision);
+  const given = proposed && 'filter' in proposed ? proposed : (before ?? { dialect: 'cel', filter: '' });
+  const start = revision ? definitionOf(revision) : { ...(before?.dialect === given.dialect && before), ...given };
+  const apply = async (filter: FilterDefinition): Promise<void> => {
+    await setFilter(winnow, target, saved ?? filter, present.changedAt).catch(async (thrown: unknown) => {
+      const isConflict = thrown instanceof WinnowError && thrown.code === 'conflict';
+      if (!isConflict || (await readPresent(winnow, target))?.changedAt === present.changedAt) throw thrown;
+      load.reload();
+      throw new Error(`Someone else has changed the ${name}, so your filter wasn't applied. Check the comparison again.`);
+    });
+    onChanged();
+  };
+  const notes = [
+    !saved && present.savedAs && `The ${name} will no longer run the saved filter ${present.savedAs}.`,
+    present.revision?.enabled === false && 'Its present revision is paused. The change ends that pause.',
+    revision?.enabled === false && 'The new revision is paused, so consumers get nothing until it is resumed.',
+  ];
+  return (
+    <ReviewDialog {...frame} label="Change the filter" place={found} {...{ before, start, apply }} isFixed={!!saved}>
+      <Notes texts={notes} />
+      <p>
+        The new filter applies from each consumer's position on. Nothing is read again.
+        {target.kind === 'group' && ' Consumers that use the TypeScript client stop until they rejoin or restart.'}
+      </p>
+    </ReviewDialog>
+  );
+}
+
+export interface ReviewProps {
+  readonly title: string;
+  readonly label: string;
+  readonly place: Place | undefined;
+  readonly before: FilterDefinition | undefined;
+  readonly start: FilterDefinition;
+  readonly isFixed?: boolean;
+  readonly apply: (filter: FilterDefinition) => Promise<void>;
+  readonly onClose: () => void;
+  /** States the effect. */
+  readonly children: ComponentChildren;
+}
+
+export function ReviewDialog({ place, before, start, isFixed, label, apply, children, ...frame }: ReviewProps): VNode {
+  const session = useSession();
+  const [after, setAfter] = useState(start);
+  const text = textOf(after);
+  const isSame = !isFixed && before !== undefined && textOf(before) === text && optionsText(before) === optionsText(after);
+  const isReady = !isSame && text.trim() !== '';
+  const inputs = [after, JSON.stringify(before)];
+  const check = useLoad(async (signal) => {
+    await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
+    return isReady && !signal.aborted && session.winnow.filters.validate(after);
+  }, inputs);
+  const onceValid = <T,>(read: () => Promise<T>): Promise<T> => (check.value ? read() : new Promise(() => {}));
+  const diff = useLoad(() => onceValid(() => readDiff(session, { place, before, after })), [check.value]);
+  const preview = useLoad(() => onceValid(() => readPreview(session, place, after)), [check.value]);
+  const sample = useLoad(async () => session.winnow.fields(rangeOf(session, place)), []);
+  const isBlind = diff.error !== undefined || diff.value?.examined === 0;
+  const isDisabled = !(diff.value ?? diff.error) || !(preview.value ?? preview.error);
+  const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run: () => apply(after) };
+  const editor = { text, place, fields: sample.value?.fields, isPlainText: after.dialect !== 'cel' };
+  return (
+    <Dialog {...frame} isWide action={action}>
+      {!isFixed && <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />}
+      {text !== '' && <TextChange before={before} after={after} />}
+      <Outlook
+        filter={after}
+        preview={check.value && !diff.error ? preview : undefined}
+        onPolicy={isFixed ? undefined : (fault_policy) => setAfter({ ...after, fault_policy })}
+      />
+      {!isReady && <p class="muted">Edit the filter to see which records would come and go.</p>}
+      {check.error && <Problem error={check.error} />}
+      {isReady && !check.error && <ShownDiff {...{ place, before, after, diff }} />}
+      {children}
+    </Dialog>
+  );
+}

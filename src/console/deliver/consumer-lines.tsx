@@ -1,0 +1,56 @@
+/** The lines that a consumer of a view or a group needs, for each kind of client that can read it. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { Snippet } from '../parts/copy.js';
+import type { Place } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Loaded } from '../parts/states.js';
+import { useLoad } from '../parts/use-load.js';
+import { clientLines, kcatLine, propertyLines } from './lines.js';
+import { groupOf, type Target, targetHref } from './target.js';
+
+type Choice = readonly [name: string, lines: string, note: string];
+
+const ONLY_WINNOW = "List only this address: a consumer that reaches the broker doesn't get the filter.";
+const TLS = ' A private certificate authority, a client certificate or SASL needs its usual settings too.';
+
+export function ConsumerLines({ target, place }: { target: Target; place?: Place | undefined }): VNode {
+  const { winnow, me, address } = useSession();
+  const [chosen, setChosen] = useState<string>();
+  const own = target.kind === 'group' ? target : undefined;
+  const load = useLoad(
+    async () => (own ? (await groupOf(winnow, own).info()).identity.source_generation : ''),
+    [targetHref(target)],
+  );
+  if (load.value === undefined) return <Loaded load={load}>{() => null}</Loaded>;
+
+  const { kafka } = me.info;
+  const choices: Choice[] = [];
+  if (kafka?.address !== undefined && (!own || (own.stream === kafka.stream && place?.kind !== 'store'))) {
+    const topic = target.kind === 'view' ? target.name : target.topic;
+    const reading = { address: kafka.address, tls: kafka.tls, topic, group: own?.group };
+    const more = kafka.tls ? TLS : '';
+    const effect = own ? 'It joins the group, so it takes records from the other members.' : 'It moves no offset.';
+    choices.push(['Kafka properties', propertyLines(reading), ONLY_WINNOW + more]);
+    choices.push(['kcat', kcatLine(reading), effect + more]);
+  }
+  if (own && place) {
+    const reading = { address, needsKey: me.info.grants !== undefined, place, group: own.group, generation: load.value };
+    choices.push(['TypeScript', clientLines(reading), "This client keeps the group's offsets in Winnow's catalog."]);
+  }
+  const shown = choices.find(([name]) => name === chosen) ?? choices[0];
+  if (!shown) return <p class="muted">The lines for a consumer are unavailable, because its source isn't known.</p>;
+  return (
+    <section class="stack consumer-lines" aria-label="Lines for a consumer">
+      <div class="row">
+        {choices.map(([name]) => (
+          <button type="button" class="quiet" aria-pressed={name === shown[0]} onClick={() => setChosen(name)}>
+            {name}
+          </button>
+        ))}
+      </div>
+      <Snippet text={shown[1]} />
+      <p class="muted">{shown[2]}</p>
+    </section>
+  );
+}

@@ -1,0 +1,63 @@
+/** A filter's text and options: taken from a revision, written out, and compared. */
+import type { FilterDefinition, Revision, Winnow } from '../../client/client.js';
+import type { Session } from '../parts/session.js';
+
+export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' };
+
+export function definitionOf({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
+  return { ...beside, dialect, filter };
+}
+
+export async function readRevision(winnow: Winnow, filterId: number, revision: number): Promise<Revision> {
+  const [found] = await winnow.filters.revisions(filterId, { before_id: revision + 1, page_size: 1 });
+  if (found?.revision !== revision) throw new Error(`Filter ${filterId} has no revision ${revision}.`);
+  return found;
+}
+
+export function textOf({ filter }: FilterDefinition): string {
+  return typeof filter === 'string' ? filter : JSON.stringify(filter);
+}
+
+/** Such as `codec: avro, fault_policy: drop`. */
+export function optionsText({ filter: _text, schemas: _schemas, dialect, ...options }: FilterDefinition): string {
+  const given = Object.entries({ dialect: dialect === 'cel' ? undefined : dialect, ...options });
+  return given
+    .flatMap(([name, value]) => (value === undefined ? [] : `${name}: ${String(value)}`))
+    .toSorted()
+    .join(', ');
+}
+
+/** Returns undefined for a language that has the policy inside the filter. */
+export function policyOf({ capabilities }: Session, { dialect, fault_policy }: FilterDefinition): string | undefined {
+  const details = capabilities.dialect_details.find(({ name }) => name === dialect);
+  return details?.beside.includes('fault_policy') ? (fault_policy ?? (dialect === 'net' ? 'drop' : 'stop')) : undefined;
+}
+
+/** A sample would end at the first record that stops the filter. This one counts such records, and reads on. */
+export function forSample(session: Session, filter: FilterDefinition = EVERY_RECORD): FilterDefinition {
+  return policyOf(session, filter) === 'stop' ? { ...filter, fault_policy: 'drop' } : filter;
+}
+
+/** Splits `text` into the words that it starts with like `other`, the rest, and the words that both end with. */
+export function differingPart(text: string, other: string): [start: string, own: string, end: string] {
+  const [own, others] = [wordsOf(text), wordsOf(other)];
+  const most = Math.min(own.length, others.length);
+  let [start, end] = [0, 0];
+  while (start < most && own[start] === others[start]) start++;
+  while (start + end < most && own.at(-1 - end) === others.at(-1 - end)) end++;
+  const last = own.length - end;
+  return [own.slice(0, start).join(''), own.slice(start, last).join(''), own.slice(last).join('')];
+}
+
+function wordsOf(text: string): string[] {
+  return text.match(/[\p{L}\p{N}_]+|[=!<>&|]+|./gsu) ?? [];
+}
+
+/**
+ * Returns a name that a view, a group and a saved filter can have, such as `eu-orders`. The topic comes last, because a
+ * consumer of the pattern `orders.*` would otherwise read the view too.
+ */
+export function suggestedName(filter: FilterDefinition, topic: string): string {
+  const word = filter.dialect === 'cel' ? /(?:==|in) *\[?["']([A-Za-z0-9][\w-]{0,29})/.exec(textOf(filter))?.[1] : undefined;
+  return `${word?.toLowerCase() ?? 'filtered'}-${topic.replace(/[^\w.-]+/g, '-').slice(0, 90)}`;
+}

@@ -1,0 +1,96 @@
+/** Shows which of a topic's newest records would come and go if one filter took the place of another. */
+import type { VNode } from 'preact';
+import type { FilterDefinition, SavedFilters } from '../../client/client.js';
+import { hrefOf } from '../parts/address.js';
+import { bytesText, counted, countText } from '../parts/format.js';
+import { membersOf, paramsOf, type Place } from '../parts/place.js';
+import { type Session, useSession } from '../parts/session.js';
+import { listOf, type Load, useLoad } from '../parts/use-load.js';
+import { EVERY_RECORD, forSample, textOf } from './definition.js';
+import { gapsOf, Notes, rangeOf, sampleText } from './sample.js';
+
+type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
+
+/** Each example takes a search, and a dialog has room for few. */
+const EXAMPLES_SHOWN = 3;
+const EXAMPLE_BYTES = 400;
+
+/** A filter that is undefined delivers every record. */
+export interface FilterDiffProps {
+  readonly place: Place | undefined;
+  readonly before: FilterDefinition | undefined;
+  readonly after: FilterDefinition | undefined;
+}
+
+export async function readDiff(session: Session, { place, before, after }: FilterDiffProps): Promise<Diff> {
+  return session.winnow.filters.diff(forSample(session, before), forSample(session, after), rangeOf(session, place));
+}
+
+export function FilterDiff(props: FilterDiffProps): VNode {
+  const session = useSession();
+  return <ShownDiff {...props} diff={useLoad(() => readDiff(session, props), [JSON.stringify(props)])} />;
+}
+
+export function ShownDiff({ place, before, after, diff }: FilterDiffProps & { diff: Load<Diff> }): VNode {
+  if (diff.error) return <Notes texts={[`It is unknown which records would come and go. ${diff.error.message}`]} />;
+  if (!diff.value || !place) return <p class="muted">Comparing the newest records…</p>;
+  const { examined, only_a, only_b, both, neither } = diff.value;
+  const gaps = gapsOf(diff.value);
+  if (examined === 0) return <Notes texts={['The sample has no record to compare the filters on.', ...gaps]} />;
+  return (
+    <section class="stack" aria-label="Records that would come and go">
+      <p>
+        Of {sampleText(diff.value)} in {place.topic}, {countText(both.count)} would still be delivered and{' '}
+        {countText(neither.count)} still not.
+      </p>
+      <Notes texts={gaps} />
+      <Side verb="come" part={only_b} place={place} filter={after} />
+      <Side verb="go" part={only_a} place={place} filter={before} />
+    </section>
+  );
+}
+
+interface SideProps {
+  readonly verb: 'come' | 'go';
+  readonly part: Diff['both'];
+  readonly place: Place;
+  /** The one that delivers these records. */
+  readonly filter: FilterDefinition | undefined;
+}
+
+function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
+  const { winnow } = useSession();
+  const examples = (part.example_places ?? []).slice(0, EXAMPLES_SHOWN);
+  const texts = useLoad(
+    async (signal) => {
+      const { codec, schema_refs } = filter;
+      const all = { ...EVERY_RECORD, ...(codec && { codec }), ...(schema_refs && { schema_refs }) };
+      const found: string[] = [];
+      for (const { partition = 0, offset } of examples) {
+        const range = { ...membersOf(place), partitions: [partition], offsets: { start: offset, end: offset + 1 } };
+        const [one] = await listOf(winnow.search({ ...range, filter: all, max_value_bytes: EXAMPLE_BYTES, signal }));
+        found.push(one?.payload_json ?? one?.cut?.['payload_json'] ?? 'Open the record to see it.');
+      }
+      return found;
+    },
+    [part],
+  );
+  const search = { ...paramsOf(place), filter: filter.dialect === 'cel' ? textOf(filter) : undefined };
+  return (
+    <div class={`diff-side ${part.count > 0 ? verb : ''}`}>
+      <h3>
+        {counted(part.count, 'record')} would {verb} {part.count > 0 && <span class="muted">{bytesText(part.bytes)}</span>}
+      </h3>
+      {examples.map(({ partition = 0, offset }, index) => (
+        <p class="mono">
+          <a href={hrefOf('search', { ...search, record: `${partition}:${offset}` })} target="_blank" rel="opener">
+            {partition}:{offset}
+          </a>
+          <span class="cut" title={texts.value?.[index]}>
+            {texts.value?.[index] ?? texts.error?.message ?? '…'}
+          </span>
+        </p>
+      ))}
+    </div>
+  );
+}

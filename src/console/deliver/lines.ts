@@ -1,0 +1,50 @@
+/** Writes what a consumer needs to read a view or a group, with names quoted for each language. */
+import type { Place } from '../parts/place.js';
+
+export interface KafkaReading {
+  readonly address: string;
+  readonly tls: boolean;
+  readonly topic: string;
+  /** Undefined for a view, which any group can read. */
+  readonly group: string | undefined;
+}
+
+export function propertyLines({ address, tls, topic, group }: KafkaReading): string {
+  // The listener tells the group of a fetch by its client id, and most libraries have the same one in every program.
+  const ids = group === undefined ? ['group.id=my-app'] : ['group.id', 'client.id'].map((key) => property(key, group));
+  const first = [`# Subscribe to the topic ${topic}`, `bootstrap.servers=${address}`];
+  return [...first, ...(tls ? ['security.protocol=SSL'] : []), ...ids, 'auto.offset.reset=earliest'].join('\n');
+}
+
+export function kcatLine({ address, tls, topic, group }: KafkaReading): string {
+  const member = ['-X', `client.id=kcat-${group}`, '-X', 'auto.offset.reset=earliest'];
+  const reads = group === undefined ? ['-C', '-t'] : ['-G', group, ...member, ...(topic.startsWith('-') ? ['--'] : [])];
+  const words = ['kcat', '-b', address, ...(tls ? ['-X', 'security.protocol=SSL'] : []), ...reads, topic];
+  return words.map((word) => (/^[\w.:=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)).join(' ');
+}
+
+export interface ClientReading {
+  readonly address: string;
+  readonly needsKey: boolean;
+  readonly place: Place;
+  readonly group: string;
+  readonly generation: string;
+}
+
+export function clientLines({ address, needsKey, place, group, generation }: ClientReading): string {
+  const quoted = JSON.stringify;
+  const source = `${place.kind}: ${quoted(place.name)}${generation && `, generation: ${quoted(generation)}`}`;
+  return `import { Winnow } from "winnow/client";
+
+const winnow = new Winnow({ address: ${quoted(address)}${needsKey ? ', token: process.env.WINNOW_TOKEN' : ''} });
+const topic = winnow.stream(${quoted(place.stream)}).topic(${quoted(place.topic)}, { ${source} });
+for await (const record of topic.consumerGroup(${quoted(group)}).consumer()) {
+  console.log(record.offset, new TextDecoder().decode(record.payload));
+}`;
+}
+
+/** Java reads such a file as Latin-1, takes a backslash as an escape, and drops the spaces in front of a value. */
+function property(key: string, value: string): string {
+  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return `${key}=${value.replace(/^ |[^ -~]|\\/g, escape)}`;
+}

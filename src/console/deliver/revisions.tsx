@@ -1,0 +1,103 @@
+/** The revisions of a filter, each with what it changed. */
+import './deliver.css';
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { FilterDefinition, Revision } from '../../client/client.js';
+import { Dialog } from '../parts/dialog.js';
+import { agoText, timeText } from '../parts/format.js';
+import type { Place } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Loaded } from '../parts/states.js';
+import { useLoad } from '../parts/use-load.js';
+import { definitionOf, differingPart, optionsText, textOf } from './definition.js';
+import { FilterDiff } from './filter-diff.js';
+
+const PAGE = 10;
+
+export interface RevisionsProps {
+  readonly filterId: number;
+  readonly running?: number | undefined;
+  /** With it, a revision can be compared with the one before on records. */
+  readonly place?: Place | undefined;
+  /** More buttons for a revision. */
+  readonly actions?: (revision: Revision) => ComponentChildren;
+}
+
+export function Revisions(props: RevisionsProps): VNode {
+  return (
+    <ol class="revisions" aria-label="Revisions">
+      <RevisionPage {...props} below={undefined} />
+    </ol>
+  );
+}
+
+function RevisionPage({ below, ...props }: RevisionsProps & { below: number | undefined }): VNode {
+  const { filterId, running, place, actions } = props;
+  const { winnow } = useSession();
+  const [hasOlder, setOlder] = useState(false);
+  const [compared, setCompared] = useState<{ before: FilterDefinition; after: FilterDefinition }>();
+  // One more than it shows, because the last is compared with the one before it.
+  const page = { page_size: PAGE + 1, ...(below !== undefined && { before_id: below }) };
+  const load = useLoad(() => winnow.filters.revisions(filterId, page), [filterId, running, below]);
+  const item = (revision: Revision, older: Revision | undefined): VNode => {
+    const [before, after] = [older && definitionOf(older), definitionOf(revision)];
+    return (
+      <li aria-label={`Revision ${revision.revision}`}>
+        <div class="row">
+          <b>Revision {revision.revision}</b>
+          {revision.revision === running && <span class="badge good">in use</span>}
+          {!revision.enabled && <span class="badge warn">paused</span>}
+          <span class="muted grow" title={timeText(revision.created_at_micros)}>
+            {agoText(revision.created_at_micros)}
+          </span>
+          {place && before && (
+            <button class="quiet" onClick={() => setCompared({ before, after })}>
+              Compare on records
+            </button>
+          )}
+          {actions?.(revision)}
+        </div>
+        <TextChange before={before} after={after} />
+      </li>
+    );
+  };
+  const last = load.value?.[PAGE];
+  return (
+    <>
+      {load.value?.slice(0, PAGE).map((revision, index) => item(revision, load.value![index + 1]))}
+      {last && hasOlder && <RevisionPage {...props} below={last.revision + 1} />}
+      <li class="rest">
+        <Loaded load={load}>
+          {() => last && !hasOlder && <button onClick={() => setOlder(true)}>Show older revisions</button>}
+        </Loaded>
+        {compared && (
+          <Dialog title="What the revision changes" isWide onClose={() => setCompared(undefined)}>
+            <TextChange {...compared} />
+            <FilterDiff place={place} {...compared} />
+          </Dialog>
+        )}
+      </li>
+    </>
+  );
+}
+
+/** Shows a filter's text and options, and marks how they differ from `before`. */
+export function TextChange({ before, after }: { before: FilterDefinition | undefined; after: FilterDefinition }): VNode {
+  const lines = [textOf, optionsText].map((write) => {
+    const [old, now] = [write(before ?? after), write(after)];
+    if (old === now) return now && <pre>{now}</pre>;
+    return [old && <Marked Tag="del" text={old} other={now} />, now && <Marked Tag="ins" text={now} other={old} />];
+  });
+  return <div class="text-change">{lines}</div>;
+}
+
+function Marked({ Tag, text, other }: { Tag: 'del' | 'ins'; text: string; other: string }): VNode {
+  const [start, own, end] = differingPart(text, other);
+  return (
+    <pre class={Tag}>
+      {start}
+      <Tag>{own}</Tag>
+      {end}
+    </pre>
+  );
+}

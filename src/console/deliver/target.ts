@@ -1,0 +1,81 @@
+/** A view or a group that gets a filter: where its records are, and what it runs now. */
+import {
+  type ConsumerGroup,
+  type Revision,
+  type ViewFilter,
+  type Warned,
+  type Winnow,
+  WinnowError,
+} from '../../client/client.js';
+import { hrefOf } from '../parts/address.js';
+import type { Place } from '../parts/place.js';
+import type { Session } from '../parts/session.js';
+
+export type Target =
+  | { readonly kind: 'view'; readonly name: string }
+  | { readonly kind: 'group'; readonly stream: string; readonly topic: string; readonly group: string };
+
+export interface Present {
+  readonly stream: string;
+  readonly topic: string;
+  readonly changedAt: number;
+  /** Undefined if it has no filter. */
+  readonly revision: Revision | undefined;
+  /** The filter's name, if it is a saved one. */
+  readonly savedAs: string | undefined;
+  readonly isDeleted?: boolean;
+}
+
+export function targetHref({ kind, ...names }: Target): string {
+  return hrefOf(kind, names);
+}
+
+export function targetText(target: Target): string {
+  return `${target.kind} ${target.kind === 'view' ? target.name : target.group}`;
+}
+
+export function groupOf(winnow: Winnow, { stream, topic, group }: Target & { kind: 'group' }): ConsumerGroup {
+  return winnow.stream(stream).topic(topic).consumerGroup(group);
+}
+
+/** Returns undefined unless exactly one broker or store that the caller may read has the topic. */
+export async function findPlace({ winnow, me }: Session, stream: string, topic: string): Promise<Place | undefined> {
+  if (stream === me.info.kafka?.stream) return { kind: 'broker', name: stream, stream, topic };
+  const places: Place[] = [];
+  for (const source of me.mayBrowse() ? await winnow.sources() : []) {
+    if (source.kind === 'broker' && source.name !== stream) continue;
+    for await (const entry of winnow.topics(source, { topic, offsets: false }))
+      if (entry.stream === stream) places.push({ ...source, stream, topic });
+  }
+  return places.length === 1 ? places[0] : undefined;
+}
+
+/** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */
+export async function readPresent(winnow: Winnow, target: Target): Promise<Present | undefined> {
+  if (target.kind === 'view') {
+    const view = await winnow.view(target.name).status().catch(absent);
+    if (view === undefined) return undefined;
+    const { stream, topic, revision, saved_filter: savedAs, changed_at: changedAt } = view;
+    const isDeleted = view.state === 'deleted';
+    if (!revision && !isDeleted) throw new Error(`The view ${view.name} exists. Seeing its filter needs filter:read.`);
+    return { stream, topic, revision, savedAs, changedAt, isDeleted };
+  }
+  const group = groupOf(winnow, target);
+  const info = await group.info().catch(absent);
+  const bound = info?.binding && (await group.filter().get());
+  const savedAs = bound?.filter.owner === undefined ? bound?.filter.name : undefined;
+  return info && { ...target, revision: bound?.revision, savedAs, changedAt: info.changed_at };
+}
+
+/** Fails if the target has changed since `changedAt`. With 0 it creates a group. */
+export function setFilter(winnow: Winnow, target: Target, to: ViewFilter, changedAt: number): Promise<Warned<object>> {
+  if (target.kind === 'view') return winnow.view(target.name).change(to, { ifChangedAt: changedAt });
+  const options = { ifChangedAt: changedAt, create: changedAt === 0, replace: changedAt !== 0 };
+  const filter = groupOf(winnow, target).filter();
+  return 'filter' in to ? filter.configure(to, options) : filter.configureWith(to.filter_id, to.revision, options);
+}
+
+function absent(thrown: unknown): undefined {
+  if (thrown instanceof WinnowError && thrown.code === 'not_found') return undefined;
+  throw thrown;
+}
