@@ -41,7 +41,8 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
     return { present, revision, found };
   }, []);
   const frame = { title: `Change the filter of the ${name}`, onClose };
-  if (load.value === undefined) return <Dialog {...frame} isWide children={<Loaded load={load}>{() => null}</Loaded>} />;
+  if (load.value === undefined)
+    return <Dialog {...frame} isWide children={<Loaded load={load}>{() => null}</Loaded>} />;
 
   const { present, revision, found } = load.value;
   const before = present.revision && definitionOf(present.revision);
@@ -52,7 +53,9 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
       const isConflict = thrown instanceof WinnowError && thrown.code === 'conflict';
       if (!isConflict || (await readPresent(winnow, target))?.changedAt === present.changedAt) throw thrown;
       load.reload();
-      throw new Error(`Someone else has changed the ${name}, so your filter wasn't applied. Check the comparison again.`);
+      throw new Error(
+        `Someone else has changed the ${name}, so your filter wasn't applied. Check the comparison again.`,
+      );
     });
     onChanged();
   };
@@ -89,7 +92,8 @@ export function ReviewDialog({ place, before, start, isFixed, label, apply, chil
   const session = useSession();
   const [after, setAfter] = useState(start);
   const text = textOf(after);
-  const isSame = !isFixed && before !== undefined && textOf(before) === text && optionsText(before) === optionsText(after);
+  const isSame =
+    !isFixed && before !== undefined && textOf(before) === text && optionsText(before) === optionsText(after);
   const isReady = !isSame && text.trim() !== '';
   const inputs = [after, JSON.stringify(before)];
   const check = useLoad(async (signal) => {
@@ -106,7 +110,9 @@ export function ReviewDialog({ place, before, start, isFixed, label, apply, chil
   const editor = { text, place, fields: sample.value?.fields, isPlainText: after.dialect !== 'cel' };
   return (
     <Dialog {...frame} isWide action={action}>
-      {!isFixed && <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />}
+      {!isFixed && (
+        <FilterEditor {...editor} label="New filter" onChange={(filter) => setAfter({ ...after, filter })} />
+      )}
       {text !== '' && <TextChange before={before} after={after} />}
       <Outlook
         filter={after}

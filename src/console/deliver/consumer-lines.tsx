@@ -35,7 +35,13 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
     choices.push(['kcat', kcatLine(reading), effect + more]);
   }
   if (own && place) {
-    const reading = { address, needsKey: me.info.grants !== undefined, place, group: own.group, generation: load.value };
+    const reading = {
+      address,
+      needsKey: me.info.grants !== undefined,
+      place,
+      group: own.group,
+      generation: load.value,
+    };
     choices.push(['TypeScript', clientLines(reading), "This client keeps the group's offsets in Winnow's catalog."]);
   }
   const shown = choices.find(([name]) => name === chosen) ?? choices[0];

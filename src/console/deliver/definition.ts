@@ -58,6 +58,7 @@ function wordsOf(text: string): string[] {
  * consumer of the pattern `orders.*` would otherwise read the view too.
  */
 export function suggestedName(filter: FilterDefinition, topic: string): string {
-  const word = filter.dialect === 'cel' ? /(?:==|in) *\[?["']([A-Za-z0-9][\w-]{0,29})/.exec(textOf(filter))?.[1] : undefined;
+  const word =
+    filter.dialect === 'cel' ? /(?:==|in) *\[?["']([A-Za-z0-9][\w-]{0,29})/.exec(textOf(filter))?.[1] : undefined;
   return `${word?.toLowerCase() ?? 'filtered'}-${topic.replace(/[^\w.-]+/g, '-').slice(0, 90)}`;
 }

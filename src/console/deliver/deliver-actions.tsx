@@ -52,7 +52,10 @@ function isOffered(session: Session, kind: Kind, place: Place): boolean {
   const { grants } = session.me.info;
   if (kind === 'view' && grants === undefined) return true;
   const names = grants?.permissions.flatMap((text) => text.split('/').slice(1).map(decodeURIComponent)) ?? [];
-  return ['new', ...names].some((name) => mayUse(session, kind, place, name)) && !(kind === 'view' && whyNoView(session, place));
+  return (
+    ['new', ...names].some((name) => mayUse(session, kind, place, name)) &&
+    !(kind === 'view' && whyNoView(session, place))
+  );
 }
 
 function mayUse({ me }: Session, kind: Kind, { stream, topic }: Place, name: string): boolean {
@@ -97,7 +100,9 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
       finish(hrefOf('filter', { id: String(id), ...paramsOf(place) }), `saved filter ${name}`, reply);
     const saved = await findSaved(winnow, name);
     if (saved === undefined) return winnow.filters.register({ ...filter, name }).then((made) => done(made.id, made));
-    setNext(<ReviseDialog {...{ ...saved, place, onClose }} proposed={filter} onDone={() => done(saved.filter.id, {})} />);
+    setNext(
+      <ReviseDialog {...{ ...saved, place, onClose }} proposed={filter} onDone={() => done(saved.filter.id, {})} />,
+    );
   };
   const give = async (): Promise<void> => {
     const done = (reply: Warned<object> = {}, note?: string): void =>
@@ -118,15 +123,32 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
       <TextChange before={undefined} after={searched} />
       <label class="labelled">
         Name
-        <input value={name} list={listId} autofocus spellcheck={false} onInput={(event) => setName(event.currentTarget.value)} />
+        <input
+          value={name}
+          list={listId}
+          autofocus
+          spellcheck={false}
+          onInput={(event) => setName(event.currentTarget.value)}
+        />
       </label>
-      <datalist id={listId} children={groups.value?.map(({ group }) => <option value={group} />)} />
+      <datalist
+        id={listId}
+        children={groups.value?.map(({ group }) => (
+          <option value={group} />
+        ))}
+      />
       <p class="muted">
-        {isKafka ? "For Kafka consumers, this is their group.id. Readers without a group, such as kcat -C, then wait on this topic." : about} If the name
-        is in use, you first see what would change.
+        {isKafka
+          ? 'For Kafka consumers, this is their group.id. Readers without a group, such as kcat -C, then wait on this topic.'
+          : about}{' '}
+        If the name is in use, you first see what would change.
       </p>
       <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
-      <Outlook filter={filter} preview={preview} onPolicy={(fault_policy) => setFilterOptions({ ...filter, fault_policy })} />
+      <Outlook
+        filter={filter}
+        preview={preview}
+        onPolicy={(fault_policy) => setFilterOptions({ ...filter, fault_policy })}
+      />
       <p class="muted">The search's time range is not part of the filter.</p>
     </Dialog>
   );

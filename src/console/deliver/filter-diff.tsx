@@ -75,11 +75,12 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
     },
     [part],
   );
-  const search = { ...paramsOf(place), filter: filter.dialect === 'cel' ? textOf(filter) : undefined };
+  const search = { ...paramsOf(place), q: filter.dialect === 'cel' ? textOf(filter) : undefined };
   return (
     <div class={`diff-side ${part.count > 0 ? verb : ''}`}>
       <h3>
-        {counted(part.count, 'record')} would {verb} {part.count > 0 && <span class="muted">{bytesText(part.bytes)}</span>}
+        {counted(part.count, 'record')} would {verb}{' '}
+        {part.count > 0 && <span class="muted">{bytesText(part.bytes)}</span>}
       </h3>
       {examples.map(({ partition = 0, offset }, index) => (
         <p class="mono">

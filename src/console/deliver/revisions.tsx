@@ -82,7 +82,13 @@ function RevisionPage({ below, ...props }: RevisionsProps & { below: number | un
 }
 
 /** Shows a filter's text and options, and marks how they differ from `before`. */
-export function TextChange({ before, after }: { before: FilterDefinition | undefined; after: FilterDefinition }): VNode {
+export function TextChange({
+  before,
+  after,
+}: {
+  before: FilterDefinition | undefined;
+  after: FilterDefinition;
+}): VNode {
   const lines = [textOf, optionsText].map((write) => {
     const [old, now] = [write(before ?? after), write(after)];
     if (old === now) return now && <pre>{now}</pre>;

@@ -92,8 +92,8 @@ function Delivered({ preview, policy }: { preview: Preview; policy: string }): V
         <p>The sample has no record to try the filter on.</p>
       ) : (
         <p>
-          It delivers <b>{shareText(matched, examined)}</b> of the sample: {countText(matched)} of {sampleText(preview)}.
-          {!unjudged && !preview.fault && ' It can judge them all.'}
+          It delivers <b>{shareText(matched, examined)}</b> of the sample: {countText(matched)} of {sampleText(preview)}
+          .{!unjudged && !preview.fault && ' It can judge them all.'}
         </p>
       )}
       <Notes texts={[unjudged, ...gapsOf(preview), ...warnings.map(({ hint }) => hint), ...hints]} />

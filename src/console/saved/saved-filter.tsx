@@ -48,7 +48,11 @@ export function ReviseDialog({ filter, latest, place, proposed, onDone, onClose 
   const apply = (next: FilterDefinition): Promise<void> =>
     winnow.filters.revise(filter.id, latest.revision, next).then(onDone);
   return (
-    <ReviewDialog title={`Add a revision to ${filter.name}`} label="Add the revision" {...{ place, before, start, apply, onClose }}>
+    <ReviewDialog
+      title={`Add a revision to ${filter.name}`}
+      label="Add the revision"
+      {...{ place, before, start, apply, onClose }}
+    >
       <p>Groups and views keep the revision that they run. You can move them afterwards.</p>
     </ReviewDialog>
   );
