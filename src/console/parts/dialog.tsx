@@ -29,6 +29,8 @@ export function Dialog({ title, onClose, isWide, action, children }: DialogProps
     shown.showModal();
     return () => shown.close();
   }, []);
+  // The event also comes after a dialog has left the page, and must not close the one that took its place.
+  const closed = (): void => void (dialog.current && onClose());
   const submit = (event: Event): void => {
     event.preventDefault();
     if (action === undefined || isBusy || action.isDisabled) return;
@@ -40,7 +42,7 @@ export function Dialog({ title, onClose, isWide, action, children }: DialogProps
       .finally(() => setBusy(false));
   };
   return (
-    <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-labelledby={titleId} onClose={onClose}>
+    <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-labelledby={titleId} onClose={closed}>
       <form class="stack" onSubmit={submit}>
         <h2 id={titleId}>{title}</h2>
         {children}
