@@ -222,6 +222,11 @@ export const PreviewReplySchema = Type.Object(
           'Only for the cel dialect: fields that no examined record has, wrong types and conversions that always fail, with what to write instead.',
       }),
     ),
+    fixes: Type.Optional(
+      Type.Array(Type.Object({ hint: Uint53, span: SpanSchema, condition: Type.String() }), {
+        description: 'For the hint with that index: a condition to write in place of `span`, which a record passed.',
+      }),
+    ),
   },
   { $id: 'PreviewReply' },
 );

@@ -11,7 +11,7 @@ import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
 import { EXPRESSION_WORK_MAX } from '../../core/limits/expression-limits.js';
 import type { Truth } from '../../core/record/truth.js';
 import { Fault, TOO_LARGE } from '../../core/record/verdict.js';
-import type { LoweredFilter } from '../ir.js';
+import type { LoweredFilter, Span } from '../ir.js';
 import { Evaluator, type Reading } from '../oracle/evaluate.js';
 import { valueOfTerm } from '../oracle/evaluate-term.js';
 import type { ExpressionLeaf } from '../term.js';
@@ -20,6 +20,8 @@ import type { TermValue } from '../typed-values.js';
 
 /** A field or a conversion in an expression. */
 export interface Suspect {
+  /** Where its condition is written. */
+  readonly span: Span;
   /** What its condition has to give for a match. */
   readonly wanted: Truth;
   /** True for a field that may as well be missing, as in `!has(a)`. */
@@ -151,6 +153,13 @@ export class Hints {
       const sentences = [fact, rest, fails ? FAILS_TOO : ''].filter(Boolean);
       return sentences.map((one) => capital(one).replace(/(?<![.?])$/, '.')).join(' ');
     });
+  }
+
+  /** The fixes that made their condition hold in a record. `hint` is an index of the sentences. */
+  provenFixes(): { hint: number; span: Omit<Span, 'text'>; condition: string }[] {
+    return this.hints('', '').flatMap(({ isProven, suspect: { span }, fixes: [fix] }, hint) =>
+      isProven ? [{ hint, span: { start: span.start, end: span.end }, condition: fix!.condition! }] : [],
+    );
   }
 
   /**

@@ -109,6 +109,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       addTo((verdicts.left_out ??= {}), reason, count);
     const { funnel, records } = this.judge;
     const hints = this.judge.hints.sentences();
+    const fixes = this.judge.hints.provenFixes();
     return {
       policy: entries[0]!.policy.policy,
       ...progressMembers(spec, state),
@@ -116,6 +117,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
       records: records.flat(),
       funnel: { unjudged: funnel.state.unjudged, root: wireNode(funnel.tree()) },
       ...(hints.length === 0 ? {} : { hints }),
+      ...(fixes.length === 0 ? {} : { fixes }),
     };
   }
 }

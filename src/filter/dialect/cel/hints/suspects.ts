@@ -4,7 +4,7 @@ import type { Path } from '../../../../core/record/path.js';
 import { MATCH, negate, type Truth } from '../../../../core/record/truth.js';
 import { refuseIn } from '../../../../core/text-place.js';
 import { FIXES_MAX, HINT_WORK_MAX, type Specimen, type Suspect, SUSPECTS_MAX } from '../../../advice/hints.js';
-import type { LoweredFilter, Predicate } from '../../../ir.js';
+import type { LoweredFilter, Predicate, Span } from '../../../ir.js';
 import { isScaled } from '../../../term-decimals.js';
 import { nanosText } from '../../../term-times.js';
 import { convert, isNanos, isNumber } from '../../../term-values.js';
@@ -39,15 +39,15 @@ export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly 
     if ('children' in predicate) for (const child of predicate.children) visit(child, wanted);
     else if (predicate.node === 'not') visit(predicate.child, negate(wanted));
     else if (suspects.length < SUSPECTS_MAX)
-      suspects.push(...suspectsIn(filter.spans!.get(predicate)!.text, wanted, filter, regex));
+      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex));
   };
   visit(filter.root, MATCH);
   return known.set(filter, suspects.slice(0, SUSPECTS_MAX)).get(filter)!;
 }
 
-function suspectsIn(written: string, wanted: Truth, filter: LoweredFilter, regex: RegexEngine): Suspect[] {
+function suspectsIn(span: Span, wanted: Truth, filter: LoweredFilter, regex: RegexEngine): Suspect[] {
   // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
-  const oneLine = /[\t\n\f\r]/.test(written) ? canonicalText(parsed(written)) : written;
+  const oneLine = /[\t\n\f\r]/.test(span.text) ? canonicalText(parsed(span.text)) : span.text;
   const text = oneLine.replace(/^("[^"\\]*"|'[^'\\]*')\s*in\s+headers$/, 'has(headers[$1])');
   const suspects: Suspect[] = [];
   const visit = (node: CelNode, above: readonly CelNode[], within: Suspect | undefined): void => {
@@ -72,6 +72,7 @@ function suspectsIn(written: string, wanted: Truth, filter: LoweredFilter, regex
     const isField = (isStep(node) || isRoot(node, 'payload')) && !(parent !== undefined && isStep(parent));
     const symptomIn = isHyphenated ? ofSubtraction : isConversion ? ofConversion : isField ? ofField : undefined;
     const suspect: Suspect | undefined = symptomIn && {
+      span,
       wanted,
       within,
       isOptional: wanted !== MATCH && parent?.kind === 'call' && parent.name === 'has',
