@@ -19,7 +19,7 @@ import type { AppOptions } from './app-options.js';
 import { addBodyReaders } from './body.js';
 import { GROUP_NAME_BYTES_MAX } from './routes/catalog-request.js';
 import { Connections } from './connections.js';
-import { registerConsolePage } from './console-page.js';
+import { PAGE_ROUTE, registerConsolePage } from './console-page.js';
 import { GroupGauges } from './group-gauges.js';
 import { faultPlace } from './log.js';
 import { describeRoute, openApiOptions } from './openapi.js';
@@ -122,7 +122,9 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     }
   }
   await registerDocumentPage(app, NOTHING_HERE);
-  registerConsolePage(app);
+  const hasConsole = options.config.console.enabled;
+  if (hasConsole) registerConsolePage(app);
+  app.get('/', PAGE_ROUTE, async (_request, reply) => reply.redirect(hasConsole ? '/console/' : '/docs'));
   await app.ready();
   return app;
 }

@@ -8,6 +8,7 @@ import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import type { FastifyInstance } from 'fastify';
+import { refuse } from '../core/error-codes.js';
 
 /** The same folder from `dist/src/http` and from the bundle, where the build rewrites this URL. */
 const FOLDER = new URL('../../bundle/console/', import.meta.url);
@@ -31,16 +32,17 @@ const HEADERS = {
   vary: 'Accept-Encoding',
 };
 
-const ROUTE = {
+/** The options of a route that is for browsers, and no part of the API. */
+export const PAGE_ROUTE = {
   schema: { hide: true },
   config: { route: { label: 'other', isOperation: true, access: 'open' } },
 } as const;
 
 export function registerConsolePage(app: FastifyInstance): void {
-  app.get('/console', ROUTE, async (_request, reply) => reply.redirect('console/'));
+  app.get('/console', PAGE_ROUTE, async (_request, reply) => reply.redirect('/console/'));
   for (const [name, type] of Object.entries(TYPES)) {
-    app.get(`/console/${name === 'index.html' ? '' : name}`, ROUTE, async ({ headers }, reply) => {
-      const packed = await readFile(new URL(`${name}.gz`, FOLDER));
+    app.get(`/console/${name === 'index.html' ? '' : name}`, PAGE_ROUTE, async ({ headers }, reply) => {
+      const packed = await readFile(new URL(`${name}.gz`, FOLDER)).catch(refuseUnbuilt);
       const etag = `W/"${createHash('sha256').update(packed).digest('base64url')}"`;
       reply.headers({ ...HEADERS, etag });
       if (headers['if-none-match'] === etag) return reply.code(304).send();
@@ -49,4 +51,10 @@ export function registerConsolePage(app: FastifyInstance): void {
       return reply.type(type).send(takesGzip ? packed : await promisify(gunzip)(packed));
     });
   }
+}
+
+/** `npm ci --omit=optional` leaves out the bundler, and then builds only the command. */
+function refuseUnbuilt(thrown: NodeJS.ErrnoException): never {
+  if (thrown.code !== 'ENOENT') throw thrown;
+  refuse('not_found', 'This build has no console. Run "npm ci" without --omit.');
 }

@@ -1,5 +1,5 @@
 /**
- * Serves `/docs`, an interactive view of `/openapi.json`, and redirects `/` to it.
+ * Serves `/docs`, an interactive view of `/openapi.json`.
  *
  * The Swagger UI plugin registers its own routes. This file makes them behave like ours: they get a metrics label, keep
  * answering during shutdown and return problem documents. The page loads nothing from other hosts.
@@ -53,7 +53,6 @@ export async function registerDocumentPage(app: FastifyInstance, nothingHere: Pr
       }
       return inherited(error as FastifyError, request, reply);
     });
-    page.get('/', { schema: { hide: true } }, async (_request, reply) => reply.redirect(PAGE_PATH));
     await page.register(swaggerUi, {
       routePrefix: PAGE_PATH,
       staticCSP: CONTENT_POLICY,

@@ -65,11 +65,11 @@ const BODIES: Record<string, string> = {
 };
 
 describe('a caller without a key', () => {
-  it('/ leads to the docs without a key', async () => {
-    expect(await as(undefined, '/')).toMatchObject({ status: 302, headers: { location: '/docs' } });
+  it('/ leads to the console without a key', async () => {
+    expect(await as(undefined, '/')).toMatchObject({ status: 302, headers: { location: '/console/' } });
   });
 
-  it.each(['/livez', '/readyz', '/openapi.json', '/docs', '/docs/static/swagger-ui.css'])(
+  it.each(['/livez', '/readyz', '/openapi.json', '/console/', '/docs', '/docs/static/swagger-ui.css'])(
     'may ask for %s',
     async (path) => {
       expect((await as(undefined, path)).status).toBe(200);

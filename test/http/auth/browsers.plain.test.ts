@@ -52,7 +52,7 @@ describe('a service without keys', () => {
   afterAll(stopServices);
 
   it.each([REBOUND, CROSS_SITE])('refuses a foreign page on every route, and names the setting', async (headers) => {
-    const others = ['/', '/docs', '/docs/json', '/unknown'].map((path) => ({ method: 'GET', path }));
+    const others = ['/', '/console/', '/docs', '/docs/json', '/unknown'].map((path) => ({ method: 'GET', path }));
     for (const { method, path } of [...allRoutes(), ...others]) {
       const { status, text } = await ask(service, { method, path, headers });
       expect([path, status, text]).toEqual([path, 403, expect.stringContaining('http.allowed_hosts')]);

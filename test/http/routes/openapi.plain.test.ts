@@ -293,10 +293,6 @@ describe('the page', () => {
   const get = (path: string, headers: Record<string, string> = {}): Promise<Reply> =>
     ask(service, { method: 'GET', path, headers });
 
-  it('is where / leads', async () => {
-    expect(await get('/')).toMatchObject({ status: 302, headers: { location: '/docs' } });
-  });
-
   it("has our name and icon, and no bar with a framework's logo", async () => {
     const { text } = await get('/docs');
     expect(text).toContain('<title>Winnow API</title>');

@@ -1,0 +1,145 @@
+/** Lists the topics of all brokers and stores. A topic's figures are asked for when its row comes into view. */
+import './topics.css';
+import type { VNode } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Source, TopicEntry } from '../../client/client.js';
+import { go, hrefOf, type Params } from '../parts/address.js';
+import { Snippet } from '../parts/copy.js';
+import { agoText, counted, countText, UNAVAILABLE } from '../parts/format.js';
+import { paramsOf } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Empty, Loaded } from '../parts/states.js';
+import { listOf, useLoad } from '../parts/use-load.js';
+
+/** A cluster may have 100,000 topics. A table of this many rows is still drawn between two keystrokes. */
+const ROWS_AT_ONCE = 200;
+
+export function TopicsScreen({ params }: { params: Params }): VNode {
+  const { winnow, me } = useSession();
+  const sources = useLoad(async () => (me.mayBrowse() ? winnow.sources() : []), []);
+  const sought = params['q'] ?? '';
+  const page = useRef<HTMLDivElement>(null);
+  return (
+    <Loaded load={sources}>
+      {(all) =>
+        all.length === 0 ? (
+          <NoSources />
+        ) : (
+          <div class="page stack" ref={page}>
+            <div class="row">
+              <h1 class="grow">Topics</h1>
+              <input
+                type="search"
+                aria-label="Find a topic"
+                placeholder="Find a topic"
+                value={sought}
+                onInput={(event) => go('topics', { q: event.currentTarget.value || undefined }, 'replace')}
+                onKeyDown={({ key }) => key === 'Enter' && page.current!.querySelector<HTMLElement>('th a')?.click()}
+              />
+            </div>
+            {all.map((source) => (
+              <SourceTopics key={`${source.kind} ${source.name}`} source={source} sought={sought} />
+            ))}
+          </div>
+        )
+      }
+    </Loaded>
+  );
+}
+
+function NoSources(): VNode {
+  const { me } = useSession();
+  return me.info.name === undefined ? (
+    <Empty title="The service has no broker or store yet">
+      <p>Start it with a Kafka cluster, or with a folder that holds Kafka's or Iggy's files:</p>
+      <Snippet text="WINNOW_BROKERS_LOCAL=kafka://localhost:9092 winnow serve" />
+      <Snippet text="WINNOW_STORES_DATA=/var/lib/kafka/data winnow serve" />
+      <p>To look at any file, use a command that needs no settings:</p>
+      <Snippet text="winnow ui events.ndjson" />
+    </Empty>
+  ) : (
+    <Empty title="There is no topic for you to read">
+      <p>
+        A key needs the scope <code>scan</code>, a <code>stream:</code> grant, and a <code>broker:</code> or{' '}
+        <code>store:</code> grant. If yours has them, the service lacks an entry in <code>[brokers]</code> or{' '}
+        <code>[stores]</code>.
+      </p>
+    </Empty>
+  );
+}
+
+function SourceTopics({ source, sought }: { source: Source; sought: string }): VNode {
+  const { winnow } = useSession();
+  const topics = useLoad(() => listOf(winnow.topics(source, { offsets: false })), []);
+  const [rows, setRows] = useState(ROWS_AT_ONCE);
+  const nameOf = ({ stream, topic }: TopicEntry): string => (stream === source.name ? topic : `${stream}/${topic}`);
+  const fitting = topics.value?.filter((one) => nameOf(one).toLowerCase().includes(sought.trim().toLowerCase())) ?? [];
+  return (
+    <section>
+      <h2>
+        {source.name} <span class="badge muted">{source.kind}</span>
+      </h2>
+      <Loaded load={topics}>
+        {(all) =>
+          fitting.length === 0 ? (
+            <p class="loading">
+              {all.length === 0 ? 'It has no topic that you may read.' : `No topic has “${sought}” in its name.`}
+            </p>
+          ) : (
+            <table class="topics">
+              <thead>
+                <tr>
+                  <th>Topic</th>
+                  <th class="figure">Partitions</th>
+                  <th class="figure">Records</th>
+                  <th class="figure">Newest record</th>
+                </tr>
+              </thead>
+              <tbody>
+                {fitting.slice(0, rows).map((entry) => (
+                  <TopicRow key={nameOf(entry)} source={source} entry={entry} name={nameOf(entry)} />
+                ))}
+              </tbody>
+            </table>
+          )
+        }
+      </Loaded>
+      {fitting.length > rows && (
+        <button class="quiet" onClick={() => setRows(rows + ROWS_AT_ONCE)}>
+          Show more of {counted(fitting.length, 'topic')}
+        </button>
+      )}
+    </section>
+  );
+}
+
+function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; name: string }): VNode {
+  const { winnow } = useSession();
+  const { stream, topic } = entry;
+  const row = useRef<HTMLTableRowElement>(null);
+  const [wasSeen, setSeen] = useState(false);
+  useEffect(() => {
+    const observer = new IntersectionObserver((rows) => rows.some((one) => one.isIntersecting) && setSeen(true));
+    observer.observe(row.current!);
+    return () => observer.disconnect();
+  }, []);
+  const { value, error } = useLoad(async () => {
+    if (!wasSeen) return undefined;
+    const found = (await listOf(winnow.topics(source, { topic }))).find((one) => one.stream === stream);
+    if (found === undefined) throw new Error('The topic is gone.');
+    return found;
+  }, [wasSeen]);
+  const problem = error?.message ?? value?.problem?.detail;
+  const newest = value?.newest_timestamp;
+  return (
+    <tr ref={row}>
+      <th scope="row">
+        <a href={hrefOf('search', paramsOf({ ...source, stream, topic }))}>{name}</a>
+        {problem && <p class="muted">{problem}</p>}
+      </th>
+      <td class="figure">{countText(entry.partition_count)}</td>
+      <td class="figure">{(value ?? error) && countText(value?.records)}</td>
+      <td class="figure muted">{newest === undefined ? problem && UNAVAILABLE : agoText(newest)}</td>
+    </tr>
+  );
+}
