@@ -10,7 +10,7 @@
  * It then sorts them into projects by what they need from their process:
  *
  *   no-eval   most files; `eval` and `new Function` are forbidden, as they are in the workers
- *   plain     `*.plain.test.ts`: they use a library that generates code, such as the HTTP router
+ *   plain     `*.plain.test.ts` and the browser's tests: a library of theirs generates code, such as the HTTP router
  *   walker    the scan tests once more, with the adapter instead of the kernel; only in `long` and `fuzz`
  *   long      `*.long.test.ts`, each in its own process
  *
@@ -30,6 +30,7 @@ const root = resolve(import.meta.dirname, '..');
 const MOCKS_MODULES = /\bvi\.mock\(/;
 /** Memory figures depend on what the process has run before. Such tests are `longTest`s, so `npm test` has none. */
 const MEASURES_MEMORY = /\bheapGrowth\b|\bmemoryUsage\b/;
+const GENERATES_CODE = /\.plain\.test\.ts$|^test\/integration\/console\//;
 const GROWS_WITH_TEST_SIZE = /\b(fuzzScale|fuzzSample|longTests?|testSize)\b/;
 const RUNS_ON_BOTH_DATABASES = /\btestDatabases\(/;
 const SCAN_TESTS = /^test\/scan\/(pages\/)?(continuation|flush|many-filters|pages\.property|preview|slice)\.test\.ts$/;
@@ -65,8 +66,11 @@ function isBuilt(file: string): boolean {
   return built !== undefined && built.mtimeMs >= statSync(join(root, file)).mtimeMs;
 }
 
+/** These have builds of their own, so tests load the console from source. */
+const NOT_COMPILED = /^(workers\/kernel|src\/console)\//;
+
 const isBuildCurrent = [...filesIn('src'), ...filesIn('workers')]
-  .filter((file) => /(?<!\.d)\.ts$/.test(file) && !file.startsWith('workers/kernel/'))
+  .filter((file) => /(?<!\.d)\.ts$/.test(file) && !NOT_COMPILED.test(file))
   .every(isBuilt);
 
 /**
@@ -79,7 +83,7 @@ const BUILT_MODULES: Plugin = {
   resolveId(id, importer) {
     if (!isBuildCurrent || importer === undefined || !/^\..*\.js$/.test(id)) return undefined;
     const file = relative(root, resolve(dirname(importer), id));
-    return /^(src|workers)\//.test(file) ? join(root, 'dist', file) : undefined;
+    return /^(src|workers)\//.test(file) && !NOT_COMPILED.test(file) ? join(root, 'dist', file) : undefined;
   },
 };
 
@@ -105,7 +109,7 @@ function projectsOf(name: string, files: readonly string[], options: Options): T
 const all = filesIn('test').filter((file) => file.endsWith('.test.ts'));
 const chosen = all.filter(isInSuite);
 const long = chosen.filter((file) => file.endsWith('.long.test.ts'));
-const plain = chosen.filter((file) => file.endsWith('.plain.test.ts'));
+const plain = chosen.filter((file) => !long.includes(file) && GENERATES_CODE.test(file));
 const noEval = chosen.filter((file) => !long.includes(file) && !plain.includes(file));
 const scans = testSuite === 'long' || testSuite === 'fuzz' ? all.filter((file) => SCAN_TESTS.test(file)) : [];
 
