@@ -79,3 +79,24 @@ function closingQuote(text: string, opening: number): number {
   }
   return text.length;
 }
+
+/** Splits a short text into strings, numbers, keywords, signs and spaces. Joined, they are the text again. */
+export function tokensOf(text: string): string[] {
+  return text.match(/"(?:[^"\\]|\\.?)*"?|[\w.+-]+|\s+|./gs) ?? [];
+}
+
+/** Deeper levels aren't indented further, so that the text stays in proportion to the value. */
+const INDENTS_MAX = 16;
+
+/** Puts each member and element of a short text on a line of its own. */
+export function indented(text: string): string {
+  const tokens = tokensOf(text).filter((token) => token.trim() !== '');
+  let depth = 0;
+  const pieces = tokens.map((token, at) => {
+    const [isAfterOpening, isClosing] = [/^[[{]$/.test(tokens[at - 1] ?? ''), /^[\]}]$/.test(token)];
+    depth += Number(isAfterOpening) - Number(isClosing);
+    const startsLine = isAfterOpening !== isClosing || tokens[at - 1] === ',';
+    return (startsLine ? `\n${'  '.repeat(Math.min(depth, INDENTS_MAX))}` : '') + (token === ':' ? ': ' : token);
+  });
+  return pieces.join('');
+}

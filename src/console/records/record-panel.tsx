@@ -1,12 +1,25 @@
 /** The panel that shows one record, and why it matched. It reads the record itself, so a link to it is enough. */
+import './records.css';
 import type { VNode } from 'preact';
-import type { FilterDefinition } from '../../client/client.js';
-import type { Place } from '../parts/place.js';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { FilterDefinition, SearchRecord } from '../../client/client.js';
+import { Expression } from '../explain/expression.js';
+import { currentAddress, hrefOf } from '../parts/address.js';
+import { CopyButton } from '../parts/copy.js';
+import { bytesText, timeText } from '../parts/format.js';
+import { membersOf, paramsOf, type Place } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Empty, Loaded, Problem } from '../parts/states.js';
+import { errorOf, useLoad } from '../parts/use-load.js';
+import { PayloadText, StoredBytes } from './record-text.js';
+import { RecordTree } from './record-tree.js';
+import { type Position, TopicReader } from './topic-reader.js';
+import { type Picked, ValueMenu } from './value-menu.js';
+import { Visible } from './value-text.js';
+import { storedBytes } from './values.js';
 
-export interface RecordPanelProps {
+export interface RecordPanelProps extends Position {
   readonly place: Place;
-  readonly partition: number;
-  readonly offset: number;
   /** Its verdict on the record is explained. */
   readonly filter: FilterDefinition | undefined;
   /** Asks to show a neighbour. */
@@ -16,6 +29,170 @@ export interface RecordPanelProps {
   readonly onClose: () => void;
 }
 
-export function RecordPanel({ offset }: RecordPanelProps): VNode {
-  return <aside>{offset}</aside>;
+/** Twice what brokers are commonly raised to, and far less than a tab can hold. Longer values are marked as cut. */
+const VALUE_BYTES_MAX = 64 * 1024 * 1024;
+const VERDICTS = {
+  selected: 'The filter selects it',
+  rejected: 'The filter rejects it',
+  fault: 'The filter can’t judge it',
+};
+
+export function RecordPanel(props: RecordPanelProps): VNode {
+  const { place, partition, offset, filter, onMove, onCondition, onColumn, onClose } = props;
+  const reader = new TopicReader(useSession().winnow, place, filter);
+  const which = JSON.stringify([place, partition, offset, filter?.codec]);
+  const load = useLoad(
+    (signal) => reader.read(props, 'true', { max_value_bytes: VALUE_BYTES_MAX, raw: true, signal }),
+    [which],
+  );
+  const [form, setForm] = useState('Tree');
+  const [picked, setPicked] = useState<Picked>();
+  const [notice, setNotice] = useState<{ which: string; node: VNode }>();
+  const shown = useRef<string>(undefined);
+  useEffect(() => ((shown.current = which), () => (shown.current = undefined)), [which]);
+  useEffect(() => {
+    const onKeyDown = ({ key, defaultPrevented }: KeyboardEvent): void => {
+      if (key === 'Escape' && !defaultPrevented && !document.querySelector(':popover-open, :modal')) onClose();
+    };
+    addEventListener('keydown', onKeyDown);
+    return () => removeEventListener('keydown', onKeyDown);
+  }, [onClose]);
+  const move = (side: 'previous' | 'next'): Promise<void> =>
+    reader.neighbour(props, side).then(
+      (to) => {
+        if (to === undefined)
+          setNotice({
+            which,
+            node: (
+              <p class="note" role="status">
+                The partition has no {side} record.
+              </p>
+            ),
+          });
+        else if (shown.current === which) onMove(to);
+      },
+      (thrown: unknown) => setNotice({ which, node: <Problem error={errorOf(thrown)} /> }),
+    );
+  const button = (sign: string, label: string, run: () => unknown): VNode => (
+    <button class="quiet" aria-label={label} title={label} onClick={run}>
+      {sign}
+    </button>
+  );
+  const content = (record: SearchRecord): VNode => (
+    <>
+      <Facts record={record} place={place} />
+      {filter && <Why {...props} filter={filter} />}
+      <div class="row" role="group" aria-label="Form of the record">
+        {['Tree', 'JSON', 'Bytes'].map((name) => (
+          <button class="quiet" aria-pressed={name === form} onClick={() => setForm(name)}>
+            {name}
+          </button>
+        ))}
+      </div>
+      {form === 'Tree' && <RecordTree record={record} onPick={setPicked} />}
+      {form === 'JSON' && <PayloadText record={record} />}
+      {form === 'Bytes' && (['key', 'payload'] as const).map((name) => <StoredBytes record={record} name={name} />)}
+    </>
+  );
+  return (
+    <aside class="record-panel" aria-label="Record">
+      <div class="row">
+        <h2 class="grow">
+          Partition {partition}, offset {offset}
+        </h2>
+        {button('←', 'Previous record', () => move('previous'))}
+        {button('→', 'Next record', () => move('next'))}
+        {button('✕', 'Close the record', onClose)}
+      </div>
+      <div key={which} class="stack">
+        {notice?.which === which && notice.node}
+        <Loaded load={load}>
+          {({ found, fault }) => {
+            if (found !== undefined) return content(found);
+            if (fault !== undefined)
+              return <Problem error={new Error(`The record can’t be read (${fault}).`)} retry={load.reload} />;
+            return (
+              <Empty title="There is no record at this offset">
+                <p>It may be deleted, compacted or not committed. Try the previous or the next record.</p>
+              </Empty>
+            );
+          }}
+        </Loaded>
+      </div>
+      {picked && picked.record === load.value?.found && (
+        <ValueMenu {...{ picked, reader, onCondition, onColumn }} onClose={() => setPicked(undefined)} />
+      )}
+    </aside>
+  );
+}
+
+function Facts({ record, place }: { record: SearchRecord; place: Place }): VNode {
+  const { partition, offset, payload_bytes: size, payload_json: json, payload_base64: stored, cut } = record;
+  const mayExport = useSession().me.info.may_export;
+  const id = record.schema_id ?? record.schema_guid;
+  const own = hrefOf('search', { ...paramsOf(place), record: `${partition}:${offset}` });
+  const save = (content: BlobPart, ending: string): void =>
+    saveFile(`${place.topic}-${partition}-${offset}.${ending}`, [content]);
+  return (
+    <div>
+      <p class="muted">
+        {record.time === undefined ? 'No time' : timeText(record.timestamp)} ·{' '}
+        {size === undefined ? 'Tombstone' : bytesText(size)}
+        {record.schema !== undefined && [' · ', <Visible text={record.schema} />]}
+        {id !== undefined && ` · schema ${id}`}
+      </p>
+      {cut && <p class="note warn">This record is too large to be shown whole. Read it with winnow grep.</p>}
+      <div class="record-actions">
+        <CopyButton
+          label="Copy link"
+          text={currentAddress().screen === 'search' ? location.href : new URL(own, location.href).href}
+        />
+        {json !== undefined && <CopyButton label="Copy JSON" text={json} />}
+        {mayExport && json !== undefined && (
+          <button class="quiet" onClick={() => save(json, 'json')}>
+            Save JSON
+          </button>
+        )}
+        {mayExport && stored !== undefined && (
+          <button class="quiet" onClick={() => save(storedBytes(record, 'payload_base64')!.bytes, 'bin')}>
+            Save bytes
+          </button>
+        )}
+      </div>
+    </div>
+  );
+}
+
+function saveFile(name: string, parts: BlobPart[]): void {
+  const href = URL.createObjectURL(new Blob(parts));
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  URL.revokeObjectURL(href);
+}
+
+function Why({ place, partition, offset, filter }: Position & { place: Place; filter: FilterDefinition }): VNode {
+  const { winnow } = useSession();
+  const range = { ...membersOf(place), partition_id: partition, from_offset: offset, max_examined: 1, explain: true };
+  const load = useLoad(() => winnow.filters.preview(filter, range), [JSON.stringify([filter, range])]);
+  return (
+    <Loaded load={load}>
+      {({ records }) => {
+        const judged = records.find((one) => one.offset === offset);
+        if (judged === undefined) return <p class="note">The filter’s verdict is unavailable.</p>;
+        const { verdict, fault, fault_detail: detail, explanation } = judged;
+        return (
+          <details open>
+            <summary>
+              <span class={`badge ${verdict === 'selected' ? 'good' : 'bad'}`}>{VERDICTS[verdict]}</span>
+            </summary>
+            {fault !== undefined && (
+              <p>
+                <Visible text={detail === undefined ? fault : `${fault}: ${detail}`} />
+              </p>
+            )}
+            {explanation && <Expression filter={filter} root={explanation.root} />}
+          </details>
+        );
+      }}
+    </Loaded>
+  );
 }

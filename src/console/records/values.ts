@@ -70,8 +70,8 @@ function rootOf(record: SearchRecord, { owner, steps }: Path): Value {
       return key ?? storedBytes(record, 'key') ?? plain(null);
     }
     case 'bigEndian(record.key)': {
-      const { bytes, isCut } = storedBytes(record, 'key') ?? { bytes: new TextEncoder().encode(record.key_text) };
-      if (isCut || bytes.length === 0 || bytes.length > 8) return { kind: 'absent' };
+      const bytes = keyBytes(record);
+      if (bytes.length === 0 || bytes.length > 8) return { kind: 'absent' };
       return jsonOf(String(BigInt.asIntN(8 * bytes.length, BigInt(`0x${hexOf(bytes, '')}`))));
     }
     default: {
@@ -117,4 +117,17 @@ export function plainText(value: Value): string | undefined {
   if (value.kind === 'bytes') return value.text ?? `0x${hexOf(value.bytes, '')}`;
   if (value.kind !== 'json') return undefined;
   return typeOf(value) === 'string' && !value.isCut ? (JSON.parse(value.text) as string) : value.text;
+}
+
+/** Returns the most readable way to test a record's key, as `POST /v1/fields` chooses it. */
+export function keyPath(record: SearchRecord): Path {
+  if (record.key_json !== undefined) return { owner: 'decoded(record.key)', steps: [] };
+  const bytes = keyBytes(record);
+  const isInteger = bytes[0] === 0 && (bytes.length === 4 || bytes.length === 8);
+  return { owner: isInteger ? 'bigEndian(record.key)' : 'record.key', steps: [] };
+}
+
+/** A key that is cut or missing has none. */
+function keyBytes({ key, key_text: text }: SearchRecord): Uint8Array {
+  return typeof key === 'string' ? bytesOf(key, false).bytes : new TextEncoder().encode(text);
 }

@@ -1,0 +1,97 @@
+/**
+ * Makes the conditions that a click on a value offers.
+ *
+ * Printed JSON doesn't tell a time from a text, or a decimal from a double. So a value has several candidates, and only
+ * one that the service confirms on the record itself is offered.
+ */
+import { cel, celField, type ExpressionValue, type SearchRecord, WinnowError } from '../../client/client.js';
+import { escaped } from './hidden.js';
+import { childrenOf, type Json, tokensOf, typeOf } from './json.js';
+import type { TopicReader } from './topic-reader.js';
+import type { Bytes, Path } from './values.js';
+
+/** `isNot` selects the other records, also those that lack the field, which `!=` alone would leave out. */
+export interface Conditions {
+  readonly is: string;
+  readonly isNot: string;
+}
+
+/** The filter goes into the URL, and several conditions must fit its 16 KiB. */
+const VALUE_LENGTH_MAX = 1024;
+/** A double tells numbers of this many digits apart, and its shortest form has at most two more. */
+const DOUBLE_DIGITS = 15;
+
+/** Returns the conditions for a value of a record, or else why there are none. */
+export async function conditionsFor(
+  reader: TopicReader,
+  record: SearchRecord,
+  path: Path,
+  value: Json | Bytes,
+): Promise<Conditions | string> {
+  const { length } = value.kind === 'json' ? value.text : value.bytes;
+  if (value.isCut || length > VALUE_LENGTH_MAX) return 'This value is too long for a condition.';
+  const hasSchema = record.schema !== undefined || path.owner.includes('record.key');
+  try {
+    for (const { is, isNot } of candidatesOf(celField(path.steps, path.owner), value, hasSchema)) {
+      const { found, fault } = await reader.read(record, escaped(is));
+      if (fault !== undefined) return `A filter can’t read this record (${fault}).`;
+      if (found === undefined) continue;
+      const others = [...lacking(path), isNot].join(' || ');
+      return { is: escaped(is), isNot: escaped(others === isNot && !/ \|\| /.test(isNot) ? others : `(${others})`) };
+    }
+  } catch (thrown) {
+    // CEL has no way to write a lone surrogate, or a very long path.
+    if (!(thrown instanceof WinnowError && thrown.code === 'invalid_request')) throw thrown;
+  }
+  return 'No condition selects the record by this value.';
+}
+
+function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): Conditions[] {
+  const equals = (text: string): Conditions => ({ is: `${field} == ${text}`, isNot: `${field} != ${text}` });
+  const isWritten = (text: string): Conditions => ({
+    is: `string(${field}) == ${literal(text)}`,
+    isNot: `${field} == null || string(${field}) != ${literal(text)}`,
+  });
+  if (value.kind === 'bytes') return [equals(literal(value.bytes))];
+  const { text } = value;
+  const type = typeOf(value);
+  if (type === 'keyword') return [equals(text)];
+  if (type === 'string') {
+    const string = JSON.parse(text) as string;
+    const meanings = [equals(literal(string))];
+    if (/^\d{4}-\d\d-\d\dT/.test(string)) meanings.push(equals(`timestamp(${text})`));
+    if (/^-?[\d.]+s$/.test(string)) meanings.push(equals(`duration(${text})`));
+    if (/^-?Infinity$/.test(string)) meanings.push(equals(`double(${text})`));
+    if (string === 'NaN') meanings.push({ is: `${field} != ${field}`, isNot: `${field} == ${field}` });
+    return meanings;
+  }
+  if (type === 'number') {
+    const isWhole = /^-?\d+$/.test(text);
+    if (isWhole && BigInt(text) >= -(2n ** 63n) && BigInt(text) < 2n ** 64n) return [equals(literal(BigInt(text)))];
+    const double = equals(isWhole ? `${text}.0` : text);
+    const digits = text.replace(/e.*|\D/gi, '').replace(/^0+/, '').length;
+    if (digits <= DOUBLE_DIGITS) return [double];
+    // Neighbours round to the same double. A decimal is exact as text, and `search` sees a JSON number as it is written.
+    const written = { is: `${double.is} && search("${text}")`, isNot: `${double.isNot} || !search("${text}")` };
+    return [...(hasSchema ? [isWritten(text)] : []), isWhole || digits > DOUBLE_DIGITS + 2 ? written : double];
+  }
+  const items = Array.from(childrenOf(value), ([, item]) => (/^\d{1,3}$/.test(item.text) ? Number(item.text) : 256));
+  const mayBeBytes = hasSchema && type === 'list' && items.length > 0 && items.every((item) => item < 256);
+  const compact = tokensOf(text).filter((token) => token.trim() !== '');
+  return [...(mayBeBytes ? [equals(literal(Uint8Array.from(items)))] : []), isWritten(compact.join(''))];
+}
+
+function literal(value: ExpressionValue): string {
+  return cel`${value}`.filter;
+}
+
+/** The tests that are true for a record without the path. Each step needs one, as `has(a.b)` is unknown without `a`. */
+function lacking({ owner, steps }: Path): string[] {
+  const root = /record\.(?:key|schema\w*)/.exec(owner)?.[0];
+  const tests = steps.map((step, at) => {
+    const parent = celField(steps.slice(0, at), owner);
+    if (typeof step === 'string') return `!has(${celField([step], parent)})`;
+    return `${parent} == null || size(${parent}) <= ${step}`;
+  });
+  return root === undefined || (owner === 'record.key' && steps.length === 0) ? tests : [`!has(${root})`, ...tests];
+}

@@ -1,0 +1,94 @@
+/** A record's key, headers and payload as a tree. A branch is read when it opens, and a part at a time. */
+import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import type { SearchRecord } from '../../client/client.js';
+import { childrenOf, type Step, typeOf } from './json.js';
+import { moveFocus, type Picked } from './value-menu.js';
+import { ValueText, Visible } from './value-text.js';
+import { headerValue, keyPath, type Path, type Value, valueAt } from './values.js';
+
+const CHILDREN_PER_PART = 100;
+/** A value of this length has a few thousand nodes at most, so it can start with its first levels open. */
+const SMALL_LENGTH = 8192;
+const OPEN_LEVELS = 6;
+/** Filters read no deeper. */
+const DEPTH_MAX = 64;
+const [NAME_LENGTH, LEAF_LENGTH, FOLDED_LENGTH] = [100, 400, 80];
+
+interface Shared {
+  readonly record: SearchRecord;
+  readonly onPick: (picked: Picked) => void;
+  /** The branches with fewer steps than this start open. */
+  readonly openLevels: number;
+}
+
+export function RecordTree({ record, onPick }: Omit<Shared, 'openLevels'>): VNode {
+  const roots = useMemo(() => {
+    const root = (name: string, path: Path): VNode => {
+      const value = valueAt(record, path);
+      const openLevels = value.kind === 'json' && value.text.length <= SMALL_LENGTH ? OPEN_LEVELS : 1;
+      return <Node name={name} path={path} value={value} shared={{ record, onPick, openLevels }} />;
+    };
+    const owners = ['headers', 'payload'].map((owner) => root(owner, { owner, steps: [] }));
+    return [root('key', keyPath(record)), ...owners];
+  }, [record]);
+  return (
+    <ul class="record-tree mono" aria-label="Fields of the record" onKeyDown={moveFocus}>
+      {roots}
+    </ul>
+  );
+}
+
+function Node({ name, path, value, shared }: { name: Step; path: Path; value: Value; shared: Shared }): VNode {
+  const { record, onPick, openLevels } = shared;
+  const depth = path.steps.length;
+  const type = value.kind === 'json' && value.text.length > 2 ? typeOf(value) : undefined;
+  const isBranch = (type === 'object' || type === 'list') && depth < DEPTH_MAX;
+  const [count, setCount] = useState(isBranch && depth < openLevels ? CHILDREN_PER_PART : 0);
+  const isHeaders = path.owner === 'headers' && depth === 0;
+  const children = useMemo(() => {
+    if (count === 0 || value.kind !== 'json') return [];
+    const headers = isHeaders ? record.headers?.slice(0, count + 1) : undefined;
+    const found: (readonly [Step, Value])[] = [];
+    for (const child of headers?.map((one) => [one.key, headerValue(one)] as const) ?? childrenOf(value))
+      if (found.push(child) > count) break;
+    const owner = depth === 0 && type === 'object' ? path.owner.replace(/^decoded\((.*)\)$/, '$1') : path.owner;
+    return found.map(([step, child]) => (
+      <Node name={step} path={{ owner, steps: [...path.steps, step] }} value={child} shared={shared} />
+    ));
+  }, [count]);
+  const label = (
+    <Visible text={String(name).length > NAME_LENGTH ? `${`${name}`.slice(0, NAME_LENGTH)}…` : `${name}`} />
+  );
+  const text = <ValueText value={value} length={isBranch ? FOLDED_LENGTH : LEAF_LENGTH} />;
+  const pick = ({ currentTarget }: MouseEvent): void => {
+    if ('isCut' in value) onPick({ record, path, value, box: (currentTarget as Element).getBoundingClientRect() });
+  };
+  return (
+    <li>
+      <div class={isBranch ? 'branch' : 'leaf'}>
+        {isBranch ? (
+          <button class="name" aria-expanded={count > 0} onClick={() => setCount(count > 0 ? 0 : CHILDREN_PER_PART)}>
+            {label}
+          </button>
+        ) : (
+          <span class="name">{name === '' ? '""' : label}</span>
+        )}
+        {count === 0 &&
+          ('isCut' in value && !isHeaders ? (
+            <button class="value" aria-haspopup="dialog" onClick={pick}>
+              {text}
+            </button>
+          ) : (
+            text
+          ))}
+      </div>
+      {count > 0 && <ul>{children.slice(0, count)}</ul>}
+      {children.length > count && (
+        <button class="quiet" onClick={() => setCount(count + CHILDREN_PER_PART)}>
+          Show more
+        </button>
+      )}
+    </li>
+  );
+}
