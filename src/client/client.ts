@@ -78,6 +78,7 @@ export type { ErrorCode } from '../core/error-codes.js';
 export { faultAdvice, faultText } from '../core/record/fault-advice.js';
 export { commandText } from '../core/shell-word.js';
 export { cel, type Expression, type ExpressionValue } from '../filter/dialect/cel/build.js';
+export { fieldText as celField } from '../filter/dialect/cel/canonical.js';
 export * as iii from '../filter/dialect/iii/build.js';
 export * as laser from '../filter/dialect/laser/build.js';
 export * as net from '../filter/dialect/net/build.js';
