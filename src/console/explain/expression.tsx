@@ -2,8 +2,9 @@
 import './explain.css';
 import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition } from '../../client/client.js';
+import { textOf } from '../deliver/definition.js';
 import { countText } from '../parts/format.js';
-import { type ExplainNode, type FunnelNode, textOf, worstOf } from './funnel.js';
+import { type ExplainNode, type FunnelNode, worstOf } from './funnel.js';
 
 export interface ExpressionProps {
   readonly filter: FilterDefinition;
@@ -50,13 +51,13 @@ function Counts({ node, isWorst }: { node: FunnelNode; isWorst: boolean }): VNod
     [node.unjudged, 'not judged'],
   ] as const;
   const notes = others.filter(([count]) => count > 0).map(([count, what]) => ` · ${countText(count)} ${what}`);
-  const share = (count: number): object => ({ width: `${(100 * count) / (reached + node.not_reached)}%` });
+  const share = (count: number): string => `${(100 * count) / (reached + node.not_reached)}%`;
   return (
     <>
       {node.children === undefined && (
         <div class="share">
-          <i style={{ ...share(node.match) }} />
-          <i style={{ ...share(reached - node.match) }} />
+          <i style={{ width: share(node.match) }} />
+          <i style={{ width: share(reached - node.match) }} />
         </div>
       )}
       <span class="result">

@@ -1,7 +1,20 @@
 /** What a filter does with a sample of a topic: the funnel drawn on the expression, hints, warnings and cost. */
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';
-import type { Place } from '../parts/place.js';
+import { TEXT } from '../conditions/values.js';
+import { textOf } from '../deliver/definition.js';
+import { FilterDiff, readDiff } from '../deliver/filter-diff.js';
+import { gapsOf, Notes, type Preview, readPreview, sampleText } from '../deliver/sample.js';
+import { FilterEditor } from '../editor/filter-editor.js';
+import { currentAddress, hrefOf } from '../parts/address.js';
+import { counted, shareText } from '../parts/format.js';
+import { paramsOf, type Place } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Loaded } from '../parts/states.js';
+import { useLoad } from '../parts/use-load.js';
+import { Expression } from './expression.js';
+import { type FunnelNode, withFix, without, worstOf } from './funnel.js';
 
 export interface FilterReportProps {
   readonly place: Place;
@@ -12,6 +25,135 @@ export interface FilterReportProps {
   readonly onFilter?: (text: string) => void;
 }
 
-export function FilterReport({ place }: FilterReportProps): VNode {
-  return <p>{place.topic}</p>;
+const COSTS = {
+  headers: 'It is cheap, because it never reads a payload.',
+  indexed: 'It reads every payload, and stays cheap among many filters.',
+  decode: 'It reads and tests every payload.',
+  heavy: 'It is costly, because it searches text or goes through lists.',
+};
+
+export function FilterReport(props: FilterReportProps): VNode {
+  const { place, filter, isNoMatch } = props;
+  const session = useSession();
+  const question = JSON.stringify([place, filter]);
+  const preview = useLoad(() => readPreview(session, place, filter), [question]);
+  const title = isNoMatch ? 'Why nothing matched' : 'What the filter does';
+  return (
+    <section class="report stack" aria-label={title}>
+      <h2>{title}</h2>
+      <Loaded load={preview}>{(value) => <Findings key={question} {...props} preview={value} />}</Loaded>
+    </section>
+  );
+}
+
+function Findings(props: FilterReportProps & { preview: Preview }): VNode {
+  const { place, filter, isNoMatch, onFilter, preview } = props;
+  const { examined, matched, funnel, hints = [], fixes = [], warnings = [] } = preview;
+  const gaps = <Notes texts={gapsOf(preview)} />;
+  if (examined === 0) return preview.sample?.is_whole ? <p>{place.topic} has no records.</p> : gaps;
+  const text = filter.dialect === 'cel' ? textOf(filter) : '';
+  const offer = (label: string, other: string | undefined): ComponentChildren =>
+    onFilter && other && <button onClick={() => onFilter(other)}>{label}</button>;
+  const phrase = TEXT.read(/^search\((".*"), "i"\)$/.exec(text)?.[1] ?? '');
+  const words = phrase.trim().split(/\s+/);
+  const isMissingText = phrase !== '' && matched === 0;
+  const worst = isMissingText ? undefined : worstOf(funnel.root);
+  return (
+    <>
+      <p>
+        The sample is {sampleText(preview)} of {place.topic}.{' '}
+        <b>{matched === 0 ? 'None matches.' : `${counted(matched, 'matches', 'match')}.`}</b>
+        {isNoMatch && matched > 0 && ' The search found none, so its time range is the likely cause. Try a wider one.'}
+      </p>
+      {gaps}
+      {isMissingText ? (
+        <p class="note">
+          Plain text is looked for as one piece, in the values of the payload, the key and the headers. Names of fields,
+          true, false and null aren't searched: test those with a condition.
+          {words.length > 1 &&
+            offer('Search for each word', words.map((word) => `search(${TEXT.write(word)}, "i")`).join(' && '))}
+        </p>
+      ) : (
+        <Expression filter={filter} root={funnel.root} />
+      )}
+      {worst && (
+        <div class="row">
+          <p>
+            The marked condition rejects {counted(worst.rejected, 'record')}
+            <Examples {...props} of={worst} />
+          </p>
+          {offer('Search without it', without(text, funnel.root, worst))}
+        </div>
+      )}
+      {[...hints, ...warnings.map(({ hint }) => hint)].map((sentence, at) => {
+        const fix = fixes.find(({ hint }) => hint === at);
+        return (
+          <div class="note warn">
+            <span>{sentence.split('`').map((piece, index) => (index % 2 === 1 ? <code>{piece}</code> : piece))}</span>
+            {fix && offer('Search with this', withFix(text, fix))}
+          </div>
+        );
+      })}
+      {funnel.unjudged.map((group) => (
+        <p>
+          The filter can't judge {counted(group.records, 'record')} (<code>{group.reason}</code>)
+          <Examples {...props} of={group} />
+        </p>
+      ))}
+      {!isMissingText && <Outlay {...props} />}
+      {!isMissingText && <Comparison {...props} text={text} />}
+    </>
+  );
+}
+
+/** Ends a sentence with links to records. */
+function Examples({ place, filter, of }: FilterReportProps & { of: Pick<FunnelNode, 'example_places'> }): VNode {
+  const { screen, params } = currentAddress();
+  const own = { ...paramsOf(place), q: filter.dialect === 'cel' ? textOf(filter) : undefined, as: 'filter' };
+  const links = (of.example_places ?? []).slice(0, 3).map(({ partition = 0, offset }, at) => {
+    const record = `${partition}:${offset}`;
+    const href = hrefOf('search', { ...(screen === 'search' ? params : own), record });
+    return [at === 0 ? ', such as ' : ', ', <a href={href}>{record}</a>];
+  });
+  return <>{links}.</>;
+}
+
+/** The share of records and bytes that consumers would get, and the cost of finding them. */
+function Outlay({ place, filter }: FilterReportProps): VNode {
+  const session = useSession();
+  const outlay = useLoad(async () => {
+    const [{ both, neither }, { cost }] = await Promise.all([
+      readDiff(session, { place, before: filter, after: filter }),
+      session.winnow.filters.validate(filter),
+    ]);
+    const records = shareText(both.count, both.count + neither.count);
+    const bytes = shareText(both.bytes, both.bytes + neither.bytes);
+    return `The filter delivers ${records} of the sampled records, and ${bytes} of their bytes. ${COSTS[cost.class]}`;
+  }, []);
+  return <Loaded load={outlay}>{(sentences) => <p class="muted">{sentences}</p>}</Loaded>;
+}
+
+function Comparison({ place, filter, text }: FilterReportProps & { text: string }): VNode {
+  const [isOpen, setOpen] = useState(false);
+  const [typed, setTyped] = useState(text);
+  const [other, setOther] = useState<string>();
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>Compare with another filter</summary>
+      {isOpen && (
+        <div class="stack">
+          <FilterEditor label="Other expression" text={typed} onChange={setTyped} onSubmit={setOther} place={place} />
+          {other === typed ? (
+            <FilterDiff
+              place={place}
+              before={filter}
+              after={{ ...(text !== '' && filter), dialect: 'cel', filter: other.trim() || 'true' }}
+            />
+          ) : (
+            <p class="muted">Change it and press Enter to see which records would come and go.</p>
+          )}
+        </div>
+      )}
+    </details>
+  );
 }

@@ -1,14 +1,11 @@
-/** Reads the funnel of a preview. */
-import type { FilterDefinition, SavedFilters } from '../../client/client.js';
+/** Reads the funnel of a preview, and makes the filters that a report offers. */
+import type { SavedFilters } from '../../client/client.js';
+import { joinFilter, splitFilter } from '../conditions/rows.js';
+import type { Preview } from '../deliver/sample.js';
+import { indexOfByte } from '../editor/cel-tokens.js';
 
-export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 export type FunnelNode = Preview['funnel']['root'];
 export type ExplainNode = Awaited<ReturnType<SavedFilters['test']>>['explanation']['root'];
-
-/** The text of an expression. It is empty for the other languages. */
-export function textOf({ dialect, filter }: FilterDefinition): string {
-  return dialect === 'cel' && typeof filter === 'string' ? filter : '';
-}
 
 function nodesOf(node: FunnelNode): FunnelNode[] {
   return [node, ...(node.children ?? []).flatMap(nodesOf)];
@@ -18,4 +15,18 @@ function nodesOf(node: FunnelNode): FunnelNode[] {
 export function worstOf(root: FunnelNode): FunnelNode | undefined {
   const worst = nodesOf(root).reduce((most, node) => (node.rejected > most.rejected ? node : most));
   return worst.rejected > 0 ? worst : undefined;
+}
+
+/** Returns the text without a condition and its `!`, if it is one of several that must all hold. */
+export function without(text: string, root: FunnelNode, node: FunnelNode): string | undefined {
+  const isNode = (one: FunnelNode): boolean => one === node || (one.label === '!' && isNode(one.children![0]!));
+  const at = root.label === '&&' ? root.children!.findIndex(isNode) : -1;
+  const parts = splitFilter(text)?.parts;
+  // The service also splits at an `&&` inside brackets, and then the parts aren't its nodes.
+  if (at < 0 || parts?.length !== root.children!.length) return undefined;
+  return joinFilter({ joiner: '&&', parts: parts.toSpliced(at, 1) });
+}
+
+export function withFix(text: string, { span, condition }: NonNullable<Preview['fixes']>[number]): string {
+  return text.slice(0, indexOfByte(text, span.start)) + condition + text.slice(indexOfByte(text, span.end));
 }

@@ -1,0 +1,100 @@
+/** The kinds of value that a row can hold, and how each is written in CEL. Digits stay text throughout. */
+
+export interface Kind {
+  readonly name: string;
+  /** The types of `POST /v1/fields` that it fits. */
+  readonly types: readonly string[];
+  /** What to type. */
+  readonly hint: string;
+  /** Returns undefined if what was typed is no such value. */
+  readonly write: (typed: string) => string | undefined;
+  /** The reverse of `write`. It may return anything for a literal of another kind. */
+  readonly read: (literal: string) => string;
+}
+
+/** A double holds every number of this many digits. */
+const DOUBLE_DIGITS = 15;
+const RFC_3339 = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/;
+
+const asWritten = (literal: string): string => literal;
+
+function call(name: string, pattern: RegExp): Pick<Kind, 'write' | 'read'> {
+  return {
+    write: (typed) => (pattern.test(typed.trim()) ? `${name}("${typed.trim()}")` : undefined),
+    read: (literal) => literal.slice(name.length + 2, -2),
+  };
+}
+
+export const TEXT: Kind = {
+  name: 'text',
+  types: ['string', 'enum'],
+  hint: 'a text',
+  // An input can't hold a line break.
+  write: (typed) => (typed === '' || /[\n\r]/.test(typed) ? undefined : JSON.stringify(typed)),
+  read(literal) {
+    try {
+      return literal.startsWith('"') ? (JSON.parse(literal) as string) : '';
+    } catch {
+      return '';
+    }
+  },
+};
+export const NUMBER: Kind = {
+  name: 'number',
+  types: ['int', 'double'],
+  hint: `an integer of 64 bits, or a number of up to ${DOUBLE_DIGITS} digits`,
+  write: numberLiteral,
+  read: asWritten,
+};
+export const DECIMAL: Kind = { ...NUMBER, name: 'decimal', types: ['decimal'], hint: 'a number such as 12.50' };
+export const BOOL: Kind = {
+  name: 'true or false',
+  types: ['bool'],
+  hint: 'true or false',
+  write: (typed) => (typed === 'true' || typed === 'false' ? typed : undefined),
+  read: asWritten,
+};
+export const TIME: Kind = {
+  name: 'time',
+  types: ['timestamp'],
+  hint: 'a time such as 2026-01-31T08:00:00Z',
+  ...call('timestamp', RFC_3339),
+};
+/** JSON has no times, so the field is converted. */
+export const TIME_IN_TEXT: Kind = { ...TIME, name: 'time in a text', types: [] };
+export const DURATION: Kind = {
+  name: 'duration',
+  types: ['duration'],
+  hint: 'a duration such as 1m30s',
+  ...call('duration', /^-?(?:\d+(?:\.\d+)?(?:h|[mun]?s|m))+$/),
+};
+export const BYTES: Kind = {
+  name: 'bytes',
+  types: ['bytes'],
+  hint: 'bytes in hex, such as 00c8',
+  write: (typed) =>
+    /^(?:[\da-f]{2})+$/i.test(typed.trim()) ? `b"${typed.trim().replaceAll(/../g, '\\x$&')}"` : undefined,
+  read: (literal) => literal.slice(2, -1).replaceAll('\\x', ''),
+};
+
+export const KINDS = [TEXT, NUMBER, DECIMAL, BOOL, TIME, TIME_IN_TEXT, DURATION, BYTES];
+
+/** Returns undefined if the service would round the number. */
+function numberLiteral(typed: string): string | undefined {
+  const [, whole, fraction = '', exponent] = /^(-?\d+)(\.\d+)?(e[+-]?\d{1,3})?$/.exec(typed.trim()) ?? [];
+  if (whole === undefined) return undefined;
+  const isShort = (whole + fraction).replaceAll(/^[-0.]+|\.|0+$/g, '').length <= DOUBLE_DIGITS;
+  if (exponent === undefined && !/[1-9]/.test(fraction)) {
+    if (BigInt(whole) < -(2n ** 63n) || BigInt(whole) >= 2n ** 64n) return undefined;
+    // With its point, a long integer would become a double.
+    return whole.length > DOUBLE_DIGITS ? whole : typed.trim();
+  }
+  return isShort || String(Number(typed)) === typed.trim() ? typed.trim() : undefined;
+}
+
+/** Compares a decimal with a fraction that no double holds. The service subtracts and multiplies decimals exactly. */
+export function longComparison(path: string, relation: string, typed: string): string | undefined {
+  const [, sign, whole, fraction] = /^(-?)(\d{1,18})\.(\d{1,18})$/.exec(typed.trim()) ?? [];
+  if (fraction === undefined) return undefined;
+  return `(${path} ${sign ? '+' : '-'} ${whole}) * 1${'0'.repeat(fraction.length)} ${relation} ${sign}${BigInt(fraction)}`;
+}
