@@ -12,7 +12,8 @@ export interface ConditionRowsProps {
   readonly text: string;
   readonly onChange: (text: string) => void;
   readonly onSubmit?: (text: string) => void;
-  readonly sample: FieldsReply | undefined;
+  readonly sample?: FieldsReply | undefined;
+  readonly fields?: unknown;
 }
 
 /** Without a condition, it isn't simple and shows its text. */
