@@ -36,9 +36,7 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
     const present = await readPresent(winnow, target);
     if (present === undefined || present.isDeleted) throw new Error(`There is no ${name}.`);
     const revision = saved && (await readRevision(winnow, saved.filter_id, saved.revision));
-    // Without a place, the dialog says that it has no sample.
-    const found = place ?? (await findPlace(session, present.stream, present.topic).catch(() => undefined));
-    return { present, revision, found };
+    return { present, revision, found: place ?? (await findPlace(session, target, present)) };
   }, []);
   const frame = { title: `Change the filter of the ${name}`, onClose };
   if (load.value === undefined)

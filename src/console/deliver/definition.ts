@@ -1,5 +1,6 @@
 /** A filter's text and options: taken from a revision, written out, and compared. */
 import type { FilterDefinition, Revision, Winnow } from '../../client/client.js';
+import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 
 export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' };
@@ -16,6 +17,14 @@ export async function readRevision(winnow: Winnow, filterId: number, revision: n
 
 export function textOf({ filter }: FilterDefinition): string {
   return typeof filter === 'string' ? filter : JSON.stringify(filter);
+}
+
+/** The parameters of a search with this filter. Undefined if the search screen can't run it as it is saved. */
+export function searchParamsOf(filter: FilterDefinition): Params | undefined {
+  const { dialect, codec, schema_refs, reader_schema, fault_policy, foreign_policy, mismatch_policy } = filter;
+  const deliversMore = [fault_policy, foreign_policy, mismatch_policy].includes('pass');
+  if (dialect !== 'cel' || (schema_refs ?? reader_schema) !== undefined || deliversMore) return undefined;
+  return { q: textOf(filter), as: 'filter', codec };
 }
 
 /** Such as `codec: avro, fault_policy: drop`. */

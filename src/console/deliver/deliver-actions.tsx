@@ -10,7 +10,7 @@ import { listOf, useLoad } from '../parts/use-load.js';
 import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
 import { ChangeFilterDialog } from './change-filter.js';
 import { ConsumerLines } from './consumer-lines.js';
-import { suggestedName } from './definition.js';
+import { EVERY_RECORD, suggestedName } from './definition.js';
 import { TextChange } from './revisions.js';
 import { Notes, Outlook, readPreview } from './sample.js';
 import { readPresent, setFilter, type Target, targetHref, targetText } from './target.js';
@@ -37,6 +37,7 @@ export function DeliverActions({ place, filter }: Props): VNode {
         <button
           type="button"
           class={kind === 'view' && !whyNoView(session, place) ? 'primary' : undefined}
+          disabled={filter.filter === EVERY_RECORD.filter}
           onClick={() => setOpen({ kind, place, filter })}
         >
           {KINDS[kind].title}

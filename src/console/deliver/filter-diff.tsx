@@ -6,7 +6,7 @@ import { bytesText, counted, countText } from '../parts/format.js';
 import { membersOf, paramsOf, type Place } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { listOf, type Load, useLoad } from '../parts/use-load.js';
-import { EVERY_RECORD, forSample, textOf } from './definition.js';
+import { EVERY_RECORD, forSample, searchParamsOf } from './definition.js';
 import { gapsOf, Notes, rangeOf, sampleText } from './sample.js';
 
 type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
@@ -75,7 +75,7 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
     },
     [part],
   );
-  const search = { ...paramsOf(place), q: filter.dialect === 'cel' ? textOf(filter) : undefined };
+  const search = { ...paramsOf(place), codec: filter.codec, ...searchParamsOf(filter) };
   return (
     <div class={`diff-side ${part.count > 0 ? verb : ''}`}>
       <h3>

@@ -1,4 +1,5 @@
 /** Writes what a consumer needs to read a view or a group, with names quoted for each language. */
+import { commandText } from '../../client/client.js';
 import type { Place } from '../parts/place.js';
 
 export interface KafkaReading {
@@ -17,10 +18,11 @@ export function propertyLines({ address, tls, topic, group }: KafkaReading): str
 }
 
 export function kcatLine({ address, tls, topic, group }: KafkaReading): string {
-  const member = ['-X', `client.id=kcat-${group}`, '-X', 'auto.offset.reset=earliest'];
-  const reads = group === undefined ? ['-C', '-t'] : ['-G', group, ...member, ...(topic.startsWith('-') ? ['--'] : [])];
-  const words = ['kcat', '-b', address, ...(tls ? ['-X', 'security.protocol=SSL'] : []), ...reads, topic];
-  return words.map((word) => (/^[\w.:=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)).join(' ');
+  const option = (flag: string, value: string): string => commandText(flag, [value]).replace(`${flag} -- `, `${flag} `);
+  const start = `${option('kcat -b', address)}${tls ? ' -X security.protocol=SSL' : ''}`;
+  if (group === undefined) return `${start} -C ${option('-t', topic)}`;
+  const member = `${option('-G', group)} ${option('-X', `client.id=kcat-${group}`)} -X auto.offset.reset=earliest`;
+  return commandText(`${start} ${member}`, [topic]);
 }
 
 export interface ClientReading {

@@ -8,8 +8,9 @@ import {
   WinnowError,
 } from '../../client/client.js';
 import { hrefOf } from '../parts/address.js';
-import type { Place } from '../parts/place.js';
+import { type Place, placeOf } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
+import { listOf } from '../parts/use-load.js';
 
 export type Target =
   | { readonly kind: 'view'; readonly name: string }
@@ -38,16 +39,13 @@ export function groupOf(winnow: Winnow, { stream, topic, group }: Target & { kin
   return winnow.stream(stream).topic(topic).consumerGroup(group);
 }
 
-/** Returns undefined unless exactly one broker or store that the caller may read has the topic. */
-export async function findPlace({ winnow, me }: Session, stream: string, topic: string): Promise<Place | undefined> {
-  if (stream === me.info.kafka?.stream) return { kind: 'broker', name: stream, stream, topic };
-  const places: Place[] = [];
-  for (const source of me.mayBrowse() ? await winnow.sources() : []) {
-    if (source.kind === 'broker' && source.name !== stream) continue;
-    for await (const entry of winnow.topics(source, { topic, offsets: false }))
-      if (entry.stream === stream) places.push({ ...source, stream, topic });
-  }
-  return places.length === 1 ? places[0] : undefined;
+/** Returns the topic that the target reads, or undefined if the service doesn't know or may not tell where it is. */
+export async function findPlace({ winnow, me }: Session, target: Target, present: Present): Promise<Place | undefined> {
+  const { stream, topic } = present;
+  const only = target.kind === 'group' ? winnow.groups({ stream, topic, group: target.group }) : undefined;
+  const [status] = only ? await listOf(only).catch(() => []) : [];
+  const listeners = stream === me.info.kafka?.stream ? { broker: stream } : {};
+  return placeOf({ stream, topic, ...(status?.place ?? listeners) });
 }
 
 /** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */

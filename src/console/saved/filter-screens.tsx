@@ -1,11 +1,202 @@
-/** Lists saved filters, and shows one. */
+/** One saved filter: who runs it, its revisions, and what can be done with it. */
 import type { VNode } from 'preact';
-import type { Params } from '../parts/address.js';
+import { useState } from 'preact/hooks';
+import type { FilterObject, Revision } from '../../client/client.js';
+import { ChangeFilterDialog } from '../deliver/change-filter.js';
+import { definitionOf, searchParamsOf } from '../deliver/definition.js';
+import { Revisions } from '../deliver/revisions.js';
+import { findPlace, readPresent, type Target, targetHref, targetText } from '../deliver/target.js';
+import { go, hrefOf, type Params } from '../parts/address.js';
+import { Dialog } from '../parts/dialog.js';
+import { counted } from '../parts/format.js';
+import { paramsOf, type Place, placeOf } from '../parts/place.js';
+import { type Session, useSession } from '../parts/session.js';
+import { Empty, Loaded, Problem } from '../parts/states.js';
+import { listOf, useLoad } from '../parts/use-load.js';
+import { ReviseDialog, type Saved, withLatest } from './saved-filter.js';
+import { NO_SEARCH } from './saved-list.js';
 
-export function FiltersScreen({ params }: { params: Params }): VNode {
-  return <h1>{params['name'] ?? params['topic']}</h1>;
-}
+export { FiltersScreen } from './saved-list.js';
 
 export function FilterScreen({ params }: { params: Params }): VNode {
-  return <h1>{params['name'] ?? params['topic']}</h1>;
+  const session = useSession();
+  const { winnow } = session;
+  const [changes, setChanges] = useState(0);
+  const load = useLoad(async () => {
+    const filter = await winnow.filters.one(Number(params['id']));
+    if (filter.state === 'dropped') return null;
+    return { ...(await withLatest(winnow, filter)), usual: await usualPlace(session, filter) };
+  }, [params['id'], changes]);
+  return (
+    <div class="page stack">
+      <Loaded load={load}>
+        {(saved) =>
+          saved ? (
+            <SavedFilter {...saved} place={placeOf(params) ?? saved.usual} reload={() => setChanges(changes + 1)} />
+          ) : (
+            <Empty title="This filter was deleted" />
+          )
+        }
+      </Loaded>
+    </div>
+  );
+}
+
+function usersOf({ views = [], groups = [] }: FilterObject): Target[] {
+  return [
+    ...views.map(({ name }): Target => ({ kind: 'view', name })),
+    ...groups.map((names): Target => ({ kind: 'group', ...names })),
+  ];
+}
+
+/** A saved filter has no topic, so that of its first view or group stands in. */
+async function usualPlace(session: Session, filter: FilterObject): Promise<Place | undefined> {
+  const [first] = usersOf(filter);
+  const present = first && (await readPresent(session.winnow, first).catch(() => undefined));
+  return present && findPlace(session, first, present);
+}
+
+function SavedFilter({
+  filter,
+  latest,
+  place,
+  reload,
+}: Saved & { place: Place | undefined; reload: () => void }): VNode {
+  const { winnow, me } = useSession();
+  const [dialog, setDialog] = useState<VNode>();
+  const { id, name, state, group_count: groupCount = 0, view_count: viewCount = 0 } = filter;
+  const onClose = (): void => setDialog(undefined);
+  const asking = (verb: string, what: string, effect: string, change: () => Promise<unknown>): VNode => {
+    const isRisky = verb === 'Delete';
+    const action = { label: verb, isRisky, isDisabled: isRisky && viewCount > 0, run: () => change().then(reload) };
+    const ask = (): void =>
+      setDialog(<Dialog title={`${verb} ${what}?`} {...{ action, onClose }} children={<p>{effect}</p>} />);
+    return <button onClick={ask}>{verb}</button>;
+  };
+  const drop = async (): Promise<void> => {
+    if (((await winnow.filters.one(id)).group_count ?? 0) > groupCount)
+      throw new Error('More groups run this filter now. Reload the page to see them.');
+    await winnow.filters.drop(id, { unused: groupCount === 0 });
+  };
+  const released = `${counted(groupCount, 'group')} will lose this filter and receive every record from now on.`;
+  const dropEffect =
+    viewCount > 0
+      ? `It can't be deleted while a view runs it. Change or delete ${counted(viewCount, 'view')} first.`
+      : `${groupCount > 0 ? released : 'No group runs it.'} All its revisions go, and its name can't be used again.`;
+  const archiveEffect = "Its groups and views keep running, but none can get it any more. You can't undo this.";
+  const actions = (one: Revision): VNode => {
+    const search = searchParamsOf(definitionOf(one));
+    const [verb, effect] = one.enabled
+      ? ['Pause', 'Every group and view that runs it gets nothing, and keeps its position.']
+      : ['Resume', 'Its groups and views go on from their positions.'];
+    const toggle = (): Promise<unknown> => winnow.filters.setRevisionEnabled(id, one.revision, !one.enabled);
+    return (
+      <>
+        {place && search && (
+          <a class="button" href={hrefOf('search', { ...paramsOf(place), ...search })} children="Search with it" />
+        )}
+        {me.may('filter:admin') && asking(verb, `revision ${one.revision}`, effect, toggle)}
+      </>
+    );
+  };
+  const revise = (): void => setDialog(<ReviseDialog {...{ filter, latest, place, onClose }} onDone={reload} />);
+  const proposed = { filter_id: id, revision: latest.revision };
+  const move = (target: Target): void =>
+    setDialog(<ChangeFilterDialog {...{ target, proposed, onClose }} onChanged={reload} />);
+  const users = usersOf(filter);
+  const unlisted = groupCount + viewCount - users.length;
+  const isActive = state === 'active';
+  return (
+    <>
+      <div class="row">
+        <h1 class="grow">
+          {name} {!isActive && <span class="badge">{state}</span>}
+        </h1>
+        {me.may('filter:delete') &&
+          isActive &&
+          asking('Archive', name, archiveEffect, () => winnow.filters.archive(id))}
+        {me.may('filter:delete') && asking('Delete', name, dropEffect, drop)}
+        {me.may('filter:write') && isActive && <button class="primary" onClick={revise} children="Add a revision" />}
+      </div>
+      {filter.description && <p>{filter.description}</p>}
+      <TopicChoice place={place} onPlace={(next) => go('filter', { id: String(id), ...paramsOf(next) }, 'replace')} />
+      {!searchParamsOf(definitionOf(latest)) && <p class="muted">{NO_SEARCH}</p>}
+      <h2>Groups and views</h2>
+      {users.length > 0 && (
+        <table>
+          <tbody>
+            {users.map((target) => (
+              <User {...{ target, latest }} onMove={isActive ? move : undefined} />
+            ))}
+          </tbody>
+        </table>
+      )}
+      {unlisted > 0 && <p class="muted">The list lacks {unlisted} more.</p>}
+      {groupCount + viewCount === 0 && <p class="muted">No group or view runs it.</p>}
+      <h2>Revisions</h2>
+      <Revisions filterId={id} place={place} actions={actions} />
+      {dialog}
+    </>
+  );
+}
+
+function User({
+  target,
+  latest,
+  onMove,
+}: {
+  target: Target;
+  latest: Revision;
+  onMove: ((target: Target) => void) | undefined;
+}): VNode {
+  const { winnow, me } = useSession();
+  const { value, error } = useLoad(() => readPresent(winnow, target), []);
+  const running = value?.revision?.revision;
+  const rights = value && (target.kind === 'view' ? me.onView(target.name, value.topic) : me.onGroup(target));
+  return (
+    <tr>
+      <th scope="row" children={<a href={targetHref(target)}>{targetText(target)}</a>} />
+      <td class="muted">{value?.topic}</td>
+      <td title={error?.message}>{error ? 'unavailable' : running && `runs revision ${running}`}</td>
+      <td class="figure">
+        {onMove && rights?.change && running !== latest.revision && (
+          <button onClick={() => onMove(target)}>Move to revision {latest.revision}</button>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+function TopicChoice({ place, onPlace }: { place: Place | undefined; onPlace: (place: Place) => void }): VNode {
+  const { winnow, me } = useSession();
+  const {
+    value: places = [],
+    error,
+    reload,
+  } = useLoad(async () => {
+    const lists = (me.mayBrowse() ? await winnow.sources() : []).map(async (source) =>
+      (await listOf(winnow.topics(source, { offsets: false }))).map(({ stream, topic }) => ({
+        ...source,
+        stream,
+        topic,
+      })),
+    );
+    return (await Promise.all(lists)).flat();
+  }, []);
+  if (error) return <Problem error={error} retry={reload} />;
+  const keyOf = (one: Place): string => hrefOf('search', paramsOf(one));
+  return (
+    <label class="row">
+      Search and compare on
+      <select
+        value={place ? keyOf(place) : ''}
+        onChange={(event) => onPlace(places[event.currentTarget.selectedIndex - 1]!)}
+      >
+        <option value="" disabled children="Choose a topic" />
+        {places.map((one) => (
+          <option value={keyOf(one)}>{[...new Set([one.name, one.stream]), one.topic].join(' / ')}</option>
+        ))}
+      </select>
+    </label>
+  );
 }

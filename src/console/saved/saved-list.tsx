@@ -1,0 +1,123 @@
+/** Lists saved filters by name: on a screen of their own, and in a dialog of the search screen. */
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { definitionOf, searchParamsOf } from '../deliver/definition.js';
+import { go, hrefOf, type Params } from '../parts/address.js';
+import { Dialog } from '../parts/dialog.js';
+import { agoText } from '../parts/format.js';
+import { useSession } from '../parts/session.js';
+import { Empty, Loaded } from '../parts/states.js';
+import { useLoad } from '../parts/use-load.js';
+import { type Saved, savedFilters, withLatest } from './saved-filter.js';
+
+/** Each row takes a request for its text. */
+const PAGE = 20;
+
+export function FiltersScreen({ params }: { params: Params }): VNode {
+  return (
+    <div class="page stack">
+      <h1>Saved filters</h1>
+      <SavedList
+        params={params}
+        onParams={(next) => go('filters', next, next['before'] ? 'push' : 'replace')}
+        name={({ filter }) => <a href={hrefOf('filter', { id: String(filter.id) })}>{filter.name}</a>}
+      />
+    </div>
+  );
+}
+
+/** `onPick` gets the parameters of a search with the filter's latest revision. */
+export function SavedPicker({ onPick }: { onPick: (params: Params) => void }): VNode | null {
+  const [params, setParams] = useState<Params>();
+  if (!useSession().me.may('filter:read')) return null;
+  const name = ({ filter, latest }: Saved): VNode => {
+    const search = searchParamsOf(definitionOf(latest));
+    const pick = (): void => {
+      setParams(undefined);
+      onPick(search!);
+    };
+    return (
+      <button
+        type="button"
+        disabled={!search}
+        title={search ? undefined : NO_SEARCH}
+        onClick={pick}
+        children={filter.name}
+      />
+    );
+  };
+  return (
+    <>
+      <button type="button" class="quiet" onClick={() => setParams({})} children="Saved filters" />
+      {params && (
+        <Dialog title="Search with a saved filter" isWide onClose={() => setParams(undefined)}>
+          <SavedList params={params} onParams={setParams} name={name} />
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+export const NO_SEARCH = 'The console searches only with CEL, without listed schemas or a "pass" policy.';
+
+interface ListProps {
+  readonly params: Params;
+  readonly onParams: (params: Params) => void;
+  readonly name: (saved: Saved) => ComponentChildren;
+}
+
+function SavedList({ params: { q = '', before }, onParams, name }: ListProps): VNode {
+  const { winnow } = useSession();
+  const load = useLoad(async () => {
+    const filters = [];
+    for await (const filter of savedFilters(winnow, q, before === undefined ? undefined : Number(before)))
+      if (filters.push(filter) > PAGE) break;
+    const rows = await Promise.all(filters.slice(0, PAGE).map((filter) => withLatest(winnow, filter)));
+    return { rows, next: filters.length > PAGE ? String(rows.at(-1)!.filter.id) : undefined };
+  }, [q, before]);
+  const row = ({ filter, latest }: Saved): VNode => (
+    <tr key={filter.id}>
+      <th scope="row">
+        {name({ filter, latest })} {filter.state === 'archived' && <span class="badge">archived</span>}
+      </th>
+      <td class="cut mono saved-text" title={filter.description || latest.filter_text} children={latest.filter_text} />
+      <td class="figure muted">{agoText(latest.created_at_micros)}</td>
+    </tr>
+  );
+  const empty = (
+    <Empty title={q === '' ? 'No saved filters' : 'No saved filter has such a name'}>
+      <p>Search a topic, and choose "Save filter". Several groups and views can then run the same filter.</p>
+    </Empty>
+  );
+  const head = ['Name', 'Latest revision', 'Changed'].map((text) => <th>{text}</th>);
+  const narrow = (text: string): void => onParams({ q: text || undefined });
+  return (
+    <>
+      <input
+        type="search"
+        aria-label="Find by name"
+        placeholder="Find by name"
+        value={q}
+        onInput={(event) => narrow(event.currentTarget.value)}
+      />
+      <Loaded load={load}>
+        {({ rows }) =>
+          rows.length === 0 ? (
+            empty
+          ) : (
+            <table>
+              <thead children={<tr>{head}</tr>} />
+              <tbody>{rows.map(row)}</tbody>
+            </table>
+          )
+        }
+      </Loaded>
+      <div class="row">
+        {before && <button type="button" onClick={() => narrow(q)} children="Newest" />}
+        {load.value?.next && (
+          <button type="button" onClick={() => onParams({ q, before: load.value?.next })} children="Older" />
+        )}
+      </div>
+    </>
+  );
+}

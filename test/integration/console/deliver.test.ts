@@ -1,0 +1,176 @@
+/** From a search to a group's filter or a saved filter, and the screens of saved filters. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Locator, Page } from 'playwright-core';
+import { beforeAll, expect, it } from 'vitest';
+import { cel, type ConsumerGroup } from '../../../src/client/client.js';
+import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+
+const stage = new Stage();
+const EU = 'region == "eu"';
+const UK = 'region == "uk"';
+
+beforeAll(() => {
+  const values = [
+    '{"id":2252587866922698251,"region":"eu"}',
+    '{"id":2,"region":"us"}',
+    '{"id":3,"region":"uk","note":"<b>gift</b>"}',
+    '{"id":4,"region":"eu"}',
+  ];
+  stage.write(
+    'orders',
+    values.map((value) => ({ value })),
+  );
+  stage.write(
+    'torn',
+    [values[0]!, '{"region":"eu', ...values.slice(1)].map((value) => ({ value })),
+  );
+});
+
+function group(name: string, topic = 'orders'): ConsumerGroup {
+  return stage.winnow.stream('shop').topic(topic, { store: 'shop' }).consumerGroup(name);
+}
+
+function press(within: Page | Locator, name: string): Promise<void> {
+  return within.getByRole('button', { name, exact: true }).click();
+}
+
+async function begin(button: string, name: string, q: string, topic = 'orders'): Promise<Locator> {
+  const page = await stage.search(topic, { q });
+  await press(page, button);
+  await page.getByRole('dialog').getByLabel('Name').fill(name);
+  return page.getByRole('dialog');
+}
+
+async function filterOf(name: string, topic?: string): Promise<object> {
+  const { filter_text, beside } = (await group(name, topic).filter().get()).revision;
+  return { filter_text, ...beside };
+}
+
+it('gives the filter to a new group, and ends with lines that run', async () => {
+  const name = `it's "new" \\ <i>`;
+  const dialog = await begin('Give to a group', name, EU, 'torn');
+  await dialog.getByText('It delivers 40% of the sample: 2 of all 5 records.').waitFor();
+  await dialog.getByText('(1 malformed): 1 can stop a partition').waitFor();
+  await expectAccessible(dialog.page());
+  await shoot(dialog.page(), 'deliver-group');
+  await dialog.getByLabel("If the filter can't judge").selectOption('drop');
+  await dialog.getByText('1 would be left out').waitFor();
+  await press(dialog, 'Give the filter');
+  const lines = await dialog.getByRole('region', { name: 'Lines for a consumer' }).locator('pre').innerText();
+  await shoot(dialog.page(), 'deliver-lines');
+  expect(await filterOf(name, 'torn')).toEqual({ filter_text: EU, fault_policy: 'drop' });
+
+  const consumer = spawn(process.execPath, ['--input-type=module', '--eval', lines]);
+  let output = '';
+  consumer.stdout.on('data', (text) => (output += text));
+  try {
+    await expectSoon(() => output).toBe('0 {"id":2252587866922698251,"region":"eu"}\n4 {"id":4,"region":"eu"}\n');
+  } finally {
+    consumer.kill();
+    await once(consumer, 'close');
+  }
+});
+
+it('shows what would come and go before it replaces a filter, and keeps its options', async () => {
+  const options = { fault_policy: 'drop', validate: 'candidates' } as const;
+  await group('billing').create({ filter: { ...cel`region == "eu"`, ...options } });
+  const dialog = await begin('Give to a group', 'billing', UK);
+  await press(dialog, 'Give the filter');
+  await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
+  await dialog.getByRole('heading', { name: '2 records would go' }).waitFor();
+  await dialog.getByText('"note":"<b>gift</b>"').waitFor();
+  await dialog.getByText('2252587866922698251').waitFor();
+  expect(await dialog.getByRole('link', { name: '0:2' }).getAttribute('href')).toContain('record=0%3A2');
+  await expectAccessible(dialog.page());
+  await shoot(dialog.page(), 'deliver-change');
+  expect(await filterOf('billing')).toEqual({ filter_text: EU, ...options });
+
+  await dialog.getByRole('textbox', { name: 'New filter' }).fill('region ==');
+  await dialog.getByRole('alert').first().waitFor();
+  expect(await dialog.getByRole('button', { name: 'Change the filter' }).isDisabled()).toBe(true);
+  await dialog.getByRole('textbox', { name: 'New filter' }).fill('id > 2');
+  await press(dialog, 'Change the filter');
+  await dialog.getByRole('link', { name: 'Open the group billing' }).waitFor();
+  expect(await filterOf('billing')).toEqual({ filter_text: 'id > 2', ...options });
+});
+
+it("doesn't overwrite a change that someone else has made meanwhile", async () => {
+  await group('audit').create();
+  const dialog = await begin('Give to a group', 'audit', UK);
+  await press(dialog, 'Give the filter');
+  await dialog.getByRole('heading', { name: '3 records would go' }).waitFor();
+  await group('audit')
+    .filter()
+    .configure(cel`region == "eu"`);
+  await press(dialog, 'Change the filter');
+  await dialog.getByText('Someone else has changed the group audit').waitFor();
+  await dialog.getByRole('heading', { name: '2 records would go' }).waitFor();
+  expect(await filterOf('audit')).toEqual({ filter_text: EU });
+});
+
+it('says what a view needs', async () => {
+  const page = await stage.search('orders', { q: EU });
+  await press(page, 'Make a view');
+  await page.getByRole('dialog').getByText('winnow serve --kafka').waitFor();
+});
+
+it('saves a filter, adds a revision, moves a group to it, pauses it and deletes it', async () => {
+  const dialog = await begin('Save filter', 'europe', EU);
+  const page = dialog.page();
+  await press(dialog, 'Save');
+  const link = dialog.getByRole('link', { name: 'Open the saved filter europe' });
+  await link.waitFor();
+  const id = (await stage.winnow.filters.list({ name_contains: 'europe' }))[0]!.id;
+  await group('shipping').filter().configureWith(id, 1, { create: true });
+  await link.click();
+  await press(page, 'Add a revision');
+  await dialog.getByRole('textbox', { name: 'New filter' }).fill('region != "us"');
+  await press(dialog, 'Add the revision');
+  await page.getByRole('listitem', { name: 'Revision 2' }).locator('ins').getByText('!= "us').waitFor();
+  await page.getByText('runs revision 1').waitFor();
+  await expectAccessible(page);
+  await shoot(page, 'saved-filter');
+
+  await press(page, 'Move to revision 2');
+  await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
+  await press(dialog, 'Change the filter');
+  await page.getByText('runs revision 2').waitFor();
+  await press(page.getByRole('listitem', { name: 'Revision 2' }), 'Pause');
+  await press(dialog, 'Pause');
+  await page.getByText('paused', { exact: true }).waitFor();
+  await press(page, 'Delete');
+  await dialog.getByText('1 group will lose this filter and receive every record').waitFor();
+  await press(dialog, 'Delete');
+  await page.getByText('This filter was deleted').waitFor();
+  expect((await group('shipping').info()).binding).toBeUndefined();
+});
+
+it('says so if it has no sample, and edits a filter in another language', async () => {
+  const filter = { dialect: 'net', filter: { path: 'region', value: 'eu' } };
+  const { id } = await stage.winnow.filters.register({ name: 'from-net', ...filter });
+  const page = await stage.open('filter', { id: String(id) });
+  await press(page, 'Add a revision');
+  await page.getByRole('textbox', { name: 'New filter' }).fill('{"path":"region","value":"uk"}');
+  await page.getByText('It is unknown which records would come and go.').waitFor();
+  await press(page, 'Add the revision without a sample');
+  await page.getByLabel('Search and compare on').selectOption({ label: 'shop / orders' });
+  await press(page, 'Compare on records');
+  await page.getByRole('heading', { name: '2 records would go' }).waitFor();
+});
+
+it('lists saved filters in pages, finds them by name, and searches with one', async () => {
+  for (let n = 0; n < 22; n++) await stage.winnow.filters.register({ name: `over-${n}`, ...cel`id > ${n}` });
+  const page = await stage.open('filters');
+  await page.getByRole('link', { name: 'over-21' }).waitFor();
+  await expectAccessible(page);
+  await shoot(page, 'saved-filters');
+  await page.getByLabel('Find by name').fill('over');
+  await press(page, 'Older');
+  await expectSoon(() => page.getByRole('rowheader').allInnerTexts()).toEqual(['over-1', 'over-0']);
+  await page.getByRole('link', { name: 'over-1' }).click();
+  await page.getByLabel('Search and compare on').selectOption({ label: 'shop / orders' });
+  await page.getByRole('link', { name: 'Search with it' }).click();
+  await page.getByRole('button', { name: 'Save filter' }).waitFor();
+  expect(new URLSearchParams(new URL(page.url()).hash).get('q')).toBe('id > 1');
+});
