@@ -5,8 +5,13 @@ import { setTimeout } from 'node:timers/promises';
 import { FOLLOW_POLL_MS, FOLLOW_TAIL_BYTES, STEP_BYTES } from './limits.js';
 import type { Bytes } from './bytes.js';
 
-/** Reads from the start, and ends with `onRotated` when the file was emptied or replaced. `onWait` precedes each pause. */
-export async function* followed(path: string, signal: AbortSignal, onRotated?: () => void, onWait?: () => void): Bytes {
+/** Reads from the start, and ends with `onRotated` when the file was emptied or replaced. `onWait` gets the last bytes before each pause. */
+export async function* followed(
+  path: string,
+  signal: AbortSignal,
+  onRotated?: () => void,
+  onWait?: (tail: Buffer) => void,
+): Bytes {
   const file = await open(path);
   try {
     const buffer = Buffer.allocUnsafe(STEP_BYTES);
@@ -23,7 +28,7 @@ export async function* followed(path: string, signal: AbortSignal, onRotated?: (
       if (fresh.length > 0) yield fresh;
       else if (isLastRound) return onRotated?.();
       else {
-        onWait?.();
+        onWait?.(tail);
         isLastRound = await isReplaced(path, file);
         await setTimeout(FOLLOW_POLL_MS, undefined, { signal });
       }

@@ -36,7 +36,9 @@ export interface InputReader {
   /** Takes the failure of a followed file that was rotated inside a record. Its successor is then read. */
   passOver?(thrown: unknown): Promise<void>;
   /** Is called whenever all that a followed file has was handed on. Nothing is then read ahead. */
-  caughtUp?(): void;
+  caughtUp?(tail: Buffer): void;
+  /** Is called before a log is copied, which `log` gets only once it is whole. */
+  copying?(): void;
   /** `file` is the segment, if the log is a single one. */
   log(place: Place, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
 }
@@ -84,6 +86,7 @@ export async function readInput(
   if (!isLog(head, options, reader)) return readChunks(all);
   // A shorter head is all there is, or the stream has failed, which the copying reports.
   if (head.length >= HEAD_BYTES && (options.format ?? recogniseFormat(head)) === undefined) refuseUnknown(head);
+  reader.copying?.();
   return withSpooled(all, (file) => {
     const place = placeOf(file, options, { store: SPOOL_STORE, path: `${basename(dirname(file))}/${basename(file)}` });
     return reader.log(place, { mayGrow: false, file });

@@ -20,7 +20,7 @@ import { openFile } from '../../source/files/stored-file.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
 import { transactionNotes } from '../input/file-hints.js';
 import { STEP_BYTES } from '../input/limits.js';
-import type { LineChunk } from '../input/lines.js';
+import { LINE_FEED, type LineChunk } from '../input/lines.js';
 import { type Input, type Place, SPOOL_STORE } from '../input/list.js';
 import { type InputOptions, type InputReader, readInput } from '../input/open.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
@@ -65,6 +65,7 @@ export class FileLog implements InputReader {
   /** The file as it was when its latest reading began. */
   private seen: { readonly size: number; readonly version: string } | undefined;
   private follows = false;
+  private hasToldOfTail = false;
   private isReading = false;
   private ready: Promise<void> | undefined;
   private onReady: (() => void) | undefined;
@@ -139,8 +140,15 @@ export class FileLog implements InputReader {
     }
   }
 
-  caughtUp(): void {
+  caughtUp(tail: Buffer): void {
     this.onReady?.();
+    if (this.hasToldOfTail || tail.length === 0 || tail.at(-1) === LINE_FEED || !this.isUnpacked()) return;
+    this.hasToldOfTail = true;
+    this.around.warn(`${this.input.name} has grown, so its last line is left out until it has a line end.`);
+  }
+
+  copying(): void {
+    this.forget();
   }
 
   async passOver(thrown: unknown): Promise<void> {
@@ -171,7 +179,7 @@ export class FileLog implements InputReader {
       around.warn(`${input.name}: ${this.trouble}`);
     } finally {
       this.isReading = false;
-      this.caughtUp();
+      this.onReady?.();
     }
   }
 

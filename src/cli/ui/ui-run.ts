@@ -13,7 +13,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { Log } from '../../http/log.js';
 import { type Service, type ServiceOptions, startService } from '../../service.js';
-import { type ConfigArguments, configFileOf, LISTEN } from '../admin/config-options.js';
+import { type ConfigArguments, LISTEN } from '../admin/config-options.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
 import { InputList } from '../input/list.js';
 import type { InputOptions } from '../input/open.js';
@@ -65,7 +65,13 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
     service = await started(config, cluster, { log: LOG, graceMs: GRACE_MS, inputs });
     const url = `${service.address}/console/#/${pageOf(wanted, inputs)}secret=${secret}`;
     STANDARD_OUTPUT.out(url);
-    if (service.kafkaAddress !== undefined) sayOfViews(service.kafkaAddress, config, wanted, options);
+    const catalog = config.catalog.file || config.catalog.url;
+    if (service.kafkaAddress !== undefined) {
+      say(`While this runs, Kafka clients read views at ${service.kafkaAddress}. Views are kept in ${catalog}`);
+      say(`To serve them for good: ${wanted.serve} --catalog ${shellWord(catalog)}`);
+    }
+    if (inputs?.all().length === 0 && cluster === undefined)
+      say('There is nothing to show. Name a file, a folder or kafka://HOST:PORT.');
     if (process.stderr.isTTY) say('Press Ctrl-C to stop.');
     if (options.open) attempt("The browser can't be opened", () => openBrowser(url), say);
     return 0;
@@ -149,19 +155,9 @@ function pageOf({ brokers }: UiConfig, inputs: FileTopics | undefined): string {
     ...(inputs?.all() ?? []).map(({ stream, topic }) => String(new URLSearchParams({ store: FILES, stream, topic }))),
   ]);
   const [only] = topics;
-  return topics.size === 1 && only !== undefined ? `search?${only}&` : 'topics?';
-}
-
-function sayOfViews(address: string, { catalog, kafka }: Config, { brokers }: UiConfig, options: UiArguments): void {
-  const file = configFileOf(options);
-  const words = [
-    ...(brokers.length === 0 && file !== undefined ? ['--config', file] : []),
-    ...(brokers.length > 0 ? ['--kafka', brokers[0]!.url] : []),
-    ...['--catalog', catalog.file || catalog.url],
-  ];
-  void kafka;
-  say(`Kafka clients read your views at ${address} while this runs. They are kept in ${catalog.file || 'PostgreSQL'}.`);
-  say(`To serve them for good: winnow serve ${words.map(shellWord).join(' ')}`);
+  const ids = brokers.map(({ partition }) => partition);
+  const partitions = ids.length === 0 || ids.includes(undefined) ? '' : `partitions=${ids.join()}&`;
+  return topics.size === 1 && only !== undefined ? `search?${only}&${partitions}` : 'topics?';
 }
 
 /** Runs a step that the operating system may refuse. By default that ends the command. */
