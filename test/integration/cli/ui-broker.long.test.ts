@@ -118,6 +118,5 @@ it('names a wrong password, a missing topic and a broker that is down in one lin
     const ui = new UiProcess([input]);
     expect(await ui.ended).toBe(2);
     expect(ui.error.split('\n')).toEqual([expect.stringMatching(said), '']);
-    console.log(ui.error);
   }
 });

@@ -107,7 +107,8 @@ describe('the current folder', () => {
   afterAll(() => ui.stop());
 
   it.each(Object.keys(FILES))('has the records of grep in %s, in both orders', async (name) => {
-    const own = (printed: string[]): string[] => printed.flatMap((line) => (line.startsWith(`${name}:`) ? line.slice(name.length + 1) : []));
+    const own = (printed: string[]): string[] =>
+      printed.flatMap((line) => (line.startsWith(`${name}:`) ? line.slice(name.length + 1) : []));
     const wanted = own(matches);
     expect(wanted.length > 0).toBe(name !== 'empty');
     const filter = cel`id % 14 == 8`;
