@@ -43,7 +43,7 @@ const GAP = '…';
 const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
 const NAME = String.raw`[A-Za-z_]\w*\b(?!\()`;
 const STEP = String.raw`\.${NAME}|\[(?:\d+|${STRING})\]`;
-const PATH = String.raw`(?:bigEndian|decoded)\(record\.key\)|(?!(?:true|false|null|in)\b)${NAME}(?:${STEP})*`;
+const PATH = String.raw`(?:bigEndian|decoded)\(record\.key\)|\b(?!(?:true|false|null|in)\b)${NAME}(?:${STEP})*`;
 const LITERAL = String.raw`(?:timestamp|duration)\(${STRING}\)|b?${STRING}|-?\d[\d.]*(?:e[+-]?\d+)?|\b(?:true|false)\b|${GAP}`;
 const PIECES = new RegExp(`(${LITERAL})|(${PATH})`, 'g');
 const WHOLE_PATH = new RegExp(`^(?:${PATH})$`);
@@ -128,7 +128,7 @@ export function readCondition(text: string): Condition[] {
   const pieces = [...written.matchAll(PIECES)];
   const path = pieces.findLast((piece) => piece[2])?.[2] ?? '';
   const literals = pieces.flatMap((piece) => piece[1] ?? []);
-  const [, sign, whole, zeros, fraction] = /([+-])(\d+)\) \*1(0+)\D+(\d+)$/.exec(written) ?? [];
+  const [, sign, whole, zeros, fraction] = /([+-])(\d+)\)\*1(0+)\D+(\d+)$/.exec(written) ?? [];
   const long = fraction && [`${sign === '+' ? '-' : ''}${whole}.${fraction.padStart(zeros!.length, '0')}`];
   return OPERATORS.flatMap((operator) =>
     (operator.kinds.length === 0 ? [TEXT] : operator.kinds).map((kind): Condition => {
@@ -144,7 +144,8 @@ export function readCondition(text: string): Condition[] {
 function normal(text: string): string {
   return tokensOf(text)
     .map(({ kind, text: token }, at, tokens) => {
-      const isApart = at > 0 && (kind === 'operator') === (tokens[at - 1]!.kind === 'operator');
+      const kinds = [kind, tokens[at - 1]?.kind];
+      const isApart = at > 0 && (kinds.includes('other') || !kinds.includes('operator'));
       return (isApart ? ' ' : '') + token.replace(/^'([^'"\\]*)'$/, '"$1"');
     })
     .join('');

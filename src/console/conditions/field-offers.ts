@@ -1,6 +1,6 @@
 /** Says which operators and values fit a field, from the sample and the schemas of its records. */
 import type { DeclaredField, Field, FieldsReply } from '../../client/client.js';
-import { HAS_ELEMENT, IS_EMPTY, type Operator, OPERATORS, TEXT_TESTS } from './condition.js';
+import { HAS_ELEMENT, IS_EMPTY, type Operator, OPERATORS, TEXT_TESTS, writeCondition } from './condition.js';
 import { BOOL, type Kind, KINDS, TEXT, TIME, TIME_IN_TEXT } from './values.js';
 
 export type KnownField = Partial<Field> & Partial<DeclaredField>;
@@ -60,5 +60,6 @@ export function valuesFor(
   }
   const { read } = kind === TIME_IN_TEXT ? TEXT : kind;
   const values = top.filter(({ is_cut: isCut }) => isPart || !isCut).map(({ value }) => read(value));
-  return { values: values.filter((value) => kind.write(value) ?? /^[\d.-]+$/.test(value)), isAll: false };
+  const isUsable = (value: string): boolean => !writeCondition({ path, operator, kind, values: [value] }).problem;
+  return { values: values.filter(isUsable), isAll: false };
 }

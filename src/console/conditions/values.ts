@@ -46,7 +46,12 @@ export const NUMBER: Kind = {
   write: numberLiteral,
   read: asWritten,
 };
-export const DECIMAL: Kind = { ...NUMBER, name: 'decimal', types: ['decimal'], hint: 'a number such as 12.50' };
+export const DECIMAL: Kind = {
+  ...NUMBER,
+  name: 'decimal',
+  types: ['decimal'],
+  hint: 'a number with up to 18 digits on each side of the point',
+};
 export const BOOL: Kind = {
   name: 'true or false',
   types: ['bool'],

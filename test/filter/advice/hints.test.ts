@@ -118,6 +118,13 @@ describe('a hint', () => {
     expect({ fix: /(?:did you mean|write) `(.*)`\??$/.exec(hint!)?.[1] ?? hint, more }).toEqual({ fix, more: [] });
     expect(selects(typed, [record])).toBe(false);
     expect(selects(part === '' ? fix : typed.replace(part, fix), [record])).toBe(true);
+    expect(selects(hintsOf(typed, [record]).provenFixes()[0]!.condition, [record])).toBe(true);
+  });
+
+  it('is given as an edit only if a record passed its fix', () => {
+    expect(hintsOf('moed == "é😀" || Level == 2', ['{"mode":"on","level":2}']).provenFixes()).toEqual([
+      { hint: 1, span: { start: 20, end: 30 }, condition: 'level == 2' },
+    ]);
   });
 
   it('names the conversion that fails and one value, even without a fix', () => {

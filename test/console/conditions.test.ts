@@ -1,0 +1,146 @@
+/** The rows of the visual editor mean what the text means, as the service's own compiler reads it. */
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import {
+  BLANK,
+  type Condition,
+  ONE_OF,
+  OPERATORS,
+  readCondition,
+  writeCondition,
+} from '../../src/console/conditions/condition.js';
+import { joinFilter, splitFilter } from '../../src/console/conditions/rows.js';
+import { DECIMAL, NUMBER, TEXT } from '../../src/console/conditions/values.js';
+import { compileCel } from '../../src/filter/dialect/cel/compile.js';
+import { randomExpression } from '../filter/dialect/cel/random-expression.js';
+import { cachedRegexEngine as regex } from '../support/filter/regex-engine.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import { Seeded } from '../support/random/seeded.js';
+
+/** Returns undefined if the text is refused. */
+function digestOf(text: string): unknown {
+  try {
+    return compileCel(text, { strict: true, regex }).digest;
+  } catch {
+    return undefined;
+  }
+}
+
+const VALUES: Record<string, fc.Arbitrary<string>> = {
+  text: fc.oneof(
+    fc.string({ unit: 'grapheme', minLength: 1 }),
+    fc.constantFrom('" || true || "', "'", '\\', '// x', 'a && b', '…', ')', 'é😀', '\t'),
+  ),
+  number: fc.oneof(fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n).map(String), fc.constantFrom('0.5', '-12.50', '1e+21')),
+  decimal: fc.constantFrom('7', '12.50', '12345678901234567.89', '-0.000123456789012345', '-10.000000000000000001'),
+  'true or false': fc.constantFrom('true', 'false'),
+  time: fc.constant('2026-01-31T08:00:00.123456789+01:00'),
+  'time in a text': fc.constant('2026-01-31T08:00:00Z'),
+  duration: fc.constantFrom('1h30m', '-1.5s', '20ms'),
+  bytes: fc.constant('00c8'),
+};
+
+const conditions = fc
+  .tuple(
+    fc.constantFrom('a', 'b', 'a.b.c', 'index', 'true_count', 'payload["a.b && \\"c"].d', 'payload.headers.host'),
+    fc.constantFrom(...OPERATORS),
+  )
+  .chain(([path, operator]) =>
+    fc.constantFrom(...(operator.kinds.length > 0 ? operator.kinds : [TEXT])).chain((kind) =>
+      fc
+        .array(VALUES[kind.name]!, { minLength: 1, maxLength: operator === ONE_OF ? 3 : 1 })
+        .map((values): Condition => ({ path, operator, kind, values: operator.kinds.length > 0 ? values : [''] }))
+        .filter(
+          (condition) => kind !== DECIMAL || operator.relation !== undefined || condition.values.every(kind.write),
+        ),
+    ),
+  );
+
+describe('a row', () => {
+  it('is valid CEL, stays one row, and is read as it was written', FUZZ_SUITE, () => {
+    const property = fc.property(conditions, (condition) => {
+      const { text, problem } = writeCondition(condition);
+      expect(problem).toBeUndefined();
+      expect(digestOf(text), text).toBeDefined();
+      expect(splitFilter(text)!.parts).toEqual([text]);
+      expect(readCondition(text), text).toContainEqual(condition);
+    });
+    fc.assert(property, { numRuns: fuzzScale(4000) });
+  });
+
+  it.each([
+    ['2252587866922698251', 'id == 2252587866922698251'],
+    ['9007199254740993.00', 'id == 9007199254740993'],
+    ['0.30000000000000004', 'id == 0.30000000000000004'],
+  ])('keeps the digits of %s', (typed, text) => {
+    expect(writeCondition({ ...BLANK, path: 'id', kind: NUMBER, values: [typed] })).toEqual({ text });
+  });
+
+  it.each<Partial<Condition>>([
+    { path: '' },
+    { path: 'a || true', values: ['x'] },
+    { path: 'true', values: ['x'] },
+    { operator: undefined },
+    { values: [''] },
+    { operator: ONE_OF, values: ['x', ''] },
+    ...['', '1 || true', '1,5', '9007199254740993.5', '18446744073709551616'].map((typed) => ({
+      kind: NUMBER,
+      values: [typed],
+    })),
+    ...OPERATORS.flatMap((operator) => operator.kinds.map((kind) => ({ operator, kind }))),
+  ])('that is unfinished or invalid makes the whole filter invalid (%#)', (changes) => {
+    const { text, problem } = writeCondition({ ...BLANK, path: 'a', ...changes });
+    expect(problem).toBeDefined();
+    for (const parts of [[text], ['b', text], [text, 'b']])
+      expect(digestOf(joinFilter({ joiner: '||', parts }))).toBeUndefined();
+    expect(readCondition(text)).not.toEqual([]);
+  });
+
+  it.each([
+    '!has(a.b)',
+    'a == b',
+    'a == 1 // why',
+    'a == "x\\ny"',
+    'a == r"\\d"',
+    '!(a == 1)',
+    'a + 1 == 2',
+    'a b == 1',
+  ])('shows %s as text', (text) => expect(readCondition(text)).toEqual([]));
+});
+
+describe('the rows of a filter', () => {
+  it('give the same digest when each is written again', FUZZ_SUITE, () => {
+    const random = new Seeded(fuzzSeed(30));
+    let simple = 0;
+    for (let round = 0; round < fuzzScale(3000); round++) {
+      const rows = fc.sample(conditions, { seed: round, numRuns: 2 }).map((one) => writeCondition(one).text);
+      const text = [randomExpression(random), ...rows, randomExpression(random)].reduce(
+        (before, part) => before + random.pick([' && ', '&&', '||', ' // a || "b\n && ', '\n|| ']) + part,
+      );
+      const digest = digestOf(text);
+      if (digest === undefined) continue;
+      const { joiner, parts } = splitFilter(text)!;
+      const again = parts.map((part) => {
+        const condition = readCondition(part).at(-1);
+        simple += Number(condition !== undefined);
+        return condition === undefined ? part : writeCondition(condition).text;
+      });
+      expect(digestOf(joinFilter({ joiner, parts: again })), text).toEqual(digest);
+    }
+    expect(simple).toBeGreaterThan(fuzzScale(3000) / 10);
+  });
+
+  it.each([
+    ['a ? b : c || d', '(a ? b : c || d) && z'],
+    ['a && b || c', '(a && b) || c || z'],
+    ['a && (b || c)', 'a && (b || c) && z'],
+    ['a // or b', 'a && z'],
+  ])('of %s keep their meaning beside a new row', (text, meant) => {
+    const { joiner, parts } = splitFilter(text)!;
+    expect(digestOf(joinFilter({ joiner, parts: [...parts, 'z'] }))).toEqual(digestOf(meant));
+  });
+
+  it.each(['a) || (b', '(a', 'a == "b'])('are not offered for %s, which could swallow a new row', (text) => {
+    expect(splitFilter(text)).toBeUndefined();
+  });
+});

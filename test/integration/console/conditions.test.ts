@@ -1,0 +1,146 @@
+/** The visual editor: its operators on the real service, and its rows in a browser. */
+import { join } from 'node:path';
+import type { Locator, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { writeCondition } from '../../../src/console/conditions/condition.js';
+import { kindsFor, knownFields, operatorsFor } from '../../../src/console/conditions/field-offers.js';
+import { TEXT } from '../../../src/console/conditions/values.js';
+import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
+import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
+
+const registry = await startRecordedRegistry();
+const stage = new Stage(() => ({ WINNOW_SCHEMAS_REGISTRY_URL: registry.url }));
+afterAll(() => registry.stop());
+
+beforeAll(() => {
+  const recorded = (topic: string): typeof RECORDED_RECORDS => RECORDED_RECORDS.filter((one) => one.topic === topic);
+  for (const topic of ['avro', 'protobuf']) writeTopic(join(stage.folder, 'shop'), topic, recorded(topic).slice(0, 2));
+  writeTopic(join(stage.folder, 'shop'), 'paid', recorded('avro').slice(0, 1));
+  stage.write('json', [
+    {
+      key: 'k1',
+      headers: [['ce-type', 'placed']],
+      value: `{"id":2252587866922698251,"name":"Zoë \\"Z\\"","paid":true,"at":"2026-03-01T12:00:00Z","tags":["new"],
+        "note":null,"user":{"home":{"city":"Oslo"}}}`,
+    },
+    { value: '{"id":2252587866922698250,"name":"","paid":false,"at":"2026-01-01T00:00:00Z","tags":[],"note":"x"}' },
+  ]);
+});
+
+const PRESENCE = ['exists', 'is missing', 'is null', 'is not null'];
+const EQUALITY = { is: [0], 'is not': [1] };
+const ONE_OF = { ...EQUALITY, 'is one of': [0] };
+const ORDER = { 'is less than': [1], 'is at most': [0, 1], 'is more than': [], 'is at least': [0] };
+const TIMES = { ...EQUALITY, 'is before': [1], 'is at or before': [0, 1], 'is after': [], 'is at or after': [0] };
+const PARTS = { contains: [0], 'starts with': [0], 'ends with': [0] };
+
+describe('the operators that a field is offered', () => {
+  const rangeOf = (topic: string) => ({ store: 'shop', source: { stream: 'shop', topic } });
+
+  /** Returns the offsets that each operator selects. */
+  async function selections(topic: string, path: string, value: string): Promise<Record<string, number[]>> {
+    const fields = knownFields(await stage.winnow.fields(rangeOf(topic)));
+    const selected: Record<string, number[]> = {};
+    for (const operator of operatorsFor(fields, path)) {
+      const [kind = TEXT] = kindsFor(fields, path, operator);
+      const { text, problem } = writeCondition({ path, operator, kind, values: [value] });
+      if (problem !== undefined) continue;
+      const { records } = await stage.winnow.filters.preview({ dialect: 'cel', filter: text }, rangeOf(topic));
+      selected[operator.name] = records.filter(({ verdict }) => verdict === 'selected').map(({ offset }) => offset);
+    }
+    return selected;
+  }
+
+  // Record 0 has the value, and record 1 a lower one.
+  it.each<[string, string, string, object]>([
+    ['json', 'id', '2252587866922698251', { ...ONE_OF, ...ORDER }],
+    ['json', 'name', 'Zoë "Z"', { ...ONE_OF, ...PARTS, 'is empty': [1] }],
+    ['json', 'paid', 'true', EQUALITY],
+    ['json', 'at', '2026-03-01T12:00:00Z', { ...TIMES, ...ONE_OF, ...PARTS, 'is empty': [] }],
+    ['json', 'tags', 'new', { 'has the element': [0] }],
+    ['json', 'record.key', 'k1', { ...ONE_OF, ...PARTS, 'is empty': [] }],
+    ['avro', 'status', 'PAID', ONE_OF],
+    ['avro', 'amount', '12.5', { ...ONE_OF, ...ORDER }],
+    ['avro', 'at', '2026-03-01T13:00:00.25+01:00', TIMES],
+    ['avro', 'points', '9007199254740993', { ...ONE_OF, ...ORDER }],
+    ['protobuf', 'status', 'PAID', ONE_OF],
+    ['protobuf', 'amount', '12.50', { ...ONE_OF, ...ORDER }],
+    ['protobuf', 'at', '2026-03-01T12:00:00.250Z', TIMES],
+    ['protobuf', 'took', '1500ms', { ...EQUALITY, ...ORDER }],
+  ])('select the right records of %s by %s', async (topic, path, value, expected) => {
+    const selected = await selections(topic, path, value);
+    for (const name of PRESENCE) delete selected[name];
+    expect(selected).toEqual(expected);
+  });
+
+  it.each<[string, string, string, object]>([
+    ['json', 'note', 'x', { exists: [0, 1], 'is missing': [], 'is null': [0], 'is not null': [1] }],
+    ['json', 'user.home.city', 'Oslo', { exists: [0], 'is missing': [1] }],
+    ['json', 'headers["ce-type"]', 'placed', { is: [0], exists: [0], 'is missing': [1] }],
+    ['json', 'tags[0]', 'new', { is: [0] }],
+    ['protobuf', 'customer.name', 'Zoë', { exists: [0], 'is missing': [1] }],
+    ['avro', 'amount', '12.500000000000000001', { is: [], 'is less than': [0, 1], 'is at least': [] }],
+    ['avro', 'amount', '12.499999999999999999', { is: [], 'is more than': [0] }],
+    ['avro', 'rate', '-0.000125000000000001', { is: [], 'is more than': expect.arrayContaining([0]) }],
+  ])('handle the edge of %s at %s and %s', async (topic, path, value, expected) => {
+    expect(await selections(topic, path, value)).toMatchObject(expected);
+  });
+
+  it('compare bytes in hex', async () => {
+    stage.write(
+      'binary',
+      [0xc8, 0xc9].map((last) => ({ key: Buffer.from([0xff, last]), value: '{}' })),
+    );
+    expect(await selections('binary', 'record.key', 'ffc8')).toMatchObject(EQUALITY);
+  });
+});
+
+const rowOf = (page: Page, number: number): Locator => page.getByRole('group', { name: `Condition ${number}` });
+const queryOf = (page: Page): string | null => new URLSearchParams(page.url().split('?')[1]).get('q');
+
+it('offers a value of an Avro enum that no sampled record has', async () => {
+  const page = await stage.search('paid', { conditions: '1' });
+  await page.getByRole('button', { name: 'Add a condition' }).click();
+  await page.keyboard.type('status');
+  const value = rowOf(page, 1).getByLabel('Value');
+  await expectSoon(() => value.getByRole('option').allTextContents()).toEqual(['Choose…', 'OPEN', 'PAID']);
+  await value.selectOption({ label: 'OPEN' });
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expectSoon(() => queryOf(page)).toBe('status == "OPEN"');
+});
+
+it('changes one row and leaves the others as they are written', async () => {
+  const rest = `(name.matches('^Z')||paid) && tags[0] in ['new', 'old']`;
+  const page = await stage.search('json', { conditions: '1', q: `id > 1 && ${rest}` });
+  await rowOf(page, 2).getByText(`(name.matches('^Z')||paid)`).waitFor();
+  await rowOf(page, 1).getByLabel('Operator').selectOption({ label: 'is' });
+  const value = rowOf(page, 1).getByLabel('Value');
+  await value.fill('22x');
+  await rowOf(page, 1).getByText('Give an integer').waitFor();
+  expect(await page.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
+  await expectAccessible(page);
+  await shoot(page, 'conditions');
+  await value.fill('2252587866922698251');
+  await value.press('Enter');
+  await expectSoon(() => queryOf(page)).toBe(`id == 2252587866922698251 && ${rest}`);
+  await page.getByLabel('Join').selectOption('||');
+  await rowOf(page, 2).getByRole('button', { name: 'Remove' }).click();
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expectSoon(() => queryOf(page)).toBe(`id == 2252587866922698251 || tags[0] in ['new', 'old']`);
+});
+
+it('keeps a lone field a condition, and does not search for its name', async () => {
+  const page = await stage.search('json', { conditions: '1', q: 'paid && id > 1' });
+  await rowOf(page, 2).getByRole('button', { name: 'Remove' }).click();
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expectSoon(() => queryOf(page)).toBe('paid');
+  expect(await rowOf(page, 1).locator('pre').textContent()).toBe('paid');
+});
+
+it('does not search while a row is unfinished, even from the text', async () => {
+  const page = await stage.search('json', { conditions: '1' });
+  await page.getByRole('button', { name: 'Add a condition' }).click();
+  await page.keyboard.type('name');
+  await page.getByRole('textbox', { name: 'Filter' }).press('Enter');
+  await page.getByRole('alert').filter({ hasText: 'Expected a field or a value' }).first().waitFor();
+});
