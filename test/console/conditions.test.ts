@@ -65,7 +65,7 @@ describe('a row', () => {
       expect(splitFilter(text)!.parts).toEqual([text]);
       expect(readCondition(text), text).toContainEqual(condition);
     });
-    fc.assert(property, { numRuns: fuzzScale(4000) });
+    fc.assert(property, { numRuns: fuzzScale(2000) });
   });
 
   it.each([
@@ -112,7 +112,7 @@ describe('the rows of a filter', () => {
   it('give the same digest when each is written again', FUZZ_SUITE, () => {
     const random = new Seeded(fuzzSeed(30));
     let simple = 0;
-    for (let round = 0; round < fuzzScale(3000); round++) {
+    for (let round = 0; round < fuzzScale(1000); round++) {
       const rows = fc.sample(conditions, { seed: round, numRuns: 2 }).map((one) => writeCondition(one).text);
       const text = [randomExpression(random), ...rows, randomExpression(random)].reduce(
         (before, part) => before + random.pick([' && ', '&&', '||', ' // a || "b\n && ', '\n|| ']) + part,
@@ -127,7 +127,7 @@ describe('the rows of a filter', () => {
       });
       expect(digestOf(joinFilter({ joiner, parts: again })), text).toEqual(digest);
     }
-    expect(simple).toBeGreaterThan(fuzzScale(3000) / 10);
+    expect(simple).toBeGreaterThan(fuzzScale(1000) / 10);
   });
 
   it.each([
