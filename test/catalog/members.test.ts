@@ -61,6 +61,16 @@ describe.each(testDatabases())('members in %s', (_name, { create, open }) => {
     expect(await beat('a', [0, 1])).toMatchObject({ partitions: [], lost: [0, 1] });
   });
 
+  it('are listed with their partitions until their lease ends, also if no other member is left to notice', async () => {
+    const { time, scene, beat } = await stage();
+    expect(await scene.catalog.members(GROUP)).toEqual([]);
+    await beat('a');
+    time.steadyMs = 999;
+    expect(await scene.catalog.members(GROUP)).toEqual([{ member_id: 'a', partitions: [0, 1] }]);
+    time.steadyMs = 1000;
+    expect(await scene.catalog.members(GROUP)).toEqual([]);
+  });
+
   it('shares are even, and a join moves partitions only to the new member', async () => {
     const { beat } = await stage(12);
     const shares = new Map<string, number[]>();

@@ -51,11 +51,41 @@ write('uneven-1', values('{"rare":1}'));
 const wide = Object.fromEntries(Array.from({ length: 300 }, (_, n) => [`k${n}`, 1]));
 write('large-0', values(JSON.stringify({ wide, next: 1 }), `${'{"a":'.repeat(30)}1${'}'.repeat(30)}`, '{"next":2}'));
 
+const enumOf = (name: string, symbols: readonly string[]) => ({ type: 'enum', name, symbols });
+const recordOf = (name: string, fields: object) => ({
+  type: 'record',
+  name,
+  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
+});
+const avroOrder = (symbols: readonly string[]) =>
+  recordOf('Order', {
+    status: enumOf('Status', symbols),
+    refund: ['null', recordOf('Refund', { why: enumOf('Why', ['LATE']), at: { type: 'int', logicalType: 'date' } })],
+    steps: { type: 'array', items: 'Status' },
+  });
+const PROTO_ORDER = `syntax = "proto3";
+  message Order { Status status = 1; optional string note = 2; oneof paid { Card card = 3; } }
+  message Card { Status status = 1; }
+  enum Status { option allow_alias = true; NEW = 0; PAID = 1; SETTLED = 1; LOST = 2; }`;
+const MANY = Array.from({ length: 600 }, (_, n) => `S${n}`);
+const AVRO_SCHEMAS = {
+  901: avroOrder(['NEW', 'PAID']),
+  902: avroOrder(['NEW', 'PAID', 'LOST']),
+  903: recordOf('Node', { code: enumOf('Code', MANY), left: ['null', 'Node'], right: ['null', 'Node'] }),
+  904: recordOf('Key', { region: enumOf('Region', ['EU', 'UK']) }),
+};
+const framed = (id: number, ...bytes: number[]) => Buffer.from([0, 0, 0, id >> 8, id & 0xff, ...bytes]);
+write('versions-0', [{ value: framed(901, 2, 0, 0), key: framed(904, 0) }, { value: framed(902, 2, 0, 0) }]);
+write('tree-0', [{ value: framed(903, 0, 0, 0) }]);
+write('enums-0', [{ value: framed(905, 0, 8, 1) }]);
+
 let registry: MockRegistry;
 let service: TestService;
 
 beforeAll(async () => {
   registry = await startRecordedRegistry();
+  for (const [id, schema] of Object.entries(AVRO_SCHEMAS)) registry.add(Number(id), JSON.stringify(schema));
+  registry.add(905, PROTO_ORDER, [], 'PROTOBUF');
   const keys = Object.entries(KEYS).map(
     ([name, grants]) => `${name} sha256:${createHash('sha256').update(name).digest('hex')} ${grants}`,
   );
@@ -141,6 +171,58 @@ it('values have the types of their schema', async () => {
   expect(fieldAt(reply, 'record.schema')!.top_values[0]!.value).toBe('"shop.Order"');
 });
 
+it('an Avro enum has the values of all versions, and fields that no record has are listed apart', async () => {
+  const reply = await fieldsOf('versions');
+  const enum_values = ['"NEW"', '"PAID"', '"LOST"'];
+  expect(fieldAt(reply, 'status')).toMatchObject({ records: 2, schema_types: ['enum'], enum_values });
+  expect(fieldAt(reply, 'refund')).toMatchObject({ types: { null: 2 }, schema_types: ['null', 'map'] });
+  expect(fieldAt(reply, 'record.key.region')!.enum_values).toEqual(['"EU"', '"UK"']);
+  expect(reply.declared_fields).toEqual([
+    { path: 'refund.why', schema_types: ['enum'], enum_values: ['"LATE"'] },
+    { path: 'refund.at', schema_types: ['timestamp'] },
+    { path: 'steps[0]', schema_types: ['enum'], enum_values },
+  ]);
+  expect(
+    await matchesOf(
+      'versions',
+      enum_values.map((value) => `status == ${value}`),
+    ),
+  ).toEqual([0, 2, 0]);
+});
+
+it('a Protobuf enum has one name for each number', async () => {
+  const reply = await fieldsOf('enums');
+  const enum_values = ['"NEW"', '"PAID"', '"LOST"'];
+  expect(fieldAt(reply, 'status')!.enum_values).toEqual(enum_values);
+  expect(reply.declared_fields).toEqual([
+    { path: 'note', schema_types: ['string'] },
+    { path: 'card', schema_types: ['map'] },
+    { path: 'card.status', schema_types: ['enum'], enum_values },
+  ]);
+  expect(
+    await matchesOf(
+      'enums',
+      enum_values.map((value) => `status == ${value}`),
+    ),
+  ).toEqual([0, 1, 0]);
+});
+
+it('a reader schema declares the fields in place of the writer', async () => {
+  const schema = JSON.stringify(recordOf('Order', { status: enumOf('Status', ['NEW', 'PAID', 'LOST', 'HELD']) }));
+  const reply = await fieldsOf('versions', {
+    reader_schema: 1,
+    schemas: [{ id: 1, source: { kind: 'avro', schema } }],
+  });
+  expect(fieldAt(reply, 'status')!.enum_values).toHaveLength(4);
+  expect(reply).not.toHaveProperty('declared_fields');
+});
+
+it('a long enum says that it was cut, and a recursive type ends', async () => {
+  const reply = await fieldsOf('tree');
+  expect(fieldAt(reply, 'code')).toMatchObject({ enum_values: { length: 512 }, has_more_enum_values: true });
+  expect(Math.max(...reply.declared_fields!.map(({ path }) => path.split('.').length))).toBe(4);
+});
+
 it('the sample comes from all partitions, and a frequent value stands out among too many others', async () => {
   const reply = await fieldsOf('uneven', { max_examined: 250 });
   expect(reply).toMatchObject({ examined: 250, sample: { partitions_examined: 2, is_whole: false } });
@@ -167,4 +249,7 @@ longTest('the command says what to pass for Avro without a registry, and that wo
   const { code, out } = await runHere(['fields', `${folder}/avro-0`, '--schema-registry', registry.url]);
   expect(out).toMatch(/^status +string +100% {2}"PAID" \(\d\)/m);
   expect(code).toBe(0);
+  const declared = await runHere(['fields', `${folder}/enums-0`, '--schema-registry', registry.url]);
+  expect(declared.out).toMatch(/^card\.status +enum +0%$/m);
+  expect(declared.out).toContain('\nstatus is one of "NEW", "PAID", "LOST"\n');
 });

@@ -69,7 +69,7 @@ export class Survey {
   readonly #gone: AbortSignal;
   readonly #ranges = new Map<string, Promise<TopicRanges>>();
   #readers: Promise<TopicReaders> | undefined;
-  readonly #coordinators = new Map<string, BrokerAddress>();
+  readonly #coordinators = new Map<string, BrokerAddress | Refusal>();
   #pausedMs = 0;
   /** The brokers that didn't answer, by address. */
   readonly #down = new Map<string, Refusal>();
@@ -102,7 +102,7 @@ export class Survey {
   /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
   async commits(group: string, topic: string): Promise<Commits> {
     const coordinator = await this.#ask(undefined, coordinatorOf(group));
-    if (!coordinator.error) this.#coordinators.set(group, coordinator);
+    this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
     const [answer] = coordinator.error ? [] : await this.#ask(coordinator, commitsOf([group]));
     const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
     if (error === KAFKA_ERRORS.none) return answer!.topics.get(topic)?.() ?? new Map();
@@ -119,7 +119,8 @@ export class Survey {
   /** Describes groups whose commits this survey has asked for, in their order. */
   async describe(groups: readonly string[]): Promise<(KafkaGroup | Refusal)[]> {
     const found = new Map<string, KafkaGroup | Refusal>();
-    const askNode = async (node: BrokerAddress): Promise<void> => {
+    const askNode = async (node: BrokerAddress | Refusal): Promise<void> => {
+      if (node instanceof Refusal) throw node;
       const ask: Ask = (question) => this.#ask(node, question);
       const names = groups.filter((name) => this.#coordinators.get(name) === node);
       let listed: readonly string[] | undefined;

@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { laser, Winnow } from '../../../src/client/client.js';
+import { cel, laser, Winnow } from '../../../src/client/client.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import type { GroupList } from '../../../src/wire/group-status.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
@@ -16,6 +16,7 @@ const KEYS = {
   all: 'source:read:*/*/*',
   some: 'source:read:s/shared/* deny:source:read:s/shared/b',
   storeless: 'scan stream:s/*',
+  operator: 'source:read:*/*/* filter:read:*/*/*',
 };
 const folder = mkdtempSync(join(tmpdir(), 'winnow-status-'));
 /** Groups read from `serving`. `other` shares only the catalog, and needs a key. */
@@ -167,4 +168,36 @@ it('a caller pages through only the groups that it may read, and needs the store
     { partition_id: 0, stuck: false, problem: expect.objectContaining({ code: 'forbidden' }) },
   ]);
   expect(await list('page_size=0')).toMatchObject({ code: 'invalid_request' });
+});
+
+it('a group has its log, and its filter only for a caller that may read it', async () => {
+  write('named/0', 0, 'mr');
+  const group = await create('named');
+  await read('named');
+  expect(await statusOf('named')).toMatchObject({ place: { store: 'data' }, estimated_matches_left: 1 });
+  expect(await statusOf('named')).not.toHaveProperty('revision');
+  const [own] = (await list('topic=named&estimate=false', 'operator')).groups;
+  expect([own!.lag, own!.estimated_matches_left, own!.saved_filter]).toEqual([2, undefined, undefined]);
+  expect(own!.revision).toEqual((await group.filter().get()).revision);
+
+  const { filters } = new Winnow({ address: serving.address });
+  const { id } = await filters.register({ name: 'ones', ...cel`n == 1` });
+  await group.filter().configureWith(id, 1, { replace: true });
+  await filters.setRevisionEnabled(id, 1, false);
+  const [shared] = (await list('topic=named', 'operator')).groups;
+  expect(shared).toMatchObject({ saved_filter: 'ones', revision: { enabled: false } });
+});
+
+it('only a group that is asked for alone has its members', async () => {
+  write('team/0', 0, 'm');
+  await create('team');
+  const one = 'stream=s&topic=team&group=g';
+  expect((await list(one)).groups[0]!.members).toEqual([]);
+  const body = JSON.stringify({ member: 'first', sequence: 0, held: [], store: 'data' });
+  await ask(serving, { path: '/v1/groups/s/team/g/members/heartbeat', body });
+  const members = [{ member_id: 'first', partitions: [0] }];
+  expect((await list(one)).groups[0]!.members).toEqual(members);
+  expect(await statusOf('team')).not.toHaveProperty('members');
+  const { out } = await winnow(['group', 'show', 's', 'team', 'g', '--address', serving.address]);
+  expect(out).toMatch(/^members +1\n +first: partitions 0$/m);
 });

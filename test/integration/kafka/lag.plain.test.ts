@@ -118,6 +118,10 @@ async function statusOf(group: string): Promise<GroupStatus> {
   return JSON.parse((await ask(service, { method: 'GET', path: `/v1/groups?group=${group}` })).text).groups[0];
 }
 
+async function aloneStatusOf(group: string): Promise<GroupStatus> {
+  return (await winnow.groups({ stream: 'kafka', topic: 'orders', group }).next()).value;
+}
+
 /** Returns a function that counts the requests of one kind that were sent since, and have `text` in them. */
 function countRequests(text = ''): (name: ApiName) => number {
   const { calls } = vi.spyOn(Cluster.prototype, 'ask').mock;
@@ -155,6 +159,19 @@ describe('a group of the listener', () => {
     }
   });
 
+  it('has unknown members, not none, if Kafka describes them in another way', async () => {
+    for (const name of ['sharing', 'StreamsGroupHeartbeat']) {
+      const status = await aloneStatusOf(name);
+      expect([status.members, status.members_problem?.detail]).toEqual([
+        undefined,
+        expect.stringMatching(/share or streams/),
+      ]);
+    }
+    const { members, kafka_state } = await aloneStatusOf('new');
+    expect([members, kafka_state]).toEqual([[], undefined]);
+    expect(await aloneStatusOf('classic')).toMatchObject({ members: [], kafka_state: 'Empty' });
+  });
+
   it('has no lag where its commit is beyond the log', async () => {
     await newGroup('beyond');
     await commit('beyond', 'orders', [11, 6]);
@@ -190,6 +207,7 @@ describe('a group of the listener', () => {
     await admin.createAcls({ acl: [acl] });
     await eventually(async () => expect((await statusOf('secret')).problem?.detail).toMatch(/Describe on the group/));
     expect((await statusOf('secret')).lag).toBeUndefined();
+    expect((await aloneStatusOf('secret')).members_problem?.detail).toMatch(/Describe on the group/);
     await admin.deleteAcls({ filters: [acl] });
     await eventually(async () => expect((await statusOf('secret')).lag).toBe(8));
   });
@@ -213,6 +231,7 @@ it('views list the groups that have commits on them, with the same requests for 
     { groups: [all] },
   ]);
   expect([count('ListGroups'), count('OffsetFetch')]).toEqual([1, 1]);
+  expect(count('DescribeGroups')).toBe(0);
 });
 
 it('a scrape has the lag of groups and views, and counts a missing commit as no failure', async () => {

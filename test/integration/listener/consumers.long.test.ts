@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { cel, laser } from '../../../src/client/client.js';
+import { cel, laser, type Membership } from '../../../src/client/client.js';
 import { framed, requestOf, text } from '../../listener/relay/stage.js';
 import { type Consumer, LIBRARIES, type Library } from '../../support/consumers/driver.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -51,6 +51,33 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
     await scene.write(topic, pattern);
     return topic;
   }
+
+  it('the status of a group or a view has the members of either protocol, and none that reads another topic', async () => {
+    const [topic, other] = [await filled('x', 3), await filled('x')];
+    const view = await scene.view(topic);
+    const ways = [...LIBRARIES.map((library) => [library, 'classic'] as const), ['java', 'consumer'] as const];
+    const expectShared = ({ members, kafka_state }: Membership, group: string): void => {
+      const member = { member_id: expect.any(String), client_id: `program-${group}`, host: '127.0.0.1' };
+      expect({ members, kafka_state }).toMatchObject({ members: [member], kafka_state: 'Stable' });
+      expect(members![0]!.partitions).toEqual([0, 1, 2]);
+    };
+    await Promise.all(
+      ways.map(async ([library, protocol]) => {
+        const group = await scene.group(topic, library);
+        const viewer = `${group}-view`;
+        scene.open(library, topic, { group, protocol });
+        scene.open(library, view, { group: viewer, protocol });
+        const stranger = library === 'java' && scene.open(library, other, { group, protocol, clientId: 'stranger' });
+        await eventually(async () => {
+          if (stranger) expect(stranger.records).toHaveLength(1);
+          expectShared((await scene.winnow.groups({ stream: 'kafka', topic: topic.name, group }).next()).value, group);
+          const { groups } = await scene.winnow.view(view.name).status();
+          expectShared(groups.find((one) => one.group === viewer) ?? {}, viewer);
+        });
+      }),
+    );
+    await scene.closeConsumers();
+  });
 
   /** Two producers take turns. Each aborts once and commits once, and the log ends with an abort. */
   async function writeTransactions(topic: Topic): Promise<void> {
