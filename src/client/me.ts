@@ -62,17 +62,10 @@ export class Me {
   /** Pausing a group pauses its revision. So if its filter `isShared`, that needs the permission on all groups. */
   onGroup(group: NonNullable<Resource>, { isShared = false } = {}): GroupRights {
     const [readFilter, change] = [this.may('filter:read', group), this.may('filter:admin', group)];
-    const moves = this.may('offset:store', group);
+    const [see, reset] = [this.may('source:read', group), this.may('offset:store', group)];
     const pause = readFilter && (isShared ? this.may('filter:admin') : change);
-    return {
-      see: this.may('source:read', group),
-      readFilter,
-      change,
-      release: change,
-      pause,
-      skip: moves,
-      reset: moves,
-    };
+    // A skip reads the log, to make sure that it passes no other record.
+    return { see, readFilter, change, release: change, pause, skip: see && reset, reset };
   }
 
   /** `base` is the topic that the view filters. */

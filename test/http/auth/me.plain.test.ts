@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel, type Me, type ServiceError, Winnow } from '../../../src/client/client.js';
 import { ACTIONS } from '../../../src/core/access/permission.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
+import { fuzzSample } from '../../support/fuzz-mode.js';
 import { serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
@@ -129,23 +130,26 @@ afterAll(async () => {
   removeFolders();
 });
 
-it.each(Object.keys(KEYS))('the answers for the key %s agree with the routes', async (key) => {
-  const winnow = clientOf(key);
-  const me = await winnow.me();
-  const answers: Record<string, boolean> = {};
-  const outcomes: Record<string, boolean> = {};
-  for (const [name, [answer, attempt]] of Object.entries(TASKS)) {
-    const code = await attempt(winnow).then(
-      () => 'ok',
-      (error: ServiceError) => error.code,
-    );
-    expect(['ok', 'forbidden', 'conflict', 'not_found'], name).toContain(code);
-    answers[name] = answer(me);
-    outcomes[name] = code !== 'forbidden';
-  }
-  expect(answers).toEqual(outcomes);
-  if (key === 'all') expect(Object.values(answers)).not.toContain(false);
-});
+it.each([...new Set(['all', 'group', 'denied', ...fuzzSample(Object.keys(KEYS))])])(
+  'the answers for the key %s agree with the routes',
+  async (key) => {
+    const winnow = clientOf(key);
+    const me = await winnow.me();
+    const answers: Record<string, boolean> = {};
+    const outcomes: Record<string, boolean> = {};
+    for (const [name, [answer, attempt]] of Object.entries(TASKS)) {
+      const code = await attempt(winnow).then(
+        () => 'ok',
+        (error: ServiceError) => error.code,
+      );
+      expect(['ok', 'forbidden', 'conflict', 'not_found'], name).toContain(code);
+      answers[name] = answer(me);
+      outcomes[name] = code !== 'forbidden';
+    }
+    expect(answers).toEqual(outcomes);
+    if (key === 'all') expect(Object.values(answers)).not.toContain(false);
+  },
+);
 
 it("tells a key its grants as they were written, and the listener's address only if it may see groups", async () => {
   expect((await clientOf('store').me()).info).toEqual({
