@@ -15,7 +15,10 @@ interface Answer<T> {
   readonly error?: Error;
 }
 
-/** Calls `load` whenever `inputs` change, and with `everyMs` again that long after each answer. */
+/** A repeated load rests this many times as long as it took, so that a costly one doesn't keep the service busy. */
+const REST_FACTOR = 9;
+
+/** Calls `load` whenever `inputs` change, and with `everyMs` again at least that long after each answer. */
 export function useLoad<T>(
   load: (signal: AbortSignal) => Promise<T>,
   inputs: readonly unknown[],
@@ -30,13 +33,14 @@ export function useLoad<T>(
     let timer: ReturnType<typeof setTimeout> | undefined;
     // A hidden tab gets no frames, so it asks nothing until it is shown.
     const again = (): void => void requestAnimationFrame(() => over.signal.aborted || reload());
-    const settle = (outcome: Omit<Answer<T>, 'question'>): void => {
+    const startMs = performance.now();
+    const settle = (outcome: Omit<Answer<T>, 'question'>, restMs = 0): void => {
       if (over.signal.aborted) return;
       setAnswer({ question, ...outcome });
-      if (everyMs !== undefined) timer = setTimeout(again, everyMs);
+      if (everyMs !== undefined) timer = setTimeout(again, Math.max(everyMs, restMs));
     };
     load(over.signal).then(
-      (value) => settle({ value }),
+      (value) => settle({ value }, REST_FACTOR * (performance.now() - startMs)),
       (thrown: unknown) => settle({ error: errorOf(thrown) }),
     );
     return () => {
