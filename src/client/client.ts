@@ -76,7 +76,7 @@ export type { Warning } from '../wire/warnings.js';
 export type { PayloadCodec } from '../core/codecs.js';
 export type { ErrorCode } from '../core/error-codes.js';
 export { faultAdvice, faultText } from '../core/record/fault-advice.js';
-export { commandText } from '../core/shell-word.js';
+export { commandText, shellWord } from '../core/shell-word.js';
 export { cel, type Expression, type ExpressionValue } from '../filter/dialect/cel/build.js';
 export { fieldText as celField } from '../filter/dialect/cel/canonical.js';
 export * as iii from '../filter/dialect/iii/build.js';

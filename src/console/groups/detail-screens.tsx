@@ -1,11 +1,197 @@
-/** Shows one view or group. */
-import type { VNode } from 'preact';
-import type { Params } from '../parts/address.js';
+/** Shows one view or group: what stops it, its figures, filter and partitions, and what the caller can do about it. */
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { ChangeFilterDialog } from '../deliver/change-filter.js';
+import { ConsumerLines } from '../deliver/consumer-lines.js';
+import { definitionOf, optionsText, searchParamsOf } from '../deliver/definition.js';
+import { Revisions } from '../deliver/revisions.js';
+import { type Target, targetHref } from '../deliver/target.js';
+import { hrefOf, type Params } from '../parts/address.js';
+import { Snippet } from '../parts/copy.js';
+import { agoText, UNAVAILABLE } from '../parts/format.js';
+import { membersOf, paramsOf } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { Loaded } from '../parts/states.js';
+import { useLoad } from '../parts/use-load.js';
+import { Visible } from '../records/value-text.js';
+import { DeleteDialog, PauseDialog, ReleaseDialog, type Watched } from './confirmations.js';
+import { Badges, Members, Partitions, Tiles } from './figures.js';
+import { ResetDialog } from './reset-dialog.js';
+import { isView, lagOfGroup, lagText, type Status } from './standing.js';
+import { Troubles } from './troubles.js';
+import { logOf, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
-export function ViewScreen({ params }: { params: Params }): VNode {
-  return <h1>{params['name'] ?? params['topic']}</h1>;
+const REFRESH_MS = 2_000;
+
+export function ViewScreen({ params: { name = '' } }: { params: Params }): VNode {
+  return <Screen key={name} target={{ kind: 'view', name }} />;
 }
 
-export function GroupScreen({ params }: { params: Params }): VNode {
-  return <h1>{params['name'] ?? params['topic']}</h1>;
+export function GroupScreen({ params: { stream = '', topic = '', group = '' } }: { params: Params }): VNode {
+  const target: Target = { kind: 'group', stream, topic, group };
+  return <Screen key={targetHref(target)} target={target} />;
+}
+
+function Screen({ target }: { target: Target }): VNode {
+  const { winnow } = useSession();
+  const load = useLoad(() => statusOf(winnow, target), [], REFRESH_MS);
+  const [dialog, ask] = useState<VNode>();
+  const [outcome, setOutcome] = useState<string>();
+  const onEnd = (done?: string): void => {
+    ask(undefined);
+    setOutcome(done);
+    load.reload();
+  };
+  const status = load.value;
+  return (
+    <div class="page stack watched">
+      <header>
+        <div class="row muted">
+          <a href={hrefOf('groups')}>Views and groups</a>/
+          <span class="grow">
+            {target.kind === 'view'
+              ? `View of ${status?.topic ?? 'a topic'}`
+              : `Group on ${target.stream}/${target.topic}`}
+          </span>
+          <span role="status">{outcome}</span>
+        </div>
+        <div class="row">
+          <h1>
+            <Visible text={target.kind === 'view' ? target.name : target.group} />
+          </h1>
+          {status ? <Badges status={status} /> : load.error && <span class="badge warn">{UNAVAILABLE}</span>}
+          {status && <Actions status={status} ask={ask} onEnd={onEnd} />}
+        </div>
+      </header>
+      <Loaded load={load}>{(shown) => <Body status={shown} ask={ask} onEnd={onEnd} />}</Loaded>
+      {dialog}
+    </div>
+  );
+}
+
+function Actions({ ask, ...asked }: Watched): VNode {
+  const { me } = useSession();
+  const { status, onEnd } = asked;
+  const may = rightsOn(me, status);
+  const [view, group] = isView(status) ? [status, undefined] : [undefined, status];
+  const isPausing = view?.state !== 'paused' && status.revision?.enabled !== false;
+  const resumesSaved = view?.state === 'active' && !isPausing && status.saved_filter !== undefined;
+  const ids = status.partitions.map(({ partition_id }) => partition_id);
+  const changed = (): void => onEnd('The filter has changed.');
+  const offers: [isOffered: unknown, label: string, dialog: VNode | undefined][] = [
+    [
+      may.change && (may.readFilter || !status.binding) && view?.state !== 'deleted',
+      'Change filter',
+      <ChangeFilterDialog
+        target={targetOf(status)}
+        place={logOf(status)}
+        onChanged={changed}
+        onClose={() => onEnd()}
+      />,
+    ],
+    [
+      status.binding && (resumesSaved ? me.may('filter:admin') : may.pause),
+      isPausing ? 'Pause' : 'Resume',
+      <PauseDialog {...asked} isPausing={isPausing} />,
+    ],
+    [may.reset && ids.length > 0, 'Reset', group && <ResetDialog {...asked} group={group.group} ids={ids} />],
+    [may.release && status.binding, 'Release', group && <ReleaseDialog status={group} onEnd={onEnd} />],
+    [may.delete, 'Delete', view && <DeleteDialog status={view} onEnd={onEnd} />],
+  ];
+  return (
+    <div class="row end actions">
+      {offers.map(([isOffered, label, dialog]) =>
+        isOffered ? <button onClick={() => ask(dialog!)}>{label}</button> : null,
+      )}
+    </div>
+  );
+}
+
+function Body(watched: Watched): VNode {
+  const { me } = useSession();
+  const { status, ask, onEnd } = watched;
+  const { binding, revision, saved_filter } = status;
+  const place = logOf(status);
+  const search = revision && searchParamsOf(definitionOf(revision));
+  return (
+    <>
+      <Troubles {...watched} />
+      <Tiles status={status} />
+      <Section title="Filter">
+        {revision ? <Snippet text={revision.filter_text} /> : <p>{noFilterText(status)}</p>}
+        {revision && (
+          <p class="row muted">
+            <span class="grow">
+              {saved_filter && <a href={hrefOf('filter', { id: String(revision.filter_id) })}>{saved_filter}, </a>}
+              revision {revision.revision}, set {agoText(binding!.bound_at_micros)} ·{' '}
+              {optionsText(definitionOf(revision))}
+            </span>
+            {place && search && me.maySearch(membersOf(place)) && (
+              <a href={hrefOf('search', { ...paramsOf(place), ...search })}>Search with this filter</a>
+            )}
+          </p>
+        )}
+      </Section>
+      {isView(status) ? (
+        <Section title="Consumer groups">
+          {status.groups.length === 0 && !status.groups_problem && (
+            <p class="muted">None has committed an offset yet.</p>
+          )}
+          {status.groups.map((reader) => {
+            const ids = reader.partitions.map(({ partition_id }) => partition_id);
+            const reset = <ResetDialog status={status} onEnd={onEnd} group={reader.group} ids={ids} />;
+            return (
+              <details key={reader.group} class="reader" open={status.groups.length <= 3}>
+                <summary>
+                  <b>{reader.group}</b> · lag {lagText(lagOfGroup(reader))}
+                </summary>
+                {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
+                <Partitions of={reader} />
+                <div class="row">
+                  <Members of={reader} />
+                  <button onClick={() => ask(reset)}>Reset</button>
+                </div>
+              </details>
+            );
+          })}
+        </Section>
+      ) : (
+        <Section title="Partitions">
+          <Partitions of={status} />
+          <Members of={status} />
+        </Section>
+      )}
+      {(binding || !isView(status)) && (
+        <Section title="Read it">
+          <ConsumerLines target={targetOf(status)} place={place} />
+        </Section>
+      )}
+      {revision && (
+        <Section title="Revisions">
+          <Revisions
+            key={`${status.changed_at} ${revision.enabled}`}
+            filterId={revision.filter_id}
+            running={revision.revision}
+            place={place}
+          />
+        </Section>
+      )}
+    </>
+  );
+}
+
+function noFilterText(status: Status): string {
+  if (status.binding !== undefined) return `The filter is ${UNAVAILABLE}. ${NO_FILTER_READ}`;
+  return isView(status)
+    ? 'The view is deleted, so its consumers wait. If you make it again, they go on.'
+    : 'No filter: the group receives every record.';
+}
+
+function Section({ title, children }: { title: string; children: ComponentChildren }): VNode {
+  return (
+    <section class="stack" aria-label={title}>
+      <h2>{title}</h2>
+      {children}
+    </section>
+  );
 }

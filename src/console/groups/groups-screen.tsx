@@ -1,7 +1,171 @@
-/** Lists views and groups. */
+/** Lists views and groups, the worst first. The rows keep their order while the pointer or the focus is on them. */
 import type { VNode } from 'preact';
-import type { Params } from '../parts/address.js';
+import { useMemo, useState } from 'preact/hooks';
+import { targetHref } from '../deliver/target.js';
+import { go, hrefOf, type Params } from '../parts/address.js';
+import { Snippet } from '../parts/copy.js';
+import { bytesText, counted, countText, UNAVAILABLE } from '../parts/format.js';
+import { useSession } from '../parts/session.js';
+import { Empty, Problem } from '../parts/states.js';
+import { type Load, useLoad } from '../parts/use-load.js';
+import { Visible } from '../records/value-text.js';
+import { Badges, NOT_SERVED } from './figures.js';
+import {
+  inHeldOrder,
+  isView,
+  keyOf,
+  lagOf,
+  lagText,
+  leftOutOf,
+  nameOf,
+  statesOf,
+  type Status,
+  worstFirst,
+} from './standing.js';
+import { NO_FILTER_READ, targetOf } from './watched.js';
 
-export function GroupsScreen({ params }: { params: Params }): VNode {
-  return <h1>{params['name'] ?? params['topic']}</h1>;
+const REFRESH_MS = 5_000;
+
+/** More rows than anyone reads, and few enough to draw at each refresh. */
+const ROWS_STEP = 100;
+
+export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): VNode {
+  const { winnow, me } = useSession();
+  const { has_catalog: hasCatalog, kafka } = me.info;
+  const views = useList(hasCatalog && kafka !== undefined, () => winnow.views());
+  const groups = useList(hasCatalog, () => winnow.groups({ estimate: false, page_size: 200 }));
+  const all = useMemo(() => worstFirst([...(views.value ?? []), ...(groups.value ?? [])]), [views.value, groups.value]);
+  const wanted = narrow.toLowerCase();
+  const found = useMemo(() => all.filter((status) => wordsOf(status).includes(wanted)), [all, wanted]);
+  if (!hasCatalog)
+    return (
+      <Empty title="Views and groups need a catalog">
+        <p>The catalog is the file or database that keeps them. Start the service with one:</p>
+        <Snippet text="winnow serve --kafka HOST:PORT --catalog catalog.db" />
+      </Empty>
+    );
+  const isComplete = views.value !== undefined && groups.value !== undefined;
+  return (
+    <div class="page stack">
+      <div class="row">
+        <h1 class="grow">Views and groups</h1>
+        <input
+          type="search"
+          aria-label="Narrow the list"
+          placeholder="Name, topic, state or filter"
+          size={28}
+          value={narrow}
+          onInput={(event) => go('groups', { narrow: event.currentTarget.value || undefined }, 'replace')}
+        />
+      </div>
+      <Missing what="views" load={views} />
+      <Missing what="groups" load={groups} />
+      {found.length > 0 && <Rows key={narrow} all={found} hasListener={kafka !== undefined} />}
+      {found.length === 0 && all.length > 0 && <Empty title={`None of ${countText(all.length)} fits “${narrow}”`} />}
+      {all.length === 0 && isComplete && (
+        <Empty title={me.info.grants ? 'No views or groups that you may see' : 'No views or groups yet'}>
+          <p>
+            They give consumers only the records that match a filter. <a href={hrefOf('topics')}>Search a topic</a>,
+            then make a view of the search or give its filter to a group.
+          </p>
+          {kafka === undefined && <p>Views need the Kafka listener. Start the service with --kafka HOST:PORT.</p>}
+        </Empty>
+      )}
+    </div>
+  );
+}
+
+function useList(isOffered: boolean, list: () => AsyncIterable<Status>): Load<Status[]> {
+  const load = async (signal: AbortSignal): Promise<Status[]> => {
+    const all: Status[] = [];
+    for await (const status of isOffered ? list() : []) {
+      signal.throwIfAborted();
+      all.push(status);
+    }
+    return all;
+  };
+  return useLoad(load, [], isOffered ? REFRESH_MS : undefined);
+}
+
+function wordsOf(status: Status): string {
+  const states = statesOf(status).map(({ label }) => label);
+  return [nameOf(status), status.topic, status.revision?.filter_text, ...states].join('\n').toLowerCase();
+}
+
+function Missing({ what, load: { value, error, reload } }: { what: string; load: Load<unknown> }): VNode | null {
+  if (error) return <Problem error={new Error(`The ${what} are ${UNAVAILABLE}. ${error.message}`)} retry={reload} />;
+  return value === undefined ? <p class="loading">Measuring the {what}…</p> : null;
+}
+
+function Rows({ all, hasListener }: { all: readonly Status[]; hasListener: boolean }): VNode {
+  const [rowsMax, setRowsMax] = useState(ROWS_STEP);
+  const [held, setHeld] = useState<readonly string[]>();
+  const shown = (held === undefined ? all : inHeldOrder(all, held)).slice(0, rowsMax);
+  const hold = (): void => setHeld(shown.map(keyOf));
+  const letGo = (): void => setHeld(undefined);
+  return (
+    <>
+      <table
+        class="readers"
+        aria-label="Views and groups"
+        onPointerEnter={hold}
+        onFocusIn={hold}
+        onPointerLeave={({ currentTarget }) => currentTarget.matches(':focus-within') || letGo()}
+        onFocusOut={({ currentTarget }) => currentTarget.matches(':hover') || letGo()}
+      >
+        <thead>
+          <tr>
+            <th>Name</th>
+            <th class="narrow">State</th>
+            <th>Filter</th>
+            <th class="figure">Lag</th>
+            {hasListener && <th class="figure">Bytes saved</th>}
+            <th class="figure">Left out</th>
+          </tr>
+        </thead>
+        <tbody>
+          {shown.map((status) => (
+            <Row key={keyOf(status)} status={status} hasListener={hasListener} />
+          ))}
+        </tbody>
+      </table>
+      <div class="row">
+        <p class="muted grow">
+          {shown.length < all.length && `The first ${countText(shown.length)} of ${counted(all.length, 'row')}. `}
+          Lag counts all records, not only matches. {hasListener ? 'Bytes saved and records' : 'Records'} left out are
+          this replica's, since it started.
+        </p>
+        {shown.length < all.length && <button onClick={() => setRowsMax(rowsMax + ROWS_STEP)}>Show more</button>}
+      </div>
+    </>
+  );
+}
+
+function Row({ status, hasListener }: { status: Status; hasListener: boolean }): VNode {
+  const { stream, topic, binding, revision, listener } = status;
+  const lag = lagOf(status);
+  const figure = (text: string, why?: string): VNode => (
+    <td class={why ? 'figure muted' : 'figure'} title={why}>
+      {text}
+    </td>
+  );
+  return (
+    <tr>
+      <th scope="row">
+        <a href={targetHref(targetOf(status))}>
+          <Visible text={nameOf(status)} />
+        </a>
+        <div class="muted cut">{isView(status) ? `view of ${topic}` : `group on ${stream}/${topic}`}</div>
+      </th>
+      <td>
+        <Badges status={status} />
+      </td>
+      <td class={revision ? 'cut mono' : 'muted'} title={revision?.filter_text ?? (binding && NO_FILTER_READ)}>
+        {revision?.filter_text ?? (binding ? UNAVAILABLE : isView(status) ? 'deleted' : 'no filter')}
+      </td>
+      {figure(lagText(lag), lag.missing)}
+      {hasListener && figure(bytesText(listener?.bytes_avoided), listener ? undefined : NOT_SERVED)}
+      {figure(countText(leftOutOf(status)))}
+    </tr>
+  );
 }

@@ -1,0 +1,173 @@
+/**
+ * The confirmations of Skip, Pause, Resume, Release and Delete. Each states its effect, and acts on the status that it
+ * was opened with: if the view or group has changed since, nothing happens.
+ */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { faultText, type GroupFault, type GroupStatus, type ViewStatus, type Winnow } from '../../client/client.js';
+import { definitionOf } from '../deliver/definition.js';
+import { FilterDiff } from '../deliver/filter-diff.js';
+import { go } from '../parts/address.js';
+import { Dialog, type DialogProps } from '../parts/dialog.js';
+import { counted } from '../parts/format.js';
+import { useSession } from '../parts/session.js';
+import { Loaded } from '../parts/states.js';
+import { listOf, useLoad } from '../parts/use-load.js';
+import { isView, nameOf, type Status } from './standing.js';
+import { groupOf, logOf } from './watched.js';
+
+export interface Asked<Of extends Status = Status> {
+  readonly status: Of;
+  /** Gets a sentence on what was done, or nothing if the user cancelled. */
+  readonly onEnd: (done?: string) => void;
+}
+
+/** `ask` opens a dialog. It keeps the props that it was made with, whatever a refresh brings. */
+export type Watched = Asked & { readonly ask: (dialog: VNode) => void };
+
+type ConfirmProps = Asked &
+  Pick<DialogProps, 'title' | 'children' | 'isWide'> &
+  NonNullable<DialogProps['action']> & { readonly done: string };
+
+/** Skips and pauses take no `If-Match`, so all ask first. */
+function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
+  const { winnow } = useSession();
+  const run = async (): Promise<void> => {
+    const now = await (isView(status) ? winnow.view(status.name).status() : groupOf(winnow, status).info());
+    if (now.changed_at !== status.changed_at)
+      throw new Error(`Nothing was done, because ${nameOf(status)} has changed meanwhile. Cancel, and look again.`);
+    await action.run();
+    onEnd(done);
+  };
+  return (
+    <Dialog title={title} isWide={isWide} onClose={() => onEnd()} action={{ ...action, run }}>
+      {children}
+    </Dialog>
+  );
+}
+
+export function SkipDialog({ fault, ...asked }: Asked & { fault: GroupFault }): VNode {
+  const { winnow } = useSession();
+  const { status } = asked;
+  const { partition_id: partition, offset } = fault;
+  const record = `offset ${offset} of partition ${partition}`;
+  const run = (): Promise<unknown> =>
+    (isView(status) ? winnow.view(status.name) : groupOf(winnow, status)).skip(partition, offset);
+  return (
+    <Confirm {...asked} title={`Skip ${record}?`} label="Skip" isRisky run={run} done={`Skipped ${record}.`}>
+      <p>
+        The consumers of <b>{nameOf(status)}</b> won't receive this record, and go on behind it without a restart. The
+        record stays in the topic.
+      </p>
+      <pre class="muted">{faultText(fault)}</pre>
+      {/^(missing|unknown)_schema$/.test(fault.reason) && (
+        <p class="note warn">
+          This record only lacks its schema. It may match, and the next ones probably lack it too.
+        </p>
+      )}
+    </Confirm>
+  );
+}
+
+/** A view has a pause of its own. A group has only that of its revision, which stops views too. */
+export function PauseDialog({ isPausing, ...asked }: Asked & { isPausing: boolean }): VNode {
+  const { winnow } = useSession();
+  const { status } = asked;
+  const view = isView(status) && (isPausing || status.state === 'paused') ? winnow.view(status.name) : undefined;
+  const others = useLoad(async () => (view || !status.saved_filter ? [] : sharersOf(winnow, status)), []);
+  const { filter_id, revision } = status.binding!;
+  const run = (): Promise<unknown> =>
+    view?.[isPausing ? 'pause' : 'resume']() ?? winnow.filters.setRevisionEnabled(filter_id, revision, !isPausing);
+  const label = isPausing ? 'Pause' : 'Resume';
+  const title = `${label} ${nameOf(status)}?`;
+  return (
+    <Confirm {...asked} title={title} label={label} isDisabled={!others.value} run={run} done={`${label}d.`}>
+      <p>
+        {isPausing
+          ? 'Its consumers receive nothing until you resume it. They keep their positions, so they miss no record that the topic still has then.'
+          : 'Its consumers go on from their positions, and receive the matches that arrived meanwhile.'}
+      </p>
+      <Loaded load={others}>
+        {(names) =>
+          names.length > 0 && (
+            <p class="note warn">
+              {`This also ${label.toLowerCase()}s all that run revision ${revision} of ${status.saved_filter}: ${names.join(', ')}.`}
+            </p>
+          )
+        }
+      </Loaded>
+    </Confirm>
+  );
+}
+
+/** Names the other groups and views on a revision. One whose revision can't be read is named too. */
+async function sharersOf(winnow: Winnow, status: Status): Promise<string[]> {
+  const { filter_id, revision } = status.binding!;
+  const { groups = [], views = [], group_count = 0, view_count = 0 } = await winnow.filters.one(filter_id);
+  const known = views.length === 0 ? [] : await listOf(winnow.views()).catch(() => []);
+  const nameIf = (name: string, runs?: Pick<Status, 'binding'>): string[] =>
+    runs === undefined ? [`perhaps ${name}`] : runs.binding?.revision === revision ? [name] : [];
+  const ofGroups = groups.map(async ({ stream, topic, group }) => {
+    if (!isView(status) && stream === status.stream && topic === status.topic && group === status.group) return [];
+    const info = winnow.stream(stream).topic(topic).consumerGroup(group).info();
+    return nameIf(`group ${group} on ${stream}/${topic}`, await info.catch(() => undefined));
+  });
+  const ofViews = views
+    .filter(({ name }) => !isView(status) || name !== status.name)
+    .map(({ name }) =>
+      nameIf(
+        `view ${name}`,
+        known.find((view) => view.name === name),
+      ),
+    );
+  const unnamed = group_count + view_count - groups.length - views.length;
+  return [...(await Promise.all(ofGroups)), ...ofViews, unnamed > 0 ? `up to ${counted(unnamed, 'other')}` : []].flat();
+}
+
+export function ReleaseDialog(asked: Asked<GroupStatus>): VNode {
+  const { winnow } = useSession();
+  const { status } = asked;
+  const run = (): Promise<unknown> => groupOf(winnow, status).filter().release({ ifChangedAt: status.changed_at });
+  const title = `Release ${status.group} from its filter?`;
+  return (
+    <Confirm {...asked} title={title} label="Release" isRisky isWide run={run} done="Released.">
+      <p>
+        The group <b>receives every record from now on</b>, even if it is paused. Its offsets stay, and the filter stays
+        saved. {!status.offsets_in_kafka && 'Running consumers get an error until they rejoin.'}
+      </p>
+      {status.revision && <FilterDiff place={logOf(status)} before={definitionOf(status.revision)} after={undefined} />}
+    </Confirm>
+  );
+}
+
+export function DeleteDialog(asked: Asked<ViewStatus>): VNode {
+  const { winnow } = useSession();
+  const { name, topic, state, changed_at } = asked.status;
+  const [deleteTopic, setDeleteTopic] = useState(state === 'deleted');
+  const run = async (): Promise<void> => {
+    await winnow.view(name).delete({ deleteTopic, ifChangedAt: changed_at });
+    if (deleteTopic) go('groups');
+  };
+  return (
+    <Confirm {...asked} title={`Delete ${name}?`} label="Delete" isRisky run={run} done="Deleted.">
+      <p>
+        Its consumers receive nothing more, and its own filter is deleted with all revisions. The records stay in{' '}
+        <b>{topic}</b>.
+      </p>
+      <label>
+        <input
+          type="checkbox"
+          checked={deleteTopic}
+          disabled={state === 'deleted'}
+          onChange={() => setDeleteTopic(!deleteTopic)}
+        />{' '}
+        Also delete its empty topic
+      </label>
+      <p class={deleteTopic ? 'note warn' : 'note'}>
+        {deleteTopic
+          ? 'Its groups lose their offsets for good. Stop their consumers first.'
+          : 'Its groups keep their offsets. If you make the view again, they go on from there.'}
+      </p>
+    </Confirm>
+  );
+}

@@ -1,0 +1,134 @@
+/** The small parts that show a state or a figure of a view or group. */
+import './groups.css';
+import type { ComponentChildren, VNode } from 'preact';
+import { useMemo, useRef } from 'preact/hooks';
+import type { Membership, PartitionStatus } from '../../client/client.js';
+import { bytesText, counted, countText, shareText, UNAVAILABLE } from '../parts/format.js';
+import { isView, lagOf, lagText, leftOutOf, statesOf, type Status } from './standing.js';
+
+/** About two minutes of refreshes. */
+const LAGS_KEPT = 60;
+
+export const NOT_SERVED = "This replica's Kafka listener has not served it.";
+
+export function Badges({ status }: { status: Status }): VNode {
+  return (
+    <span class="row">
+      {statesOf(status).map(({ label, tone }) => (
+        <span class={`badge ${tone}`}>{label}</span>
+      ))}
+    </span>
+  );
+}
+
+export function Tiles({ status }: { status: Status }): VNode {
+  const { listener, examined = 0, unvalidated } = status;
+  const lag = lagOf(status);
+  const matches = isView(status) ? undefined : status.estimated_matches_left;
+  const reasons = Object.entries(status.left_out ?? {}).map(([reason, count]) => `${countText(count)} ${reason}`);
+  return (
+    <div class="tiles">
+      <Tile title={isView(status) ? 'Highest lag' : 'Lag'} figure={lagText(lag)}>
+        <LagLine status={status} />
+        {lag.missing ??
+          (matches === undefined
+            ? 'It counts all records, not only matches.'
+            : `Matches among them: about ${countText(matches)}.`)}
+      </Tile>
+      {(isView(status) || status.offsets_in_kafka || listener) && (
+        <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided)}>
+          {listener === undefined
+            ? NOT_SERVED
+            : `${shareText(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
+              `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} matched. Counted by this replica, since it started.`}
+        </Tile>
+      )}
+      <Tile title="Left out" figure={countText(leftOutOf(status))}>
+        {reasons.length === 0 ? "Records that the filter couldn't judge" : reasons.join(', ')}.{' '}
+        {unvalidated !== undefined && `${countText(examined - unvalidated)} of ${countText(examined)} were validated. `}
+        Counted by this replica, since it started or the filter changed.
+      </Tile>
+    </div>
+  );
+}
+
+function Tile({ title, figure, children }: { title: string; figure: string; children: ComponentChildren }): VNode {
+  return (
+    <div role="group" aria-label={title}>
+      <h2>{title}</h2>
+      <strong>{figure}</strong>
+      <div class="muted">{children}</div>
+    </div>
+  );
+}
+
+/** Draws the lags that this page has seen. One that isn't fully known starts the line anew. */
+function LagLine({ status }: { status: Status }): VNode {
+  const seen = useRef<readonly number[]>([]);
+  const lags = useMemo(() => {
+    const { count, missing } = lagOf(status);
+    seen.current = count === undefined || missing !== undefined ? [] : [...seen.current, count].slice(-LAGS_KEPT);
+    return seen.current;
+  }, [status]);
+  const top = Math.max(...lags, 1);
+  const points = lags.map((lag, at) => `${(100 * at) / (lags.length - 1 || 1)},${20 - (20 * lag) / top}`).join(' ');
+  return (
+    <svg viewBox="0 -1 100 22" preserveAspectRatio="none" aria-hidden="true">
+      <polygon points={`0,20 ${points} ${lags.length > 1 ? 100 : 0},20`} />
+      <polyline points={points} />
+    </svg>
+  );
+}
+
+export function Members({ of: { members, members_problem, kafka_state } }: { of: Membership }): VNode {
+  if (members === undefined) return <p class="muted">{`Members: ${UNAVAILABLE}. ${members_problem?.detail ?? ''}`}</p>;
+  if (members.length === 0) return <p class="muted">No members. A consumer that picks its own partitions isn't one.</p>;
+  return (
+    <details>
+      <summary>{counted(members.length, 'member') + (kafka_state === undefined ? '' : ` (${kafka_state})`)}</summary>
+      <ul>
+        {members.map(({ member_id, partitions }) => (
+          <li>
+            <code>{member_id}</code>: partitions{' '}
+            {partitions === undefined ? UNAVAILABLE : partitions.join(', ') || 'none'}
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
+type Partition = Partial<PartitionStatus>;
+
+export function Partitions({ of }: { of: Pick<Partition, 'problem'> & { partitions: readonly Partition[] } }): VNode {
+  if (of.partitions.length === 0)
+    return <p class="muted">{`Partitions: ${UNAVAILABLE}. ${of.problem?.detail ?? ''}`}</p>;
+  return (
+    <table class="partitions" aria-label="Partitions">
+      <thead>
+        <tr>
+          {['Partition', 'Done up to', 'End', 'Lag'].map((heading) => (
+            <th class="figure">{heading}</th>
+          ))}
+          <th>Notes</th>
+        </tr>
+      </thead>
+      <tbody>
+        {of.partitions.map(({ partition_id, stored_offset, end_offset, lag, problem, stuck, last_fault: fault }) => (
+          <tr key={partition_id}>
+            <th scope="row" class="figure">
+              {partition_id}
+            </th>
+            <td class="figure">{stored_offset ?? (end_offset === undefined ? UNAVAILABLE : 'nothing')}</td>
+            <td class="figure">{end_offset ?? UNAVAILABLE}</td>
+            <td class="figure">{countText(lag)}</td>
+            <td class="muted">
+              {fault && `${stuck ? 'Stuck' : 'Last fault'} at ${fault.offset}: ${fault.reason}. `}
+              {(problem ?? (lag === undefined ? of.problem : undefined))?.detail}
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}

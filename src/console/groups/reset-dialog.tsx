@@ -1,0 +1,105 @@
+/** Moves a group's offsets. If Kafka has them, it shows the command that does, since the service doesn't write there. */
+import type { VNode } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { type ResetTo, shellWord } from '../../client/client.js';
+import { Snippet } from '../parts/copy.js';
+import { Dialog, type DialogProps } from '../parts/dialog.js';
+import { useSession } from '../parts/session.js';
+import { errorOf } from '../parts/use-load.js';
+import type { Asked } from './confirmations.js';
+import { isView } from './standing.js';
+import { groupOf } from './watched.js';
+
+const MOVE_EFFECT = 'Going back, it receives records a second time. Going forward, it never receives those in between.';
+
+const PLACES = {
+  earliest: ['The first record', 'It starts over, so it receives all matches that it has had a second time.'],
+  latest: ['The end', 'It never receives the records that it has not read yet.'],
+  time: ['A time', `It goes on at the first record at or after that time, in your time zone. ${MOVE_EFFECT}`],
+  offset: ['An offset', `It reads that offset next. ${MOVE_EFFECT}`],
+} as const;
+
+type Kind = keyof typeof PLACES;
+
+export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: string; ids: readonly number[] }): VNode {
+  const { winnow, me } = useSession();
+  const [partition, setPartition] = useState('');
+  const [kind, setKind] = useState<Kind>('earliest');
+  const [text, setText] = useState('');
+  const changedAt = useRef(status.changed_at);
+  const to = placeOf(kind, text);
+  const own = isView(status) || status.offsets_in_kafka ? undefined : groupOf(winnow, status);
+  const run = async (): Promise<void> => {
+    const moved: number[] = [];
+    let unmoved = '';
+    try {
+      for (const id of partition === '' ? ids : [Number(partition)]) {
+        const { changed_at, reset } = await own!.reset(id, to!, { ifChangedAt: changedAt.current });
+        changedAt.current = changed_at;
+        if (reset.kafka_unmoved) unmoved = ' Consumers of the Kafka listener have not moved.';
+        moved.push(id);
+      }
+    } catch (thrown) {
+      if (moved.length === 0) throw thrown;
+      throw new Error(`Only these partitions were reset: ${moved.join(', ')}. ${errorOf(thrown).message}`);
+    }
+    onEnd(`Reset ${moved.length === 1 ? 'partition' : 'partitions'} ${moved.join(', ')}.${unmoved}`);
+  };
+  const action: Pick<DialogProps, 'action'> = own
+    ? { action: { label: 'Reset', run, isRisky: true, isDisabled: to === undefined } }
+    : {};
+  // The broker knows nothing of a view's offsets, and would move the group to 0.
+  const address = isView(status) ? status.address : (me.info.kafka?.address ?? 'BROKER');
+  const topic = (isView(status) ? status.name : status.topic) + (partition && `:${partition}`);
+  return (
+    <Dialog title={`Reset ${group}`} onClose={() => onEnd()} {...action}>
+      <div class="row">
+        <select aria-label="Partition" value={partition} onChange={(event) => setPartition(event.currentTarget.value)}>
+          <option value="">All partitions</option>
+          {ids.map((id) => (
+            <option value={id}>Partition {id}</option>
+          ))}
+        </select>
+        to
+        <select aria-label="Go on at" value={kind} onChange={(event) => setKind(event.currentTarget.value as Kind)}>
+          {Object.entries(PLACES).map(([value, [label]]) => (
+            <option value={value}>{label}</option>
+          ))}
+        </select>
+        {(kind === 'time' || kind === 'offset') && (
+          <input
+            aria-label={kind === 'time' ? 'Time' : 'Offset'}
+            type={kind === 'time' ? 'datetime-local' : 'number'}
+            value={text}
+            onInput={(event) => setText(event.currentTarget.value)}
+          />
+        )}
+      </div>
+      <p>{PLACES[kind][1]}</p>
+      <p class="muted">
+        {own
+          ? 'Running consumers get an error until they rejoin.'
+          : "Kafka has this group's offsets, and Winnow doesn't change them. Stop its consumers, and run this. With a login, add --command-config."}
+      </p>
+      {!own && to !== undefined && <Snippet text={kafkaCommand(address, group, topic, to)} />}
+    </Dialog>
+  );
+}
+
+function placeOf(kind: Kind, text: string): ResetTo | undefined {
+  // Fifteen digits are always a safe integer.
+  if (kind === 'offset') return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
+  if (kind === 'time') return text.includes('T') && !Number.isNaN(Date.parse(text)) ? new Date(text) : undefined;
+  return kind;
+}
+
+function kafkaCommand(address: string, group: string, topic: string, to: ResetTo): string {
+  const target =
+    typeof to === 'string'
+      ? `--to-${to}`
+      : to instanceof Date
+        ? `--to-datetime ${to.toISOString()}`
+        : `--to-offset ${to}`;
+  const which = `--bootstrap-server ${shellWord(address)} --group ${shellWord(group)} --topic ${shellWord(topic)}`;
+  return `kafka-consumer-groups ${which} --reset-offsets ${target} --execute`;
+}

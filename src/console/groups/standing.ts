@@ -1,0 +1,94 @@
+/** Sums up the status of a view or group: its states, its lag, and its place in the list. Unknown is never "ok" or 0. */
+import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
+import { countText, UNAVAILABLE } from '../parts/format.js';
+
+export type Status = GroupStatus | ViewStatus;
+
+export interface State {
+  readonly label: string;
+  readonly tone: 'bad' | 'warn' | 'good' | 'plain';
+}
+
+/** With `missing`, which says why, `count` is only the part that is known. */
+export interface Lag {
+  readonly count: number | undefined;
+  readonly missing?: string | undefined;
+}
+
+export function isView(status: Status): status is ViewStatus {
+  return 'name' in status;
+}
+
+export function nameOf(status: Status): string {
+  return isView(status) ? status.name : status.group;
+}
+
+export function keyOf(status: Status): string {
+  return JSON.stringify([isView(status), status.stream, status.topic, nameOf(status)]);
+}
+
+export function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' | 'problem' | 'partitions'>): Lag {
+  if (lag !== undefined) return { count: lag };
+  const known = partitions.flatMap((partition) => partition.lag ?? []);
+  const count = known.length === 0 ? undefined : known.reduce((sum, one) => sum + one);
+  return { count, missing: problem?.detail ?? 'It was not measured.' };
+}
+
+/** A view has the highest lag of its groups. */
+export function lagOf(status: Status): Lag {
+  if (!isView(status)) return lagOfGroup(status);
+  const lags = status.groups.map(lagOfGroup);
+  const known = lags.flatMap(({ count }) => count ?? []);
+  return {
+    count: known.length === 0 ? undefined : known.reduce((most, one) => Math.max(most, one)),
+    missing: status.groups_problem?.detail ?? lags.find(({ missing }) => missing !== undefined)?.missing,
+  };
+}
+
+export function lagText({ count, missing }: Lag): string {
+  if (count === undefined) return missing === undefined ? 'no commits' : UNAVAILABLE;
+  return missing === undefined ? countText(count) : `at least ${countText(count)}`;
+}
+
+/** The worst comes first. A group that has yet to commit has no problem. */
+export function statesOf(status: Status): State[] {
+  const view = isView(status) ? status : undefined;
+  const readers: readonly Pick<ViewReader, 'problem'>[] = isView(status) ? status.groups : [status];
+  const problems = [view?.groups_problem, ...readers.map(({ problem }) => problem)];
+  const states: State[] = [];
+  const add = (label: string, tone: State['tone']): number => states.push({ label, tone });
+  if (status.stuck) add('stuck', 'bad');
+  if (status.mostly_left_out) add('leaves out nearly all', 'bad');
+  for (const { code } of view?.problems ?? []) if (code !== 'unknown') add(code.replaceAll('_', ' '), 'bad');
+  if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');
+  else if (status.waiting !== undefined) add('waits', 'warn');
+  if (view?.problems.some(({ code }) => code === 'unknown')) add('broker unavailable', 'warn');
+  else if (problems.some((problem) => problem && problem.code !== 'no_commit')) add('not measured', 'warn');
+  if (view?.state === 'deleted') add('deleted', 'plain');
+  // Only the revision tells whether it is paused.
+  else if (states.length === 0 && status.binding && !status.revision) add('not stuck', 'plain');
+  return states.length === 0 ? [{ label: 'ok', tone: 'good' }] : states;
+}
+
+/** Stuck ones first, then those with problems, then by lag. */
+export function worstFirst(all: readonly Status[]): Status[] {
+  const ranked = all.map((status) => {
+    const { tone } = statesOf(status)[0]!;
+    const rank = status.stuck ? 0 : tone === 'bad' ? 1 : tone === 'warn' ? 2 : 3;
+    return { status, rank, lag: lagOf(status).count ?? -1, name: nameOf(status) };
+  });
+  ranked.sort((a, b) => a.rank - b.rank || b.lag - a.lag || a.name.localeCompare(b.name));
+  return ranked.map(({ status }) => status);
+}
+
+/** Keeps the order of the keys in `held`. New ones follow. */
+export function inHeldOrder(all: readonly Status[], held: readonly string[]): Status[] {
+  const rest = new Map(all.map((status) => [keyOf(status), status]));
+  const kept = held.flatMap((key) => rest.get(key) ?? []);
+  for (const key of held) rest.delete(key);
+  return [...kept, ...rest.values()];
+}
+
+export function leftOutOf({ left_out = {} }: Status): number {
+  return Object.values(left_out).reduce((sum, count) => sum + count, 0);
+}

@@ -1,0 +1,89 @@
+/** What stops a view or group, with advice: its blocking records, its waits and its problems. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { faultAdvice, faultText, type GroupFault } from '../../client/client.js';
+import { definitionOf } from '../deliver/definition.js';
+import { Notes } from '../deliver/sample.js';
+import { go, type Params } from '../parts/address.js';
+import { agoText } from '../parts/format.js';
+import { membersOf, paramsOf } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { RecordPanel } from '../records/record-panel.js';
+import { SkipDialog, type Watched } from './confirmations.js';
+import { isView, type Status } from './standing.js';
+import { logOf, rightsOn } from './watched.js';
+
+export function Troubles(watched: Watched): VNode {
+  const faults = watched.status.partitions.flatMap(({ stuck, last_fault }) => (stuck && last_fault) || []);
+  return (
+    <>
+      {faults.map((fault, at) => (
+        <Stuck key={`${fault.partition_id}:${fault.offset}`} {...watched} fault={fault} isFirst={at === 0} />
+      ))}
+      <Notes texts={notesOf(watched.status)} />
+    </>
+  );
+}
+
+function notesOf(status: Status): string[] {
+  const notes = isView(status) ? status.problems.map(({ detail }) => detail) : [];
+  if (isView(status) && status.groups_problem) notes.push(`Groups may be missing. ${status.groups_problem.detail}`);
+  for (const { partition_id, offset, ...wait } of status.waiting ?? [])
+    notes.push(`Partition ${partition_id} waits at offset ${offset}: ${faultText(wait)}\n${faultAdvice(wait)}`);
+  const share = status.mostly_left_out ? 'Nearly all' : 'Some';
+  // A few broken records, such as one that was skipped, are no sign of a wrong codec.
+  for (const reason of Object.keys(status.left_out ?? {})) {
+    const advice = reason !== 'malformed' || status.mostly_left_out ? faultAdvice({ reason }) : '';
+    if (advice) notes.push(`${share} records are left out (${reason}). ${advice}`);
+  }
+  return notes;
+}
+
+function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault; isFirst: boolean }): VNode {
+  const { me } = useSession();
+  const { status } = asked;
+  const { partition_id: partition, reason } = fault;
+  const place = logOf(status);
+  // Damage, or an offset of another log, is no record.
+  const isRecord = !reason.startsWith('source_');
+  const mayLook = isRecord && place !== undefined && me.maySearch(membersOf(place));
+  const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);
+  const whyHidden = place ? 'Your key may not search the topic.' : 'Its log is not known.';
+  const title = `Stuck at offset ${fault.offset} of partition ${partition}`;
+  const search = (params: Params): void => go('search', { ...paramsOf(place!), ...params });
+  return (
+    <section class="stuck" aria-label={title}>
+      <div class="stack">
+        <h2>{title}</h2>
+        <pre>{faultText(fault)}</pre>
+        <p>
+          Its consumers first stopped here {agoText(fault.at_micros)}.{' '}
+          {isRecord
+            ? faultAdvice(fault, "To leave out all such records, set the filter's fault policy to drop.")
+            : 'The log is damaged or was replaced. Reset the offset to go on.'}
+        </p>
+        {isRecord && !mayLook && <p class="muted">The record is unavailable. {whyHidden}</p>}
+        <div class="row">
+          {isRecord && rightsOn(me, status).skip && (
+            <button onClick={() => ask(<SkipDialog {...asked} fault={fault} />)}>Skip</button>
+          )}
+          {mayLook && offset !== fault.offset && (
+            <button onClick={() => setOffset(fault.offset)}>Show the record</button>
+          )}
+        </div>
+      </div>
+      {mayLook && offset !== undefined && (
+        <RecordPanel
+          place={place}
+          partition={partition}
+          offset={offset}
+          filter={status.revision && definitionOf(status.revision)}
+          onMove={setOffset}
+          onCondition={(q) => search({ q, as: 'filter' })}
+          onColumn={(path) => search({ columns: path })}
+          onClose={() => setOffset(undefined)}
+        />
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,37 @@
+/** Reads the status of one view or group, and tells where it reads and what the caller may do with it. */
+import type { ConsumerGroup, GroupRights, GroupStatus, Me, ViewRights, Winnow } from '../../client/client.js';
+import type { Target } from '../deliver/target.js';
+import { type Place, placeOf } from '../parts/place.js';
+import { isView, type Status } from './standing.js';
+
+export const NO_FILTER_READ = 'Your key lacks filter:read.';
+
+export function targetOf(status: Status): Target {
+  if (isView(status)) return { kind: 'view', name: status.name };
+  return { kind: 'group', stream: status.stream, topic: status.topic, group: status.group };
+}
+
+export async function statusOf(winnow: Winnow, target: Target): Promise<Status> {
+  if (target.kind === 'view') return winnow.view(target.name).status();
+  const { stream, topic, group } = target;
+  for await (const status of winnow.groups({ stream, topic, group })) return status;
+  // The list doesn't say why it lacks a group. If there is no such group, this throws.
+  await winnow.stream(stream).topic(topic).consumerGroup(group).info();
+  throw new Error('Your key lacks source:read on this group.');
+}
+
+export function groupOf(winnow: Winnow, { stream, topic, group, identity, place }: GroupStatus): ConsumerGroup {
+  const options = { ...place, generation: identity.source_generation };
+  return winnow.stream(stream).topic(topic, options).consumerGroup(group);
+}
+
+/** The listener's broker has the name of its stream. */
+export function logOf(status: Status): Place | undefined {
+  const { stream, topic } = status;
+  return placeOf({ stream, topic, ...(isView(status) || status.offsets_in_kafka ? { broker: stream } : status.place) });
+}
+
+export function rightsOn(me: Me, status: Status): Partial<GroupRights & ViewRights> {
+  if (isView(status)) return me.onView(status.name, status.topic);
+  return me.onGroup(status, { isShared: status.saved_filter !== undefined });
+}
