@@ -49,9 +49,10 @@ export function FilterReport(props: FilterReportProps): VNode {
 function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const { place, filter, isNoMatch, onFilter, preview } = props;
   const { examined, matched, funnel, hints = [], fixes = [], warnings = [] } = preview;
-  const gaps = <Notes texts={gapsOf(preview)} />;
-  if (examined === 0) return preview.sample?.is_whole ? <p>{place.topic} has no records.</p> : gaps;
   const text = filter.dialect === 'cel' ? textOf(filter) : '';
+  if (examined === 0) return <Notes texts={['The sample has no record to try the filter on.', ...gapsOf(preview)]} />;
+  if (text === 'true') return <p class="muted">Type a filter to see what each of its conditions does.</p>;
+  const cause = currentAddress().params['partitions'] ? 'time range or choice of partitions' : 'time range';
   const offer = (label: string, other: string | undefined): ComponentChildren =>
     onFilter && other && <button onClick={() => onFilter(other)}>{label}</button>;
   const phrase = TEXT.read(/^search\((".*"), "i"\)$/.exec(text)?.[1] ?? '');
@@ -63,9 +64,9 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
       <p>
         The sample is {sampleText(preview)} of {place.topic}.{' '}
         <b>{matched === 0 ? 'None matches.' : `${counted(matched, 'matches', 'match')}.`}</b>
-        {isNoMatch && matched > 0 && ' The search found none, so its time range is the likely cause. Try a wider one.'}
+        {isNoMatch && matched > 0 && ` The search found none, so its ${cause} is the likely cause. Try a wider one.`}
       </p>
-      {gaps}
+      <Notes texts={gapsOf(preview)} />
       {isMissingText ? (
         <p class="note">
           Plain text is looked for as one piece, in the values of the payload, the key and the headers. Names of fields,
