@@ -1,14 +1,14 @@
 /** Changes a filter. The button works only once the page shows what the text, as it now stands, would change. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { type FilterDefinition, type ViewFilter, WinnowError } from '../../client/client.js';
+import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { Dialog } from '../parts/dialog.js';
 import type { Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
-import { definitionOf, optionsText, readRevision, textOf } from './definition.js';
+import { definitionOf, optionsText, readRevision, textOf, withOptionsOf } from './definition.js';
 import { readDiff, ShownDiff } from './filter-diff.js';
 import { TextChange } from './revisions.js';
 import { Notes, Outlook, rangeOf, readPreview } from './sample.js';
@@ -34,21 +34,25 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
   const name = targetText(target);
   const load = useLoad(async () => {
     const present = await readPresent(winnow, target);
-    if (present === undefined || present.isDeleted) throw new Error(`There is no ${name}.`);
+    if (present === undefined || present.state === 'deleted') throw new Error(`There is no ${name}.`);
     const revision = saved && (await readRevision(winnow, saved.filter_id, saved.revision));
     return { present, revision, found: place ?? (await findPlace(session, target, present)) };
   }, []);
   const frame = { title: `Change the filter of the ${name}`, onClose };
   if (load.value === undefined)
-    return <Dialog {...frame} isWide children={<Loaded load={load}>{() => null}</Loaded>} />;
+    return (
+      <Dialog {...frame} isWide>
+        <Loaded load={load}>{() => null}</Loaded>
+      </Dialog>
+    );
 
   const { present, revision, found } = load.value;
   const before = present.revision && definitionOf(present.revision);
   const given = proposed && 'filter' in proposed ? proposed : (before ?? { dialect: 'cel', filter: '' });
-  const start = revision ? definitionOf(revision) : { ...(before?.dialect === given.dialect && before), ...given };
+  const start = revision ? definitionOf(revision) : withOptionsOf(before, given);
   const apply = async (filter: FilterDefinition): Promise<void> => {
     await setFilter(winnow, target, saved ?? filter, present.changedAt).catch(async (thrown: unknown) => {
-      const isConflict = thrown instanceof WinnowError && thrown.code === 'conflict';
+      const isConflict = thrown instanceof ServiceError && thrown.code === 'conflict';
       if (!isConflict || (await readPresent(winnow, target))?.changedAt === present.changedAt) throw thrown;
       load.reload();
       throw new Error(
@@ -60,6 +64,7 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
   const notes = [
     !saved && present.savedAs && `The ${name} will no longer run the saved filter ${present.savedAs}.`,
     present.revision?.enabled === false && 'Its present revision is paused. The change ends that pause.',
+    present.state === 'paused' && 'The view stays paused.',
     revision?.enabled === false && 'The new revision is paused, so consumers get nothing until it is resumed.',
   ];
   return (
@@ -105,7 +110,10 @@ export function ReviewDialog({ place, before, start, isFixed, label, apply, chil
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
   const isDisabled = !(diff.value ?? diff.error) || !(preview.value ?? preview.error);
   const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run: () => apply(after) };
-  const editor = { text, place, fields: sample.value?.fields, isPlainText: after.dialect !== 'cel' };
+  const editor = { text, place, fields: sample.value?.fields, ...(after.dialect !== 'cel' && { isPlainText: true }) };
+  // The editor shows an error that has a place in a CEL expression.
+  const isInEditor =
+    !isFixed && after.dialect === 'cel' && check.error instanceof ServiceError && 'position' in check.error.problem;
   return (
     <Dialog {...frame} isWide action={action}>
       {!isFixed && (
@@ -117,8 +125,10 @@ export function ReviewDialog({ place, before, start, isFixed, label, apply, chil
         preview={check.value && !diff.error ? preview : undefined}
         onPolicy={isFixed ? undefined : (fault_policy) => setAfter({ ...after, fault_policy })}
       />
-      {!isReady && <p class="muted">Edit the filter to see which records would come and go.</p>}
-      {check.error && <Problem error={check.error} />}
+      {!isReady && (
+        <p class="muted">{isSame && 'This is the present filter. '}Edit it to see which records would come and go.</p>
+      )}
+      {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
       {isReady && !check.error && <ShownDiff {...{ place, before, after, diff }} />}
       {children}
     </Dialog>

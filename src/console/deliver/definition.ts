@@ -5,6 +5,8 @@ import type { Session } from '../parts/session.js';
 
 export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' };
 
+const USUAL_OPTION = /^(\w+: undefined|dialect: cel|codec: auto|\w+_policy: (stop|reject))$/;
+
 export function definitionOf({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
   return { ...beside, dialect, filter };
 }
@@ -24,16 +26,21 @@ export function searchParamsOf(filter: FilterDefinition): Params | undefined {
   const { dialect, codec, schema_refs, reader_schema, fault_policy, foreign_policy, mismatch_policy } = filter;
   const deliversMore = [fault_policy, foreign_policy, mismatch_policy].includes('pass');
   if (dialect !== 'cel' || (schema_refs ?? reader_schema) !== undefined || deliversMore) return undefined;
-  return { q: textOf(filter), as: 'filter', codec };
+  return { q: textOf(filter), as: 'filter', codec: codec === 'auto' ? undefined : codec };
 }
 
-/** Such as `codec: avro, fault_policy: drop`. */
-export function optionsText({ filter: _text, schemas: _schemas, dialect, ...options }: FilterDefinition): string {
-  const given = Object.entries({ dialect: dialect === 'cel' ? undefined : dialect, ...options });
-  return given
-    .flatMap(([name, value]) => (value === undefined ? [] : `${name}: ${String(value)}`))
+/** Writes the options that aren't the usual ones, such as `codec: avro, fault_policy: drop`. */
+export function optionsText({ filter: _text, schemas: _schemas, ...options }: FilterDefinition): string {
+  const texts = Object.entries(options).map(([name, value]) => `${name}: ${String(value)}`);
+  return texts
+    .filter((text) => !USUAL_OPTION.test(text))
     .toSorted()
     .join(', ');
+}
+
+/** Gives `next` the options of `before` that it doesn't set. They don't carry over to another language. */
+export function withOptionsOf(before: FilterDefinition | undefined, next: FilterDefinition): FilterDefinition {
+  return before?.dialect === next.dialect ? { ...before, ...next } : next;
 }
 
 /** Returns undefined for a language that has the policy inside the filter. */
@@ -59,7 +66,7 @@ export function differingPart(text: string, other: string): [start: string, own:
 }
 
 function wordsOf(text: string): string[] {
-  return text.match(/[\p{L}\p{N}_]+|[=!<>&|]+|./gsu) ?? [];
+  return text.match(/"[^"]*"|[\p{L}\p{N}_]+|[=!<>&|]+|./gsu) ?? [];
 }
 
 /**

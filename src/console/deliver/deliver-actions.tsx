@@ -18,9 +18,12 @@ import { readPresent, setFilter, type Target, targetHref, targetText } from './t
 const KINDS = {
   view: { title: 'Make a view', label: 'Make the view', about: 'Kafka clients read a view like a topic of this name.' },
   group: { title: 'Give to a group', label: 'Give the filter', about: 'A new group, or one that reads this topic.' },
-  saved: { title: 'Save filter', label: 'Save', about: 'Everyone can find it under Saved filters.' },
+  saved: { title: 'Save filter', label: 'Save', about: 'Several groups and views can run a saved filter.' },
 } as const;
 type Kind = keyof typeof KINDS;
+
+const ABOUT_KAFKA_GROUP =
+  'For Kafka consumers, this is their group.id. Those that run get the filter from their position on, and readers without a group, such as kcat -C, wait on this topic.';
 
 interface Props {
   readonly place: Place;
@@ -84,13 +87,22 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const preview = useLoad(() => readPreview(session, place, filter), [filter]);
   const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
   const obstacle = kind === 'view' ? whyNoView(session, place) : undefined;
-  if (obstacle) return <Dialog title={title} onClose={onClose} children={<p>{obstacle}</p>} />;
+  if (obstacle)
+    return (
+      <Dialog title={title} onClose={onClose}>
+        {obstacle}
+      </Dialog>
+    );
   if (next) return next;
 
   const target: Target = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>, note?: string): void =>
     setNext(
-      <Dialog title={`The ${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
+      <Dialog
+        title={kind === 'saved' ? 'The filter is saved' : `The ${what} has the filter`}
+        isWide={kind !== 'saved'}
+        onClose={onClose}
+      >
         <Notes texts={[note, ...warnings.map(({ hint }) => hint)]} />
         {kind !== 'saved' && <ConsumerLines target={target} place={place} />}
         <a href={href}>Open the {what}</a>
@@ -109,7 +121,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
     const done = (reply: Warned<object> = {}, note?: string): void =>
       finish(targetHref(target), targetText(target), reply, note);
     const present = await readPresent(winnow, target);
-    if (present && !present.isDeleted) {
+    if (present && present.state !== 'deleted') {
       if (present.topic !== topic) throw new Error(`The view ${name} filters ${present.topic}. Choose another name.`);
       return setNext(<ChangeFilterDialog {...{ target, place, onClose }} proposed={filter} onChanged={done} />);
     }
@@ -121,28 +133,18 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const action = { label, run: kind === 'saved' ? save : give, isDisabled: !isAllowed || name === '' };
   return (
     <Dialog title={title} isWide onClose={onClose} action={action}>
-      <TextChange before={undefined} after={searched} />
+      <TextChange after={searched} />
       <label class="labelled">
         Name
-        <input
-          value={name}
-          list={listId}
-          autofocus
-          spellcheck={false}
-          onInput={(event) => setName(event.currentTarget.value)}
-        />
+        <input value={name} list={listId} autofocus onInput={(event) => setName(event.currentTarget.value)} />
       </label>
-      <datalist
-        id={listId}
-        children={groups.value?.map(({ group }) => (
+      <datalist id={listId}>
+        {groups.value?.map(({ group }) => (
           <option value={group} />
         ))}
-      />
+      </datalist>
       <p class="muted">
-        {isKafka
-          ? 'For Kafka consumers, this is their group.id. Readers without a group, such as kcat -C, then wait on this topic.'
-          : about}{' '}
-        If the name is in use, you first see what would change.
+        {isKafka ? ABOUT_KAFKA_GROUP : about} If Winnow has the name already, you first see what would change.
       </p>
       <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
       <Outlook

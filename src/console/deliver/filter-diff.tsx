@@ -3,9 +3,11 @@ import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { hrefOf } from '../parts/address.js';
 import { bytesText, counted, countText } from '../parts/format.js';
-import { membersOf, paramsOf, type Place } from '../parts/place.js';
+import { paramsOf, type Place } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
-import { listOf, type Load, useLoad } from '../parts/use-load.js';
+import { type Load, useLoad } from '../parts/use-load.js';
+import { TopicReader } from '../records/topic-reader.js';
+import { Visible } from '../records/value-text.js';
 import { EVERY_RECORD, forSample, searchParamsOf } from './definition.js';
 import { gapsOf, Notes, rangeOf, sampleText } from './sample.js';
 
@@ -34,14 +36,13 @@ export function FilterDiff(props: FilterDiffProps): VNode {
 export function ShownDiff({ place, before, after, diff }: FilterDiffProps & { diff: Load<Diff> }): VNode {
   if (diff.error) return <Notes texts={[`It is unknown which records would come and go. ${diff.error.message}`]} />;
   if (!diff.value || !place) return <p class="muted">Comparing the newest records…</p>;
-  const { examined, only_a, only_b, both, neither } = diff.value;
+  const { examined, only_a, only_b, both } = diff.value;
   const gaps = gapsOf(diff.value);
   if (examined === 0) return <Notes texts={['The sample has no record to compare the filters on.', ...gaps]} />;
   return (
     <section class="stack" aria-label="Records that would come and go">
       <p>
-        Of {sampleText(diff.value)} in {place.topic}, {countText(both.count)} would still be delivered and{' '}
-        {countText(neither.count)} still not.
+        Of {sampleText(diff.value)} in {place.topic}, both filters deliver {countText(both.count)}.
       </p>
       <Notes texts={gaps} />
       <Side verb="come" part={only_b} place={place} filter={after} />
@@ -61,21 +62,16 @@ interface SideProps {
 function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
   const { winnow } = useSession();
   const examples = (part.example_places ?? []).slice(0, EXAMPLES_SHOWN);
-  const texts = useLoad(
-    async (signal) => {
-      const { codec, schema_refs } = filter;
-      const all = { ...EVERY_RECORD, ...(codec && { codec }), ...(schema_refs && { schema_refs }) };
-      const found: string[] = [];
-      for (const { partition = 0, offset } of examples) {
-        const range = { ...membersOf(place), partitions: [partition], offsets: { start: offset, end: offset + 1 } };
-        const [one] = await listOf(winnow.search({ ...range, filter: all, max_value_bytes: EXAMPLE_BYTES, signal }));
-        found.push(one?.payload_json ?? one?.cut?.['payload_json'] ?? 'Open the record to see it.');
-      }
-      return found;
-    },
-    [part],
-  );
-  const search = { ...paramsOf(place), codec: filter.codec, ...searchParamsOf(filter) };
+  const texts = useLoad(async () => {
+    const reader = new TopicReader(winnow, place, filter);
+    const all: string[] = [];
+    for (const { partition = 0, offset } of examples) {
+      const { found } = await reader.read({ partition, offset }, 'true', { max_value_bytes: EXAMPLE_BYTES });
+      all.push(found?.payload_json ?? found?.cut?.['payload_json'] ?? 'Open the record to see it.');
+    }
+    return all;
+  }, [part]);
+  const search = { ...paramsOf(place), ...searchParamsOf(filter) };
   return (
     <div class={`diff-side ${part.count > 0 ? verb : ''}`}>
       <h3>
@@ -87,8 +83,8 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
           <a href={hrefOf('search', { ...search, record: `${partition}:${offset}` })} target="_blank" rel="opener">
             {partition}:{offset}
           </a>
-          <span class="cut" title={texts.value?.[index]}>
-            {texts.value?.[index] ?? texts.error?.message ?? '…'}
+          <span class="cut">
+            <Visible text={texts.value?.[index] ?? texts.error?.message ?? '…'} />
           </span>
         </p>
       ))}

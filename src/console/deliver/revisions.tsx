@@ -1,5 +1,4 @@
 /** The revisions of a filter, each with what it changed. */
-import './deliver.css';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterDefinition, Revision } from '../../client/client.js';
@@ -23,18 +22,9 @@ export interface RevisionsProps {
   readonly actions?: (revision: Revision) => ComponentChildren;
 }
 
-export function Revisions(props: RevisionsProps): VNode {
-  return (
-    <ol class="revisions" aria-label="Revisions">
-      <RevisionPage {...props} below={undefined} />
-    </ol>
-  );
-}
-
-function RevisionPage({ below, ...props }: RevisionsProps & { below: number | undefined }): VNode {
-  const { filterId, running, place, actions } = props;
+export function Revisions({ filterId, running, place, actions }: RevisionsProps): VNode {
   const { winnow } = useSession();
-  const [hasOlder, setOlder] = useState(false);
+  const [below, setBelow] = useState<number>();
   const [compared, setCompared] = useState<{ before: FilterDefinition; after: FilterDefinition }>();
   // One more than it shows, because the last is compared with the one before it.
   const page = { page_size: PAGE + 1, ...(below !== undefined && { before_id: below }) };
@@ -61,23 +51,23 @@ function RevisionPage({ below, ...props }: RevisionsProps & { below: number | un
       </li>
     );
   };
-  const last = load.value?.[PAGE];
+  const next = load.value?.[PAGE];
   return (
-    <>
-      {load.value?.slice(0, PAGE).map((revision, index) => item(revision, load.value![index + 1]))}
-      {last && hasOlder && <RevisionPage {...props} below={last.revision + 1} />}
-      <li class="rest">
-        <Loaded load={load}>
-          {() => last && !hasOlder && <button onClick={() => setOlder(true)}>Show older revisions</button>}
-        </Loaded>
-        {compared && (
-          <Dialog title="What the revision changes" isWide onClose={() => setCompared(undefined)}>
-            <TextChange {...compared} />
-            <FilterDiff place={place} {...compared} />
-          </Dialog>
-        )}
-      </li>
-    </>
+    <Loaded load={load}>
+      {(list) => (
+        <div>
+          <ol class="revisions">{list.slice(0, PAGE).map((revision, index) => item(revision, list[index + 1]))}</ol>
+          {below && <button onClick={() => setBelow(undefined)}>Newest</button>}{' '}
+          {next && <button onClick={() => setBelow(next.revision + 1)}>Older</button>}
+          {compared && (
+            <Dialog title="What the revision changes" isWide onClose={() => setCompared(undefined)}>
+              <TextChange {...compared} />
+              <FilterDiff place={place} {...compared} />
+            </Dialog>
+          )}
+        </div>
+      )}
+    </Loaded>
   );
 }
 
@@ -86,7 +76,7 @@ export function TextChange({
   before,
   after,
 }: {
-  before: FilterDefinition | undefined;
+  before?: FilterDefinition | undefined;
   after: FilterDefinition;
 }): VNode {
   const lines = [textOf, optionsText].map((write) => {

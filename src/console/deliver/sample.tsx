@@ -12,7 +12,7 @@ export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample'>;
 
 const POLICIES: Readonly<Record<string, readonly [choice: string, outcome: string]>> = {
-  stop: ['Stop its partition until someone skips it', 'can stop a partition'],
+  stop: ['Stop its partition until someone skips it', 'would stop a partition'],
   drop: ['Leave it out, and count it', 'would be left out'],
   pass: ['Deliver it', 'would be delivered'],
 };
@@ -85,7 +85,9 @@ function Delivered({ preview, policy }: { preview: Preview; policy: string }): V
     rejected > 0 && `${countText(rejected)} would be left out for a wrong type or codec`,
   ].filter(Boolean);
   const why = reasons.length > 0 ? ` (${reasons.join(', ')})` : '';
-  const unjudged = fates.length > 0 && `The filter can't judge some sampled records${why}: ${fates.join(', and ')}.`;
+  const but = dropped > 0 && policy === 'stop' ? " A view passes over broken records that can't match." : '';
+  const unjudged =
+    fates.length > 0 && `The filter can't judge some sampled records${why}: ${fates.join(', and ')}.${but}`;
   return (
     <>
       {examined === 0 ? (

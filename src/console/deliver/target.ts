@@ -3,6 +3,7 @@ import {
   type ConsumerGroup,
   type Revision,
   type ViewFilter,
+  type ViewObject,
   type Warned,
   type Winnow,
   WinnowError,
@@ -24,7 +25,7 @@ export interface Present {
   readonly revision: Revision | undefined;
   /** The filter's name, if it is a saved one. */
   readonly savedAs: string | undefined;
-  readonly isDeleted?: boolean;
+  readonly state?: ViewObject['state'];
 }
 
 export function targetHref({ kind, ...names }: Target): string {
@@ -53,10 +54,9 @@ export async function readPresent(winnow: Winnow, target: Target): Promise<Prese
   if (target.kind === 'view') {
     const view = await winnow.view(target.name).status().catch(absent);
     if (view === undefined) return undefined;
-    const { stream, topic, revision, saved_filter: savedAs, changed_at: changedAt } = view;
-    const isDeleted = view.state === 'deleted';
-    if (!revision && !isDeleted) throw new Error(`The view ${view.name} exists. Seeing its filter needs filter:read.`);
-    return { stream, topic, revision, savedAs, changedAt, isDeleted };
+    const { stream, topic, state, revision, saved_filter: savedAs, changed_at: changedAt } = view;
+    if (!revision && state !== 'deleted') throw new Error("To see this view's filter, you need filter:read.");
+    return { stream, topic, revision, savedAs, changedAt, state };
   }
   const group = groupOf(winnow, target);
   const info = await group.info().catch(absent);

@@ -12,7 +12,7 @@ import { counted } from '../parts/format.js';
 import { paramsOf, type Place, placeOf } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { useLoad } from '../parts/use-load.js';
 import { ReviseDialog, type Saved, withLatest } from './saved-filter.js';
 import { NO_SEARCH } from './saved-list.js';
 
@@ -70,7 +70,11 @@ function SavedFilter({
     const isRisky = verb === 'Delete';
     const action = { label: verb, isRisky, isDisabled: isRisky && viewCount > 0, run: () => change().then(reload) };
     const ask = (): void =>
-      setDialog(<Dialog title={`${verb} ${what}?`} {...{ action, onClose }} children={<p>{effect}</p>} />);
+      setDialog(
+        <Dialog title={`${verb} ${what}?`} action={action} onClose={onClose}>
+          {effect}
+        </Dialog>,
+      );
     return <button onClick={ask}>{verb}</button>;
   };
   const drop = async (): Promise<void> => {
@@ -93,7 +97,9 @@ function SavedFilter({
     return (
       <>
         {place && search && (
-          <a class="button" href={hrefOf('search', { ...paramsOf(place), ...search })} children="Search with it" />
+          <a class="button" href={hrefOf('search', { ...paramsOf(place), ...search })}>
+            Search with it
+          </a>
         )}
         {me.may('filter:admin') && asking(verb, `revision ${one.revision}`, effect, toggle)}
       </>
@@ -116,7 +122,11 @@ function SavedFilter({
           isActive &&
           asking('Archive', name, archiveEffect, () => winnow.filters.archive(id))}
         {me.may('filter:delete') && asking('Delete', name, dropEffect, drop)}
-        {me.may('filter:write') && isActive && <button class="primary" onClick={revise} children="Add a revision" />}
+        {me.may('filter:write') && isActive && (
+          <button class="primary" onClick={revise}>
+            Add a revision
+          </button>
+        )}
       </div>
       {filter.description && <p>{filter.description}</p>}
       <TopicChoice place={place} onPlace={(next) => go('filter', { id: String(id), ...paramsOf(next) }, 'replace')} />
@@ -155,7 +165,9 @@ function User({
   const rights = value && (target.kind === 'view' ? me.onView(target.name, value.topic) : me.onGroup(target));
   return (
     <tr>
-      <th scope="row" children={<a href={targetHref(target)}>{targetText(target)}</a>} />
+      <th scope="row">
+        <a href={targetHref(target)}>{targetText(target)}</a>
+      </th>
       <td class="muted">{value?.topic}</td>
       <td title={error?.message}>{error ? 'unavailable' : running && `runs revision ${running}`}</td>
       <td class="figure">
@@ -167,22 +179,17 @@ function User({
   );
 }
 
+async function allTopics({ winnow, me }: Session): Promise<Place[]> {
+  const places: Place[] = [];
+  for (const source of me.mayBrowse() ? await winnow.sources() : [])
+    for await (const { stream, topic } of winnow.topics(source, { offsets: false }))
+      places.push({ ...source, stream, topic });
+  return places;
+}
+
 function TopicChoice({ place, onPlace }: { place: Place | undefined; onPlace: (place: Place) => void }): VNode {
-  const { winnow, me } = useSession();
-  const {
-    value: places = [],
-    error,
-    reload,
-  } = useLoad(async () => {
-    const lists = (me.mayBrowse() ? await winnow.sources() : []).map(async (source) =>
-      (await listOf(winnow.topics(source, { offsets: false }))).map(({ stream, topic }) => ({
-        ...source,
-        stream,
-        topic,
-      })),
-    );
-    return (await Promise.all(lists)).flat();
-  }, []);
+  const session = useSession();
+  const { value: places = [], error, reload } = useLoad(() => allTopics(session), []);
   if (error) return <Problem error={error} retry={reload} />;
   const keyOf = (one: Place): string => hrefOf('search', paramsOf(one));
   return (
@@ -192,7 +199,9 @@ function TopicChoice({ place, onPlace }: { place: Place | undefined; onPlace: (p
         value={place ? keyOf(place) : ''}
         onChange={(event) => onPlace(places[event.currentTarget.selectedIndex - 1]!)}
       >
-        <option value="" disabled children="Choose a topic" />
+        <option value="" disabled>
+          Choose a topic
+        </option>
         {places.map((one) => (
           <option value={keyOf(one)}>{[...new Set([one.name, one.stream]), one.topic].join(' / ')}</option>
         ))}

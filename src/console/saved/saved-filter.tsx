@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import type { FilterDefinition, FilterObject, Revision, Winnow } from '../../client/client.js';
 import { ReviewDialog } from '../deliver/change-filter.js';
-import { definitionOf, readRevision } from '../deliver/definition.js';
+import { definitionOf, readRevision, withOptionsOf } from '../deliver/definition.js';
 import type { Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 
@@ -44,15 +44,12 @@ export interface ReviseProps extends Saved {
 export function ReviseDialog({ filter, latest, place, proposed, onDone, onClose }: ReviseProps): VNode {
   const { winnow } = useSession();
   const before = definitionOf(latest);
-  const start = { ...((proposed ?? before).dialect === before.dialect && before), ...(proposed ?? before) };
+  const start = withOptionsOf(before, proposed ?? before);
+  const title = `Add a revision to ${filter.name}`;
   const apply = (next: FilterDefinition): Promise<void> =>
     winnow.filters.revise(filter.id, latest.revision, next).then(onDone);
   return (
-    <ReviewDialog
-      title={`Add a revision to ${filter.name}`}
-      label="Add the revision"
-      {...{ place, before, start, apply, onClose }}
-    >
+    <ReviewDialog title={title} label="Add the revision" {...{ place, before, start, apply, onClose }}>
       <p>Groups and views keep the revision that they run. You can move them afterwards.</p>
     </ReviewDialog>
   );

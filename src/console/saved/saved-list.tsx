@@ -12,6 +12,7 @@ import { type Saved, savedFilters, withLatest } from './saved-filter.js';
 
 /** Each row takes a request for its text. */
 const PAGE = 20;
+const FIND = 'Find by name';
 
 export function FiltersScreen({ params }: { params: Params }): VNode {
   return (
@@ -36,19 +37,13 @@ export function SavedPicker({ onPick }: { onPick: (params: Params) => void }): V
       setParams(undefined);
       onPick(search!);
     };
-    return (
-      <button
-        type="button"
-        disabled={!search}
-        title={search ? undefined : NO_SEARCH}
-        onClick={pick}
-        children={filter.name}
-      />
-    );
+    return search ? <button onClick={pick}>{filter.name}</button> : <span title={NO_SEARCH}>{filter.name}</span>;
   };
   return (
     <>
-      <button type="button" class="quiet" onClick={() => setParams({})} children="Saved filters" />
+      <button type="button" class="quiet" onClick={() => setParams({})}>
+        Saved filters
+      </button>
       {params && (
         <Dialog title="Search with a saved filter" isWide onClose={() => setParams(undefined)}>
           <SavedList params={params} onParams={setParams} name={name} />
@@ -75,48 +70,42 @@ function SavedList({ params: { q = '', before }, onParams, name }: ListProps): V
     const rows = await Promise.all(filters.slice(0, PAGE).map((filter) => withLatest(winnow, filter)));
     return { rows, next: filters.length > PAGE ? String(rows.at(-1)!.filter.id) : undefined };
   }, [q, before]);
-  const row = ({ filter, latest }: Saved): VNode => (
-    <tr key={filter.id}>
-      <th scope="row">
-        {name({ filter, latest })} {filter.state === 'archived' && <span class="badge">archived</span>}
-      </th>
-      <td class="cut mono saved-text" title={filter.description || latest.filter_text} children={latest.filter_text} />
-      <td class="figure muted">{agoText(latest.created_at_micros)}</td>
-    </tr>
-  );
-  const empty = (
-    <Empty title={q === '' ? 'No saved filters' : 'No saved filter has such a name'}>
-      <p>Search a topic, and choose "Save filter". Several groups and views can then run the same filter.</p>
-    </Empty>
-  );
-  const head = ['Name', 'Latest revision', 'Changed'].map((text) => <th>{text}</th>);
   const narrow = (text: string): void => onParams({ q: text || undefined });
+  const { rows, next } = load.value ?? {};
   return (
     <>
       <input
         type="search"
-        aria-label="Find by name"
-        placeholder="Find by name"
+        aria-label={FIND}
+        placeholder={FIND}
         value={q}
         onInput={(event) => narrow(event.currentTarget.value)}
       />
       <Loaded load={load}>
-        {({ rows }) =>
-          rows.length === 0 ? (
-            empty
-          ) : (
-            <table>
-              <thead children={<tr>{head}</tr>} />
-              <tbody>{rows.map(row)}</tbody>
-            </table>
-          )
-        }
-      </Loaded>
-      <div class="row">
-        {before && <button type="button" onClick={() => narrow(q)} children="Newest" />}
-        {load.value?.next && (
-          <button type="button" onClick={() => onParams({ q, before: load.value?.next })} children="Older" />
+        {(page) => (
+          <table aria-label="Saved filters, each with its latest revision">
+            <tbody>
+              {page.rows.map(({ filter, latest }) => (
+                <tr key={filter.id}>
+                  <th scope="row">
+                    {name({ filter, latest })} {filter.state === 'archived' && <span class="badge">archived</span>}
+                  </th>
+                  <td class="cut mono saved-text">{latest.filter_text}</td>
+                  <td class="figure muted">{agoText(latest.created_at_micros)}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
         )}
+      </Loaded>
+      {rows?.length === 0 && (
+        <Empty title={q === '' ? 'No saved filters' : 'No saved filter has such a name'}>
+          <p>Search a topic, and choose "Save filter". Several groups and views can then run the same filter.</p>
+        </Empty>
+      )}
+      <div class="row">
+        {before && <button onClick={() => narrow(q)}>Newest</button>}
+        {next && <button onClick={() => onParams({ q, before: next })}>Older</button>}
       </div>
     </>
   );

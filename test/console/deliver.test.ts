@@ -1,0 +1,22 @@
+/** The lines that the console gives a consumer. */
+import { execFileSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+import { kcatLine, propertyLines } from '../../src/console/deliver/lines.js';
+
+const READING = { address: 'winnow.example:9192', tls: true, topic: '-orders', group: ` it's $é\\\n` };
+
+it('keeps each name one argument of kcat', () => {
+  const words = (line: string): string[] =>
+    execFileSync('bash', ['-c', `kcat() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })
+      .split('\0')
+      .slice(0, -1);
+  const start = ['-b', READING.address, '-X', 'security.protocol=SSL'];
+  const member = ['-G', READING.group, '-X', `client.id=kcat-${READING.group}`, '-X', 'auto.offset.reset=earliest'];
+  expect(words(kcatLine(READING))).toEqual([...start, ...member, '--', '-orders']);
+  expect(words(kcatLine({ ...READING, group: undefined }))).toEqual([...start, '-C', '-t', '-orders']);
+});
+
+it('escapes a name for a Java properties file', () => {
+  expect(propertyLines(READING).split('\n')).toContain(String.raw`group.id=\u0020it's $\u00e9\u005c\u000a`);
+  expect(propertyLines(READING)).toContain('security.protocol=SSL');
+});

@@ -1,0 +1,48 @@
+/** The lines that the console gives for a view and for a Kafka group work as they are pasted. */
+import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { Scene, type Topic } from '../listener/scene.js';
+import { shoot, Tabs } from './stage.js';
+
+const tabs = new Tabs();
+let scene: Scene;
+let topic: Topic;
+
+beforeAll(async () => {
+  scene = await Scene.start({});
+  await scene.listen();
+  topic = await scene.topic();
+  await scene.write(topic, '.x..x');
+});
+afterAll(() => scene.stop());
+
+/** Returns the offsets that kcat prints before the end of the topic. */
+async function offsetsOf(line: string): Promise<string> {
+  return (await promisify(execFile)('bash', ['-c', line.replace('kcat ', "kcat -e -q -f '%o ' ")])).stdout;
+}
+
+it.each([
+  { button: 'Make a view', name: undefined },
+  { button: 'Give to a group', name: "night's $watch" },
+])('gives lines that kcat reads the matches with: $button', async ({ button, name }) => {
+  const params = new URLSearchParams({ broker: 'kafka', stream: 'kafka', topic: topic.name, q: 'level == "alarm"' });
+  const page = await tabs.open(`${scene.httpAddress}/console/#/search?${params}`);
+  await page.getByRole('button', { name: button }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByText('2 of all 5 records').waitFor();
+  if (name !== undefined) await dialog.getByLabel('Name').fill(name);
+  await dialog.getByLabel('Name').press('Enter');
+  const lines = dialog.getByRole('region', { name: 'Lines for a consumer' });
+  const properties = await lines.locator('pre').innerText();
+  await shoot(page, `deliver-kafka-${name === undefined ? 'view' : 'group'}`);
+  await lines.getByRole('button', { name: 'kcat' }).click();
+  expect(await offsetsOf(await lines.getByText(/^kcat -b/).innerText())).toBe('1 4 ');
+  if (name !== undefined) return;
+
+  const file = join(scene.folder, 'consumer.properties');
+  writeFileSync(file, `${properties}\n`);
+  expect(await offsetsOf(`kcat -F ${file} -G my-app alarm-${topic.name}`)).toBe('1 4 ');
+});
