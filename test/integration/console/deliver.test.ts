@@ -14,7 +14,7 @@ beforeAll(() => {
   const values = [
     '{"id":2252587866922698251,"region":"eu"}',
     '{"id":2,"region":"us"}',
-    '{"id":3,"region":"uk","note":"<b>gift</b>"}',
+    `{"id":3,"region":"uk","note":"<b>gift</b>","more":"${'x'.repeat(1000)}"}`,
     '{"id":4,"region":"eu"}',
   ];
   stage.write(
