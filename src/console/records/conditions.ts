@@ -4,13 +4,13 @@
  * Printed JSON doesn't tell a time from a text, or a decimal from a double. So a value has several candidates, and only
  * one that the service confirms on the record itself is offered.
  */
-import { cel, celField, type ExpressionValue, type SearchRecord, WinnowError } from '../../client/client.js';
+import { cel, celField, type ExpressionValue, type SearchRecord } from '../../client/client.js';
 import { escaped } from './hidden.js';
 import { childrenOf, type Json, tokensOf, typeOf } from './json.js';
 import type { TopicReader } from './topic-reader.js';
 import type { Bytes, Path } from './values.js';
 
-/** `isNot` selects the other records, also those that lack the field, which `!=` alone would leave out. */
+/** `isNot` also selects the records that lack the field, which `!=` alone would leave out. */
 export interface Conditions {
   readonly is: string;
   readonly isNot: string;
@@ -36,12 +36,12 @@ export async function conditionsFor(
       const { found, fault } = await reader.read(record, escaped(is));
       if (fault !== undefined) return `A filter can’t read this record (${fault}).`;
       if (found === undefined) continue;
-      const others = [...lacking(path), isNot].join(' || ');
-      return { is: escaped(is), isNot: escaped(others === isNot && !/ \|\| /.test(isNot) ? others : `(${others})`) };
+      const others = [...lacking(path, value), isNot].join(' || ');
+      return { is: escaped(is), isNot: escaped(others.includes(' || ') ? `(${others})` : others) };
     }
   } catch (thrown) {
     // CEL has no way to write a lone surrogate, or a very long path.
-    if (!(thrown instanceof WinnowError && thrown.code === 'invalid_request')) throw thrown;
+    if ((thrown as { code?: string }).code !== 'invalid_request') throw thrown;
   }
   return 'No condition selects the record by this value.';
 }
@@ -86,7 +86,8 @@ function literal(value: ExpressionValue): string {
 }
 
 /** The tests that are true for a record without the path. Each step needs one, as `has(a.b)` is unknown without `a`. */
-function lacking({ owner, steps }: Path): string[] {
+function lacking({ owner, steps }: Path, value: Json | Bytes): string[] {
+  if (owner === 'payload' && steps.length === 0) return value.text === 'null' ? [] : ['payload == null'];
   const root = /record\.(?:key|schema\w*)/.exec(owner)?.[0];
   const tests = steps.map((step, at) => {
     const parent = celField(steps.slice(0, at), owner);

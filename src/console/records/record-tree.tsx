@@ -52,9 +52,8 @@ function Node({ name, path, value, shared }: { name: Step; path: Path; value: Va
     const found: (readonly [Step, Value])[] = [];
     for (const child of headers?.map((one) => [one.key, headerValue(one)] as const) ?? childrenOf(value))
       if (found.push(child) > count) break;
-    const owner = depth === 0 && type === 'object' ? path.owner.replace(/^decoded\((.*)\)$/, '$1') : path.owner;
     return found.map(([step, child]) => (
-      <Node name={step} path={{ owner, steps: [...path.steps, step] }} value={child} shared={shared} />
+      <Node name={step} path={{ ...path, steps: [...path.steps, step] }} value={child} shared={shared} />
     ));
   }, [count]);
   const label = (

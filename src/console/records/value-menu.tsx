@@ -69,7 +69,10 @@ export function ValueMenu({ picked, reader, onCondition, onColumn, onClose }: Va
           typeof conditions === 'string' ? (
             <p class="muted">{conditions}</p>
           ) : (
-            [choice('Only this value', conditions.is, onCondition), choice('All others', conditions.isNot, onCondition)]
+            [
+              choice('Only this value', conditions.is, onCondition),
+              choice('Not this value', conditions.isNot, onCondition),
+            ]
           )
         }
       </Loaded>

@@ -121,7 +121,8 @@ export function plainText(value: Value): string | undefined {
 
 /** Returns the most readable way to test a record's key, as `POST /v1/fields` chooses it. */
 export function keyPath(record: SearchRecord): Path {
-  if (record.key_json !== undefined) return { owner: 'decoded(record.key)', steps: [] };
+  const { key_json: json } = record;
+  if (json !== undefined) return { owner: /^ *\{/.test(json) ? 'record.key' : 'decoded(record.key)', steps: [] };
   const bytes = keyBytes(record);
   const isInteger = bytes[0] === 0 && (bytes.length === 4 || bytes.length === 8);
   return { owner: isInteger ? 'bigEndian(record.key)' : 'record.key', steps: [] };
