@@ -49,7 +49,7 @@ function rowOf(address: string, topic: string, { records, bytes, committedOffset
 }
 
 /** Fetches the broker's jars if Java and Maven are there. Half a folder would pass for a whole one, so it is removed. */
-function fetchKafka(): void {
+export function fetchKafka(): void {
   const folder = kafkaFolder(KAFKA_VERSION);
   if (existsSync(folder) || !hasJdk() || findOnPath('mvn') === undefined) return;
   console.log(`\nFetching Kafka into ${folder}`);

@@ -5,6 +5,7 @@
  *   --folder DIR   where the topic is written; it stays there for the commands that the demo suggests
  *   --webhooks N   also checks nine groups on three logs, one of which has N of GitHub's example webhooks
  *   --broker N     begins with a view of N records on a real Kafka broker, which needs Java
+ *   --ui           opens the console on these records instead, until Ctrl-C; with --no-open it only prints the URL
  *
  * It exits with 1 if a record differs or anything fails.
  */
@@ -26,12 +27,15 @@ try {
       folder: { type: 'string', default: fileURLToPath(new URL('../../demo', import.meta.url)) },
       webhooks: { type: 'string', default: '0' },
       broker: { type: 'string', default: '0' },
+      ui: { type: 'boolean', default: false },
+      'no-open': { type: 'boolean', default: false },
     },
   });
   const records = countOf('orbit', options.orbit, 1);
   const webhooks = countOf('webhooks', options.webhooks, 0);
   const brokerRecords = countOf('broker', options.broker, 0);
   const folder = resolve(options.folder);
+  if (options.ui) await showConsole(records, !options['no-open']);
   if (brokerRecords > 0) await showListener(brokerRecords);
   await tellStory(folder, records);
   if (webhooks > 0) await checkGroups(records, webhooks);
@@ -40,6 +44,17 @@ try {
 } catch (thrown) {
   console.error(`The demo failed: ${reasonOf(thrown)}`);
   process.exitCode = 1;
+}
+
+/** Ends the process, because a client whose server is gone would go on trying. */
+async function showConsole(records: number, opensBrowser: boolean): Promise<never> {
+  const { runConsoleDemo } = await import('./console.js');
+  const use = (url: string): Promise<void> => {
+    console.log(`\nThe console is at ${url}\n`);
+    return new Promise((stop) => process.on('SIGINT', () => stop()).on('SIGTERM', () => stop()));
+  };
+  await runConsoleDemo({ records, opensBrowser, use });
+  process.exit(0);
 }
 
 function countOf(option: string, text: string, min: number): number {

@@ -72,7 +72,7 @@ export function showNextCommands(folder: string): void {
     '# See which part of a filter rejects most records.',
     `${winnow} preview --where '${FILTER} && after.fuel < 100' ${segment}`,
     '',
-    '# Start the service, and try its routes at http://127.0.0.1:7373/docs. A scan names this topic with',
+    '# Start the service, and open its console at http://127.0.0.1:7373. A scan names this topic with',
     `#   "store": "kafka", "source": {"stream": "kafka", "topic": "${TOPIC}"}, "partition_id": 0`,
     `WINNOW_STORES_KAFKA=${quoted(folder)} WINNOW_CATALOG_FILE=${quoted(join(folder, 'catalog.db'))} ${winnow} serve`,
   ]);

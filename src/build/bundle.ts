@@ -64,7 +64,7 @@ export async function writeBundle(): Promise<string[]> {
       tsconfig: false,
       external: (id) =>
         id.startsWith('node:') || installed.some((library) => id === library || id.startsWith(`${library}/`)),
-      plugins: [ENTRY_URLS, PLAIN_MSGPACKR, LINE_PER_STATEMENT],
+      plugins: [ENTRY_URLS, PLAIN_MSGPACKR, SHORT_EXPORTS, LINE_PER_STATEMENT],
       // No module is imported just for its side effects, so one whose exports are unused can be left out.
       treeshake: { moduleSideEffects: false },
       checks: { pluginTimings: false, ineffectiveDynamicImport: false },
@@ -99,6 +99,18 @@ function installedLibraries(): string[] {
   return names.filter((name) => name !== INSTALLED_FOR_TYPES);
 }
 
+/** Shared files have over a thousand exports, and this form halves each. Node finds those of an entry by their long form. */
+const SHORT_EXPORTS: Plugin = {
+  name: 'short-exports',
+  generateBundle(_options, files) {
+    const getter =
+      /Object\.defineProperty\(exports,("[\w$]+"),\{enumerable:!0,get:function\(\)\{return ([\w$]+)\}\}\)/g;
+    for (const file of Object.values(files))
+      if (file.type === 'chunk' && !file.isEntry)
+        file.code = file.code.replaceAll(getter, 'exports.__defineGetter__($1,()=>$2)');
+  },
+};
+
 /** Node prints the source line of an uncaught error, so a file must not be one line. */
 const LINE_PER_STATEMENT: Plugin = {
   name: 'line-per-statement',
@@ -112,7 +124,10 @@ const LINE_PER_STATEMENT: Plugin = {
   },
 };
 
-/** Points the URL of a file that is loaded at run time at its bundle: `../../workers/modules.js` → `modules.cjs`. */
+/**
+ * Points the URL of a file that is loaded at run time at its bundle: `../../workers/modules.js` → `modules.cjs`. A URL
+ * that leads into the bundle already only gets shorter.
+ */
 const ENTRY_URLS: Plugin = {
   name: 'entry-urls',
   transform: {

@@ -3,7 +3,7 @@
  * (docs/contract/scan-protocol.md §2). Also those of `GET /v1/me` and `GET /v1/kafka`: what the caller may do, and
  * how the Kafka listener is set up.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { ENGINE_NAMES, type EngineName } from '../core/engine.js';
 import { EvaluationLimitsSchema, BudgetsSchema } from './page.js';
 import { Int64Output, Uint53 } from './primitives.js';

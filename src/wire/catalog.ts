@@ -4,7 +4,7 @@
  *
  * A filter is saved with the same members that it has in a scan request, so users can save exactly what they tried out.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import {
   FILTER_DESCRIPTION_BYTES_MAX,
   FILTER_GROUPS_NAMED_MAX,

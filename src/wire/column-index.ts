@@ -1,5 +1,5 @@
 /** The requests and replies of `/v1/index`, which manages columns (docs/columns.md). */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { STORE_PATH_BYTES_MAX } from '../core/limits/limits.js';
 import { CLOSED, Uint53, words } from './primitives.js';
 import { ScanRequestSchema } from './scan-request.js';

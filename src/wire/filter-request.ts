@@ -4,7 +4,7 @@
  * Both accept the members of a filter entry except `id`, `start`, `revision` and `group`. The test record stays JSON
  * text, so that integers in its headers stay exact. A worker parses and validates it.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { DEPTH_CEILING } from '../core/limits/limits.js';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from './page.js';
 import { CLOSED, JsonValue, words } from './primitives.js';

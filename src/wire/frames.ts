@@ -5,7 +5,7 @@
  * A complete stream ends with exactly one `end` or `error` frame. A stream without one was cut off, and must not be
  * mistaken for the end of the data.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { PagePolicySchema } from './policy.js';
 import { STOP_NAMES } from '../core/stop-names.js';
 import { BudgetsSchema, LeftOutSchema, PageFaultSchema, UNVALIDATED_MEMBER } from './page.js';

@@ -1,7 +1,7 @@
 /**
  * The reply of `GET /v1/groups` (docs/contract/catalog.md §8). A figure that isn't known is absent, never 0.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { GroupObjectSchema, RevisionSchema } from './catalog.js';
 import { FAULT_SCHEMA_MEMBERS, LeftOutSchema, UNVALIDATED_MEMBER } from './page.js';
 import { Uint53 } from './primitives.js';

@@ -2,7 +2,7 @@
  * Schemas for the requests and replies of `/v1/groups/…`: consumer groups, their filters and their offsets
  * (docs/contract/catalog.md §2, §4).
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { OFFSET_MAX } from '../core/limits/limits.js';
 import { LOG_IDENTITY_BYTES_MAX } from '../core/log-identity.js';
 import {

@@ -1,7 +1,7 @@
 /**
  * Schemas for the requests and replies by which members share a group's partitions (docs/contract/catalog.md §4).
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN, SHARED_PARTITIONS_MAX } from '../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
 import { Generation, LOG_MEMBERS, MemberId, PartitionId } from './groups.js';

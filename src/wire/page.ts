@@ -4,7 +4,7 @@
  * `scan/page-encode*` writes pages without using these schemas, and tests check that the two agree. JSON uses base64
  * for bytes and decimal strings for integers beyond ±(2^53−1). MessagePack uses `bin` and integers.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { STOP_NAMES } from '../core/stop-names.js';
 import { PagePolicySchema } from './policy.js';
 import { Bytes, Int64Output, Uint53, words } from './primitives.js';

@@ -5,7 +5,7 @@
  * An inline filter is described by its dialect and digest. A filter from the catalog also has a `mode`, so that an
  * acknowledgment can state the policy under which the page was read. Only an unfiltered read has no digest.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { Uint53 } from './primitives.js';
 
 export const PagePolicySchema = Type.Union(

@@ -5,7 +5,7 @@
  * `a` and `b`. Both read `segments`, or a topic in a `store` or on a `broker`. With `segments`, the optional
  * `partition_id` is compared with the one inside an `iggy_polled` segment.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { OFFSET_MAX, SEGMENTS_PER_SCAN_MAX } from '../core/limits/limits.js';
 import { PREVIEW_EXAMINED_MAX, PREVIEW_RECORDS_MAX, PREVIEW_TEXT_BYTES } from '../core/limits/service-limits.js';
 import { ExplanationSchema, SpanSchema } from './filter-request.js';

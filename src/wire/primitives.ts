@@ -4,7 +4,7 @@
  * The same schemas validate requests and appear in `/openapi.json`. The planner checks two things that JSON Schema
  * can't express: lengths in bytes, and the range of a 64-bit number given as a string.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { INTEGER_DIGITS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
 
 /** Makes an object refuse unknown members, so that a misspelled option is never silently ignored. */

@@ -4,7 +4,7 @@
  * The rest of the code passes around a plain `Problem`. This file adds `type`, `title`, `status`, `instance` and
  * `request_id`, using the table in `core/error-codes.ts`.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { ERROR_CATALOGUE, type ErrorCode, type Problem } from '../core/error-codes.js';
 import { masked } from '../core/safe-text.js';
 import { words } from './primitives.js';

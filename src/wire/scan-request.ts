@@ -4,7 +4,7 @@
  * Unknown members are refused. Budgets have no upper bounds here, because values above a cap are lowered. The planner
  * (`scan/plan/plan.ts`) checks rules that involve several members, such as one filter source per entry.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { CODEC_NAMES } from '../core/codecs.js';
 import { SCHEMA_ID_MAX } from '../core/record/header-value.js';
 import {

@@ -1,7 +1,7 @@
 /**
  * The reply of `GET /v1/schemas`: the registered writer schemas, without their text.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { SCHEMA_ID_MAX } from '../core/record/header-value.js';
 import { Uint53, words } from './primitives.js';
 

@@ -1,5 +1,5 @@
 /** Schemas for the requests and replies of `/v1/views` (docs/contract/views.md). */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';

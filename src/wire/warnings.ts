@@ -1,5 +1,5 @@
 /** The warnings about a filter, which every route that takes one returns (docs/contract/scan-protocol.md §2). */
-import Type from 'typebox';
+import * as Type from 'typebox';
 
 export const WarningsSchema = Type.Array(
   Type.Object({

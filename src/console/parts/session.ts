@@ -3,6 +3,9 @@ import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Me, Winnow } from '../../client/client.js';
 
+/** The caller's name if `winnow ui` runs the service. */
+export const UI_KEY_NAME = 'winnow-ui';
+
 export interface Session {
   readonly winnow: Winnow;
   /** Where the service listens, as this browser reaches it. */

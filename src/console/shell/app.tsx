@@ -6,7 +6,7 @@ import { Winnow, WinnowError } from '../../client/client.js';
 import { GroupScreen, ViewScreen } from '../groups/detail-screens.js';
 import { GroupsScreen } from '../groups/groups-screen.js';
 import { type Address, hrefOf, type Params, type Screen, useAddress } from '../parts/address.js';
-import { type Session, SessionContext } from '../parts/session.js';
+import { type Session, SessionContext, UI_KEY_NAME } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { FilterScreen, FiltersScreen } from '../saved/filter-screens.js';
@@ -43,6 +43,7 @@ export function App(): VNode {
   const subject = params['name'] ?? params['group'] ?? params['topic'] ?? (section && SECTIONS[section]);
   useEffect(() => void (document.title = subject ? `${subject} · Winnow` : 'Winnow'), [subject]);
   const { error, value } = session;
+  const caller = value?.me.info.name;
   return (
     <>
       <header class="top row">
@@ -57,9 +58,9 @@ export function App(): VNode {
             ))}
         </nav>
         <a href="../docs">API</a>
-        {value?.me.info.name !== undefined && (
+        {caller !== undefined && caller !== UI_KEY_NAME && (
           <button class="quiet cut" onClick={() => signIn(undefined)}>
-            Sign out {value.me.info.name}
+            Sign out {caller}
           </button>
         )}
       </header>

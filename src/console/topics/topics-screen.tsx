@@ -7,7 +7,7 @@ import { go, hrefOf, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, counted, countText, UNAVAILABLE } from '../parts/format.js';
 import { paramsOf } from '../parts/place.js';
-import { useSession } from '../parts/session.js';
+import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Empty, Loaded } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 
@@ -49,6 +49,14 @@ export function TopicsScreen({ params }: { params: Params }): VNode {
 
 function NoSources(): VNode {
   const { me } = useSession();
+  if (me.info.name === UI_KEY_NAME)
+    return (
+      <Empty title="There is nothing to show here">
+        <p>Start the command again with a file, a folder or a broker:</p>
+        <Snippet text="winnow ui events.ndjson" />
+        <Snippet text="winnow ui kafka://localhost:9092" />
+      </Empty>
+    );
   return me.info.name === undefined ? (
     <Empty title="The service has no broker or store yet">
       <p>Start it with a Kafka cluster, or with a folder that holds Kafka's or Iggy's files:</p>

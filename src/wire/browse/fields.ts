@@ -1,5 +1,5 @@
 /** The request and the reply of `POST /v1/fields` (docs/contract/topics.md). */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema } from '../page.js';
 import { PROGRESS_MEMBERS, RANGE_MEMBERS } from '../preview.js';
 import { CLOSED, Uint53 } from '../primitives.js';

@@ -3,7 +3,7 @@
  *
  * A complete stream ends with exactly one `end` or `error` frame. A stream without one was cut off.
  */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { FAULT_SCHEMA_MEMBERS, FaultDetailSchema, LeftOutSchema, RecordSchema, UNVALIDATED_MEMBER } from '../page.js';
 import { PagePolicySchema } from '../policy.js';
 import { Budget, CLOSED, Uint53, words } from '../primitives.js';

@@ -1,5 +1,5 @@
 /** The replies of `GET /v1/sources` and `GET /v1/topics` (docs/contract/topics.md). An unknown figure is absent, never 0. */
-import Type from 'typebox';
+import * as Type from 'typebox';
 import { Int64Output, Uint53, words } from '../primitives.js';
 
 const SourceKindSchema = words(['broker', 'store'], 'The member of a request that takes the name.');
