@@ -1,19 +1,121 @@
-/** Turns what the user typed into a filter. */
-import { cel } from '../../client/client.js';
+/** Turns what the user typed, and the rest of the URL, into what the service is asked. */
+import type { FilterDefinition, PayloadCodec, SearchOptions } from '../../client/client.js';
+import { tokensOf } from '../editor/cel-tokens.js';
+import type { Params } from '../parts/address.js';
+import { membersOf, type Place } from '../parts/place.js';
 
-/** Every condition but a plain field has one of these. */
+/** The text of the filter box. `as` is `text` or `filter` if it overrides the guess. */
+export type Typed = { readonly q: string; readonly as: string | undefined };
+
+export type Question = Pick<
+  SearchOptions,
+  'source' | 'store' | 'broker' | 'partitions' | 'order' | 'since' | 'until'
+> & {
+  readonly filter: FilterDefinition;
+};
+
+/** Every condition but a plain field has one of these. `winnow grep` guesses by them too. */
 const CEL_MARK = /[=<>!(]|&&|\|\|| in /;
 
-export function isPlainText(text: string, as: string | undefined): boolean {
-  return text.trim() !== '' && (as === 'text' || (as !== 'filter' && !CEL_MARK.test(text)));
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
+
+export function isPlainText({ q, as }: Typed): boolean {
+  return q.trim() !== '' && (as === 'text' || (as !== 'filter' && !CEL_MARK.test(q)));
 }
 
-export function expressionOf(text: string, as: string | undefined): string {
-  return isPlainText(text, as) ? cel`search(${text}, "i")`.filter : text.trim() === '' ? '' : text;
+/** Sets `as` only if the guess would be wrong. */
+export function typedAs(as: 'text' | 'filter', q: string): Typed {
+  return { q, as: isPlainText({ q, as }) === isPlainText({ q, as: undefined }) ? undefined : as };
 }
 
-export function narrowed(expression: string, condition: string): string {
-  const enclosed = (text: string): string =>
-    /\|\||\?|\/\//.test(text) ? `(${text}${text.includes('//') ? '\n' : ''})` : text;
-  return expression === '' ? condition : `${enclosed(expression)} && ${enclosed(condition)}`;
+/** Returns CEL, or nothing for an empty box. */
+export function expressionOf(typed: Typed): string {
+  if (isPlainText(typed)) return `search(${JSON.stringify(typed.q)}, "i")`;
+  return typed.q.trim() === '' ? '' : typed.q;
+}
+
+export function filterOf(typed: Typed, codec: string | undefined): FilterDefinition {
+  // The service refuses a codec that it doesn't know.
+  return { dialect: 'cel', filter: expressionOf(typed) || 'true', ...(codec && { codec: codec as PayloadCodec }) };
+}
+
+/** Returns a filter that selects only what both select. */
+export function narrowed(typed: Typed, condition: string): Typed {
+  const [before, added] = [operandOf(expressionOf(typed)), operandOf(condition)];
+  if (before === '') return typedAs('filter', condition);
+  const isThere = before === added || before.endsWith(` && ${added}`);
+  return typedAs('filter', isThere ? before : `${before} && ${added}`);
+}
+
+/** Makes an expression safe to stand beside `&&`. */
+function operandOf(expression: string): string {
+  const tokens = tokensOf(expression);
+  const closed = expression.trim() + (tokens.at(-1)?.kind === 'comment' ? '\n' : '');
+  let [depth, bindsLoosely] = [0, false];
+  for (const { text } of tokens.filter(({ kind }) => kind === 'operator')) {
+    depth += Number('([{'.includes(text)) - Number(')]}'.includes(text));
+    // Brackets around the broken `a) || (b` would make it a filter that the condition doesn't narrow.
+    if (depth < 0) return closed;
+    bindsLoosely ||= depth === 0 && (text === '||' || text === '?');
+  }
+  return bindsLoosely ? `(${closed})` : closed;
+}
+
+/** Throws if a time or a partition can't be read, because a search without it would be wider than asked. */
+export function questionOf(place: Place, params: Params, nowMs: number): Question {
+  const typed = { q: params['q'] ?? '', as: params['as'] };
+  const [since, until] = [timeOf(params['since'], nowMs), timeOf(params['until'], nowMs)];
+  if (since !== undefined && until !== undefined && since >= until)
+    throw new Error('The time range ends before it starts. Choose another.');
+  const { partitions } = params;
+  if (partitions && !/^\d{1,9}(,\d{1,9})*$/.test(partitions))
+    throw new Error(`"${partitions}" is not a list of partitions such as 0,2.`);
+  return {
+    ...membersOf(place),
+    ...(partitions && { partitions: partitions.split(',').map(Number) }),
+    // Only `all` reports every broken record. Text is also found in those, so it can take the faster way.
+    filter: { ...filterOf(typed, params['codec']), validate: isPlainText(typed) ? 'candidates' : 'all' },
+    order: params['order'] === 'oldest' && !isLive(params) ? 'oldest' : 'newest',
+    ...(since && { since }),
+    ...(until && { until }),
+  };
+}
+
+/** A range with an end gets no new records. */
+export function isLive({ live, until }: Params): boolean {
+  return live === '1' && !until;
+}
+
+/** Reads how long ago, such as `1h30m`, or a time with its zone, so that a link means the same everywhere. */
+function timeOf(text: string | undefined, nowMs: number): Date | undefined {
+  if (!text) return undefined;
+  if (/^(now|(\d{1,9}[smhdw])+)$/.test(text)) {
+    const parts = [...text.matchAll(/(\d+)(.)/g)].map(([, count, unit]) => Number(count) * UNIT_MS[unit!]!);
+    return new Date(
+      Math.max(
+        parts.reduce((ms, part) => ms - part, nowMs),
+        0,
+      ),
+    );
+  }
+  const day = /^(\d{4}-\d\d-\d\d)T[\d:.]+(Z|[+-]\d\d:\d\d)$/.exec(text)?.[1] ?? '';
+  // `Date` takes 31 February for a day in March.
+  if (new Date(day).getUTCDate() === Number(day.slice(-2)) && Date.parse(text) >= 0) return new Date(text);
+  throw new Error(`"${text}" is not a time such as 15m or 2026-01-31T08:00:00Z. Choose another time range.`);
+}
+
+/** Writes the request for a shell. The page knows only the service's address, not that of a broker or a store. */
+export function curlOf({ filter, since, until, ...rest }: Question, address: string, needsToken: boolean): string {
+  const { filter: filter_text, ...options } = filter;
+  const micros = (time: Date | undefined): object | undefined => time && { timestamp: time.getTime() * 1000 };
+  const body = JSON.stringify({ ...rest, ...options, filter_text, since: micros(since), until: micros(until) });
+  // Beyond ASCII lie characters that a terminal acts on, or that hide the text around them.
+  const plain = body.replaceAll(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  const word = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  return [
+    `curl -sSNg ${word(`${address}/v1/search`)}`,
+    ...(needsToken ? ['-H "authorization: Bearer $WINNOW_TOKEN"'] : []),
+    "-H 'content-type: application/json'",
+    `-d ${word(plain)}`,
+  ].join(' \\\n  ');
 }

@@ -1,105 +1,249 @@
-/** The search screen. */
+/**
+ * The search screen. The URL holds its whole state, and only what is typed but not yet searched for is kept here.
+ *
+ * Parameters: those of the place, `partitions`, `q`, `as`, `codec`, `since`, `until`, `order`, `live`, `columns` (one path
+ * on each line), `record` (`PARTITION:OFFSET`), and the panes `fields`, `conditions` and `explain`.
+ */
 import './search.css';
 import type { VNode } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
 import { ConditionRows } from '../conditions/condition-rows.js';
 import { DeliverActions } from '../deliver/deliver-actions.js';
 import { FieldList } from '../editor/field-list.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { FilterReport } from '../explain/filter-report.js';
-import { go, type Params } from '../parts/address.js';
-import { membersOf, placeOf } from '../parts/place.js';
+import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
+import { membersOf, type Place, placeOf } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
-import { Loaded } from '../parts/states.js';
-import { listOf, useLoad } from '../parts/use-load.js';
+import { Empty, Problem } from '../parts/states.js';
+import { errorOf, useLoad } from '../parts/use-load.js';
 import { RecordPanel } from '../records/record-panel.js';
-import { RecordTable } from '../records/record-table.js';
-import { expressionOf, isPlainText, narrowed } from './question.js';
+import { Histogram } from './histogram.js';
+import { expressionOf, filterOf, isLive, isPlainText, narrowed, questionOf, type Typed, typedAs } from './question.js';
+import { Results } from './results.js';
+import { Run } from './run.js';
+import { StatusLine } from './status-line.js';
+import { statusOf } from './status.js';
+import { TakeAway } from './take-away.js';
+import { TimeRange } from './time-range.js';
+
+/** A change of one of these starts another search. */
+const ASKED = ['partitions', 'q', 'as', 'codec', 'since', 'until', 'order', 'live'];
+
+/** As in search.css. */
+const NARROW = matchMedia('(width < 1000px)');
 
 export function SearchScreen({ params }: { params: Params }): VNode {
-  const { winnow } = useSession();
-  const place = useMemo(() => placeOf(params)!, [JSON.stringify(placeOf(params))]);
-  const { q = '', as } = params;
-  const [text, setText] = useState(q);
-  useEffect(() => setText(q), [q]);
-  const change = (changes: Params): void => go('search', { ...params, ...changes });
-  const expression = expressionOf(q, as);
-  const filter = useMemo(() => ({ dialect: 'cel', filter: expression || 'true' }), [expression]);
-  const sample = useLoad(() => winnow.fields(membersOf(place)), [place]);
-  const found = useLoad(
-    (signal) =>
-      listOf(
-        winnow.search({
-          ...membersOf(place),
-          filter,
-          order: 'newest',
-          limit: 1000,
-          max_value_bytes: 4096,
-          signal,
-          onProblem() {},
-        }),
-      ),
-    [place, filter],
+  const { me } = useSession();
+  const named = JSON.stringify(placeOf(params));
+  const place = useMemo(() => placeOf(params), [named]);
+  const partitions = params['partitions']?.split(',').map(Number);
+  if (place !== undefined && me.maySearch({ ...membersOf(place), partitions }))
+    return <TopicSearch key={named} place={place} params={params} />;
+  return (
+    <Empty title={place === undefined ? 'This link names no topic' : `You may not search ${place.topic}`}>
+      {place && (
+        <p>
+          A search can show every record. So your key needs the scope <code>scan</code>, the permission to read this
+          topic without a group, and a grant on the {place.kind} <code>{place.name}</code>. Ask whoever runs Winnow.
+        </p>
+      )}
+      <a href={hrefOf('topics')}>Show the topics</a>
+    </Empty>
   );
-  const columns = useMemo(() => params['columns']?.split('\n') ?? [], [params['columns']]);
+}
+
+function change(changes: Params): void {
+  go('search', { ...currentAddress().params, ...changes });
+}
+
+function TopicSearch({ place, params }: { place: Place; params: Params }): VNode {
+  const { winnow, capabilities } = useSession();
+  const { q = '', as, codec, partitions } = params;
+  const [draft, setDraft] = useState<Typed>({ q, as });
+  useEffect(() => setDraft({ q, as }), [q, as]);
+  const { run, error, submit } = useRun(place, params);
+  const filter = useMemo(() => filterOf({ q, as }, codec), [q, as, codec]);
+  const hasFilter = q.trim() !== '';
+  const sample = useLoad(
+    () => winnow.fields({ ...membersOf(place), ...(filter.codec && { codec: filter.codec }) }),
+    [codec],
+  );
+  const columns = useMemo(() => params['columns']?.split('\n').filter(Boolean) ?? [], [params['columns']]);
+  const [, partition, offset] = /^(\d{1,10}):(\d{1,16})$/.exec(params['record'] ?? '') ?? [];
+  const selected = useMemo(
+    () => (offset === undefined ? undefined : { partition: Number(partition), offset: Number(offset) }),
+    [partition, offset],
+  );
+  const editor = useRef<HTMLDivElement>(null);
+  const isNarrow = useIsNarrow();
+  useSlashKey(() => editor.current!);
+  // Lines of a file all have the time 0. That is remembered, so that the controls don't flicker with each search.
+  const isTimeless = useRef(false);
+  const lastBucket = run?.past.times?.buckets.at(-1);
+  if (lastBucket !== undefined)
+    isTimeless.current = lastBucket.timestamp === 0 && !run?.past.progress?.reached_timestamp;
+
+  const status = run && statusOf(run, Date.now());
+  const isText = isPlainText(draft);
   const onColumns = (paths: readonly string[]): void => change({ columns: paths.join('\n') || undefined });
-  const submit = (typed: string): void => change({ q: typed });
-  const onCondition = (condition: string): void => submit(narrowed(expressionOf(text, as), condition));
-  const [partition, offset] = params['record']?.split(':').map(Number) ?? [];
-  const selected = partition === undefined || offset === undefined ? undefined : { partition, offset };
-  const toggle = (name: string, label: string): VNode => (
-    <button aria-pressed={name in params} onClick={() => change({ [name]: name in params ? undefined : '1' })}>
+  const onCondition = (condition: string): void => submit(narrowed(draft, condition));
+  const onFilter = (text: string): void => submit(typedAs('filter', text));
+  const onRange = (range: Params): void => submit(draft, { ...range, ...(range['until'] && { live: undefined }) });
+  const isOpen = (name: string): boolean => (params[name] ?? (name === 'fields' && !isNarrow ? '1' : '0')) === '1';
+  const pane = (name: string, label: string): VNode => (
+    <button
+      class="quiet"
+      aria-pressed={isOpen(name)}
+      onClick={() => change({ [name]: !isOpen(name) ? '1' : name === 'fields' && !isNarrow ? '0' : undefined })}
+    >
       {label}
     </button>
   );
-  const fields = sample.value?.fields;
-  const isNoMatch = found.value?.length === 0;
+  const hasNoMatch = hasFilter && (status?.nothing === 'no match' || status?.nothing === 'unjudged');
   return (
     <div class="search">
-      <div class="row">
-        <h1 class="grow">{place.topic}</h1>
-        {toggle('conditions', 'Conditions')}
-        {toggle('explain', 'Explain')}
-        <DeliverActions place={place} filter={filter} />
+      <div class="search-top">
+        <div class="row">
+          <h1 class="cut" title={place.topic}>
+            {place.topic}
+          </h1>
+          <span class="muted cut grow">{place.name}</span>
+          {run && <TakeAway question={run.question} columns={columns} />}
+          {hasFilter && <DeliverActions place={place} filter={filter} />}
+        </div>
+        <div class="search-box">
+          <div class="grow" ref={editor}>
+            <FilterEditor
+              text={draft.q}
+              onChange={(text) => setDraft((last) => ({ q: text, as: text.trim() === '' ? undefined : last.as }))}
+              onSubmit={(text) => submit({ ...draft, q: text })}
+              place={place}
+              fields={sample.value?.fields}
+              isPlainText={isText}
+            />
+          </div>
+          <button class="primary" onClick={() => submit(draft)}>
+            Search
+          </button>
+        </div>
+        <div class="row">
+          {pane('fields', 'Fields')}
+          {pane('conditions', 'Conditions')}
+          {pane('explain', 'Explain')}
+          <button
+            class="quiet"
+            aria-pressed={isText}
+            disabled={draft.q.trim() === ''}
+            onClick={() => submit(typedAs(isText ? 'filter' : 'text', draft.q))}
+          >
+            Plain text
+          </button>
+          <span class="muted cut grow">
+            {isText && 'Finds this text in payloads, keys and headers, in any letter case.'}
+          </span>
+          {partitions && (
+            <button
+              aria-label={`Search all partitions, not only ${partitions}`}
+              onClick={() => submit(draft, { partitions: undefined })}
+            >
+              Partition {partitions} ×
+            </button>
+          )}
+          {(codec !== undefined || Boolean(sample.value?.undecoded.length)) && (
+            <select
+              aria-label="Codec"
+              value={codec ?? 'auto'}
+              onChange={({ currentTarget: { value } }) =>
+                submit(draft, { codec: value === 'auto' ? undefined : value })
+              }
+            >
+              {capabilities.codecs
+                .filter((name) => name !== 'headers_only')
+                .map((name) => (
+                  <option value={name}>Read as {name}</option>
+                ))}
+            </select>
+          )}
+          {!isTimeless.current && <TimeRange params={params} question={run?.question} onRange={onRange} />}
+          <select
+            aria-label="Order"
+            value={run?.question.order}
+            disabled={isLive(params)}
+            onChange={({ currentTarget: { value } }) =>
+              submit(draft, { order: value === 'oldest' ? value : undefined })
+            }
+          >
+            <option value="newest">Newest first</option>
+            <option value="oldest">Oldest first</option>
+          </select>
+          {!isTimeless.current && (
+            <button
+              aria-pressed={isLive(params)}
+              onClick={() => submit(draft, isLive(params) ? { live: undefined } : { live: '1', until: undefined })}
+            >
+              Live
+            </button>
+          )}
+        </div>
       </div>
-      <FilterEditor
-        text={text}
-        onChange={setText}
-        onSubmit={submit}
-        place={place}
-        fields={fields}
-        isPlainText={isPlainText(text, as)}
-      />
-      {'conditions' in params && (
-        <ConditionRows text={expressionOf(text, as)} onChange={setText} onSubmit={submit} fields={fields} />
+      {isOpen('conditions') && (
+        <div class="search-pane">
+          <ConditionRows
+            text={expressionOf(draft)}
+            onChange={(text) => setDraft(typedAs('filter', text))}
+            onSubmit={onFilter}
+            sample={sample.value}
+          />
+        </div>
       )}
       <div class="search-body">
-        <div class="search-fields">
-          <FieldList sample={sample} columns={columns} onColumns={onColumns} onCondition={onCondition} />
-        </div>
+        {isOpen('fields') && (
+          <div class="search-fields">
+            <FieldList sample={sample} columns={columns} onColumns={onColumns} onCondition={onCondition} />
+          </div>
+        )}
         <div class="search-results">
-          {(isNoMatch || 'explain' in params) && (
-            <FilterReport place={place} filter={filter} isNoMatch={isNoMatch} onFilter={submit} />
-          )}
-          <Loaded load={found}>
-            {(records) => (
-              <RecordTable
-                records={records}
-                columns={columns}
-                onColumns={onColumns}
-                selected={selected}
-                onSelect={(record) => change({ record: `${record.partition}:${record.offset}` })}
-                onCondition={onCondition}
+          {error && <Problem error={error} />}
+          {run && !isTimeless.current && <Histogram run={run} onRange={onRange} />}
+          {run && status && <StatusLine run={run} status={status} />}
+          {(hasNoMatch || isOpen('explain')) && (
+            <div class={run?.rows.length ? 'search-pane' : 'search-pane alone'} tabIndex={0}>
+              <FilterReport
+                place={place}
+                filter={filter}
+                isNoMatch={status?.nothing === 'no match'}
+                onFilter={onFilter}
               />
-            )}
-          </Loaded>
+            </div>
+          )}
+          {status?.nothing === 'empty' && (
+            <Empty title="There are no records here">
+              <p>
+                {(params['since'] ?? params['until']) ? 'Choose a wider time range, or turn' : 'Turn'} on Live to wait
+                for new ones.
+              </p>
+            </Empty>
+          )}
+          {run && (
+            <Results
+              run={run}
+              place={place}
+              filter={filter}
+              columns={columns}
+              onColumns={onColumns}
+              selected={selected}
+              onSelect={(record) => change({ record: record && `${record.partition}:${record.offset}` })}
+              onCondition={onCondition}
+            />
+          )}
         </div>
         {selected && (
           <div class="search-panel">
             <RecordPanel
               place={place}
               {...selected}
-              filter={expression === '' ? undefined : filter}
+              filter={hasFilter || codec !== undefined ? filter : undefined}
               onMove={(to) => change({ record: `${partition}:${to}` })}
               onCondition={onCondition}
               onColumn={(path) => onColumns([...new Set([...columns, path])])}
@@ -110,4 +254,65 @@ export function SearchScreen({ params }: { params: Params }): VNode {
       </div>
     </div>
   );
+}
+
+interface Running {
+  readonly run?: Run;
+  /** Why the URL is no search. */
+  readonly error?: Error;
+}
+
+/** Runs the search that the URL names. `submit` changes the URL, and searches again even if that is the same. */
+function useRun(place: Place, params: Params): Running & { submit: (typed: Typed, changes?: Params) => void } {
+  const { winnow } = useSession();
+  const [round, again] = useReducer<number, void>((count) => count + 1, 0);
+  const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
+  const running = useMemo((): Running => {
+    try {
+      return { run: new Run(winnow, questionOf(place, params, Date.now()), isLive(params), redraw) };
+    } catch (thrown) {
+      return { error: errorOf(thrown) };
+    }
+  }, [round, ...ASKED.map((name) => params[name])]);
+  useEffect(() => {
+    running.run?.resume();
+    return () => running.run?.stop();
+  }, [running]);
+  const submit = ({ q, as }: Typed, changes?: Params): void => {
+    change({ q: q || undefined, as, ...changes });
+    again();
+  };
+  return { ...running, submit };
+}
+
+function useIsNarrow(): boolean {
+  const [isNarrow, setNarrow] = useState(NARROW.matches);
+  useEffect(() => {
+    const update = (): void => setNarrow(NARROW.matches);
+    NARROW.addEventListener('change', update);
+    return () => NARROW.removeEventListener('change', update);
+  }, []);
+  return isNarrow;
+}
+
+/** `/` moves the focus to the text box in `box`, unless the user is typing. The editor lives in a shadow root. */
+function useSlashKey(box: () => Element): void {
+  useEffect(() => {
+    const listen = (event: KeyboardEvent): void => {
+      const target = event.composedPath()[0] as HTMLElement;
+      if (
+        event.key !== '/' ||
+        event.ctrlKey ||
+        event.metaKey ||
+        target.isContentEditable ||
+        target.closest('input, textarea, dialog')
+      )
+        return;
+      event.preventDefault();
+      const root = [...box().querySelectorAll('*')].find(({ shadowRoot }) => shadowRoot)?.shadowRoot ?? box();
+      root.querySelector<HTMLElement>('input, [role=textbox]')?.focus();
+    };
+    addEventListener('keydown', listen);
+    return () => removeEventListener('keydown', listen);
+  }, []);
 }

@@ -1,0 +1,107 @@
+/**
+ * Writes all matches of a search as JSON lines or CSV. It needs no DOM.
+ *
+ * Invariants: no value is cut, no number is parsed, and a file that may lack a match says so in its name.
+ */
+import type { SearchRecord, Winnow } from '../../client/client.js';
+import { typeOf } from '../records/json.js';
+import { pathOf, plainText, type Value, valueAt } from '../records/values.js';
+import type { Question } from './question.js';
+import { Reading } from './reading.js';
+
+export type Format = 'jsonl' | 'csv';
+
+/** A browser keeps a file in memory until it is saved, and some refuse one of a gigabyte. */
+export const EXPORT_BYTES_MAX = 500_000_000;
+
+/** Text moves into a blob in parts of this length, so that the page's own memory stays small. */
+const PART_LENGTH = 1_000_000;
+
+export class Export {
+  readonly reading: Reading;
+  /** The matches that have an empty cell in CSV because a value couldn't be read. */
+  unreadable = 0;
+  readonly #format: Format;
+  readonly #bytesMax: number;
+  readonly #parts: Blob[] = [];
+  #text = '';
+  #bytes = 0;
+
+  constructor(
+    winnow: Pick<Winnow, 'search'>,
+    question: Question,
+    format: Format,
+    columns: readonly string[],
+    onChange: () => void,
+    bytesMax = EXPORT_BYTES_MAX,
+  ) {
+    const names = [
+      'record.time',
+      'record.partition',
+      'record.offset',
+      ...(columns.length > 0 ? columns : ['record.key', 'payload']),
+    ];
+    const paths = [...new Set(names)].map(pathOf);
+    const csvLine = (record: SearchRecord): string => {
+      const values = paths.map((path) => valueAt(record, path));
+      if (values.some(({ kind }) => kind === 'not decoded' || kind === 'not a path')) this.unreadable += 1;
+      return `${values.map(cellOf).join(',')}\r\n`;
+    };
+    const onRecord = (record: SearchRecord): void => this.#write(format === 'csv' ? csvLine(record) : jsonLine(record));
+    this.#format = format;
+    this.#bytesMax = bytesMax;
+    this.reading = new Reading(winnow, question, { onChange, onRecord });
+    if (format === 'csv') this.#write(`${[...new Set(names)].map(textCell).join(',')}\r\n`);
+  }
+
+  get bytes(): number {
+    return this.#bytes + this.#text.length;
+  }
+
+  get isFull(): boolean {
+    return this.bytes >= this.#bytesMax;
+  }
+
+  get isWhole(): boolean {
+    const { isComplete, broken, troubles } = this.reading;
+    return isComplete && broken + troubles.size + this.unreadable === 0;
+  }
+
+  file(): File {
+    const name = `${this.isWhole ? '' : 'INCOMPLETE-'}${this.reading.options.source.topic}.${this.#format}`;
+    return new File([...this.#parts, this.#text], name, {
+      type: this.#format === 'csv' ? 'text/csv' : 'application/x-ndjson',
+    });
+  }
+
+  #write(line: string): void {
+    this.#text += line;
+    if (this.#text.length >= PART_LENGTH) {
+      this.#parts.push(new Blob([this.#text]));
+      this.#bytes += this.#parts.at(-1)!.size;
+      this.#text = '';
+    }
+    if (this.isFull) this.reading.stop();
+  }
+}
+
+/** Has the members of `winnow grep --json`. In JSON text, a line end can only be white space. */
+function jsonLine(record: SearchRecord): string {
+  const { key_json, payload_json, ...members } = record;
+  const head = JSON.stringify({ ...members, frame: undefined, payload_bytes: undefined }).slice(0, -1);
+  const member = (name: string, json: string | undefined): string =>
+    json === undefined ? '' : `,"${name}":${json.replaceAll(/[\r\n]/g, ' ')}`;
+  return `${head}${member('key_value', key_json)}${member('payload', payload_json)}}\n`;
+}
+
+/** Null and missing values are empty, as in `winnow grep --csv`. */
+function cellOf(value: Value): string {
+  if (value.kind === 'json' && value.text === 'null') return '';
+  return value.kind === 'json' && typeOf(value) === 'number' ? value.text : textCell(plainText(value) ?? '');
+}
+
+/** A spreadsheet would run a text that starts like a formula. Some also split at `;` or a tab, unless it is in quotes. */
+function textCell(text: string): string {
+  const guarded = /^[=+\-@\t\r\n]/.test(text) ? `'${text}` : text;
+  return /[",;\t\r\n]/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
+}

@@ -1,0 +1,85 @@
+/** The matches by time. Time that wasn't read is hatched, so that it never looks like zero. Dragging chooses a range. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Params } from '../parts/address.js';
+import { counted, timeText } from '../parts/format.js';
+import type { Run } from './run.js';
+import { type Chart, chartOf, sumOfTimes } from './times.js';
+
+/** A shorter drag, as a share of the chart's width, is a click that slipped. */
+const DRAG_MIN = 0.005;
+
+export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params) => void }): VNode | null {
+  // The chart holds still during a drag, or a live search would move it away under the pointer.
+  const [drag, setDrag] = useState<{ readonly chart: Chart; readonly start: number; readonly end: number }>();
+  const chart = drag?.chart ?? chartOfRun(run);
+  if (chart === undefined) return run.past.phase === 'reading' ? <div class="histogram" /> : null;
+  const { from, to, unread, buckets, width_us } = chart;
+  const most = Math.max(1, ...buckets.map(({ matched }) => matched));
+  const percent = (us: number): string => `${(100 * us) / (to - from)}%`;
+  const span = (a: number, b: number): Record<string, string> => ({
+    left: percent(Math.min(a, b) - from),
+    width: percent(Math.abs(b - a)),
+  });
+  const timeAt = ({ clientX, currentTarget }: PointerEvent): number => {
+    const { left, width } = (currentTarget as Element).getBoundingClientRect();
+    return Math.max(0, from + (to - from) * Math.min(Math.max((clientX - left) / width, 0), 1));
+  };
+  const press = (event: PointerEvent): void => {
+    if (event.button !== 0) return;
+    (event.currentTarget as Element).setPointerCapture(event.pointerId);
+    setDrag({ chart, start: timeAt(event), end: timeAt(event) });
+  };
+  const release = (event: PointerEvent): void => {
+    setDrag(undefined);
+    if (drag === undefined) return;
+    const [since, until] = [Math.min(drag.start, timeAt(event)), Math.max(drag.start, timeAt(event))];
+    if (until - since < DRAG_MIN * (to - from)) return;
+    onRange({
+      since: new Date(Math.floor(since / 1000)).toISOString(),
+      until: new Date(Math.ceil(until / 1000)).toISOString(),
+    });
+  };
+  const label = (us: number): string => timeText(us).slice(0, to - from < 10e6 ? undefined : -4);
+  return (
+    <div class="histogram">
+      <div
+        class="histogram-plot"
+        role="img"
+        aria-label={`Matches by time, at most ${counted(most, 'match', 'matches')} in a bar`}
+        onPointerDown={press}
+        onPointerMove={(event) => drag && setDrag({ ...drag, end: timeAt(event) })}
+        onPointerUp={release}
+        onPointerCancel={() => setDrag(undefined)}
+      >
+        {unread && <div class="histogram-unread" style={span(...unread)} title="Not read" />}
+        {buckets.map(({ timestamp, matched, examined }) => (
+          <div
+            class="histogram-bar"
+            style={span(timestamp, timestamp + width_us)}
+            title={`${label(timestamp)}: ${counted(matched, 'match', 'matches')} in ${counted(examined, 'record')}`}
+          >
+            {matched > 0 && <div style={{ height: `${(100 * matched) / most}%` }} />}
+          </div>
+        ))}
+        {drag && <div class="histogram-drag" style={span(drag.start, drag.end)} />}
+      </div>
+      <div class="histogram-axis muted">
+        <span>{label(drag ? Math.min(drag.start, drag.end) : from)}</span>
+        <span class="cut">{unread ? 'Hatched time is not read' : 'Drag to choose a time range'}</span>
+        <span>{label(drag ? Math.max(drag.start, drag.end) : to)}</span>
+      </div>
+    </div>
+  );
+}
+
+function chartOfRun({ past, live, question: { since, until, order } }: Run): Chart | undefined {
+  const hasUnreadable = [...past.troubles.keys()].some((partition) => partition !== undefined);
+  const reached = hasUnreadable ? undefined : past.progress?.reached_timestamp;
+  return chartOf(sumOfTimes([past.times, live?.times]), {
+    sinceUs: since && since.getTime() * 1000,
+    untilUs: until && until.getTime() * 1000,
+    isNewestFirst: order === 'newest',
+    reached: past.phase === 'ended' ? 'end' : (reached ?? 'unknown'),
+  });
+}

@@ -1,0 +1,159 @@
+/**
+ * One search, which can be stopped and continued, and what it has counted so far. It needs no DOM.
+ *
+ * Invariants:
+ * - Only a reply's last frame leads to the phase `ended`.
+ * - Every match is given once. A continuation repeats what came after the last progress, but each partition's offsets
+ *   come in order, so the last one tells which are repeats.
+ */
+import type {
+  Search,
+  SearchOptions,
+  SearchProblem,
+  SearchProgress,
+  SearchRecord,
+  SearchSummary,
+  Winnow,
+} from '../../client/client.js';
+import { errorOf } from '../parts/use-load.js';
+import { sumOfTimes, type Times } from './times.js';
+
+/** `paused` has as many matches as were asked for. `spent` has used up its time, or a budget of the service. */
+export type Phase = 'new' | 'reading' | 'ended' | 'paused' | 'spent' | 'stopped' | 'cut off' | 'failed';
+
+export interface Listener {
+  onRecord(record: SearchRecord): void;
+  onChange(): void;
+  onProgress?(progress: SearchProgress): void;
+}
+
+/** A search that nobody waits for any more shouldn't read a whole cluster. */
+const DEADLINE_MS = 30_000;
+
+/** The problems that are kept with their places. A wrong codec makes one of every record. */
+const PLACES_MAX = 100;
+
+const PHASES: Readonly<Record<SearchSummary['stop'], Phase>> = {
+  end_of_range: 'ended',
+  limit: 'paused',
+  budget: 'spent',
+  deadline: 'spent',
+  cancelled: 'cut off',
+  error: 'failed',
+};
+
+export class Reading {
+  phase: Phase = 'new';
+  /** Why it was cut off or has failed. */
+  error: Error | undefined;
+  /** True if the whole range was read, and nothing in it was deleted first. */
+  isComplete = false;
+  matches = 0;
+  examined = 0;
+  unvalidated = 0;
+  broken = 0;
+  deleted = 0;
+  leftOut: Readonly<Record<string, number>> = {};
+  /** The first of the broken records and deleted offsets. */
+  readonly places: SearchProblem[] = [];
+  /** By partition, why it can't be read. A problem of the whole search, such as its registry's, has no partition. */
+  readonly troubles = new Map<number | undefined, string>();
+  partitions: Search['partitions'] = [];
+  progress: SearchProgress | undefined;
+  times: Times | undefined;
+  /** By partition, the last offset that was given. Set it to leave out what another search gives. */
+  readonly lastOffsets = new Map<number, number>();
+  readonly options: SearchOptions;
+  readonly #winnow: Pick<Winnow, 'search'>;
+  readonly #listener: Listener;
+  #running: AbortController | undefined;
+
+  constructor(winnow: Pick<Winnow, 'search'>, options: SearchOptions, listener: Listener) {
+    this.#winnow = winnow;
+    this.options = options;
+    this.#listener = listener;
+  }
+
+  /** Starts or goes on, for `limit` matches or one deadline. Without a limit it reads to the end. It never throws. */
+  async read(limit?: number): Promise<void> {
+    if (this.#running !== undefined || this.phase === 'ended') return;
+    const { signal } = (this.#running = new AbortController());
+    [this.phase, this.error] = ['reading', undefined];
+    this.#listener.onChange();
+    let phase: Phase;
+    do phase = await this.#reply(limit, signal);
+    while (phase === 'spent' && limit === undefined);
+    [this.phase, this.#running] = [phase, undefined];
+    this.#listener.onChange();
+  }
+
+  stop(): void {
+    this.#running?.abort();
+  }
+
+  async #reply(limit: number | undefined, signal: AbortSignal): Promise<Phase> {
+    const { examined, unvalidated, leftOut, times, progress: last } = this;
+    let search: Search | undefined;
+    const onProgress = (progress: SearchProgress): void => {
+      if (signal.aborted) return;
+      const { totals } = progress;
+      this.partitions = search!.partitions;
+      this.examined = examined + totals.examined;
+      this.unvalidated = unvalidated + (totals.unvalidated ?? 0);
+      const sums = Object.entries(totals.left_out).map(([reason, count]) => [reason, count + (leftOut[reason] ?? 0)]);
+      this.leftOut = { ...leftOut, ...Object.fromEntries(sums) };
+      this.times = sumOfTimes([times, progress.histogram]);
+      this.progress = progress;
+      this.#listener.onProgress?.(progress);
+      this.#listener.onChange();
+    };
+    try {
+      search = this.#winnow.search({
+        ...this.options,
+        ...(limit !== undefined && { limit }),
+        ...(last && { continuation: last.continuation }),
+        deadline_ms: DEADLINE_MS,
+        signal,
+        onProblem: (problem) => void (signal.aborted || this.#note(problem)),
+        onProgress,
+      });
+      for await (const record of search) {
+        if (signal.aborted) break;
+        if (!this.#isNew(record.partition, record.offset)) continue;
+        this.partitions = search.partitions;
+        this.matches += 1;
+        this.#listener.onRecord(record);
+      }
+    } catch (thrown) {
+      // After a last frame the client throws for any early stop. Only the frame `error` makes that a failure.
+      if (!signal.aborted && (search?.summary?.stop ?? 'error') === 'error') this.error = errorOf(thrown);
+    }
+    if (signal.aborted) return 'stopped';
+    if (search?.summary === undefined) return this.error?.name === 'ConnectionError' ? 'cut off' : 'failed';
+    const { stop, is_complete, partitions } = search.summary;
+    // A live search may have missed records of a partition that is back, so its trouble stays.
+    for (const { partition, problem } of partitions)
+      if (problem !== undefined) this.troubles.set(partition, problem.detail);
+      else if (this.options.follow !== true) this.troubles.delete(partition);
+    this.isComplete = is_complete && stop === 'end_of_range';
+    if (stop === 'cancelled') this.error = new Error('The service is shutting down.');
+    return PHASES[stop];
+  }
+
+  #note(problem: SearchProblem): void {
+    const { partition, offset, deleted } = problem;
+    if (offset === undefined) this.troubles.set(partition, problem.problem!.detail);
+    else if (this.#isNew(partition!, offset)) {
+      if (deleted === undefined) this.broken += 1;
+      else this.deleted += deleted;
+      if (this.places.length < PLACES_MAX) this.places.push(problem);
+    }
+  }
+
+  #isNew(partition: number, offset: number): boolean {
+    const last = this.lastOffsets.get(partition);
+    if (last !== undefined && (this.options.order === 'newest' ? offset >= last : offset <= last)) return false;
+    this.lastOffsets.set(partition, offset);
+    return true;
+  }
+}

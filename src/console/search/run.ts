@@ -1,0 +1,179 @@
+/**
+ * The rows of the search that the screen shows: it loads them page by page, follows new records, and bounds both. It
+ * needs no DOM.
+ *
+ * Invariant: the rows have no gap and no repeat. A live search starts at the partitions' ends, and the search of the past
+ * gives only what lies before those. Once live rows are dropped, the past goes too.
+ */
+import type { SearchProgress, SearchRecord, Winnow } from '../../client/client.js';
+import type { Question } from './question.js';
+import { Reading } from './reading.js';
+
+export const LIMITS = {
+  /** The first page. Later ones double what is there, up to ten times this. */
+  pageRows: 1000,
+  /** More rows are too tall for a browser to scroll. */
+  rows: 100_000,
+  /** A live search builds its rows anew for each redraw, so it keeps fewer. */
+  liveRows: 10_000,
+  /** Of the records' JSON text, for the past and for the live rows. A tab has a few times that. */
+  bytes: 100_000_000,
+};
+
+/** Enough to find the columns in most records. The panel reads the whole one. */
+const VALUE_BYTES_MAX = 16_384;
+
+/** Faster redraws can't be read, and would take the time that scrolling needs. */
+const REDRAW_MS = 200;
+
+/** A live search from this time on starts at the present end of each partition. */
+const FUTURE = new Date('2200-01-01');
+
+/** A live search is behind if it hasn't come to the end for so many reports, which are a second apart. */
+const BEHIND_REPORTS = 3;
+
+export class Run {
+  /** Another array after each change. */
+  rows: readonly SearchRecord[] = [];
+  /** The live matches that wait while the rows are held still. */
+  waiting = 0;
+  /** The matches that were older than the last row, and made room for new ones. */
+  dropped = 0;
+  readonly past: Reading;
+  readonly live: Reading | undefined;
+  readonly question: Question;
+  readonly #onRedraw: () => void;
+  readonly #limits: typeof LIMITS;
+  readonly #past = new Rows();
+  /** Oldest first. */
+  readonly #fresh = new Rows();
+  #shownFresh: readonly SearchRecord[] = [];
+  #shownMatches = 0;
+  #isHeld = false;
+  #busyReports = 0;
+  #examinedBefore = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(
+    winnow: Pick<Winnow, 'search'>,
+    question: Question,
+    isLive: boolean,
+    onRedraw: () => void,
+    limits = LIMITS,
+  ) {
+    const options = { ...question, histogram: true, max_value_bytes: VALUE_BYTES_MAX };
+    const onChange = (): void => this.#redrawSoon();
+    this.question = question;
+    this.#onRedraw = onRedraw;
+    this.#limits = limits;
+    this.past = new Reading(winnow, options, { onChange, onRecord: (record) => this.#addPast(record) });
+    if (!isLive) return;
+    this.live = new Reading(
+      winnow,
+      { ...options, order: 'oldest', follow: true, since: FUTURE },
+      { onChange, onRecord: (record) => this.#addFresh(record), onProgress: (progress) => this.#followed(progress) },
+    );
+  }
+
+  /** True if no more of the past fits. */
+  get isFull(): boolean {
+    const { rows, bytes } = this.#limits;
+    return this.dropped > 0 || this.past.matches >= rows || this.#past.bytes >= bytes;
+  }
+
+  /** The time that a live search has come to, if it doesn't keep up. */
+  get behindAtUs(): number | undefined {
+    return this.#busyReports >= BEHIND_REPORTS ? this.live?.progress?.reached_timestamp : undefined;
+  }
+
+  /** Starts the search, or goes on after whatever stopped it. */
+  resume(): void {
+    void this.live?.read();
+    if (this.live === undefined || this.live.progress !== undefined) this.#readPast();
+  }
+
+  /** Loads the next page. Scrolling doesn't overrule a stop or hide a failure. */
+  more(): void {
+    if (this.past.phase === 'paused') this.#readPast();
+  }
+
+  stop(): void {
+    this.past.stop();
+    this.live?.stop();
+  }
+
+  /** Keeps new live records out of the rows, or lets them in. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    if (!isHeld) this.#redrawSoon();
+  }
+
+  #readPast(): void {
+    const { pageRows, rows } = this.#limits;
+    const { matches } = this.past;
+    if (!this.isFull) void this.past.read(Math.min(Math.max(pageRows, matches), 10 * pageRows, rows - matches));
+  }
+
+  #addPast(record: SearchRecord): void {
+    this.#past.add(record);
+    if (this.#past.bytes >= this.#limits.bytes) this.past.stop();
+    this.#redrawSoon();
+  }
+
+  #addFresh(record: SearchRecord): void {
+    const fresh = this.#fresh;
+    fresh.add(record);
+    // A tenth at a time, because each drop moves all the others.
+    while (fresh.records.length > this.#limits.liveRows || fresh.bytes > this.#limits.bytes)
+      fresh.dropFirst(Math.ceil(fresh.records.length / 10));
+    this.#redrawSoon();
+  }
+
+  #followed({ share_read }: SearchProgress): void {
+    const { partitions, examined } = this.live!;
+    this.#busyReports = share_read !== 1 && examined > this.#examinedBefore ? this.#busyReports + 1 : 0;
+    this.#examinedBefore = examined;
+    if (this.past.phase !== 'new') return;
+    for (const { partition, range } of partitions) if (range) this.past.lastOffsets.set(partition, range.start);
+    this.#readPast();
+  }
+
+  /** The first change shows at once, and later ones together. */
+  #redrawSoon(): void {
+    this.#timer ??= setTimeout(() => this.#redraw(), this.rows.length === 0 ? 0 : REDRAW_MS);
+  }
+
+  #redraw(): void {
+    const matches = this.live?.matches ?? 0;
+    this.#timer = undefined;
+    const hasNews = !this.#isHeld && matches > this.#shownMatches;
+    if (hasNews) [this.#shownFresh, this.#shownMatches] = [this.#fresh.records.toReversed(), matches];
+    this.waiting = matches - this.#shownMatches;
+    if (this.#shownFresh.length < this.#shownMatches) {
+      this.past.stop();
+      this.#past.dropFirst(Infinity);
+      this.dropped = this.#shownMatches - this.#shownFresh.length + this.past.matches;
+    }
+    if (hasNews || this.rows.length !== this.#shownFresh.length + this.#past.records.length)
+      this.rows = this.#shownFresh.concat(this.#past.records);
+    this.#onRedraw();
+  }
+}
+
+class Rows {
+  readonly records: SearchRecord[] = [];
+  bytes = 0;
+  readonly #sizes: number[] = [];
+
+  add(record: SearchRecord): void {
+    const size = JSON.stringify(record).length;
+    this.records.push(record);
+    this.#sizes.push(size);
+    this.bytes += size;
+  }
+
+  dropFirst(count: number): void {
+    this.records.splice(0, count);
+    for (const size of this.#sizes.splice(0, count)) this.bytes -= size;
+  }
+}

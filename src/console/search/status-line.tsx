@@ -1,0 +1,73 @@
+/** The line that says how far a search has read, and the list of what it couldn't read or judge. */
+import type { VNode } from 'preact';
+import { currentAddress, hrefOf } from '../parts/address.js';
+import { counted } from '../parts/format.js';
+import type { Reading } from './reading.js';
+import type { Run } from './run.js';
+import { gapsOf, type Status } from './status.js';
+
+export function StatusLine({ run, status }: { run: Run; status: Status }): VNode {
+  const { past, live } = run;
+  const readings = live === undefined ? [past] : [live, past];
+  const { phase } = live?.phase === 'reading' && past.error !== undefined ? past : (live ?? past);
+  const isBusy = phase === 'new' || phase === 'reading';
+  const canGoOn = phase !== 'ended' && (live !== undefined || !run.isFull);
+  const unvalidated = past.unvalidated + (live?.unvalidated ?? 0);
+  return (
+    <div class={`search-status ${status.tone}`}>
+      <div class="row">
+        <p role="status" aria-busy={isBusy} class="grow">
+          {status.text}
+          <span class="unseen"> {gapsOf(readings).join(', ')}</span>
+          {unvalidated > 0 && (
+            <span class="muted"> {counted(unvalidated, 'record')} without the text went unvalidated.</span>
+          )}
+        </p>
+        {(isBusy || canGoOn) && (
+          <button onClick={() => (isBusy ? run.stop() : run.resume())}>
+            {isBusy ? 'Stop' : phase === 'failed' ? 'Try again' : 'Continue'}
+          </button>
+        )}
+      </div>
+      <Gaps readings={readings} isOpen={status.nothing === 'unjudged'} />
+    </div>
+  );
+}
+
+export function Gaps({ readings, isOpen = false }: { readings: readonly Reading[]; isOpen?: boolean }): VNode | null {
+  const gaps = gapsOf(readings);
+  if (gaps.length === 0) return null;
+  const places = readings.flatMap((reading) => reading.places);
+  const hrefTo = (record: string): string => hrefOf('search', { ...currentAddress().params, record });
+  return (
+    <details class="search-gaps" open={isOpen}>
+      <summary>{gaps.join(', ')}</summary>
+      <ul tabIndex={0}>
+        {[...new Map(readings.flatMap(({ troubles }) => [...troubles]))].map(([partition, detail]) => (
+          <li>{partition === undefined ? detail : `Partition ${partition}: ${detail}`}</li>
+        ))}
+        {readings.some(({ leftOut }) => Object.keys(leftOut).length > 0) && (
+          <li>
+            Left-out records have a value of another type than the filter expects, or can't be read with this codec. The
+            service only counts them. "Explain" shows those of a sample.
+          </li>
+        )}
+        {places.map(({ partition, offset, deleted, reason, detail, problem }) => (
+          <li>
+            {deleted === undefined ? (
+              <a href={hrefTo(`${partition}:${offset}`)}>{`${partition}:${offset}`}</a>
+            ) : (
+              `${partition}:${offset}`
+            )}{' '}
+            {deleted === undefined
+              ? (problem?.detail ?? detail ?? reason)
+              : `${counted(deleted, 'offset')} from here on: deleted`}
+          </li>
+        ))}
+        {readings.some(({ broken, places: kept }) => broken > kept.length) && (
+          <li>These are the first {places.length}.</li>
+        )}
+      </ul>
+    </details>
+  );
+}

@@ -1,0 +1,111 @@
+/**
+ * Says in words how far a search has read, and what it couldn't judge.
+ *
+ * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
+ */
+import { counted, countText, timeText } from '../parts/format.js';
+import type { Phase, Reading } from './reading.js';
+import type { Run } from './run.js';
+
+export interface Status {
+  readonly text: string;
+  /** `warn` and `bad` say that the rows aren't all, for another reason than that nobody has scrolled to the rest. */
+  readonly tone: 'plain' | 'warn' | 'bad';
+  /** Why a search that has read everything has no rows. */
+  readonly nothing?: 'empty' | 'no match' | 'unjudged';
+}
+
+/** From this share of broken and left-out records on, the codec or a type is wrong, and "no match" would mislead. */
+const UNJUDGED_SHARE_HIGH = 0.9;
+
+const ENDINGS: Readonly<Record<Phase, readonly [string, Status['tone']]>> = {
+  new: ['Searching…', 'plain'],
+  reading: ['Searching…', 'plain'],
+  paused: ['The rest is not read yet.', 'plain'],
+  ended: ['Some records were deleted before they were read.', 'warn'],
+  spent: ['Stopped at the limit for one request. The rest was not read.', 'warn'],
+  stopped: ['Stopped. The rest was not read.', 'warn'],
+  'cut off': ['The search was cut off.', 'bad'],
+  failed: ['The search failed.', 'bad'],
+};
+
+export function statusOf({ past, live, isFull, dropped, behindAtUs }: Run, nowMs: number): Status {
+  if (live === undefined)
+    return statusOfReading(past, isFull ? 'No more fit here. Narrow the search, or export it.' : undefined);
+  const { phase, matches, examined, error } = live;
+  const found = `${counted(matches, 'new match', 'new matches')} in ${counted(Math.max(examined, matches), 'new record')}.`;
+  if (error !== undefined)
+    return { text: `Live is off. ${matches > 0 ? `${found} ` : ''}${ENDINGS[phase][0]} ${error.message}`, tone: 'bad' };
+  const isOn = phase === 'new' || phase === 'reading';
+  const lag = isOn && behindAtUs !== undefined ? Math.max(1, Math.round(nowMs / 1000 - behindAtUs / 1e6)) : 0;
+  const { text, tone } = statusOfReading(past, isFull ? 'No more fit here.' : undefined);
+  const parts = [
+    `${isOn ? 'Live' : 'Live is stopped'}: ${found}`,
+    lag > 0 && `The page can't keep up, and is ${countText(lag)} s behind. Narrow the filter.`,
+    dropped > 0 && `Dropped ${counted(dropped, 'older match', 'older matches')} from view.`,
+    dropped === 0 && past.phase !== 'new' && `Before that: ${text}`,
+  ];
+  return { text: parts.filter(Boolean).join(' '), tone: !isOn || lag > 0 ? 'warn' : dropped > 0 ? 'plain' : tone };
+}
+
+/** `whyFull` replaces the usual reason for an early end. */
+export function statusOfReading(reading: Reading, whyFull?: string): Status {
+  const { phase, matches, examined, broken, error, progress, options } = reading;
+  const found = counted(matches, 'match', 'matches');
+  if (reading.isComplete) {
+    if (matches > 0)
+      return { text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}.`, tone: 'plain' };
+    const where = (options.since ?? options.until) ? 'time range' : options.partitions ? 'part of the topic' : 'topic';
+    if (examined === 0 && broken === 0) return { text: `This ${where} is empty.`, tone: 'plain', nothing: 'empty' };
+    const unjudged = broken + sumOf(Object.values(reading.leftOut));
+    if (unjudged >= UNJUDGED_SHARE_HIGH * (examined - reading.unvalidated) && unjudged > 0) {
+      const text = `The filter couldn't judge ${countText(unjudged)} of ${counted(examined, 'record')}.`;
+      return { text, tone: 'warn', nothing: 'unjudged' };
+    }
+    const judged = unjudged === 0 ? `. The whole ${where} was read.` : ' that the filter could judge.';
+    return {
+      text: `No match in ${counted(examined - unjudged, 'record')}${judged}`,
+      tone: 'plain',
+      nothing: 'no match',
+    };
+  }
+  const [ending, tone] =
+    whyFull === undefined || phase === 'ended' || phase === 'reading' ? ENDINGS[phase] : [whyFull, 'warn' as const];
+  // Records without a time have the time 0.
+  const reached = phase === 'ended' ? undefined : progress?.reached_timestamp;
+  const time = !reached ? '' : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)}`;
+  const parts = [
+    (progress ?? matches) !== 0 && `${found} so far in ${readText(reading)}${time}.`,
+    ending,
+    error?.message,
+  ];
+  return { text: parts.filter(Boolean).join(' '), tone };
+}
+
+/** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */
+function readText({ partitions, progress, examined, matches, broken }: Reading): string {
+  const all = sumOf(partitions.map(({ range }) => (range?.end ?? Number.NaN) - (range?.start ?? 0)));
+  const share = progress === undefined ? 0 : progress.share_read;
+  if (Number.isNaN(all) || share === undefined) return counted(Math.max(examined, matches + broken), 'record');
+  return `${countText(Math.max(Math.round(share * all), matches + broken))} of ${counted(all, 'record')}`;
+}
+
+/** Counts all that is missing from the matches although the filter didn't say no. */
+export function gapsOf(readings: readonly Reading[]): string[] {
+  const sum = (count: (reading: Reading) => number): number => sumOf(readings.map(count));
+  const reasons = new Set(readings.flatMap(({ leftOut }) => Object.keys(leftOut)));
+  const troubled = new Set(readings.flatMap(({ troubles }) => [...troubles.keys()]));
+  const hasOtherTrouble = troubled.delete(undefined);
+  const counts: (readonly [number, string, string])[] = [
+    [sum(({ broken }) => broken), 'broken record', ''],
+    ...[...reasons].map((why) => [sum(({ leftOut }) => leftOut[why] ?? 0), 'record', ` left out (${why})`] as const),
+    [sum(({ deleted }) => deleted), 'offset', ' deleted unread'],
+    [troubled.size, 'unreadable partition', ''],
+    [Number(hasOtherTrouble), 'problem', ' with decoding'],
+  ];
+  return counts.filter(([count]) => count > 0).map(([count, what, how]) => counted(count, what) + how);
+}
+
+function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0);
+}

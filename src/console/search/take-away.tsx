@@ -1,0 +1,127 @@
+/** The buttons and dialogs that take a search out of the page: as a file, or as a command. */
+import type { VNode } from 'preact';
+import { useEffect, useReducer, useState } from 'preact/hooks';
+import { Snippet } from '../parts/copy.js';
+import { Dialog } from '../parts/dialog.js';
+import { bytesText, counted } from '../parts/format.js';
+import { useSession } from '../parts/session.js';
+import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
+import { curlOf, type Question } from './question.js';
+import { Gaps } from './status-line.js';
+import { statusOfReading } from './status.js';
+
+interface TakeAwayProps {
+  readonly question: Question;
+  readonly columns: readonly string[];
+}
+
+/** The browser has long begun to save a file by then. Until then the file stays in memory. */
+const FILE_KEPT_MS = 60_000;
+
+export function TakeAway({ question, columns }: TakeAwayProps): VNode {
+  const { me, address } = useSession();
+  const [open, setOpen] = useState<'export' | 'command'>();
+  const close = (): void => setOpen(undefined);
+  const needsToken = me.info.name !== undefined;
+  return (
+    <>
+      {me.info.may_export && (
+        <button class="quiet" onClick={() => setOpen('export')}>
+          Export
+        </button>
+      )}
+      <button class="quiet" onClick={() => setOpen('command')}>
+        Copy as command
+      </button>
+      {open === 'export' && <ExportDialog question={question} columns={columns} onClose={close} />}
+      {open === 'command' && (
+        <Dialog title="This search as a command" isWide onClose={close}>
+          <Snippet text={curlOf(question, address, needsToken)} />
+          {needsToken && (
+            <p>
+              Set <code>WINNOW_TOKEN</code> to your key or token first.
+            </p>
+          )}
+          <p class="muted">
+            It prints one line for each match, and reads for up to 10 seconds. It has read everything only if its last
+            line has <code>"is_complete":true</code>. Otherwise add that line's <code>continuation</code> to the
+            request.
+          </p>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose: () => void }): VNode {
+  const { winnow } = useSession();
+  const [format, setFormat] = useState<Format>('jsonl');
+  const [job, setJob] = useState<Export>();
+  const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
+  useEffect(() => () => job?.reading.stop(), [job]);
+  const read = async (started: Export): Promise<void> => {
+    setJob(started);
+    await started.reading.read();
+    if (started.isWhole) save(started.file());
+  };
+  if (job === undefined) {
+    const run = async (): Promise<void> => void read(new Export(winnow, question, format, columns, redraw));
+    const choice = (value: Format, label: string): VNode => (
+      <label>
+        <input type="radio" name="format" checked={format === value} onChange={() => setFormat(value)} /> {label}
+      </label>
+    );
+    return (
+      <Dialog title="Export" onClose={onClose} action={{ label: 'Export', run }}>
+        {choice('jsonl', 'JSON lines: whole records')}
+        {choice('csv', `CSV: time, partition, offset, ${columns.length > 0 ? columns.join(', ') : 'key, payload'}`)}
+        <p class="muted">
+          This searches the whole time range again and saves every match, up to {bytesText(EXPORT_BYTES_MAX)}.
+        </p>
+      </Dialog>
+    );
+  }
+  const { reading, isWhole, isFull, unreadable } = job;
+  const isBusy = reading.phase === 'reading';
+  const { text } = statusOfReading(
+    reading,
+    isFull ? 'The file is full. Export shorter time ranges, or use winnow grep.' : undefined,
+  );
+  return (
+    <Dialog title="Export" onClose={onClose}>
+      <p role="status" aria-busy={isBusy}>
+        {text} {isWhole ? `Saved ${job.file().name}, ${bytesText(job.file().size)}.` : isBusy && bytesText(job.bytes)}
+      </p>
+      <Gaps readings={[reading]} />
+      {unreadable > 0 && (
+        <p>
+          In {counted(unreadable, 'match', 'matches')} a column couldn't be read. JSON lines have the whole records.
+        </p>
+      )}
+      {!isBusy && !isWhole && (
+        <p class="note warn" role="alert">
+          The export is incomplete, so it wasn't saved.
+        </p>
+      )}
+      <div class="row">
+        {isBusy && <progress class="grow" aria-label="Share read" value={reading.progress?.share_read ?? 0} />}
+        {reading.phase !== 'ended' && !isFull && (
+          <button type="button" onClick={() => (isBusy ? reading.stop() : void read(job))}>
+            {isBusy ? 'Stop' : 'Continue'}
+          </button>
+        )}
+        {!isBusy && !isWhole && reading.matches > 0 && (
+          <button type="button" onClick={() => save(job.file())}>
+            Save as {job.file().name}
+          </button>
+        )}
+      </div>
+    </Dialog>
+  );
+}
+
+function save(file: File): void {
+  const href = URL.createObjectURL(file);
+  Object.assign(document.createElement('a'), { href, download: file.name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), FILE_KEPT_MS);
+}
