@@ -26,8 +26,8 @@ const VALUE_BYTES_MAX = 16_384;
 /** Faster redraws can't be read, and would take the time that scrolling needs. */
 const REDRAW_MS = 200;
 
-/** A live search from this time on starts at the present end of each partition. */
-const FUTURE = new Date('2200-01-01');
+/** A search from this offset on starts at the present end of each partition. */
+const FROM_END = { start: Number.MAX_SAFE_INTEGER };
 
 /** A live search is behind if it hasn't come to the end for so many reports, which are a second apart. */
 const BEHIND_REPORTS = 3;
@@ -68,9 +68,10 @@ export class Run {
     this.#limits = limits;
     this.past = new Reading(winnow, options, { onChange, onRecord: (record) => this.#addPast(record) });
     if (!isLive) return;
+    const { since: _since, ...always } = options;
     this.live = new Reading(
       winnow,
-      { ...options, order: 'oldest', follow: true, since: FUTURE },
+      { ...always, order: 'oldest', follow: true, offsets: FROM_END },
       { onChange, onRecord: (record) => this.#addFresh(record), onProgress: (progress) => this.#followed(progress) },
     );
   }

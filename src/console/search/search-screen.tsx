@@ -18,6 +18,7 @@ import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { RecordPanel } from '../records/record-panel.js';
+import { SavedPicker } from '../saved/saved-list.js';
 import { Histogram } from './histogram.js';
 import { expressionOf, filterOf, isLive, isPlainText, narrowed, questionOf, type Typed, typedAs } from './question.js';
 import { Results } from './results.js';
@@ -109,8 +110,9 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
             {place.topic}
           </h1>
           <span class="muted cut grow">{place.name}</span>
+          <SavedPicker onPick={(picked) => submit(draft, picked)} />
           {run && <TakeAway question={run.question} columns={columns} />}
-          {hasFilter && <DeliverActions place={place} filter={filter} />}
+          <DeliverActions place={place} filter={filter} />
         </div>
         <div class="search-box">
           <div class="grow" ref={editor}>
@@ -177,14 +179,12 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
             <option value="newest">Newest first</option>
             <option value="oldest">Oldest first</option>
           </select>
-          {!isTimeless.current && (
-            <button
-              aria-pressed={isLive(params)}
-              onClick={() => submit(draft, isLive(params) ? { live: undefined } : { live: '1', until: undefined })}
-            >
-              Live
-            </button>
-          )}
+          <button
+            aria-pressed={isLive(params)}
+            onClick={() => submit(draft, isLive(params) ? { live: undefined } : { live: '1', until: undefined })}
+          >
+            Live
+          </button>
         </div>
       </div>
       {isOpen('conditions') && (
