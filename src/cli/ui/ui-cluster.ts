@@ -1,11 +1,16 @@
 /** What `winnow ui` needs to know of a broker before it starts: that it answers, and whether it can have views. */
-import { addressText, type BrokerSettings } from '../../config/broker-url.js';
+import type { BrokerSettings } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { Cluster } from '../../kafka/client/cluster.js';
-import { type ClusterOutline, METADATA_WITH_IDS, OUTLINE, topicList } from '../../kafka/client/questions.js';
+import { type Ask, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
+import { topicList, VERSIONS } from '../../kafka/client/questions.js';
 
 /** A broker that is starting gets a moment, and a wrong address is told at once. */
 const RETRY_MS_MAX = 1000;
+
+const LENDS =
+  "the listener would lend your client certificate to this machine's other users. Use winnow serve with kafka.tls_ca";
+const TOO_OLD = 'the broker gives its topics no ids, as Kafka 3.0 and later do';
 
 export interface VisitedCluster extends ClusterOutline {
   /** Why the Kafka listener must not run for it. */
@@ -13,24 +18,20 @@ export interface VisitedCluster extends ClusterOutline {
 }
 
 /** Refuses a broker that can't be reached or turns the login down, and a topic that it doesn't have. */
-export async function visitCluster(settings: BrokerSettings, topics: readonly string[]): Promise<VisitedCluster> {
-  const cluster = new Cluster('at', settings);
-  const ask: Cluster['ask'] = (address, question) =>
-    cluster.settled(new AbortController().signal, () => cluster.ask(address, question), RETRY_MS_MAX);
+export async function visitCluster(
+  name: string,
+  settings: BrokerSettings,
+  topics: readonly string[],
+): Promise<VisitedCluster> {
+  const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
+  const ask: Ask = (question) => cluster.settled(signal, () => cluster.ask(undefined, question), RETRY_MS_MAX);
   try {
-    const outline = await ask(undefined, OUTLINE);
     for (const topic of topics)
-      if ((await ask(undefined, topicList(topic))).length === 0)
-        refuse('not_found', `The broker at ${addressText(settings.addresses[0]!)} has no topic ${topic}.`);
-    const isOld = await cluster
-      .ask(
-        undefined,
-        METADATA_WITH_IDS.question({ topics: [], createsTopics: false }, () => false),
-      )
-      .catch(() => true);
-    const lends =
-      "it would lend your client certificate to this machine's other users. Run winnow serve with kafka.tls_ca";
-    return { ...outline, obstacle: settings.tls?.cert ? lends : isOld ? 'they need Kafka 3.0 or later' : undefined };
+      if ((await ask(topicList(topic))).length === 0)
+        refuse('not_found', `The broker has no topic ${topic}. Leave it out of the address to see all topics.`);
+    const { key, oldest } = METADATA_WITH_IDS.api;
+    const isOld = ((await ask(VERSIONS)).get(key)?.newest ?? 0) < oldest;
+    return { ...(await ask(OUTLINE)), obstacle: settings.tls?.cert ? LENDS : isOld ? TOO_OLD : undefined };
   } finally {
     await cluster.close();
   }

@@ -61,7 +61,7 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   const topics = brokers.map((one) => `broker:${one.broker}/${encodeURIComponent(one.topic ?? '*')}`);
   const sources = inputs.length === 0 ? ['store:*/*', 'broker:*/*'] : [`store:${FILES}/*`, ...topics];
   const grants = ['scan', 'stream:*/*', ...sources, ...ACTIONS.map((action) => `${action}:*/*/*`)];
-  set('auth', 'keys', [`ui sha256:${createHash('sha256').update(secret).digest('hex')} ${grants.join(' ')}`]);
+  set('auth', 'keys', [`winnow-ui sha256:${createHash('sha256').update(secret).digest('hex')} ${grants.join(' ')}`]);
   set('continuation', 'keys', [randomBytes(32).toString('hex')]);
   set('http', 'host', HOST);
   set('http', 'port', port);

@@ -70,8 +70,6 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
       say(`While this runs, Kafka clients read views at ${service.kafkaAddress}. Views are kept in ${catalog}`);
       say(`To serve them for good: ${wanted.serve} --catalog ${shellWord(catalog)}`);
     }
-    if (inputs?.all().length === 0 && cluster === undefined)
-      say('There is nothing to show. Name a file, a folder or kafka://HOST:PORT.');
     if (process.stderr.isTTY) say('Press Ctrl-C to stop.');
     if (options.open) attempt("The browser can't be opened", () => openBrowser(url), say);
     return 0;
@@ -85,12 +83,16 @@ function filesOf(
   { files, config }: UiConfig,
   options: UiArguments,
   signal: AbortSignal,
-): Pick<Config, 'stores'> & { inputs: FileTopics } {
+): Pick<Config, 'stores'> & { inputs?: FileTopics } {
   const list = new InputList(files);
   for (const input of list.inputs) {
     if (input.kind !== 'unreadable') continue;
     if (files.includes(input.name)) refuse('not_found', `${input.name}: ${input.why}`);
     say(`${input.name}: ${input.why}`);
+  }
+  if (list.inputs.length === 0) {
+    say(`There is no file to show in ${files.join(', ')}. Name a file, a folder or kafka://HOST:PORT.`);
+    return { stores: {} };
   }
   const folder = attempt(`${tmpdir()} can't be written`, () => mkdtempSync(join(tmpdir(), 'winnow-')))!;
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
@@ -102,7 +104,7 @@ function filesOf(
 async function visitAll({ config, brokers }: UiConfig): Promise<VisitedCluster | undefined> {
   const visits = Object.entries(readableBrokers(config)).map(async ([name, settings]) => {
     const topics = brokers.flatMap(({ broker, topic }) => (broker === name && topic) || []);
-    const visited = await visitCluster(settings, topics);
+    const visited = await visitCluster(name, settings, topics);
     return settings === config.kafka?.broker ? visited : undefined;
   });
   return (await Promise.all(visits)).find(Boolean);

@@ -1,0 +1,54 @@
+/** The names and listings of `winnow ui`'s topics. test/integration/cli runs the command itself. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { InputList } from '../../src/cli/input/list.js';
+import { FileLog } from '../../src/cli/ui/file-log.js';
+import { FileTopics } from '../../src/cli/ui/file-topics.js';
+import { winnow } from '../support/command.js';
+import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
+
+afterAll(removeFolders);
+
+const around = () => ({
+  folder: newFolder(),
+  options: {},
+  signal: new AbortController().signal,
+  warn: () => undefined,
+});
+
+it('gives every input a name of its own that a list of topics shows and a request may hold', () => {
+  const long = `${'é'.repeat(300)}/app.log`;
+  const inputs = ['a', 'a', '__b', long, `x${long}`].map((name) => ({ kind: 'unreadable', name, why: '' }) as const);
+  const names = new FileTopics(inputs, around(), []).all().map(({ topic }) => topic);
+  expect(names).toEqual([
+    'a',
+    'a (2)',
+    './__b',
+    expect.stringMatching(/^….*é\/app\.log$/),
+    expect.stringMatching(/\(5\)$/),
+  ]);
+  for (const name of names) expect(Buffer.byteLength(name)).toBeLessThanOrEqual(255);
+});
+
+it('lets a scan begin near its first line, in the file itself', async () => {
+  const [folder, own] = [newFolder(), around()];
+  const line = `{"text":"${'x'.repeat(988)}"}\n`;
+  writeUnder(folder, 'lines', line.repeat(2000));
+  const [input] = new InputList([join(folder, 'lines')]).inputs;
+  const log = new FileLog(input as Extract<typeof input, { kind: 'file' }>, own);
+  await log.update();
+  const {
+    segments: [segment],
+    log: state,
+  } = log.listFrom(1999);
+  expect(state).toMatchObject({ start: 0, end: 2000 });
+  expect(segment!.baseOffset).toBeGreaterThan(1000);
+  expect(segment).toMatchObject({ place: { path: 'lines' }, startsAt: segment!.baseOffset * line.length });
+  expect(readdirSync(own.folder)).toEqual([]);
+});
+
+it('names a missing file in one line', async () => {
+  const error = 'winnow ui: missing.json: no such file or directory\n';
+  expect(await winnow(['ui', 'missing.json', '--no-open'], '', newFolder())).toEqual({ code: 2, out: '', error });
+});

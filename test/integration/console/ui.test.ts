@@ -1,0 +1,28 @@
+/** From `winnow ui FILE` to its records in a real browser, by the file that the browser is given. */
+import { chmodSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { launchBrowser } from '../../support/console/browser.js';
+import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
+import { UiProcess } from '../../support/ui-process.js';
+
+afterAll(removeFolders);
+
+it('opens the search of its only input, and takes the secret out of the address', async () => {
+  const cwd = newFolder();
+  writeUnder(cwd, 'my logs/a&b.json', '[\n  {"id": 2252587866922698251}\n]\n');
+  writeUnder(cwd, 'browser', `#!/bin/sh\necho "$1" > ${cwd}/given\n`);
+  chmodSync(join(cwd, 'browser'), 0o755);
+  const ui = new UiProcess(['my logs/a&b.json'], { cwd, env: { BROWSER: join(cwd, 'browser') } });
+  onTestFinished(async () => void (await ui.stop()));
+  const browser = await launchBrowser();
+  onTestFinished(() => browser.close());
+  await ui.ready();
+  const given = (): string => /^(\S+)\n/.exec(readFileSync(join(cwd, 'given'), 'utf8'))![1]!;
+  const page = await browser.newPage();
+  await page.goto(await vi.waitFor(given, { timeout: 60_000 }), { waitUntil: 'commit' });
+  await page.getByText('2252587866922698251').first().waitFor();
+  await page.screenshot({ path: '/tmp/ui-try/shot.png' });
+  expect(page.url()).toContain(`${ui.address}/console/#/search?store=files`);
+  expect(page.url()).not.toContain(ui.secret);
+});
