@@ -6,11 +6,17 @@ import { type Config, configFrom } from '../../config/load.js';
 import { ACTIONS } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
-import { configFileOf, LISTEN, readGiven } from '../admin/config-options.js';
+import { type ConfigArguments, configFileOf, LISTEN, readGiven } from '../admin/config-options.js';
 import { countOf } from '../command-output.js';
 import { type BrokerArgument, brokerOf } from '../input/broker-argument.js';
+import type { InputOptions } from '../input/open.js';
+import type { SchemasArgument } from '../schemas-option.js';
 import { FILES } from './file-log.js';
-import type { UiArguments } from './ui-run.js';
+
+export interface UiArguments extends InputOptions, SchemasArgument, ConfigArguments {
+  readonly port?: string;
+  readonly open: boolean;
+}
 
 /** The sections that say what a service reads. Named inputs take their place. */
 const SOURCE_SECTIONS = ['stores', 'brokers', 'kafka', 'catalog'];

@@ -13,22 +13,15 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { Log } from '../../http/log.js';
 import { type Service, type ServiceOptions, startService } from '../../service.js';
-import { type ConfigArguments, LISTEN } from '../admin/config-options.js';
+import { LISTEN } from '../admin/config-options.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
 import { InputList } from '../input/list.js';
-import type { InputOptions } from '../input/open.js';
 import { troubleText } from '../input/trouble.js';
-import type { SchemasArgument } from '../schemas-option.js';
 import { FILES } from './file-log.js';
 import { FileTopics } from './file-topics.js';
 import { openBrowser } from './open-browser.js';
 import { visitCluster, type VisitedCluster } from './ui-cluster.js';
-import { type UiConfig, uiConfigOf } from './ui-config.js';
-
-export interface UiArguments extends InputOptions, SchemasArgument, ConfigArguments {
-  readonly port?: string;
-  readonly open: boolean;
-}
+import { type UiArguments, type UiConfig, uiConfigOf } from './ui-config.js';
 
 /** The time in which running searches get their last frame. Somebody who pressed Ctrl-C is waiting. */
 const GRACE_MS = 500;

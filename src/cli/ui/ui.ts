@@ -4,7 +4,7 @@ import { configOption } from '../admin/config-options.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { prefixOption, segmentOptions } from '../input/segment-argument.js';
 import { schemasOption } from '../schemas-option.js';
-import type { UiArguments } from './ui-run.js';
+import type { UiArguments } from './ui-config.js';
 
 const EXAMPLES = `
 Examples:

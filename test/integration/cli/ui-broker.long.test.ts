@@ -9,7 +9,7 @@ import { freePorts } from '../../support/kafka/kafka-broker.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { TEST_SETTINGS } from '../../support/test-settings.js';
-import { UiProcess } from '../../support/ui-process.js';
+import { UiProcess } from '../../support/console/ui-process.js';
 import { eventually, FILTER, isWanted, Scene, type Topic } from '../listener/scene.js';
 
 let scene: Scene;

@@ -10,7 +10,7 @@ import { winnow } from '../../support/command.js';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { segmentOf } from '../../support/scan/scan-requests.js';
-import { type UiOptions, UiProcess } from '../../support/ui-process.js';
+import { type UiOptions, UiProcess } from '../../support/console/ui-process.js';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures');
 

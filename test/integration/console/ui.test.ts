@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { launchBrowser } from '../../support/console/browser.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
-import { UiProcess } from '../../support/ui-process.js';
+import { UiProcess } from '../../support/console/ui-process.js';
 
 afterAll(removeFolders);
 
@@ -22,7 +22,6 @@ it('opens the search of its only input, and takes the secret out of the address'
   const page = await browser.newPage();
   await page.goto(await vi.waitFor(given, { timeout: 60_000 }), { waitUntil: 'commit' });
   await page.getByText('2252587866922698251').first().waitFor();
-  await page.screenshot({ path: '/tmp/ui-try/shot.png' });
   expect(page.url()).toContain(`${ui.address}/console/#/search?store=files`);
   expect(page.url()).not.toContain(ui.secret);
 });

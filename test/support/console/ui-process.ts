@@ -2,10 +2,10 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { Winnow } from '../../src/client/client.js';
-import { MAIN } from './command.js';
-import { newFolder } from './scan/column-store.js';
-import { TEST_SETTINGS } from './test-settings.js';
+import { Winnow } from '../../../src/client/client.js';
+import { MAIN } from '../command.js';
+import { newFolder } from '../scan/column-store.js';
+import { TEST_SETTINGS } from '../test-settings.js';
 
 export interface UiOptions {
   readonly cwd?: string;
