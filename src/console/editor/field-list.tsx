@@ -1,7 +1,13 @@
 /** The sampled fields with their types and top values. */
+import './editor.css';
 import type { VNode } from 'preact';
-import type { FieldsReply } from '../../client/client.js';
+import { useMemo, useState } from 'preact/hooks';
+import type { Field, FieldsReply, TopValue } from '../../client/client.js';
+import { counted, countText, shareText } from '../parts/format.js';
+import { Loaded } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
+import { otherThan, presenceOf } from './field-conditions.js';
+import { type KnownField, typesOf } from './suggestions.js';
 
 export interface FieldListProps {
   readonly sample: Load<FieldsReply>;
@@ -12,6 +18,154 @@ export interface FieldListProps {
   readonly onCondition: (condition: string) => void;
 }
 
-export function FieldList({ sample }: FieldListProps): VNode {
-  return <p>{sample.value?.fields.length}</p>;
+/** The list is drawn again with each key and each result, so it grows only on demand. */
+const FIELDS_STEP = 100;
+
+/** These leave room for other fields on the first screen. */
+const OPEN_FIELDS_MAX = 2;
+const OPEN_VALUES_MAX = 6;
+
+export function FieldList(props: FieldListProps): VNode {
+  return (
+    <section class="field-list" aria-label="Fields">
+      <Loaded load={props.sample}>{(reply) => <Fields {...props} reply={reply} />}</Loaded>
+    </section>
+  );
+}
+
+function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): VNode {
+  const [wanted, setWanted] = useState('');
+  const [limit, setLimit] = useState(FIELDS_STEP);
+  const { examined, sample } = reply;
+  const leading = useMemo(() => leadingFields(reply), [reply]);
+  const all = [...new Set<KnownField>([...leading, ...reply.fields, ...(reply.declared_fields ?? [])])];
+  const found = all.filter(({ path }) => path.toLowerCase().includes(wanted.trim().toLowerCase()));
+  const gaps = gapsOf(reply);
+  return (
+    <>
+      <input
+        type="search"
+        aria-label="Find a field"
+        placeholder="Find a field"
+        onInput={(event) => setWanted(event.currentTarget.value)}
+      />
+      <p class="row muted">
+        <span class="grow">
+          {sample?.is_whole ? 'In all' : 'In a sample of'} {counted(examined, 'record')}
+        </span>
+        <button class="quiet" aria-label="Sample again" title="Sample again" onClick={props.sample.reload}>
+          ↻
+        </button>
+      </p>
+      {gaps.map((gap) => (
+        <p class="note warn">{gap}</p>
+      ))}
+      <ul>
+        {found.slice(0, limit).map((field) => (
+          <Item key={field.path} {...props} field={field} examined={examined} isLeading={leading.includes(field)} />
+        ))}
+      </ul>
+      {found.length > limit && (
+        <button onClick={() => setLimit(limit + FIELDS_STEP)}>Show more ({countText(found.length - limit)})</button>
+      )}
+      {found.length === 0 && (
+        <p class="muted">
+          {all.length > 0 ? 'No sampled field has this name. A filter can still test it.' : 'There are no fields yet.'}
+        </p>
+      )}
+    </>
+  );
+}
+
+/** The fields that sort most records into a few kinds, such as a status or a level. They come first, and open. */
+function leadingFields({ fields, examined }: FieldsReply): KnownField[] {
+  const sorts = ({ records, top_values: top, is_approximate }: Field): boolean =>
+    !is_approximate && top.length > 1 && top.length <= OPEN_VALUES_MAX && records >= 2 * top.length;
+  const rank = (field: Field): number => ['enum', 'string', 'bool'].indexOf(typesOf(field)[0]!);
+  return fields
+    .filter((field) => sorts(field) && rank(field) >= 0 && 2 * field.records >= examined)
+    .toSorted((a, b) => rank(a) - rank(b) || b.records - a.records)
+    .slice(0, OPEN_FIELDS_MAX);
+}
+
+/** Says why fields may be missing from the list. */
+function gapsOf({ undecoded, records_with_more: withMore, sample, stop, fault }: FieldsReply): string[] {
+  const gaps = undecoded.map(({ records, reason, detail, schema_id, schema_guid }) => {
+    const schema = schema_id ?? schema_guid;
+    const why = schema === undefined ? reason : `${reason}, schema ${schema}`;
+    return `${counted(records, 'record')} didn't decode (${why})${detail === undefined ? '.' : `: ${detail}`}`;
+  });
+  const [problem, ...others] = sample?.problems ?? [];
+  if (problem) gaps.push(`${counted(others.length + 1, 'partition')} couldn't be read: ${problem.detail}`);
+  if (!['end_of_visible', 'budget', 'deadline'].includes(stop))
+    gaps.push(`The sample stopped early: ${fault?.detail ?? fault?.reason ?? stop}`);
+  if (withMore > 0)
+    gaps.push(`Some fields of ${counted(withMore, 'record')} aren't listed. They are too many, too deep or too long.`);
+  return gaps;
+}
+
+type ItemProps = FieldListProps & { field: KnownField; examined: number; isLeading: boolean };
+
+function Item({ field, examined, isLeading, columns, onColumns, onCondition }: ItemProps): VNode {
+  const [isOpen, setOpen] = useState(isLeading);
+  const { path } = field;
+  const sampled = 'records' in field ? field : undefined;
+  const { records = 0, top_values: top = [], is_approximate } = sampled ?? {};
+  const types = typesOf(field);
+  const isColumn = columns.includes(path);
+  const presence = isOpen ? presenceOf(path) : undefined;
+  const unseen = isOpen ? (field.enum_values ?? []).filter((value) => !top.some((one) => one.value === value)) : [];
+  const others = records - top.reduce((sum, one) => sum + one.records, 0);
+  const valueRow = (one: Omit<TopValue, 'records'> & { records?: number }): VNode => {
+    const text = `${one.value}${one.is_cut ? '…' : ''}`;
+    const other = otherThan(path, one);
+    return (
+      <li class="top-value">
+        <button class="quiet" title={one.filter} onClick={() => onCondition(one.filter)}>
+          <span class="unseen">{path} is</span> <code class="grow cut">{text}</code>
+          {one.records !== undefined && `${is_approximate ? '≥' : ''}${countText(one.records)}`}
+          <span class="share" style={{ width: `${(100 * (one.records ?? 0)) / Math.max(records, 1)}%` }} />
+        </button>
+        <button class="quiet" aria-label={`${path} is not ${text}`} title={other} onClick={() => onCondition(other)}>
+          ≠
+        </button>
+      </li>
+    );
+  };
+  return (
+    <li>
+      <button
+        class="quiet field"
+        aria-expanded={isOpen}
+        title={`${path}: ${types.join(', ')}, in ${counted(records, 'record')}`}
+        onClick={() => setOpen(!isOpen)}
+      >
+        <code class="grow">{path}</code> {types[0]}
+        {types.length > 1 && '+'} <span class="figure">{shareText(records, examined)}</span>
+      </button>
+      {isOpen && (
+        <div class="field-details">
+          <ul>{[...top, ...unseen.map((value) => ({ value, filter: `${path} == ${value}` }))].map(valueRow)}</ul>
+          {types.length > 1 && <p class="muted">Types: {types.join(', ')}</p>}
+          {sampled === undefined && <p class="muted">The schema has it, but the sample doesn't.</p>}
+          {is_approximate && <p class="muted">It has too many values to count them all.</p>}
+          {!is_approximate && top.length > 0 && others > 0 && <p class="muted">Other values: {countText(others)}</p>}
+          <div class="row">
+            <button
+              aria-label={`Show as column: ${path}`}
+              aria-pressed={isColumn}
+              onClick={() => onColumns(isColumn ? columns.filter((one) => one !== path) : [...columns, path])}
+            >
+              Show as column
+            </button>
+            {presence !== undefined && (
+              <button aria-label={`Has it: ${path}`} title={presence} onClick={() => onCondition(presence)}>
+                Has it
+              </button>
+            )}
+          </div>
+        </div>
+      )}
+    </li>
+  );
 }

@@ -1,7 +1,14 @@
 /** The editor of a filter: colours, completion from the sampled fields, and errors in place. */
+import './editor.css';
+import type { EditorView } from '@codemirror/view';
 import type { VNode } from 'preact';
-import type { Field } from '../../client/client.js';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Place } from '../parts/place.js';
+import { useSession } from '../parts/session.js';
+import { editorIn, type Shown } from './editor-view.js';
+import { type Finding, findingsOf } from './findings.js';
+import { recentFilters, rememberFilter } from './recent-filters.js';
+import type { KnownField } from './suggestions.js';
 
 export interface FilterEditorProps {
   readonly text: string;
@@ -10,20 +17,86 @@ export interface FilterEditorProps {
   readonly onSubmit?: (text: string) => void;
   /** Its schema is what the filter is checked against. */
   readonly place?: Place | undefined;
-  readonly fields?: readonly Field[] | undefined;
-  /** True while the text is searched for as it is, so it is neither coloured nor checked. */
+  readonly fields?: readonly KnownField[] | undefined;
+  /** True while the text is searched for as it is, so it is neither coloured nor checked. Unset if it never is. */
   readonly isPlainText?: boolean;
   /** The accessible name. Default "Filter". */
   readonly label?: string;
 }
 
-export function FilterEditor({ text, onChange, onSubmit, label = 'Filter' }: FilterEditorProps): VNode {
+/** Longer than the pause between two keys. */
+const CHECK_DELAY_MS = 400;
+
+export function FilterEditor(props: FilterEditorProps): VNode {
+  const { onChange, onSubmit, place, fields = [], isPlainText = false, label = 'Filter' } = props;
+  // CodeMirror has one kind of line break, and positions must fit its text.
+  const text = props.text.replace(/\r\n?/g, '\n');
+  const { winnow } = useSession();
+  const [check, setCheck] = useState({ checked: '', findings: [] as readonly Finding[] });
+  const isChecked = !isPlainText && text.trim() !== '';
+  const findings = isChecked ? check.findings : [];
+  const host = useRef<HTMLDivElement>(null);
+  const view = useRef<EditorView>(null);
+  const shown = useRef<Shown>(null);
+  shown.current = {
+    label,
+    isPlainText,
+    fields,
+    findings,
+    checked: check.checked,
+    recent: () => (place ? recentFilters(place) : []),
+    onChange: (typed) => typed === text || onChange(typed),
+    onSubmit: (typed) => {
+      if (place) rememberFilter(place, typed);
+      onSubmit?.(typed);
+    },
+  };
+  const write = (insert: string): void => {
+    const { doc } = view.current!.state;
+    const change = { changes: { from: 0, to: doc.length, insert }, selection: { anchor: insert.length } };
+    view.current!.dispatch(insert === doc.toString() ? {} : change);
+  };
+
+  useLayoutEffect(() => {
+    const start = props.isPlainText === undefined ? 'A filter' : 'Any text, or a filter';
+    const hint = `${start} such as status == "paid" && total > 100`;
+    view.current = editorIn(host.current!.attachShadow({ mode: 'open' }), text, hint, () => shown.current!);
+    return () => view.current!.destroy();
+  }, []);
+  useLayoutEffect(() => write(text), [text, isPlainText, label, check]);
+  useEffect(() => {
+    let isWanted = true;
+    const ask = async (): Promise<void> => {
+      const found = isChecked ? await findingsOf(winnow, text, place) : [];
+      if (isWanted) setCheck({ checked: text, findings: found });
+    };
+    const timer = setTimeout(ask, isChecked ? CHECK_DELAY_MS : 0);
+    return () => {
+      isWanted = false;
+      clearTimeout(timer);
+    };
+  }, [text, isChecked, place?.stream, place?.topic]);
+
+  const fix = (fixed: string): void => {
+    write(fixed);
+    view.current!.focus();
+  };
+  // The last findings stay until the next are there, so that the page below doesn't jump with each key.
   return (
-    <input
-      aria-label={label}
-      value={text}
-      onInput={(event) => onChange(event.currentTarget.value)}
-      onKeyDown={(event) => event.key === 'Enter' && onSubmit?.(text)}
-    />
+    <div class="filter-editor">
+      <div ref={host} />
+      <div class="findings" aria-live="polite" aria-busy={isChecked && check.checked !== text}>
+        {findings.map(({ level, message, fixed }) => (
+          <p class={level}>
+            {message.split('`').map((part, at) => (at % 2 === 1 ? <code>{part}</code> : part))}
+            {fixed !== undefined && (
+              <button type="button" disabled={check.checked !== text} title={fixed} onClick={() => fix(fixed)}>
+                Fix it
+              </button>
+            )}
+          </p>
+        ))}
+      </div>
+    </div>
   );
 }

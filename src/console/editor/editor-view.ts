@@ -1,0 +1,154 @@
+/** Sets CodeMirror up for a filter: its keys, colours, marks and list of suggestions. */
+import {
+  acceptCompletion,
+  autocompletion,
+  closeCompletion,
+  type Completion,
+  completionStatus,
+  currentCompletions,
+  moveCompletionSelection,
+  startCompletion,
+} from '@codemirror/autocomplete';
+import { history, historyKeymap, insertNewline, standardKeymap } from '@codemirror/commands';
+import type { EditorState } from '@codemirror/state';
+import { Decoration, type DecorationSet, EditorView, keymap, placeholder } from '@codemirror/view';
+import { tokensOf } from './cel-tokens.js';
+import type { Finding } from './findings.js';
+import { type KnownField, type Suggestion, suggestionsAfter } from './suggestions.js';
+
+/** What the editor shows now. After a change, dispatch an empty transaction. */
+export interface Shown {
+  readonly label: string;
+  readonly isPlainText: boolean;
+  readonly fields: readonly KnownField[];
+  /** They are about the text `checked`. */
+  readonly findings: readonly Finding[];
+  readonly checked: string;
+  readonly recent: () => readonly string[];
+  readonly onChange: (text: string) => void;
+  readonly onSubmit: (text: string) => void;
+}
+
+/** The page's style sheet doesn't reach into a shadow root, but its variables do. */
+const THEME = EditorView.theme({
+  '&': { border: '1px solid var(--line-strong)', borderRadius: 'var(--radius)', background: 'var(--page)' },
+  '&.cm-focused': { outline: '2px solid var(--accent)', outlineOffset: '-1px' },
+  '.cm-scroller': { font: '13px/20px var(--mono)', maxHeight: '30vh', overflow: 'auto' },
+  '.cm-content': { padding: '5px 4px', caretColor: 'var(--text)' },
+  '.cm-placeholder': { color: 'var(--muted)', fontFamily: 'system-ui, sans-serif' },
+  '.comment': { color: 'var(--muted)' },
+  '.string': { color: 'var(--string)' },
+  '.number': { color: 'var(--number)' },
+  '.keyword': { color: 'var(--keyword)' },
+  '.error': { textDecoration: 'underline wavy var(--bad)', background: 'var(--bad-soft)' },
+  '.warning': { textDecoration: 'underline wavy var(--bar)' },
+  '.cm-tooltip': { background: 'var(--page)', border: '1px solid var(--line-strong)', borderRadius: 'var(--radius)' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul': { font: '12px var(--mono)', maxHeight: '250px', padding: '4px' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li': { display: 'flex', gap: '24px', padding: '5px 8px' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li:hover': { background: 'var(--hover)' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li[aria-selected]': { background: 'var(--accent-soft)', color: 'unset' },
+  '.cm-completionLabel': { flex: '1', overflow: 'hidden', textOverflow: 'ellipsis' },
+  '.cm-completionDetail': { color: 'var(--muted)', font: '12px/1.2 system-ui, sans-serif' },
+});
+
+/** The content security policy lets CodeMirror add its styles only to a shadow root. */
+export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () => Shown): EditorView {
+  /** The text for which Arrow Up has asked for the recent filters. */
+  let recalledAt: EditorState['doc'] | undefined;
+  const findingsIn = (state: EditorState): readonly Finding[] =>
+    shown().checked === state.doc.toString() ? shown().findings : [];
+
+  const offered = (state: EditorState, isAsked: boolean): (Completion & { apply: (view: EditorView) => void })[] => {
+    const [text, { head }] = [state.doc.toString(), state.selection.main];
+    const isRecalled = recalledAt === state.doc;
+    const recent = isRecalled || text === '' ? shown().recent() : [];
+    const next = isRecalled ? [] : suggestionsAfter(text.slice(0, head), shown().fields);
+    const isComplete = text === '' || next.some(({ label, from }) => label === text.slice(from, head));
+    if (isComplete && !isAsked) return [];
+    const option = (one: Suggestion, to?: number): Completion & { apply: (view: EditorView) => void } => ({
+      label: one.label,
+      detail: one.detail,
+      apply: (view: EditorView) => take(view, one, to),
+    });
+    const earlier = recent.filter((label) => label !== text);
+    return [
+      ...earlier.map((label) => option({ label, detail: 'recent', from: 0 }, text.length)),
+      ...next.map((one) => option(one)),
+    ];
+  };
+  const takeFirst = (view: EditorView): boolean => {
+    // The list lags behind the keys, so the first suggestion is worked out again.
+    const isOpen = currentCompletions(view.state).length > 0;
+    const [first] = completionStatus(view.state) === null ? [] : offered(view.state, isOpen);
+    first?.apply(view);
+    return first !== undefined;
+  };
+  const submit = (view: EditorView): boolean => {
+    closeCompletion(view);
+    shown().onSubmit(view.state.doc.toString());
+    return true;
+  };
+  const ask = (view: EditorView, isUp: boolean): boolean => {
+    const { doc: text, selection } = view.state;
+    // Where there is a line to move to, the arrows move the caret.
+    if (text.lineAt(selection.main.head).number !== (isUp ? 1 : text.lines)) return false;
+    const rowOf = (at: number): number | undefined => view.coordsAtPos(at)?.top;
+    if (Math.abs(rowOf(selection.main.head)! - rowOf(isUp ? 0 : text.length)!) > 10) return false;
+    recalledAt = isUp ? text : undefined;
+    return startCompletion(view);
+  };
+  const keys = [
+    { key: 'Enter', run: (view: EditorView) => acceptCompletion(view) || submit(view), shift: insertNewline },
+    { key: 'Tab', run: (view: EditorView) => acceptCompletion(view) || takeFirst(view) },
+    { key: 'ArrowDown', run: (view: EditorView) => moveCompletionSelection(true)(view) || ask(view, false) },
+    { key: 'ArrowUp', run: (view: EditorView) => moveCompletionSelection(false)(view) || ask(view, true) },
+    { key: 'Escape', run: closeCompletion, stopPropagation: true },
+    { key: 'Ctrl-Space', run: startCompletion },
+  ];
+  const extensions = [
+    THEME,
+    EditorView.lineWrapping,
+    history(),
+    placeholder(hint),
+    keymap.of([...keys, ...standardKeymap, ...historyKeymap]),
+    autocompletion({
+      override: [({ state, pos, explicit }) => ({ from: pos, options: offered(state, explicit), filter: false })],
+      defaultKeymap: false,
+      selectOnOpen: false,
+      icons: false,
+      activateOnTypingDelay: 20,
+      interactionDelay: 0,
+    }),
+    EditorView.domEventHandlers({ click: (_, view) => void (view.state.doc.length === 0 && startCompletion(view)) }),
+    EditorView.decorations.of(({ state }) =>
+      shown().isPlainText ? Decoration.none : marksOf(state.doc.toString(), findingsIn(state)),
+    ),
+    EditorView.contentAttributes.of(({ state }) => ({
+      'aria-label': shown().label,
+      'aria-invalid': String(findingsIn(state).some(({ level }) => level === 'error')),
+    })),
+    EditorView.updateListener.of(({ docChanged, state }) => docChanged && shown().onChange(state.doc.toString())),
+  ];
+  return new EditorView({ root, parent: root, doc, extensions });
+}
+
+/** Without `to`, it also replaces the rest of the word that the caret is in. */
+function take(view: EditorView, { label, from, before = label, after = '' }: Suggestion, to?: number): void {
+  const { head } = view.state.selection.main;
+  const rest = /["']/.test(view.state.sliceDoc(from, head)) ? /^(?:[\w-]*["']\]?)?/ : /^\w*/;
+  const end = rest.exec(view.state.sliceDoc(head))![0];
+  const kept = end.endsWith(']') && !before.endsWith(']') ? 1 : 0;
+  const changes = { from, to: to ?? head + end.length - kept, insert: before + after };
+  view.dispatch({ changes, selection: { anchor: from + before.length }, userEvent: 'input.complete' });
+  closeCompletion(view);
+  if (/[ (]$/.test(before)) startCompletion(view);
+}
+
+function marksOf(text: string, findings: readonly Finding[]): DecorationSet {
+  const colours = tokensOf(text).filter(({ kind }) => kind !== 'name' && kind !== 'operator');
+  const marks = [...colours, ...findings.flatMap(({ level, mark }) => (mark ? { kind: level, ...mark } : []))];
+  return Decoration.set(
+    marks.map(({ kind, from, to }) => Decoration.mark({ class: kind }).range(from, to)),
+    true,
+  );
+}

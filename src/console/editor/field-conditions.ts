@@ -1,0 +1,38 @@
+/** Writes the conditions that a click on a field adds. A path is CEL, as `POST /v1/fields` writes it. */
+import type { TopValue } from '../../client/client.js';
+import { tokensOf } from './cel-tokens.js';
+
+/** They are always there, and `has` refuses most of them. */
+const ROOT = /^(?:payload|headers|record|record\.key)$|\)$/;
+
+/** Returns the paths on the way to a field, and its own. For `a[0].b` they are `a`, `a[0]` and `a[0].b`. */
+function stepsOf(path: string): string[] {
+  if (path.endsWith(')')) return [];
+  const ends = tokensOf(path).filter(({ kind, text }) => kind === 'name' || text === ']');
+  return ends.map(({ to }) => path.slice(0, to)).filter((step) => !ROOT.test(step));
+}
+
+/** Selects the records that have a field. Undefined for what `has` can't test, such as an element of a list. */
+export function presenceOf(path: string): string | undefined {
+  if (path === 'record.key') return 'has(record.key)';
+  const named = stepsOf(path).filter((step) => !/\d\]$/.test(step));
+  if (named.at(-1) !== path) return undefined;
+  // `validate` warns about a deep `has` without those on its way.
+  return (named.length > 1 ? named.slice(1) : named).map((step) => `has(${step})`).join(' && ');
+}
+
+/**
+ * Selects the records that a value's `filter` doesn't. A plain `!=` would leave out those that lack the field. CEL has
+ * no test of types, so neither selects a record that has a text or a number where the path needs a list.
+ */
+export function otherThan(path: string, { value, filter, is_cut }: Omit<TopValue, 'records'>): string {
+  const absent = stepsOf(path).flatMap((step) => {
+    const [, list, index] = /^(.*)\[(\d+)\]$/s.exec(step) ?? [];
+    return list === undefined ? [`!has(${step})`] : [`${list} == null`, `size(${list}) <= ${index}`];
+  });
+  if (path.endsWith(')')) absent.push('!has(record.key)');
+  if (path.startsWith('bigEndian(')) absent.push('size(hex(record.key)) > 16');
+  if (filter === `${path} == ${value}`) return [...absent, `${path} != ${value}`].join(' || ');
+  // Only `==` and `!=` decide about null and about other types.
+  return [...absent, `${path} == null`, is_cut ? `!string(${path}).startsWith(${value})` : `!(${filter})`].join(' || ');
+}

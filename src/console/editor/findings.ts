@@ -1,0 +1,44 @@
+/** Asks the service what is wrong with a filter, and places its answer in the text. */
+import { ServiceError, type Winnow } from '../../client/client.js';
+import type { Place } from '../parts/place.js';
+import { errorOf } from '../parts/use-load.js';
+import { indexOfByte, tokensOf } from './cel-tokens.js';
+import { CALLS } from './suggestions.js';
+
+export interface Finding {
+  /** `unchecked` says nothing about the text, so it has no `mark`. */
+  readonly level: 'error' | 'warning' | 'unchecked';
+  readonly message: string;
+  readonly mark?: { readonly from: number; readonly to: number } | undefined;
+  /** The whole filter as the message suggests it. */
+  readonly fixed?: string | undefined;
+}
+
+export async function findingsOf(winnow: Winnow, text: string, place: Place | undefined): Promise<Finding[]> {
+  try {
+    const source = place && { stream: place.stream, topic: place.topic };
+    const { warnings } = await winnow.filters.validate({ dialect: 'cel', filter: text }, source);
+    return warnings.map(({ reason, hint, position = 0 }) =>
+      reason === 'not_checked' ? { level: 'unchecked', message: hint } : placed('warning', hint, text, position),
+    );
+  } catch (thrown) {
+    const { message } = errorOf(thrown);
+    const position = thrown instanceof ServiceError ? thrown.problem.position : undefined;
+    if (position === undefined) return [{ level: 'unchecked', message: `The filter was not checked. ${message}` }];
+    // The last two lines point at the place, as the mark does.
+    return [placed('error', message.replace(/\n.*\n *\^$/, ''), text, position)];
+  }
+}
+
+function placed(level: Finding['level'], message: string, text: string, position: number): Finding {
+  const [index, tokens] = [indexOfByte(text, position), tokensOf(text)];
+  const token = tokens.find(({ to }) => to > index) ?? tokens.at(-1)!;
+  const mark = { from: Math.max(token.from, index < token.to ? index : 0), to: token.to };
+  const [, capital, meant] = /(?:(D)|; d)id you mean `(.+)`\?$/.exec(message) ?? [];
+  if (meant === undefined) return { level, message, mark };
+  // A sentence of its own suggests a function or the whole filter. A clause suggests a field or an enum's value.
+  if (capital && !CALLS.some(([call]) => call.startsWith(`${meant}(`))) return { level, message, mark, fixed: meant };
+  const word = token.kind === 'string' ? `"${meant}"` : meant;
+  const fixed = /^\w+$/.test(meant) ? text.slice(0, token.from) + word + text.slice(token.to) : undefined;
+  return { level, message, mark, fixed };
+}

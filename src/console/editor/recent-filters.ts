@@ -1,0 +1,28 @@
+/** The filters that were last used on each topic. They hold personal data, so they go when the browser's tab closes. */
+import type { Place } from '../parts/place.js';
+
+/** More don't fit the list without scrolling far. */
+const FILTERS_MAX = 20;
+
+function keyOf({ kind, name, stream, topic }: Place): string {
+  return `winnow.recent.${JSON.stringify([kind, name, stream, topic])}`;
+}
+
+/** Newest first. */
+export function recentFilters(place: Place): string[] {
+  try {
+    return JSON.parse(sessionStorage.getItem(keyOf(place)) ?? '[]') as string[];
+  } catch {
+    return [];
+  }
+}
+
+export function rememberFilter(place: Place, text: string): void {
+  if (text.trim() === '') return;
+  const texts = [...new Set([text, ...recentFilters(place)])].slice(0, FILTERS_MAX);
+  try {
+    sessionStorage.setItem(keyOf(place), JSON.stringify(texts));
+  } catch {
+    // A search must work also if the browser's storage is full or turned off.
+  }
+}
