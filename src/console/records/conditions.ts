@@ -4,7 +4,8 @@
  * Printed JSON doesn't tell a time from a text, or a decimal from a double. So a value has several candidates, and only
  * one that the service confirms on the record itself is offered.
  */
-import { cel, celField, type ExpressionValue, type SearchRecord } from '../../client/client.js';
+import { cel, celField, type ExpressionValue, type SearchRecord, type TopValue } from '../../client/client.js';
+import { otherThan } from '../editor/field-conditions.js';
 import { escaped } from './hidden.js';
 import { childrenOf, type Json, tokensOf, typeOf } from './json.js';
 import type { TopicReader } from './topic-reader.js';
@@ -31,13 +32,13 @@ export async function conditionsFor(
   const { length } = value.kind === 'json' ? value.text : value.bytes;
   if (value.isCut || length > VALUE_LENGTH_MAX) return 'This value is too long for a condition.';
   const hasSchema = record.schema !== undefined || path.owner.includes('record.key');
+  const field = celField(path.steps, path.owner);
   try {
-    for (const { is, isNot } of candidatesOf(celField(path.steps, path.owner), value, hasSchema)) {
-      const { found, fault } = await reader.read(record, escaped(is));
+    for (const candidate of candidatesOf(field, value, hasSchema)) {
+      const is = escaped(candidate.filter);
+      const { found, fault } = await reader.read(record, is);
       if (fault !== undefined) return `A filter can’t read this record (${fault}).`;
-      if (found === undefined) continue;
-      const others = [...lacking(path, value), isNot].join(' || ');
-      return { is: escaped(is), isNot: escaped(others.includes(' || ') ? `(${others})` : others) };
+      if (found !== undefined) return { is, isNot: escaped(otherThan(field, candidate)) };
     }
   } catch (thrown) {
     // CEL has no way to write a lone surrogate, or a very long path.
@@ -46,12 +47,11 @@ export async function conditionsFor(
   return 'No condition selects the record by this value.';
 }
 
-function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): Conditions[] {
-  const equals = (text: string): Conditions => ({ is: `${field} == ${text}`, isNot: `${field} != ${text}` });
-  const isWritten = (text: string): Conditions => ({
-    is: `string(${field}) == ${literal(text)}`,
-    isNot: `${field} == null || string(${field}) != ${literal(text)}`,
-  });
+type Candidate = Omit<TopValue, 'records'>;
+
+function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): Candidate[] {
+  const equals = (text: string, left = field): Candidate => ({ value: text, filter: `${left} == ${text}` });
+  const isWritten = (text: string): Candidate => equals(literal(text), `string(${field})`);
   if (value.kind === 'bytes') return [equals(literal(value.bytes))];
   const { text } = value;
   const type = typeOf(value);
@@ -62,7 +62,7 @@ function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): C
     if (/^\d{4}-\d\d-\d\dT/.test(string)) meanings.push(equals(`timestamp(${text})`));
     if (/^-?[\d.]+s$/.test(string)) meanings.push(equals(`duration(${text})`));
     if (/^-?Infinity$/.test(string)) meanings.push(equals(`double(${text})`));
-    if (string === 'NaN') meanings.push({ is: `${field} != ${field}`, isNot: `${field} == ${field}` });
+    if (string === 'NaN') meanings.push({ value: text, filter: `${field} != ${field}` });
     return meanings;
   }
   if (type === 'number') {
@@ -72,7 +72,7 @@ function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): C
     const digits = text.replace(/e.*|\D/gi, '').replace(/^0+/, '').length;
     if (digits <= DOUBLE_DIGITS) return [double];
     // Neighbours round to the same double. A decimal is exact as text, and `search` sees a JSON number as it is written.
-    const written = { is: `${double.is} && search("${text}")`, isNot: `${double.isNot} || !search("${text}")` };
+    const written = { ...double, filter: `${double.filter} && search("${text}")` };
     return [...(hasSchema ? [isWritten(text)] : []), isWhole || digits > DOUBLE_DIGITS + 2 ? written : double];
   }
   const items = Array.from(childrenOf(value), ([, item]) => (/^\d{1,3}$/.test(item.text) ? Number(item.text) : 256));
@@ -83,16 +83,4 @@ function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): C
 
 function literal(value: ExpressionValue): string {
   return cel`${value}`.filter;
-}
-
-/** The tests that are true for a record without the path. Each step needs one, as `has(a.b)` is unknown without `a`. */
-function lacking({ owner, steps }: Path, value: Json | Bytes): string[] {
-  if (owner === 'payload' && steps.length === 0) return value.text === 'null' ? [] : ['payload == null'];
-  const root = /record\.(?:key|schema\w*)/.exec(owner)?.[0];
-  const tests = steps.map((step, at) => {
-    const parent = celField(steps.slice(0, at), owner);
-    if (typeof step === 'string') return `!has(${celField([step], parent)})`;
-    return `${parent} == null || size(${parent}) <= ${step}`;
-  });
-  return root === undefined || (owner === 'record.key' && steps.length === 0) ? tests : [`!has(${root})`, ...tests];
 }

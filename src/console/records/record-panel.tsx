@@ -8,6 +8,7 @@ import { currentAddress, hrefOf } from '../parts/address.js';
 import { CopyButton } from '../parts/copy.js';
 import { bytesText, timeText } from '../parts/format.js';
 import { membersOf, paramsOf, type Place } from '../parts/place.js';
+import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
@@ -132,7 +133,7 @@ function Facts({ record, place }: { record: SearchRecord; place: Place }): VNode
   const id = record.schema_id ?? record.schema_guid;
   const own = hrefOf('search', { ...paramsOf(place), record: `${partition}:${offset}` });
   const save = (content: BlobPart, ending: string): void =>
-    saveFile(`${place.topic}-${partition}-${offset}.${ending}`, [content]);
+    saveFile(new File([content], `${place.topic}-${partition}-${offset}.${ending}`));
   return (
     <div>
       <p class="muted">
@@ -161,12 +162,6 @@ function Facts({ record, place }: { record: SearchRecord; place: Place }): VNode
       </div>
     </div>
   );
-}
-
-function saveFile(name: string, parts: BlobPart[]): void {
-  const href = URL.createObjectURL(new Blob(parts));
-  Object.assign(document.createElement('a'), { href, download: name }).click();
-  URL.revokeObjectURL(href);
 }
 
 function Why({ place, partition, offset, filter }: Position & { place: Place; filter: FilterDefinition }): VNode {
