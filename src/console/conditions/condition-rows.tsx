@@ -12,8 +12,7 @@ export interface ConditionRowsProps {
   readonly text: string;
   readonly onChange: (text: string) => void;
   readonly onSubmit?: (text: string) => void;
-  readonly sample?: FieldsReply | undefined;
-  readonly fields?: unknown;
+  readonly sample: FieldsReply | undefined;
 }
 
 /** Without a condition, it isn't simple and shows its text. */
