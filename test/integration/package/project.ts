@@ -92,7 +92,7 @@ export class Project {
   }
 
   /** Packs the checkout as it is built now, and returns the tarball's path and npm's report. */
-  async pack(): Promise<{ tarball: string; unpackedSize: number; files: { path: string }[] }> {
+  async pack(): Promise<{ tarball: string; unpackedSize: number; files: { path: string; size: number }[] }> {
     // npm 10 runs `prepare` despite --ignore-scripts. That would replace the bundle while other tests use it, so the
     // scripts also get a shell that does nothing.
     const { out } = await succeeds(
@@ -139,6 +139,7 @@ export function itWorksIn(project: Project): void {
     project.serve({ WINNOW_CATALOG_FILE: project.path('served.db') }, async (address) => {
       expect((await fetch(`${address}/v1/filters`)).status).toBe(200);
       expect((await fetch(`${address}/docs`)).status).toBe(200);
+      expect((await fetch(`${address}/console/console.js`)).status).toBe(200);
       // The id reaches the worker as MessagePack, whose decoder must not take U+FEFF for a byte order mark.
       const id = `\uFEFF${'x'.repeat(100)}`;
       const reply = await fetch(`${address}/v1/scan`, {
