@@ -20,7 +20,7 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
     const text = new TextDecoder().decode(bytes.subarray(start, end)).trim();
     return text === '' ? null : <code>{text}</code>;
   };
-  const worst = 'rejected' in root ? worstOf(root) : undefined;
+  const worst = 'rejected' in root && root.children ? worstOf(root) : undefined;
   const partsOf = ({ label, span, children = [] }: ExplainNode): ComponentChildren => {
     if (span === undefined) return [<code>{label}</code>, ...children.map(draw)];
     const ends = [span.start, ...children.map((child) => child.span!.end)];

@@ -8,6 +8,7 @@ import { FilterDiff, readDiff } from '../deliver/filter-diff.js';
 import { gapsOf, Notes, type Preview, readPreview, sampleText } from '../deliver/sample.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
+import { Dialog } from '../parts/dialog.js';
 import { counted, shareText } from '../parts/format.js';
 import { paramsOf, type Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
@@ -80,7 +81,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
       {worst && (
         <div class="row">
           <p>
-            The marked condition rejects {counted(worst.rejected, 'record')}
+            {worst === funnel.root ? 'The filter' : 'The marked condition'} rejects {counted(worst.rejected, 'record')}
             <Examples {...props} of={worst} />
           </p>
           {offer('Search without it', without(text, funnel.root, worst))}
@@ -139,10 +140,10 @@ function Comparison({ place, filter, text }: FilterReportProps & { text: string 
   const [typed, setTyped] = useState(text);
   const [other, setOther] = useState<string>();
   return (
-    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>Compare with another filter</summary>
+    <div>
+      <button onClick={() => setOpen(true)}>Compare with another filter</button>
       {isOpen && (
-        <div class="stack">
+        <Dialog title="Compare with another filter" isWide onClose={() => setOpen(false)}>
           <FilterEditor label="Other expression" text={typed} onChange={setTyped} onSubmit={setOther} place={place} />
           {other === typed ? (
             <FilterDiff
@@ -153,8 +154,8 @@ function Comparison({ place, filter, text }: FilterReportProps & { text: string 
           ) : (
             <p class="muted">Change it and press Enter to see which records would come and go.</p>
           )}
-        </div>
+        </Dialog>
       )}
-    </details>
+    </div>
   );
 }

@@ -137,10 +137,10 @@ it('keeps a lone field a condition, and does not search for its name', async () 
   expect(await rowOf(page, 1).locator('pre').textContent()).toBe('paid');
 });
 
-it('does not search while a row is unfinished, even from the text', async () => {
+it('writes an unfinished row so that a search with it is refused', async () => {
   const page = await stage.search('json', { conditions: '1' });
   await page.getByRole('button', { name: 'Add a condition' }).click();
   await page.keyboard.type('name');
   await page.getByRole('textbox', { name: 'Filter' }).press('Enter');
-  await page.getByRole('alert').filter({ hasText: 'Expected a field or a value' }).first().waitFor();
+  await page.getByText(/The search failed.*Expected a field or a value/).waitFor();
 });

@@ -72,7 +72,9 @@ it('reads on after a broken record, counts it, and compares with another filter'
 });
 
 it('blames the time range if only the sample has matches', async () => {
-  const page = await stage.search('fleet', { q: 'mode == "safe"', since: '15m' });
+  stage.write('aged', [{ value: '{"mode":"safe"}' }]);
+  stage.write('aged', [{ value: '{"mode":"off"}', timestamp: Date.now() }]);
+  const page = await stage.search('aged', { q: 'mode == "safe"', since: '15m' });
   await reportOf(page).getByText('its time range is the likely cause').waitFor();
 });
 
