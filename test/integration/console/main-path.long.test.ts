@@ -1,0 +1,125 @@
+/** The console's main path on a real broker: from a search of Avro records to a view that a real consumer reads. */
+import kafkajs from 'kafkajs';
+import type { Locator } from 'playwright-core';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { MockRegistry } from '../../support/mock-registry.js';
+import { Scene } from '../listener/scene.js';
+import { expectAccessible, expectSoon, shoot, Tabs } from './stage.js';
+
+const TIMEOUT_MS = 300_000;
+const SCHEMA_ID = 7;
+const REGIONS = ['eu', 'us', 'uk', 'us'];
+const FIELDS = [
+  { name: 'region', type: 'string' },
+  { name: 'quantity', type: 'int' },
+];
+
+const tabs = new Tabs();
+const registry = new MockRegistry();
+let scene: Scene;
+beforeAll(async () => {
+  scene = await Scene.start({});
+  await scene.listen({ WINNOW_SCHEMAS_REGISTRY_URL: (await registry.start()).url });
+}, TIMEOUT_MS);
+afterAll(async () => {
+  await scene.closeConsumers();
+  await Promise.all([scene.stop(), registry.stop()]);
+}, TIMEOUT_MS);
+
+/** Avro writes a small number, and a short text's length, as one byte of twice the value. */
+function order(region: string, quantity: number): Buffer {
+  return Buffer.of(0, 0, 0, 0, SCHEMA_ID, 2 * region.length, ...Buffer.from(region), 2 * quantity);
+}
+
+function orders(count: number): Buffer[] {
+  return Array.from({ length: count }, (_, at) => order(REGIONS[at % REGIONS.length]!, at));
+}
+
+it('leads from a search to a view, and gets its consumer exactly the matches', { timeout: TIMEOUT_MS }, async () => {
+  const topic = await scene.topic();
+  const schema = JSON.stringify({ type: 'record', name: 'Order', fields: FIELDS });
+  registry.add(SCHEMA_ID, schema, [], undefined, { subject: `${topic.name}-value` });
+  const { Kafka, logLevel, Partitioners } = kafkajs;
+  const producer = new Kafka({ brokers: [scene.broker.address], logLevel: logLevel.NOTHING }).producer({
+    createPartitioner: Partitioners.DefaultPartitioner,
+  });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  const write = (values: Buffer[]): Promise<unknown> =>
+    producer.send({ topic: topic.name, messages: values.map((value) => ({ value })) });
+  await write(orders(12));
+
+  const page = await tabs.open(`${scene.httpAddress}/`);
+  const dialog = page.getByRole('dialog');
+  const button = (name: string, within: Locator = page.getByRole('main')): Locator =>
+    within.getByRole('button', { name, exact: true });
+  const lag = (): Promise<string> => page.getByRole('group', { name: 'Highest lag' }).locator('strong').innerText();
+
+  await page.getByRole('link', { name: topic.name }).click();
+  await page.getByRole('button', { name: 'region is "eu"' }).click();
+  await page.getByText(/^3 matches/).waitFor();
+  await shoot(page, 'path-1-search');
+
+  await button('Make a view').click();
+  await dialog.getByLabel('Name').fill('eu-orders');
+  await shoot(page, 'path-2-make');
+  await button('Make the view', dialog).click();
+  await dialog.getByText(scene.address).first().waitFor();
+  await shoot(page, 'path-3-made');
+  await dialog.getByRole('link', { name: 'Open the view eu-orders' }).click();
+  await expectSoon(lag).toBe('no commits');
+
+  const view = { ...topic, name: 'eu-orders' };
+  const first = scene.open('java', view, { group: 'billing' });
+  await scene.expectCommitted('billing', { 0: 12 });
+  await scene.closeConsumers();
+  await write(orders(8));
+  await expectSoon(lag).toBe('8');
+  const second = scene.open('java', view, { group: 'billing' });
+  await expectSoon(lag).toBe('0');
+  await page.getByText('1 member').click();
+  await expectAccessible(page);
+  await shoot(page, 'path-4-view');
+
+  await button('Change filter').click();
+  await dialog.getByRole('textbox', { name: 'New filter' }).fill('region in ["eu", "uk"]');
+  await expectSoon(() => dialog.innerText()).toMatch(/\b5 records would come/);
+  await shoot(page, 'path-5-change');
+  await button('Change the filter', dialog).click();
+  await dialog.waitFor({ state: 'detached' });
+
+  // The record at 24 lacks its quantity.
+  await write([...orders(4), order('eu', 1).subarray(0, -1), ...orders(4)]);
+  const stuck = page.getByRole('region', { name: 'Stuck at offset 24 of partition 0' });
+  await stuck.getByText('malformed').first().waitFor();
+  const { records } = await scene.log(topic);
+  const at = (...offsets: number[]): typeof records => offsets.map((offset) => records[offset]!);
+  await scene.expectReceived([second], at(12, 16, 20, 22));
+  await expectAccessible(page);
+  await shoot(page, 'path-6-stuck');
+  await page.goto(`${scene.httpAddress}/console/#/groups`);
+  await expectSoon(() => page.getByRole('row', { name: 'eu-orders' }).innerText()).toMatch(/stuck/);
+  await shoot(page, 'path-7-list');
+  await page.getByRole('link', { name: 'eu-orders' }).click();
+  await button('Skip', stuck).click();
+  await button('Skip', dialog).click();
+  await stuck.waitFor({ state: 'detached' });
+  await expectSoon(lag).toBe('0');
+  await scene.expectReceived([first, second], at(0, 4, 8, 12, 16, 20, 22, 25, 27));
+
+  await button('Reset').click();
+  expect(await dialog.locator('pre').innerText()).toBe(
+    `kafka-consumer-groups --bootstrap-server ${scene.address} --group billing --topic eu-orders --reset-offsets --to-earliest --execute`,
+  );
+  await shoot(page, 'path-8-reset');
+  await button('Close', dialog).click();
+  await scene.closeConsumers();
+  for (const [action, state] of Object.entries({ Pause: 'paused', Resume: 'active', Delete: 'deleted' })) {
+    await button(action).click();
+    await shoot(page, `path-9-${action}`);
+    await button(action, dialog).click();
+    await dialog.waitFor({ state: 'detached' });
+    expect((await scene.winnow.view('eu-orders').status()).state).toBe(state);
+  }
+  await page.getByText('The view is deleted').waitFor();
+});
