@@ -61,19 +61,30 @@ export class FileLog implements InputReader {
   private readonly around: Surroundings;
   private readonly copyName = randomUUID();
   private pieces: Piece[] = [];
+  /** Tells readers that the file is another one now. It is the same in the next run, for the offsets of groups. */
   private logId: string | undefined;
   /** The file as it was when its latest reading began. */
-  private seen: { readonly size: number; readonly version: string } | undefined;
+  private seen: { readonly size: number; readonly version?: string };
   private follows = false;
   private hasToldOfTail = false;
   private isReading = false;
-  private ready: Promise<void> | undefined;
-  private onReady: (() => void) | undefined;
+  private isCopyingLog = false;
+  private rotations = 0;
+  /** Set while the records that are known are only a part of those that the input has. */
+  private pending: { readonly done: Promise<void>; readonly end: () => void } | undefined;
 
   constructor(input: Exclude<Input, { kind: 'partition' }>, around: Surroundings) {
     [this.input, this.around] = [input, around];
-    if (input.kind === 'file') this.seen = { size: input.bytes, version: '' };
-    if (input.kind === 'pipe') this.ready = Promise.race([this.read(), setTimeout(PIPE_WAIT_MS)]);
+    this.seen = { size: input.kind === 'file' ? input.bytes : 0 };
+    if (input.kind === 'unreadable') this.trouble = input.why;
+    if (input.kind !== 'pipe') return;
+    void this.read();
+    void setTimeout(PIPE_WAIT_MS).then(() => this.isCopyingLog || this.settle());
+  }
+
+  /** It can turn false at any `await`, because the file is read anew. */
+  get isWhole(): boolean {
+    return this.pending === undefined;
   }
 
   get hasRecords(): boolean {
@@ -82,10 +93,11 @@ export class FileLog implements InputReader {
 
   /** Resolves when all that the input has now was read. */
   async update(): Promise<void> {
-    if (!this.isReading && (this.hasChanged() || this.ready === undefined)) void this.read();
+    if (!this.isReading && this.hasChanged()) void this.read();
+    if (this.pending === undefined) return;
     const waiting = new AbortController();
     const late = setTimeout(DEADLINE_MS_MAX / 2, true, { signal: waiting.signal });
-    if (await Promise.race([this.ready, late]).finally(() => waiting.abort()))
+    if (await Promise.race([this.pending.done, late]).finally(() => waiting.abort()))
       refuse('unavailable', `${this.input.name} is large, and is still being read. Try again.`, { field: '/store' });
   }
 
@@ -102,14 +114,16 @@ export class FileLog implements InputReader {
     });
     return {
       segments,
-      log: { start: pieces[0]?.marks[0]!.baseOffset, end: pieces.at(-1)?.endsBefore, topicId: logId },
+      log: { start: pieces[0]?.marks[0]!.baseOffset, end: pieces.at(-1)?.endsBefore ?? 0, topicId: logId },
     };
   }
 
   async lines(chunks: AsyncIterable<LineChunk>): Promise<void> {
     const { input, around } = this;
-    // A followed file was rotated.
-    if (this.hasRecords) this.forget();
+    if (this.hasRecords) {
+      this.rotations += 1;
+      this.forget();
+    }
     const freeBytes = freeBytesIn(around.folder);
     const copy = join(around.folder, this.copyName);
     for await (const chunk of chunks) {
@@ -130,7 +144,7 @@ export class FileLog implements InputReader {
         piece = { ...file, isCopy: !isPlain, identity: identityOf(path), marks: [], length: 0, endsBefore: 0 };
         this.pieces.push(piece);
         this.schema = schemas?.[0];
-        this.logId ??= bytesDigest('winnow.input', [chunk.text(0)]).slice(0, 22);
+        this.logId ??= bytesDigest('winnow.input', [chunk.text(0), Buffer.from(` ${this.rotations}`)]).slice(0, 22);
       }
       if (startsAt - (piece.marks.at(-1)?.startsAt ?? -Infinity) >= STEP_BYTES)
         piece.marks.push({ startsAt, baseOffset: firstOffset });
@@ -141,13 +155,14 @@ export class FileLog implements InputReader {
   }
 
   caughtUp(tail: Buffer): void {
-    this.onReady?.();
+    this.settle();
     if (this.hasToldOfTail || tail.length === 0 || tail.at(-1) === LINE_FEED || !this.isUnpacked()) return;
     this.hasToldOfTail = true;
     this.around.warn(`${this.input.name} has grown, so its last line is left out until it has a line end.`);
   }
 
   copying(): void {
+    this.isCopyingLog = true;
     this.forget();
   }
 
@@ -179,16 +194,20 @@ export class FileLog implements InputReader {
       around.warn(`${input.name}: ${this.trouble}`);
     } finally {
       this.isReading = false;
-      this.onReady?.();
+      this.settle();
     }
   }
 
   private forget(): void {
-    const { onReady } = this;
     [this.pieces, this.segment, this.trouble, this.logId] = [[], undefined, undefined, undefined];
     rmSync(join(this.around.folder, this.copyName), { force: true });
-    this.ready = new Promise((resolve) => (this.onReady = resolve));
-    void this.ready.then(onReady);
+    let end!: () => void;
+    this.pending ??= { done: new Promise((resolve) => (end = resolve)), end };
+  }
+
+  private settle(): void {
+    this.pending?.end();
+    this.pending = undefined;
   }
 
   private isUnpacked(): boolean {
@@ -201,8 +220,8 @@ export class FileLog implements InputReader {
     if (input.kind !== 'file') return false;
     const { size = 0, ino, ctimeMs } = statSync(input.path, { throwIfNoEntry: false }) ?? {};
     const version = `${ino} ${size} ${ctimeMs}`;
-    if (version === seen!.version) return false;
-    this.follows ||= size > seen!.size;
+    if (version === seen.version) return false;
+    this.follows ||= size > seen.size;
     this.seen = { size, version };
     return true;
   }

@@ -31,7 +31,9 @@ export class FileTopics implements InputTopics {
       else {
         const log = input.kind === 'topic' ? input.log : logOf(input.place);
         const { stream, topic } = log.source;
-        this.add([stream === log.store ? topic : `${stream}/${topic}`, input.name], log);
+        // Iggy's folders have only numbers for names.
+        const own = stream === log.store ? [topic] : /^\d+$/.test(topic) ? [] : [`${stream}/${topic}`];
+        this.add([...own, input.name], log);
       }
     }
   }
@@ -50,6 +52,7 @@ export class FileTopics implements InputTopics {
   ): Promise<ListedInput | ListedPartition> {
     const { topic, partition } = wanted.partition;
     const log = await this.updated(wanted.partition);
+    if (log instanceof FileLog && !log.isWhole) return this.list(wanted, inStore);
     if (!idsOf(log).includes(partition)) refuse('not_found', `${topic} has no partition ${partition}.`);
     if (!(log instanceof FileLog))
       return inStore({ ...wanted, store: log.store!, grants: undefined, partition: { ...log.source, partition } });

@@ -1,42 +1,37 @@
 /** Opens a URL that holds a secret. Every user can see command lines, so the browser gets a private file that leads there. */
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { privateFolder } from './private-folder.js';
 
 /** Long enough for a browser to start on a slow machine. */
 const FILE_KEPT_MS = 60_000;
 
 /** Does nothing if there is no browser. The URL's query must be percent-encoded. */
-export function openBrowser(url: string): void {
+export async function openBrowser(url: string): Promise<void> {
   const { BROWSER, DISPLAY, WAYLAND_DISPLAY } = process.env;
   const ofDesktop = (DISPLAY || WAYLAND_DISPLAY) && 'xdg-open';
   const opener = BROWSER || { darwin: 'open', win32: 'explorer' }[process.platform as string] || ofDesktop;
   if (!opener) return;
   // A browser from a snap sees neither the temporary folder nor hidden ones.
-  const folder = mkdtempSync(join(existsSync(join(homedir(), 'snap')) ? homedir() : tmpdir(), 'winnow-ui-'));
-  const remove = (): void => rmSync(folder, { recursive: true, force: true });
-  process.once('exit', remove);
-  setTimeout(remove, FILE_KEPT_MS).unref();
+  const folder = privateFolder(existsSync(join(homedir(), 'snap')) ? homedir() : tmpdir());
+  setTimeout(() => rmSync(folder, { recursive: true, force: true }), FILE_KEPT_MS).unref();
   const [file, link] = [join(folder, 'open.html'), url.replaceAll('&', '&amp;')];
   const page = `<!doctype html><meta http-equiv="refresh" content="0;url=${link}"><a href="${link}">Open Winnow</a>`;
-  writeFileSync(file, page, { mode: 0o600 });
-  launch(
-    existsSync(opener) ? [[opener]] : opener.split(':').map((one) => one.trim().split(/\s+/)),
-    pathToFileURL(file).href,
-  );
+  await writeFile(file, page, { mode: 0o600 });
+  const commands = existsSync(opener) ? [[opener]] : opener.split(':').map((one) => one.trim().split(/\s+/));
+  launch(commands, pathToFileURL(file).href);
 }
 
 /** `$BROWSER` may list several commands, to be tried in turn. In each, `%s` stands for the address. */
 function launch([words, ...others]: readonly string[][], address: string): void {
   if (words === undefined) return;
   const [command, ...rest] = words.some((word) => word.includes('%s')) ? words : [...words, '%s'];
-  spawn(
-    command || 'xdg-open',
-    rest.map((word) => word.replaceAll('%s', () => address)),
-    { stdio: 'ignore', detached: true },
-  )
+  const given = rest.map((word) => word.replaceAll('%s', () => address));
+  spawn(command || 'xdg-open', given, { stdio: 'ignore', detached: true })
     .on('error', () => launch(others, address))
     .unref();
 }

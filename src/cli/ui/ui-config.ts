@@ -6,6 +6,7 @@ import { type Config, configFrom } from '../../config/load.js';
 import { ACTIONS } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
+import { checkSegmentFormat } from '../../segment/formats.js';
 import { type ConfigArguments, configFileOf, LISTEN, readGiven } from '../admin/config-options.js';
 import { countOf } from '../command-output.js';
 import { type BrokerArgument, brokerOf } from '../input/broker-argument.js';
@@ -36,8 +37,12 @@ export interface UiConfig {
 
 /** `secret` becomes the only API key. It may do everything, but only with the named inputs. */
 export async function uiConfigOf(names: readonly string[], options: UiArguments, secret: string): Promise<UiConfig> {
-  const port = countOf(options.port ?? '0', '--port');
-  if (port > PORT_MAX) refuse('invalid_request', `--port takes a number up to ${PORT_MAX}, not ${port}.`);
+  const { port = '0', format, baseOffset = '0' } = options;
+  if (!/^\d+$/.test(port) || Number(port) > PORT_MAX)
+    refuse('invalid_request', `--port takes a number up to ${PORT_MAX}, not ${JSON.stringify(port)}.`);
+  // Files are read much later.
+  if (format !== undefined) checkSegmentFormat(format, '--format');
+  countOf(baseOffset, '--base-offset');
   const given = await readGiven(options);
   const section = (name: string) => given.sections.get(name)!;
   const set = (name: string, key: string, value: unknown): void =>

@@ -4,7 +4,7 @@
  * Standard output has only the URL. Notes and warnings are plain lines on standard error.
  */
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { addressText, readAddress } from '../../config/broker-url.js';
@@ -20,6 +20,7 @@ import { troubleText } from '../input/trouble.js';
 import { FILES } from './file-log.js';
 import { FileTopics } from './file-topics.js';
 import { openBrowser } from './open-browser.js';
+import { privateFolder } from './private-folder.js';
 import { visitCluster, type VisitedCluster } from './ui-cluster.js';
 import { type UiArguments, type UiConfig, uiConfigOf } from './ui-config.js';
 
@@ -64,7 +65,8 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
       say(`To serve them for good: ${wanted.serve} --catalog ${shellWord(catalog)}`);
     }
     if (process.stderr.isTTY) say('Press Ctrl-C to stop.');
-    if (options.open) attempt("The browser can't be opened", () => openBrowser(url), say);
+    if (options.open)
+      await openBrowser(url).catch((thrown: unknown) => say(`No browser was opened. ${troubleText(thrown)}`));
     return 0;
   } catch (thrown) {
     stopping.abort();
@@ -87,8 +89,7 @@ function filesOf(
     say(`There is no file to show in ${files.join(', ')}. Name a file, a folder or kafka://HOST:PORT.`);
     return { stores: {} };
   }
-  const folder = attempt(`${tmpdir()} can't be written`, () => mkdtempSync(join(tmpdir(), 'winnow-')))!;
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  const folder = privateFolder(tmpdir());
   const inputs = new FileTopics(list.byTopic(), { folder, options, signal, warn: say }, config.continuation.keys);
   return { stores: { ...list.stores, [FILES]: { folder } }, inputs };
 }
@@ -109,30 +110,24 @@ function catalogOf({ catalog, kafka }: Config, cluster: VisitedCluster | undefin
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
   const name = kafka ? `kafka-${encodeURIComponent(cluster?.id || addressText(kafka.broker.addresses[0]!))}` : FILES;
   const file = join(XDG_STATE_HOME || LOCALAPPDATA || join(homedir(), '.local', 'state'), 'winnow', `${name}.db`);
-  const make = (): string => (mkdirSync(dirname(file), { recursive: true, mode: 0o700 }), file);
-  return {
-    ...catalog,
-    file:
-      attempt(
-        `Views and filters can't be saved without --catalog, because ${dirname(file)} can't be made`,
-        make,
-        say,
-      ) ?? '',
-  };
+  try {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    return { ...catalog, file };
+  } catch (thrown) {
+    say(`${dirname(file)}: ${troubleText(thrown)}. To save filters and views, give --catalog FILE.`);
+    return catalog;
+  }
 }
 
 /** The listener takes its usual ports if all of them are free, and otherwise any. */
 async function started(config: Config, cluster: VisitedCluster | undefined, options: ServiceOptions): Promise<Service> {
   const { kafka, ...browsing } = config;
   const start = (chosen: Config): Promise<Service> =>
-    startService(chosen, options).catch((thrown: NodeJS.ErrnoException) =>
-      thrown.syscall === 'listen'
-        ? refuse(
-            'unavailable',
-            `Port ${config.http.port} can't be used: ${troubleText(thrown)}. Give another --port, or none.`,
-          )
-        : Promise.reject(thrown),
-    );
+    startService(chosen, options).catch((thrown: NodeJS.ErrnoException) => {
+      if (thrown.syscall !== 'listen') throw thrown;
+      const why = troubleText(thrown);
+      return refuse('unavailable', `Port ${config.http.port} can't be used: ${why}. Give another --port, or none.`);
+    });
   if (cluster?.obstacle !== undefined) say(`There are no views, because ${cluster.obstacle}.`);
   if (kafka === undefined || cluster?.obstacle !== undefined || config.catalog.file + config.catalog.url === '')
     return start({ ...browsing, brokers: readableBrokers(config) });
@@ -153,17 +148,4 @@ function pageOf({ brokers }: UiConfig, inputs: FileTopics | undefined): string {
   const ids = brokers.map(({ partition }) => partition);
   const partitions = ids.length === 0 || ids.includes(undefined) ? '' : `partitions=${ids.join()}&`;
   return topics.size === 1 && only !== undefined ? `search?${only}&${partitions}` : 'topics?';
-}
-
-/** Runs a step that the operating system may refuse. By default that ends the command. */
-function attempt<T>(
-  failure: string,
-  step: () => T,
-  tell = (text: string): void => refuse('unavailable', text),
-): T | undefined {
-  try {
-    return step();
-  } catch (thrown) {
-    return void tell(`${failure}: ${troubleText(thrown)}.`);
-  }
 }

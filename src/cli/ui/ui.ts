@@ -13,7 +13,7 @@ Examples:
   winnow ui kafka://localhost:9092 --schema-registry http://localhost:8081
 
 Without an input it shows a pipe on standard input, else the configured stores and brokers,
-else the current folder. The URL holds a secret, which lets anybody on this machine read the inputs.`;
+else the current folder. The URL holds a secret. Other users of this machine can't read without it.`;
 
 export function register(program: Command): void {
   const command = program

@@ -226,6 +226,17 @@ it('shows a pipe while it is open, and after its end', async () => {
   expect(await found(ui, '(standard input)', { order: 'newest', limit: 1 })).toEqual(['{"last":true}']);
 });
 
+it('shows a piped segment only once it is whole', async () => {
+  const ui = new UiProcess(['-'], { isPiped: true });
+  onTestFinished(async () => void (await ui.stop()));
+  ui.child.stdin.write(batch(0, 200));
+  await ui.ready();
+  const payloads = found(ui, '(standard input)');
+  await ui.winnow.sources();
+  ui.child.stdin.end(batch(200, 209));
+  expect(await payloads).toEqual([...texts(0, 200), ...texts(200, 209)]);
+});
+
 it('shows the configured stores if there is no input', async () => {
   const ui = await started([], { env: { WINNOW_STORES_SHOP: join(folder, 'data'), WINNOW_HTTP_HOST: '0.0.0.0' } });
   expect(ui.address).toContain('//127.0.0.1:');

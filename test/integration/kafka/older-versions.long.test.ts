@@ -11,9 +11,11 @@ import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import { API_VERSIONS } from '../../../src/kafka/protocol/messages.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { winnow } from '../../support/command.js';
+import { UiProcess } from '../../support/console/ui-process.js';
 import { ask, serviceWith, stopServices } from '../../support/http-service.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { KafkaGroup } from '../../support/kafka/kafka-group.js';
+import { removeFolders } from '../../support/scan/column-store.js';
 
 type Newest = Partial<Record<ApiName, number>>;
 
@@ -121,4 +123,13 @@ describe.each([
     const view = new Winnow({ address: service.address }).view('large');
     await expect(view.create('orders', cel`n > 1`)).rejects.toThrow(/Metadata.*Kafka 3.0/);
   });
+});
+
+it('winnow ui shows the topics of a broker without topic ids, and says why it has no views', async () => {
+  newest = EVENT_HUBS;
+  const ui = new UiProcess([`kafka://${address}/orders`]);
+  onTestFinished(() => ui.stop().then(removeFolders));
+  const place = { broker: 'kafka', source: { stream: 'kafka', topic: 'orders' } };
+  expect(await (await ui.ready()).winnow.fields(place)).toMatchObject({ examined: 6 });
+  expect(ui.error).toMatch(/^winnow ui: There are no views, because the broker gives its topics no ids.*\n$/);
 });
