@@ -1,5 +1,5 @@
 /** Loads a value for a component. An answer to an older question never shows. */
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 
 /** While it loads for the first time, it has neither `value` nor `error`. It never has both. */
 export interface Load<T> {
@@ -27,6 +27,7 @@ export function useLoad<T>(
   const question = useMemo(() => ({}), inputs);
   const [round, setRound] = useState(0);
   const [answer, setAnswer] = useState<Answer<T>>();
+  const lastMs = useRef(0);
   const reload = (): void => setRound((last) => last + 1);
   useEffect(() => {
     const over = new AbortController();
@@ -34,13 +35,17 @@ export function useLoad<T>(
     // A hidden tab gets no frames, so it asks nothing until it is shown.
     const again = (): void => void requestAnimationFrame(() => over.signal.aborted || reload());
     const startMs = performance.now();
-    const settle = (outcome: Omit<Answer<T>, 'question'>, restMs = 0): void => {
+    const settle = (outcome: Omit<Answer<T>, 'question'>): void => {
       if (over.signal.aborted) return;
+      const tookMs = outcome.error ? 0 : performance.now() - startMs;
+      // One slow answer is a stall. Two in a row are a costly load.
+      const restMs = REST_FACTOR * Math.min(tookMs, lastMs.current);
+      lastMs.current = tookMs;
       setAnswer({ question, ...outcome });
       if (everyMs !== undefined) timer = setTimeout(again, Math.max(everyMs, restMs));
     };
     load(over.signal).then(
-      (value) => settle({ value }, REST_FACTOR * (performance.now() - startMs)),
+      (value) => settle({ value }),
       (thrown: unknown) => settle({ error: errorOf(thrown) }),
     );
     return () => {
