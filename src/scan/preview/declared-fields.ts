@@ -78,9 +78,8 @@ function merge(declared: Declarations, field: DeclaredField, shape: PathShape & 
   const ofProtobuf = meanings.flatMap((meaning) =>
     [...(meaning.symbols?.values() ?? [])].map(({ names }) => names[0]!),
   );
-  for (const value of [...(symbols ?? []), ...ofProtobuf]
-    .slice(0, ENUM_VALUES_MAX + 1)
-    .map((one) => literalText(one))) {
+  for (const name of [...(symbols ?? []), ...ofProtobuf]) {
+    const value = literalText(name);
     const values = (field.enum_values ??= []);
     if (values.includes(value)) continue;
     if (values.length === ENUM_VALUES_MAX || declared.textLength + value.length > TEXT_MAX) {

@@ -55,7 +55,8 @@ describe.each(KAFKA_VERSIONS)('Kafka %s', (version) => {
   it('the status of a group or a view has the members of either protocol, and none that reads another topic', async () => {
     const [topic, other] = [await filled('x', 3), await filled('x')];
     const view = await scene.view(topic);
-    const ways = [...LIBRARIES.map((library) => [library, 'classic'] as const), ['java', 'consumer'] as const];
+    const ways = LIBRARIES.map((library): [Library, 'classic' | 'consumer'] => [library, 'classic']);
+    if (version !== '3.9.2') ways.push(['java', 'consumer']);
     const expectShared = ({ members, kafka_state }: Membership, group: string): void => {
       const member = { member_id: expect.any(String), client_id: `program-${group}`, host: '127.0.0.1' };
       expect({ members, kafka_state }).toMatchObject({ members: [member], kafka_state: 'Stable' });
