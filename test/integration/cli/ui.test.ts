@@ -101,7 +101,7 @@ describe('the current folder', () => {
   let counts: string[];
   beforeAll(async () => {
     ui = await new UiProcess([], { cwd: folder }).ready();
-    matches = await grepped('id % 14 == 8', ...Object.keys(FILES));
+    matches = await grepped('-H', 'id % 14 == 8', ...Object.keys(FILES));
     counts = await grepped('-c', 'id >= 0', ...Object.keys(FILES));
   });
   afterAll(() => ui.stop());
