@@ -30,8 +30,10 @@ export interface RecordPanelProps extends Position {
   readonly onClose: () => void;
 }
 
-/** Twice what brokers are commonly raised to, and far less than a tab can hold. Longer values are marked as cut. */
+/** The service reads payloads of up to 32 MiB, and their base64 is longer. */
 const VALUE_BYTES_MAX = 64 * 1024 * 1024;
+const TOO_LARGE =
+  'The service doesn’t read a record this large. Its operator can raise limits.max_payload_bytes to 32 MiB.';
 const VERDICTS = {
   selected: 'The filter selects it',
   rejected: 'The filter rejects it',
@@ -110,8 +112,8 @@ export function RecordPanel(props: RecordPanelProps): VNode {
         <Loaded load={load}>
           {({ found, fault }) => {
             if (found !== undefined) return content(found);
-            if (fault !== undefined)
-              return <Problem error={new Error(`The record can’t be read (${fault}).`)} retry={load.reload} />;
+            if (fault === 'too_large') return <p class="note warn">{TOO_LARGE}</p>;
+            if (fault !== undefined) return <Problem error={new Error(fault)} retry={load.reload} />;
             return (
               <Empty title="There is no record at this offset">
                 <p>It may be deleted, compacted or not committed. Try the previous or the next record.</p>
@@ -142,7 +144,7 @@ function Facts({ record, place }: { record: SearchRecord; place: Place }): VNode
         {record.schema !== undefined && [' · ', <Visible text={record.schema} />]}
         {id !== undefined && ` · schema ${id}`}
       </p>
-      {cut && <p class="note warn">This record is too large to be shown whole. Read it with winnow grep.</p>}
+      {cut && <p class="note warn">Only the start of this record is shown.</p>}
       <div class="record-actions">
         <CopyButton
           label="Copy link"

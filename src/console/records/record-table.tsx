@@ -13,9 +13,9 @@ import { ValueText, Visible } from './value-text.js';
 import { keyPath, type Path, pathOf, valueAt } from './values.js';
 
 export interface RecordTableProps {
-  readonly place?: Place;
+  readonly place: Place;
   /** The filter that found the records. Conditions are tried with its codec and schemas. */
-  readonly filter?: FilterDefinition | undefined;
+  readonly filter: FilterDefinition | undefined;
   /** Another array for each change. A record stays the same object, so what is derived from it can be kept. */
   readonly records: readonly SearchRecord[];
   /** Paths in CEL. Without any, the table shows the key and the payload. */
@@ -140,7 +140,7 @@ export function RecordTable(props: RecordTableProps): VNode {
           ))}
         </div>
       </div>
-      {picked && place && (
+      {picked && (
         <ValueMenu
           picked={picked}
           reader={new TopicReader(winnow, place, filter)}

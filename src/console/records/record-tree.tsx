@@ -65,7 +65,7 @@ function Node({ name, path, value, shared }: { name: Step; path: Path; value: Va
   };
   return (
     <li>
-      <div class={isBranch ? 'branch' : 'leaf'}>
+      <div>
         {isBranch ? (
           <button class="name" aria-expanded={count > 0} onClick={() => setCount(count > 0 ? 0 : CHILDREN_PER_PART)}>
             {label}

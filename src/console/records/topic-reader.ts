@@ -1,17 +1,20 @@
 /** Asks the service about single records of a topic. */
 import type { FilterDefinition, SearchOptions, SearchProblem, SearchRecord, Winnow } from '../../client/client.js';
 import { membersOf, type Place } from '../parts/place.js';
+import { listOf } from '../parts/use-load.js';
 
 export interface Position {
   readonly partition: number;
   readonly offset: number;
 }
 
-/** With neither member, there is no such record, or the condition rejects it. */
+/** Without `found` and `fault`, there is no such record, or the condition rejects it. */
 export interface Reading {
   readonly found: SearchRecord | undefined;
   /** Why the condition can't judge the record. */
   readonly fault: string | undefined;
+  /** Of the records that were found or couldn't be judged. */
+  readonly offsets: readonly number[];
 }
 
 export class TopicReader {
@@ -36,24 +39,24 @@ export class TopicReader {
   async neighbour({ partition, offset }: Position, side: 'previous' | 'next'): Promise<number | undefined> {
     const range: Partial<SearchOptions> =
       side === 'next' ? { offsets: { start: offset + 1 } } : { offsets: { end: offset }, order: 'newest' };
-    const { found, fault } = await this.first(partition, 'true', range);
-    if (fault !== undefined) throw new Error(`The ${side} record can’t be read (${fault}).`);
-    return found?.offset;
+    const { offsets } = await this.first(partition, 'true', range);
+    return offsets.toSorted((a, b) => a - b).at(side === 'next' ? 0 : -1);
   }
 
   private async first(partition: number, condition: string, options: Partial<SearchOptions>): Promise<Reading> {
-    let fault: string | undefined;
+    const problems: SearchProblem[] = [];
     const search = this.winnow.search({
       ...membersOf(this.place),
       filter: { ...this.decoding, dialect: 'cel', filter: condition, validate: 'all' },
       partitions: [partition],
       limit: 1,
       max_value_bytes: 0,
-      onProblem: ({ detail, reason, problem }: SearchProblem) => (fault ??= detail ?? reason ?? problem?.detail),
+      onProblem: (problem) => void (problem.deleted === undefined && problems.push(problem)),
       ...options,
     });
-    let found: SearchRecord | undefined;
-    for await (const record of search) found = record;
-    return { found, fault: found ? undefined : (fault ?? Object.keys(search.summary!.totals.left_out)[0]) };
+    const [found] = await listOf(search);
+    const { detail, reason = Object.keys(search.summary!.totals.left_out)[0], problem } = problems[0] ?? {};
+    const offsets = [found, ...problems].flatMap((one) => one?.offset ?? []);
+    return { found, fault: found ? undefined : (detail ?? problem?.detail ?? reason), offsets };
   }
 }

@@ -25,7 +25,8 @@ export function Coloured({ text }: { text: string }): VNode {
 
 /** Shows at most `length` characters of a value. */
 export function ValueText({ value, length }: { value: Value; length: number }): VNode {
-  if (value.kind !== 'json' && value.kind !== 'bytes') return <i class={`no-value ${value.kind}`}>{value.kind}</i>;
+  if (value.kind !== 'json' && value.kind !== 'bytes')
+    return <i class={value.kind === 'tombstone' ? 'no-value tag' : 'no-value'}>{value.kind}</i>;
   const whole = value.text ?? hexOf((value as Extract<Value, { kind: 'bytes' }>).bytes.subarray(0, length));
   const text = whole.length > length ? whole.slice(0, length).replace(/\p{Cs}$/u, '') : whole;
   return (

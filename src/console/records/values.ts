@@ -2,7 +2,7 @@
 import type { SearchRecord } from '../../client/client.js';
 import { childOf, type Json, jsonOf, type Step, typeOf } from './json.js';
 
-/** Stored bytes that have no other reading. `text` is there if they are UTF-8. */
+/** Stored bytes that have no other reading. `text` is there if they are UTF-8 without a zero byte. */
 export interface Bytes {
   readonly kind: 'bytes';
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -102,7 +102,7 @@ function bytesOf(base64: string, isCut: boolean): Bytes {
   for (let at = 0; at < chars.length; at += 1) bytes[at] = chars.charCodeAt(at);
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: isCut });
-    return { kind: 'bytes', bytes, text, isCut };
+    return { kind: 'bytes', bytes, text: text.includes('\0') ? undefined : text, isCut };
   } catch {
     return { kind: 'bytes', bytes, text: undefined, isCut };
   }
