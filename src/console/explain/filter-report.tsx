@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';
 import { TEXT } from '../conditions/values.js';
-import { textOf } from '../deliver/definition.js';
+import { searchParamsOf, textOf } from '../deliver/definition.js';
 import { FilterDiff, readDiff } from '../deliver/filter-diff.js';
 import { gapsOf, Notes, type Preview, readPreview, sampleText } from '../deliver/sample.js';
 import { FilterEditor } from '../editor/filter-editor.js';
@@ -111,7 +111,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
 /** Ends a sentence with links to records. */
 function Examples({ place, filter, of }: FilterReportProps & { of: Pick<FunnelNode, 'example_places'> }): VNode {
   const { screen, params } = currentAddress();
-  const own = { ...paramsOf(place), q: filter.dialect === 'cel' ? textOf(filter) : undefined, as: 'filter' };
+  const own = { ...paramsOf(place), ...searchParamsOf(filter) };
   const links = (of.example_places ?? []).slice(0, 3).map(({ partition = 0, offset }, at) => {
     const record = `${partition}:${offset}`;
     const href = hrefOf('search', { ...(screen === 'search' ? params : own), record });
