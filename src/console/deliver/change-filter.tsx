@@ -111,9 +111,9 @@ export function ReviewDialog({ place, before, start, isFixed, label, apply, chil
   const isDisabled = !(diff.value ?? diff.error) || !(preview.value ?? preview.error);
   const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run: () => apply(after) };
   const editor = { text, place, fields: sample.value?.fields, ...(after.dialect !== 'cel' && { isPlainText: true }) };
-  // The editor shows an error that has a place in a CEL expression.
-  const isInEditor =
-    !isFixed && after.dialect === 'cel' && check.error instanceof ServiceError && 'position' in check.error.problem;
+  // The editor checks a CEL expression without its options, and shows the errors in place.
+  const isInText = check.error instanceof ServiceError && 'position' in check.error.problem;
+  const isInEditor = isInText && !isFixed && optionsText(after) === '';
   return (
     <Dialog {...frame} isWide action={action}>
       {!isFixed && (

@@ -42,18 +42,23 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
       group: own.group,
       generation: load.value,
     };
-    choices.push(['TypeScript', clientLines(reading), "This client keeps the group's offsets in Winnow's catalog."]);
+    choices.push([
+      'TypeScript',
+      clientLines(reading),
+      "The TypeScript client keeps the group's offsets in Winnow's catalog.",
+    ]);
   }
   const shown = choices.find(([name]) => name === chosen) ?? choices[0];
   if (!shown) return <p class="muted">The lines for a consumer are unavailable, because its source isn't known.</p>;
   return (
-    <section class="stack consumer-lines" aria-label="Lines for a consumer">
+    <section class="stack" aria-label="Lines for a consumer">
       <div class="row">
-        {choices.map(([name]) => (
-          <button type="button" class="quiet" aria-pressed={name === shown[0]} onClick={() => setChosen(name)}>
-            {name}
-          </button>
-        ))}
+        {choices.length > 1 &&
+          choices.map(([name]) => (
+            <button type="button" class="quiet" aria-pressed={name === shown[0]} onClick={() => setChosen(name)}>
+              {name}
+            </button>
+          ))}
       </div>
       <Snippet text={shown[1]} />
       <p class="muted">{shown[2]}</p>

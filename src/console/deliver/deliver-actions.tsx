@@ -33,6 +33,7 @@ interface Props {
 export function DeliverActions({ place, filter }: Props): VNode {
   const session = useSession();
   const [open, setOpen] = useState<Props & { kind: Kind }>();
+  const isEmpty = filter.filter === EVERY_RECORD.filter;
   const kinds = (['saved', 'group', 'view'] as const).filter((kind) => isOffered(session, kind, place));
   return (
     <>
@@ -40,7 +41,8 @@ export function DeliverActions({ place, filter }: Props): VNode {
         <button
           type="button"
           class={kind === 'view' && !whyNoView(session, place) ? 'primary' : undefined}
-          disabled={filter.filter === EVERY_RECORD.filter}
+          disabled={isEmpty}
+          title={isEmpty ? 'Search with a filter first.' : undefined}
           onClick={() => setOpen({ kind, place, filter })}
         >
           {KINDS[kind].title}
@@ -98,11 +100,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   const target: Target = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>, note?: string): void =>
     setNext(
-      <Dialog
-        title={kind === 'saved' ? 'The filter is saved' : `The ${what} has the filter`}
-        isWide={kind !== 'saved'}
-        onClose={onClose}
-      >
+      <Dialog title={`The ${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
         <Notes texts={[note, ...warnings.map(({ hint }) => hint)]} />
         {kind !== 'saved' && <ConsumerLines target={target} place={place} />}
         <a href={href}>Open the {what}</a>
@@ -152,7 +150,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
         preview={preview}
         onPolicy={(fault_policy) => setFilterOptions({ ...filter, fault_policy })}
       />
-      <p class="muted">The search's time range is not part of the filter.</p>
+      <p class="muted">A search's time range is not part of the filter.</p>
     </Dialog>
   );
 }

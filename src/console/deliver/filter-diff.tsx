@@ -67,16 +67,16 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
     const all: string[] = [];
     for (const { partition = 0, offset } of examples) {
       const { found } = await reader.read({ partition, offset }, 'true', { max_value_bytes: EXAMPLE_BYTES });
-      all.push(found?.payload_json ?? found?.cut?.['payload_json'] ?? 'Open the record to see it.');
+      all.push(found?.payload_json ?? found?.cut?.['payload'] ?? 'Open the record to see it.');
     }
     return all;
   }, [part]);
+  const about = bytesText(part.bytes) + (part.count > examples.length ? ', for example:' : '');
   const search = { ...paramsOf(place), ...searchParamsOf(filter) };
   return (
     <div class={`diff-side ${part.count > 0 ? verb : ''}`}>
       <h3>
-        {counted(part.count, 'record')} would {verb}{' '}
-        {part.count > 0 && <span class="muted">{bytesText(part.bytes)}</span>}
+        {counted(part.count, 'record')} would {verb} {part.count > 0 && <span class="muted">{about}</span>}
       </h3>
       {examples.map(({ partition = 0, offset }, index) => (
         <p class="mono">

@@ -12,8 +12,8 @@ export interface KafkaReading {
 
 export function propertyLines({ address, tls, topic, group }: KafkaReading): string {
   // The listener tells the group of a fetch by its client id, and most libraries have the same one in every program.
-  const ids = group === undefined ? ['group.id=my-app'] : ['group.id', 'client.id'].map((key) => property(key, group));
-  const first = [`# Subscribe to the topic ${topic}`, `bootstrap.servers=${address}`];
+  const ids = group === undefined ? ['group.id=my-app'] : [`group.id=${escaped(group)}`, `client.id=${escaped(group)}`];
+  const first = [`# Subscribe to the topic ${escaped(topic)}`, `bootstrap.servers=${address}`];
   return [...first, ...(tls ? ['security.protocol=SSL'] : []), ...ids, 'auto.offset.reset=earliest'].join('\n');
 }
 
@@ -46,7 +46,7 @@ for await (const record of topic.consumerGroup(${quoted(group)}).consumer()) {
 }
 
 /** Java reads such a file as Latin-1, takes a backslash as an escape, and drops the spaces in front of a value. */
-function property(key: string, value: string): string {
+function escaped(value: string): string {
   const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return `${key}=${value.replace(/^ |[^ -~]|\\/g, escape)}`;
+  return value.replace(/^ |[^ -~]|\\/g, escape);
 }

@@ -28,7 +28,8 @@ export async function readPreview(session: Session, place: Place | undefined, of
 }
 
 export function sampleText({ examined, sample }: Read): string {
-  return sample?.is_whole ? `all ${counted(examined, 'record')}` : `${counted(examined, 'recent record')}`;
+  if (!sample?.is_whole) return counted(examined, 'recent record');
+  return examined === 1 ? 'the only record' : `all ${counted(examined, 'record')}`;
 }
 
 export function Notes({ texts }: { texts: readonly (string | false | undefined)[] }): VNode {
@@ -94,8 +95,8 @@ function Delivered({ preview, policy }: { preview: Preview; policy: string }): V
         <p>The sample has no record to try the filter on.</p>
       ) : (
         <p>
-          It delivers <b>{shareText(matched, examined)}</b> of the sample: {countText(matched)} of {sampleText(preview)}
-          .{!unjudged && !preview.fault && ' It can judge them all.'}
+          It delivers <b>{shareText(matched + passed, examined)}</b> of the sample: {countText(matched + passed)} of{' '}
+          {sampleText(preview)}.{!unjudged && !preview.fault && ' It can judge them all.'}
         </p>
       )}
       <Notes texts={[unjudged, ...gapsOf(preview), ...warnings.map(({ hint }) => hint), ...hints]} />

@@ -6,10 +6,11 @@ import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { definitionOf, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
 import { findPlace, readPresent, type Target, targetHref, targetText } from '../deliver/target.js';
+import { FilterReport } from '../explain/filter-report.js';
 import { go, hrefOf, type Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
-import { paramsOf, type Place, placeOf } from '../parts/place.js';
+import { membersOf, paramsOf, type Place, placeOf } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -143,6 +144,12 @@ function SavedFilter({
       )}
       {unlisted > 0 && <p class="muted">The list lacks {unlisted} more.</p>}
       {groupCount + viewCount === 0 && <p class="muted">No group or view runs it.</p>}
+      {place && me.maySearch(membersOf(place)) && (
+        <>
+          <h2>What the latest revision does</h2>
+          <FilterReport place={place} filter={definitionOf(latest)} />
+        </>
+      )}
       <h2>Revisions</h2>
       <Revisions filterId={id} place={place} actions={actions} />
       {dialog}

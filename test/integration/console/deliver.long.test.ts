@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Scene, type Topic } from '../listener/scene.js';
 import { shoot, Tabs } from './stage.js';
 
+const run = promisify(execFile);
 const tabs = new Tabs();
 let scene: Scene;
 let topic: Topic;
@@ -21,13 +22,13 @@ afterAll(() => scene.stop());
 
 /** Returns the offsets that kcat prints before the end of the topic. */
 async function offsetsOf(line: string): Promise<string> {
-  return (await promisify(execFile)('bash', ['-c', line.replace('kcat ', "kcat -e -q -f '%o ' ")])).stdout;
+  return (await run('bash', ['-c', line.replace('kcat ', "kcat -e -q -f '%o ' ")])).stdout;
 }
 
 it.each([
   { button: 'Make a view', name: undefined },
   { button: 'Give to a group', name: "night's $watch" },
-])('gives lines that kcat reads the matches with: $button', async ({ button, name }) => {
+])('gives lines that read the matches: $button', async ({ button, name }) => {
   const params = new URLSearchParams({ broker: 'kafka', stream: 'kafka', topic: topic.name, q: 'level == "alarm"' });
   const page = await tabs.open(`${scene.httpAddress}/console/#/search?${params}`);
   await page.getByRole('button', { name: button }).click();
@@ -40,8 +41,17 @@ it.each([
   await shoot(page, `deliver-kafka-${name === undefined ? 'view' : 'group'}`);
   await lines.getByRole('button', { name: 'kcat' }).click();
   expect(await offsetsOf(await lines.getByText(/^kcat -b/).innerText())).toBe('1 4 ');
-  if (name !== undefined) return;
-
+  if (name !== undefined) {
+    await lines.getByRole('button', { name: 'TypeScript' }).click();
+    const program = await lines.getByText('import { Winnow }').innerText();
+    const { stdout } = await run(process.execPath, [
+      '--input-type=module',
+      '--eval',
+      program.replace(/}$/, 'break; }'),
+    ]);
+    expect(stdout).toMatch(/^1 .*"alarm"/);
+    return;
+  }
   const file = join(scene.folder, 'consumer.properties');
   writeFileSync(file, `${properties}\n`);
   expect(await offsetsOf(`kcat -F ${file} -G my-app alarm-${topic.name}`)).toBe('1 4 ');

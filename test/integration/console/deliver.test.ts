@@ -80,13 +80,14 @@ it('shows what would come and go before it replaces a filter, and keeps its opti
   await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
   await dialog.getByRole('heading', { name: '2 records would go' }).waitFor();
   await dialog.getByText('"note":"<b>gift</b>"').waitFor();
-  await dialog.getByText('2252587866922698251').waitFor();
+  await dialog.getByText('{"id":2252587866922698251').waitFor();
   expect(await dialog.getByRole('link', { name: '0:2' }).getAttribute('href')).toContain('record=0%3A2');
   await expectAccessible(dialog.page());
   await shoot(dialog.page(), 'deliver-change');
   expect(await filterOf('billing')).toMatchObject({ filter_text: EU, ...options });
 
   await dialog.getByRole('textbox', { name: 'New filter' }).fill('region ==');
+  await dialog.getByRole('alert').waitFor();
   expect(await dialog.getByRole('button', { name: 'Change the filter' }).isDisabled()).toBe(true);
   await dialog.getByRole('textbox', { name: 'New filter' }).fill('id > 2');
   await press(dialog, 'Change the filter');
@@ -170,6 +171,10 @@ it('lists saved filters in pages, finds them by name, and searches with one', as
   await page.getByRole('link', { name: 'over-1' }).click();
   await page.getByLabel('Search and compare on').selectOption({ label: 'shop / orders' });
   await page.getByRole('link', { name: 'Search with it' }).click();
-  await page.getByRole('button', { name: 'Save filter' }).waitFor();
+  await page.getByRole('button', { name: 'Save filter', exact: true }).waitFor();
   expect(new URLSearchParams(new URL(page.url()).hash).get('q')).toBe('id > 1');
+
+  await press(page, 'Saved filters');
+  await press(page.getByRole('dialog'), 'over-20');
+  await expectSoon(() => new URLSearchParams(new URL(page.url()).hash).get('q')).toBe('id > 20');
 });
