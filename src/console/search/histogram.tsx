@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Params } from '../parts/address.js';
-import { counted, timeText } from '../parts/format.js';
+import { counted, countText, timeText } from '../parts/format.js';
 import type { Run } from './run.js';
 import { type Chart, chartOf, sumOfTimes } from './times.js';
 
@@ -15,7 +15,8 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
   const chart = drag?.chart ?? chartOfRun(run);
   if (chart === undefined) return run.past.phase === 'reading' ? <div class="histogram" /> : null;
   const { from, to, unread, buckets, width_us } = chart;
-  const most = Math.max(1, ...buckets.map(({ matched }) => matched));
+  const most = Math.max(...buckets.map(({ matched }) => matched));
+  const scale = `Up to ${countText(most)} in a bar`;
   const percent = (us: number): string => `${(100 * us) / (to - from)}%`;
   const span = (a: number, b: number): Record<string, string> => ({
     left: percent(Math.min(a, b) - from),
@@ -46,13 +47,12 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
       <div
         class="histogram-plot"
         role="img"
-        aria-label={`Matches by time, at most ${counted(most, 'match', 'matches')} in a bar`}
+        aria-label={`Matches by time. ${scale}.`}
         onPointerDown={press}
         onPointerMove={(event) => drag && setDrag({ ...drag, end: timeAt(event) })}
         onPointerUp={release}
         onPointerCancel={() => setDrag(undefined)}
       >
-        {unread && <div class="histogram-unread" style={span(...unread)} title="Not read" />}
         {buckets.map(({ timestamp, matched, examined }) => (
           <div
             class="histogram-bar"
@@ -62,11 +62,15 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
             {matched > 0 && <div style={{ height: `${(100 * matched) / most}%` }} />}
           </div>
         ))}
+        {unread && <div class="histogram-unread" style={span(...unread)} title="Not read" />}
         {drag && <div class="histogram-drag" style={span(drag.start, drag.end)} />}
       </div>
       <div class="histogram-axis muted">
         <span>{label(drag ? Math.min(drag.start, drag.end) : from)}</span>
-        <span class="cut">{unread ? 'Hatched time is not read' : 'Drag to choose a time range'}</span>
+        <span class="cut">
+          {most > 0 && `${scale}. `}
+          {unread ? 'Hatched time is not read.' : 'Drag to zoom in.'}
+        </span>
         <span>{label(drag ? Math.max(drag.start, drag.end) : to)}</span>
       </div>
     </div>

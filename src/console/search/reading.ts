@@ -5,6 +5,8 @@
  * - Only a reply's last frame leads to the phase `ended`.
  * - Every match is given once. A continuation repeats what came after the last progress, but each partition's offsets
  *   come in order, so the last one tells which are repeats.
+ * - Nothing is given before the first continuation, which comes within a moment. Without one, a search can only start
+ *   again, and the topic may have grown by then.
  */
 import type {
   Search,
@@ -94,6 +96,15 @@ export class Reading {
   async #reply(limit: number | undefined, signal: AbortSignal): Promise<Phase> {
     const { examined, unvalidated, leftOut, times, progress: last } = this;
     let search: Search | undefined;
+    const early: (SearchRecord | SearchProblem)[] = [];
+    const take = (found: SearchRecord | SearchProblem): void => {
+      if (this.progress === undefined) early.push(found);
+      else if (!('timestamp' in found)) this.#note(found);
+      else if (this.#isNew(found.partition, found.offset)) {
+        this.matches += 1;
+        this.#listener.onRecord(found);
+      }
+    };
     const onProgress = (progress: SearchProgress): void => {
       if (signal.aborted) return;
       const { totals } = progress;
@@ -104,6 +115,7 @@ export class Reading {
       this.leftOut = { ...leftOut, ...Object.fromEntries(sums) };
       this.times = sumOfTimes([times, progress.histogram]);
       this.progress = progress;
+      for (const found of early.splice(0)) take(found);
       this.#listener.onProgress?.(progress);
       this.#listener.onChange();
     };
@@ -114,15 +126,12 @@ export class Reading {
         ...(last && { continuation: last.continuation }),
         deadline_ms: DEADLINE_MS,
         signal,
-        onProblem: (problem) => void (signal.aborted || this.#note(problem)),
+        onProblem: (problem) => void (signal.aborted || take(problem)),
         onProgress,
       });
       for await (const record of search) {
         if (signal.aborted) break;
-        if (!this.#isNew(record.partition, record.offset)) continue;
-        this.partitions = search.partitions;
-        this.matches += 1;
-        this.#listener.onRecord(record);
+        take(record);
       }
     } catch (thrown) {
       // After a last frame the client throws for any early stop. Only the frame `error` makes that a failure.

@@ -49,6 +49,8 @@ export class Run {
   readonly #fresh = new Rows();
   #shownFresh: readonly SearchRecord[] = [];
   #shownMatches = 0;
+  /** True if the user has come to the last row. Its page may not have ended yet. */
+  #wantsMore = false;
   #isHeld = false;
   #busyReports = 0;
   #examinedBefore = 0;
@@ -93,12 +95,14 @@ export class Run {
     if (this.live === undefined || this.live.progress !== undefined) this.#readPast();
   }
 
-  /** Loads the next page. Scrolling doesn't overrule a stop or hide a failure. */
+  /** Asks for the page after the present rows. Scrolling doesn't overrule a stop or hide a failure. */
   more(): void {
-    if (this.past.phase === 'paused') this.#readPast();
+    this.#wantsMore = true;
+    this.#redrawSoon();
   }
 
   stop(): void {
+    this.#wantsMore = false;
     this.past.stop();
     this.live?.stop();
   }
@@ -117,6 +121,7 @@ export class Run {
 
   #addPast(record: SearchRecord): void {
     this.#past.add(record);
+    this.#wantsMore = false;
     if (this.#past.bytes >= this.#limits.bytes) this.past.stop();
     this.#redrawSoon();
   }
@@ -157,6 +162,7 @@ export class Run {
     }
     if (hasNews || this.rows.length !== this.#shownFresh.length + this.#past.records.length)
       this.rows = this.#shownFresh.concat(this.#past.records);
+    if (this.past.phase === 'paused' && this.#wantsMore) this.#readPast();
     this.#onRedraw();
   }
 }

@@ -144,47 +144,49 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
           <span class="muted cut grow">
             {isText && 'Finds this text in payloads, keys and headers, in any letter case.'}
           </span>
-          {partitions && (
-            <button
-              aria-label={`Search all partitions, not only ${partitions}`}
-              onClick={() => submit(draft, { partitions: undefined })}
-            >
-              Partition {partitions} ×
-            </button>
-          )}
-          {(codec !== undefined || Boolean(sample.value?.undecoded.length)) && (
+          <div class="row">
+            {partitions && (
+              <button
+                aria-label={`Search all partitions, not only ${partitions}`}
+                onClick={() => submit(draft, { partitions: undefined })}
+              >
+                Partition {partitions} ×
+              </button>
+            )}
+            {(codec !== undefined || Boolean(sample.value?.undecoded.length)) && (
+              <select
+                aria-label="Codec"
+                value={codec ?? 'auto'}
+                onChange={({ currentTarget: { value } }) =>
+                  submit(draft, { codec: value === 'auto' ? undefined : value })
+                }
+              >
+                {capabilities.codecs
+                  .filter((name) => name !== 'headers_only')
+                  .map((name) => (
+                    <option value={name}>Read as {name}</option>
+                  ))}
+              </select>
+            )}
+            {!isTimeless.current && <TimeRange params={params} question={run?.question} onRange={onRange} />}
             <select
-              aria-label="Codec"
-              value={codec ?? 'auto'}
+              aria-label="Order"
+              value={run?.question.order}
+              disabled={isLive(params)}
               onChange={({ currentTarget: { value } }) =>
-                submit(draft, { codec: value === 'auto' ? undefined : value })
+                submit(draft, { order: value === 'oldest' ? value : undefined })
               }
             >
-              {capabilities.codecs
-                .filter((name) => name !== 'headers_only')
-                .map((name) => (
-                  <option value={name}>Read as {name}</option>
-                ))}
+              <option value="newest">Newest first</option>
+              <option value="oldest">Oldest first</option>
             </select>
-          )}
-          {!isTimeless.current && <TimeRange params={params} question={run?.question} onRange={onRange} />}
-          <select
-            aria-label="Order"
-            value={run?.question.order}
-            disabled={isLive(params)}
-            onChange={({ currentTarget: { value } }) =>
-              submit(draft, { order: value === 'oldest' ? value : undefined })
-            }
-          >
-            <option value="newest">Newest first</option>
-            <option value="oldest">Oldest first</option>
-          </select>
-          <button
-            aria-pressed={isLive(params)}
-            onClick={() => submit(draft, isLive(params) ? { live: undefined } : { live: '1', until: undefined })}
-          >
-            Live
-          </button>
+            <button
+              aria-pressed={isLive(params)}
+              onClick={() => submit(draft, isLive(params) ? { live: undefined } : { live: '1', until: undefined })}
+            >
+              Live
+            </button>
+          </div>
         </div>
       </div>
       {isOpen('conditions') && (

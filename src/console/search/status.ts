@@ -74,18 +74,14 @@ export function statusOfReading(reading: Reading, whyFull?: string): Status {
   // Records without a time have the time 0.
   const reached = phase === 'ended' ? undefined : progress?.reached_timestamp;
   const time = !reached ? '' : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)}`;
-  const parts = [
-    (progress ?? matches) !== 0 && `${found} so far in ${readText(reading)}${time}.`,
-    ending,
-    error?.message,
-  ];
+  const parts = [progress && `${found} so far in ${readText(reading)}${time}.`, ending, error?.message];
   return { text: parts.filter(Boolean).join(' '), tone };
 }
 
 /** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */
 function readText({ partitions, progress, examined, matches, broken }: Reading): string {
   const all = sumOf(partitions.map(({ range }) => (range?.end ?? Number.NaN) - (range?.start ?? 0)));
-  const share = progress === undefined ? 0 : progress.share_read;
+  const share = progress?.share_read;
   if (Number.isNaN(all) || share === undefined) return counted(Math.max(examined, matches + broken), 'record');
   return `${countText(Math.max(Math.round(share * all), matches + broken))} of ${counted(all, 'record')}`;
 }

@@ -42,7 +42,7 @@ it('keeps a 19-digit id exact in the table, a click, the URL and both exports, a
   });
   const cell = page.getByRole('gridcell').filter({ hasText: ID }).first();
   await cell.hover();
-  await cell.getByRole('button').first().click();
+  await cell.getByTitle('Filter by this value').click();
   await page.getByText('2 matches in all 3 records.').waitFor();
   expect(new URLSearchParams(page.url()).get('q')).toBe(`(has(sum) || has(note) // all\n) && id == ${ID}`);
 

@@ -1,0 +1,249 @@
+/** The console's search without a DOM: its rows, its status line and its export, over the real client. */
+import fc from 'fast-check';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Winnow } from '../../src/client/client.js';
+import { Export } from '../../src/console/search/export.js';
+import { questionOf } from '../../src/console/search/question.js';
+import { Reading } from '../../src/console/search/reading.js';
+import { LIMITS, Run } from '../../src/console/search/run.js';
+import { gapsOf, statusOf } from '../../src/console/search/status.js';
+
+const QUESTION = questionOf({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { q: 'n > 1' }, 0);
+const PROBLEM = { code: 'unavailable', detail: 'The broker is gone.', retryable: false };
+
+/** The requests so far. A test writes the frames of each reply. */
+class Service {
+  readonly requests: {
+    body: Record<string, unknown>;
+    send(...frames: object[]): Promise<void>;
+    cut(): Promise<void>;
+  }[] = [];
+  readonly winnow = new Winnow({
+    address: 'http://winnow.test',
+    fetch: async (_url, { body, signal } = {}) => {
+      let stream!: ReadableStreamDefaultController<Uint8Array>;
+      const response = new Response(new ReadableStream({ start: (controller) => void (stream = controller) }));
+      signal!.addEventListener('abort', () => stream.error(new Error('aborted')));
+      this.requests.push({
+        body: JSON.parse(body as string),
+        send: (...frames) =>
+          settled(stream.enqueue(Buffer.from(frames.map((frame) => `${JSON.stringify(frame)}\n`).join('')))),
+        cut: () => settled(stream.close()),
+      });
+      return response;
+    },
+  });
+
+  get last(): Service['requests'][number] {
+    return this.requests.at(-1)!;
+  }
+}
+
+const settled = async (_done?: unknown): Promise<void> => void (await vi.advanceTimersByTimeAsync(200));
+const begin = (start: number, end: number) => ({
+  frame: 'begin',
+  partitions: [{ partition: 0, range: { start, end } }],
+});
+const record = (offset: number, partition = 0, payload_json = '{}') => ({
+  frame: 'record',
+  partition,
+  offset,
+  timestamp: 1,
+  payload_bytes: 2,
+  payload_json,
+});
+const records = (...offsets: number[]) => offsets.map((offset) => record(offset));
+const progress = (totals: object = {}, members: object = {}) => ({
+  frame: 'progress',
+  totals: { examined: 0, matched: 0, left_out: {}, ...totals },
+  continuation: 'next',
+  share_read: 0.5,
+  ...members,
+});
+const end = (stop: string, totals: object, members: object = {}) =>
+  progress(totals, { frame: 'end', stop, is_complete: stop === 'end_of_range', partitions: [], ...members });
+const offsetsOf = (run: Run): number[] => run.rows.map(({ offset }) => offset);
+
+async function started(isLive = false, limits: Partial<typeof LIMITS> = {}): Promise<{ service: Service; run: Run }> {
+  const service = new Service();
+  const run = new Run(service.winnow, QUESTION, isLive, () => undefined, { ...LIMITS, ...limits });
+  await settled(run.resume());
+  return { service, run };
+}
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }));
+afterEach(() => void vi.useRealTimers());
+
+test.each([
+  [[end('end_of_range', { examined: 10 })], 'No match in 10 records. The whole topic was read.', 'no match'],
+  [
+    [end('end_of_range', { examined: 10, left_out: { type_mismatch: 2 } })],
+    'No match in 8 records that the filter could judge.',
+    'no match',
+  ],
+  [
+    [end('end_of_range', { examined: 10, left_out: { foreign_codec: 9 } })],
+    "The filter couldn't judge 9 of 10 records.",
+    'unjudged',
+  ],
+  [[end('end_of_range', { examined: 0 })], 'This topic is empty.', 'empty'],
+  [[end('end_of_range', { examined: 5 }, { is_complete: false })], 'Some records were deleted before they were read.'],
+  [[end('deadline', { examined: 7 })], '0 matches so far in 5 of 10 records. Stopped at the limit for one request.'],
+  [[end('budget', { examined: 7 })], 'The rest was not read.'],
+  [[end('cancelled', {})], 'The search was cut off. The service is shutting down.'],
+  [
+    [end('', {}, { frame: 'error', problem: PROBLEM })],
+    'The search failed. The search is incomplete. The broker is gone.',
+  ],
+  [[progress({ examined: 10 }, { share_read: 1 })], 'The search was cut off.'],
+  [[], 'The search was cut off.'],
+])('a reply without a match that ends with %j says: %s', async (frames, text, nothing = undefined) => {
+  const { service, run } = await started();
+  await service.last.send(begin(0, 10), ...frames);
+  if (run.past.phase === 'reading') await service.last.cut();
+  const status = statusOf(run, 0);
+  expect([status.text, status.nothing]).toEqual([expect.stringContaining(text), nothing]);
+  if (nothing === undefined) expect([/no match/i.test(status.text), status.tone === 'plain']).toEqual([false, false]);
+});
+
+test('a search that is cut off or stopped anywhere, and continued, gives and counts everything once', async () => {
+  const found = [
+    record(9),
+    record(4, 1),
+    { frame: 'problem', partition: 0, offset: 8, reason: 'malformed' },
+    record(7),
+    { frame: 'problem', partition: 1, offset: 1, deleted: 3 },
+    record(0, 1),
+    record(2),
+  ];
+  const breaks = fc.array(
+    fc.record({ after: fc.nat(9), every: fc.integer({ min: 1, max: 4 }), isStop: fc.boolean() }),
+    { maxLength: 4 },
+  );
+  await fc.assert(
+    fc.asyncProperty(breaks, async (plans) => {
+      const service = new Service();
+      const given: number[] = [];
+      const reading = new Reading(service.winnow, QUESTION, {
+        onChange() {},
+        onRecord: ({ offset }) => given.push(offset),
+      });
+      for (const { after, every, isStop } of [...plans, { after: Infinity, every: 3, isStop: false }]) {
+        await settled(reading.read());
+        const from = Number(service.last.body['continuation'] ?? 0);
+        const frames = found
+          .slice(from)
+          .flatMap((frame, at) =>
+            at % every === every - 1
+              ? [frame, progress({ examined: at + 1 }, { continuation: `${from + at + 1}` })]
+              : [frame],
+          );
+        await service.last.send(begin(0, 10), ...frames.slice(0, after));
+        if (after === Infinity) await service.last.send(end('end_of_range', { examined: found.length - from }));
+        else await (isStop ? settled(reading.stop()) : service.last.cut());
+        expect(reading.phase).toBe(after === Infinity ? 'ended' : isStop ? 'stopped' : 'cut off');
+      }
+      expect([given, reading.examined, gapsOf([reading])]).toEqual([
+        [9, 4, 7, 0, 2],
+        7,
+        ['1 broken record', '3 offsets deleted unread'],
+      ]);
+    }),
+    { numRuns: 25 },
+  );
+});
+
+test('a search that is cut off before its first continuation starts again, with what has arrived since', async () => {
+  const { service, run } = await started();
+  await service.last.send(begin(0, 2), record(1));
+  await service.last.cut();
+  await settled(run.resume());
+  await service.last.send(begin(0, 3), ...records(2, 1, 0), end('end_of_range', { examined: 3 }));
+  expect(offsetsOf(run)).toEqual([2, 1, 0]);
+});
+
+test('an unreadable partition is named until a continuation reads it', async () => {
+  const { service, run } = await started();
+  await service.last.send(
+    begin(0, 2),
+    end('', {}, { frame: 'error', problem: PROBLEM, partitions: [{ partition: 0, problem: PROBLEM }] }),
+  );
+  expect(gapsOf([run.past])).toEqual(['1 unreadable partition']);
+  await settled(run.resume());
+  await service.last.send(begin(0, 2), end('end_of_range', { examined: 2 }, { partitions: [{ partition: 0 }] }));
+  expect([gapsOf([run.past]), statusOf(run, 0).nothing]).toEqual([[], 'no match']);
+});
+
+test('scrolling loads pages up to the bound in rows, also if it comes before the last frame', async () => {
+  const { service, run } = await started(false, { pageRows: 2, rows: 3 });
+  await service.last.send(begin(0, 10), progress(), ...records(9, 8));
+  run.more();
+  await service.last.send(end('limit', { matched: 2 }));
+  await service.last.send(begin(0, 10), record(7), end('limit', { matched: 1 }));
+  await settled(run.more());
+  expect([service.requests.map(({ body }) => body['limit']), offsetsOf(run)]).toEqual([
+    [2, 1],
+    [9, 8, 7],
+  ]);
+  expect(statusOf(run, 0).text).toContain('No more fit here. Narrow the search, or export it.');
+});
+
+test('large records end the loading at the bound in bytes', async () => {
+  const { service, run } = await started(false, { bytes: 1500 });
+  await service.last.send(begin(0, 10), progress(), ...[9, 8, 7].map((offset) => record(offset, 0, '1'.repeat(1000))));
+  expect([offsetsOf(run), statusOf(run, 0).text]).toEqual([[9, 8], expect.stringContaining('No more fit here.')]);
+});
+
+test('a live search joins the past without a repeat, holds still, and says what it drops', async () => {
+  const { service, run } = await started(true, { liveRows: 4 });
+  const live = service.last;
+  await live.send(begin(2, 2), record(2), progress({ examined: 1 }));
+  await service.last.send(begin(0, 4), ...records(3, 2, 1, 0), end('end_of_range', { examined: 4 }));
+  await live.send(record(3));
+  expect(offsetsOf(run)).toEqual([3, 2, 1, 0]);
+  run.hold(true);
+  await live.send(...records(4, 5, 6, 7));
+  expect([offsetsOf(run), run.waiting]).toEqual([[3, 2, 1, 0], 4]);
+  await settled(run.hold(false));
+  expect(offsetsOf(run)).toEqual([7, 6, 5, 4]);
+  expect(statusOf(run, 0).text).toBe('Live: 6 new matches in 6 new records. Dropped 4 older matches from view.');
+  await live.cut();
+  expect(statusOf(run, 0)).toMatchObject({ text: expect.stringMatching(/^Live is off\..*cut off/), tone: 'bad' });
+});
+
+test('a live search says how far it is behind, until it has caught up', async () => {
+  const { service, run } = await started(true);
+  const live = service.last;
+  const reports = (...counts: number[]) =>
+    counts.map((examined) => progress({ examined }, { reached_timestamp: 60e6 }));
+  await live.send(begin(0, 0), ...reports(0, 0, 0, 0));
+  expect(statusOf(run, 100_000).text).not.toContain('behind');
+  await live.send(...reports(1, 2, 3));
+  expect(statusOf(run, 100_000).text).toContain('is 40 s behind');
+  await live.send(progress({ examined: 4 }, { share_read: 1 }));
+  expect(statusOf(run, 100_000).text).not.toContain('behind');
+  await settled(run.stop());
+});
+
+test('an export reads past deadlines, and is whole only after the last frame', async () => {
+  const service = new Service();
+  const job = new Export(service.winnow, QUESTION, 'csv', ['a'], () => undefined);
+  await settled(job.reading.read());
+  const texts = ['"@x"', '"a,\\"b"', '"1;=2"', 'null', '-1e400', '"-1"'].map((text, at) =>
+    record(9 - at, 0, `{"a":${text}}`),
+  );
+  await service.last.send(begin(0, 10), ...texts, end('deadline', {}));
+  expect(job.file().name).toBe('INCOMPLETE-orders.csv');
+  await service.last.send(begin(0, 10), end('end_of_range', {}));
+  expect(job.file().name).toBe('orders.csv');
+  const lines = (await job.file().text()).split('\r\n').slice(1, -1);
+  expect(lines).toEqual([",0,9,'@x", ',0,8,"a,""b"', ',0,7,"1;=2"', ',0,6,', ',0,5,-1e400', ",0,4,'-1"]);
+});
+
+test('an export stops at its bound, and is then incomplete', async () => {
+  const service = new Service();
+  const job = new Export(service.winnow, QUESTION, 'jsonl', [], () => undefined, 100);
+  await settled(job.reading.read());
+  await service.last.send(begin(0, 10), progress(), ...records(9, 8, 7, 6), end('end_of_range', {}));
+  expect([job.isFull, job.reading.matches, job.file().name]).toEqual([true, 2, 'INCOMPLETE-orders.jsonl']);
+});
