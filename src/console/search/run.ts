@@ -97,7 +97,7 @@ export class Run {
 
   /** Asks for the page after the present rows. Scrolling doesn't overrule a stop or hide a failure. */
   more(): void {
-    this.#wantsMore = true;
+    this.#wantsMore = this.rows.length === this.#shownFresh.length + this.#past.records.length;
     this.#redrawSoon();
   }
 

@@ -6,11 +6,12 @@
  */
 import './search.css';
 import type { VNode } from 'preact';
-import { useEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
 import { ConditionRows } from '../conditions/condition-rows.js';
 import { DeliverActions } from '../deliver/deliver-actions.js';
 import { FieldList } from '../editor/field-list.js';
 import { FilterEditor } from '../editor/filter-editor.js';
+import { rememberFilter } from '../editor/recent-filters.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { membersOf, type Place, placeOf } from '../parts/place.js';
@@ -62,13 +63,18 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
   const { winnow, capabilities } = useSession();
   const { q = '', as, codec, partitions } = params;
   const [draft, setDraft] = useState<Typed>({ q, as });
-  useEffect(() => setDraft({ q, as }), [q, as]);
   const { run, error, submit } = useRun(place, params);
+  useLayoutEffect(() => setDraft({ q, as }), [run, error]);
+  useEffect(() => rememberFilter(place, q), [q]);
   const filter = useMemo(() => filterOf({ q, as }, codec), [q, as, codec]);
   const hasFilter = q.trim() !== '';
   const sample = useLoad(
     () => winnow.fields({ ...membersOf(place), ...(filter.codec && { codec: filter.codec }) }),
     [codec],
+  );
+  const fields = useMemo(
+    () => sample.value && [...sample.value.fields, ...(sample.value.declared_fields ?? [])],
+    [sample.value],
   );
   const columns = useMemo(() => params['columns']?.split('\n').filter(Boolean) ?? [], [params['columns']]);
   const [, partition, offset] = /^(\d{1,10}):(\d{1,16})$/.exec(params['record'] ?? '') ?? [];
@@ -76,9 +82,8 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
     () => (offset === undefined ? undefined : { partition: Number(partition), offset: Number(offset) }),
     [partition, offset],
   );
-  const editor = useRef<HTMLDivElement>(null);
   const isNarrow = useIsNarrow();
-  useSlashKey(() => editor.current!);
+  useSlashKey();
   // Lines of a file all have the time 0. That is remembered, so that the controls don't flicker with each search.
   const isTimeless = useRef(false);
   const lastBucket = run?.past.times?.buckets.at(-1);
@@ -115,13 +120,13 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
           <DeliverActions place={place} filter={filter} />
         </div>
         <div class="search-box">
-          <div class="grow" ref={editor}>
+          <div class="grow">
             <FilterEditor
               text={draft.q}
               onChange={(text) => setDraft((last) => ({ q: text, as: text.trim() === '' ? undefined : last.as }))}
               onSubmit={(text) => submit({ ...draft, q: text })}
               place={place}
-              fields={sample.value?.fields}
+              fields={fields}
               isPlainText={isText}
             />
           </div>
@@ -297,8 +302,8 @@ function useIsNarrow(): boolean {
   return isNarrow;
 }
 
-/** `/` moves the focus to the text box in `box`, unless the user is typing. The editor lives in a shadow root. */
-function useSlashKey(box: () => Element): void {
+/** `/` moves the focus to the filter, unless the user is typing. The editor lives in a shadow root. */
+function useSlashKey(): void {
   useEffect(() => {
     const listen = (event: KeyboardEvent): void => {
       const target = event.composedPath()[0] as HTMLElement;
@@ -311,8 +316,8 @@ function useSlashKey(box: () => Element): void {
       )
         return;
       event.preventDefault();
-      const root = [...box().querySelectorAll('*')].find(({ shadowRoot }) => shadowRoot)?.shadowRoot ?? box();
-      root.querySelector<HTMLElement>('input, [role=textbox]')?.focus();
+      const root = document.querySelector('.search-box .filter-editor > div')?.shadowRoot;
+      root?.querySelector<HTMLElement>('[role=textbox]')?.focus();
     };
     addEventListener('keydown', listen);
     return () => removeEventListener('keydown', listen);

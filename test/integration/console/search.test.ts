@@ -26,7 +26,7 @@ const numbered = (from: number, count: number) =>
   }));
 
 async function searchFor(page: Page, text: string): Promise<void> {
-  await page.getByRole('textbox', { name: 'Filter' }).fill(text);
+  await page.getByRole('textbox', { name: 'Filter', exact: true }).fill(text);
   await page.keyboard.press('Enter');
 }
 
