@@ -71,7 +71,7 @@ async function started(isLive = false, limits: Partial<typeof LIMITS> = {}): Pro
   return { service, run };
 }
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }));
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'], now: 60_000 }));
 afterEach(() => void vi.useRealTimers());
 
 test.each([
@@ -214,14 +214,16 @@ test('a live search joins the past without a repeat, holds still, and says what 
 test('a live search says how far it is behind, until it has caught up', async () => {
   const { service, run } = await started(true);
   const live = service.last;
-  const reports = (...counts: number[]) =>
-    counts.map((examined) => progress({ examined }, { reached_timestamp: 60e6 }));
-  await live.send(begin(0, 0), ...reports(0, 0, 0, 0));
-  expect(statusOf(run, 100_000).text).not.toContain('behind');
-  await live.send(...reports(1, 2, 3));
-  expect(statusOf(run, 100_000).text).toContain('is 40 s behind');
-  await live.send(progress({ examined: 4 }, { share_read: 1 }));
-  expect(statusOf(run, 100_000).text).not.toContain('behind');
+  const textAfter = async (ms: number, examined: number, members: object): Promise<string> => {
+    vi.advanceTimersByTime(ms);
+    await live.send(progress({ examined }, members));
+    return statusOf(run, Date.now()).text;
+  };
+  await live.send(begin(0, 0), progress());
+  expect(await textAfter(9600, 5, { share_read: undefined })).not.toContain('behind');
+  expect(await textAfter(9600, 9000, { reached_timestamp: 0 })).toContain('It is 10 s behind.');
+  expect(await textAfter(0, 9900, { reached_timestamp: 75e6 })).toContain('It is 5 s behind.');
+  expect(await textAfter(0, 9999, { share_read: 1 })).not.toContain('behind');
   await settled(run.stop());
 });
 

@@ -85,12 +85,11 @@ export class Export {
   }
 }
 
-/** Has the members of `winnow grep --json`. In JSON text, a line end can only be white space. */
+/** Has the members of `winnow grep --json`. The service writes JSON text without line ends. */
 function jsonLine(record: SearchRecord): string {
   const { key_json, payload_json, ...members } = record;
   const head = JSON.stringify({ ...members, frame: undefined, payload_bytes: undefined }).slice(0, -1);
-  const member = (name: string, json: string | undefined): string =>
-    json === undefined ? '' : `,"${name}":${json.replaceAll(/[\r\n]/g, ' ')}`;
+  const member = (name: string, json: string | undefined): string => (json === undefined ? '' : `,"${name}":${json}`);
   return `${head}${member('key_value', key_json)}${member('payload', payload_json)}}\n`;
 }
 

@@ -29,8 +29,11 @@ const REDRAW_MS = 200;
 /** A search from this offset on starts at the present end of each partition. */
 const FROM_END = { start: Number.MAX_SAFE_INTEGER };
 
-/** A live search is behind if it hasn't come to the end for so many reports, which are a second apart. */
-const BEHIND_REPORTS = 3;
+/** A live search reports every second. It is behind if no report for so long has found it at the end. */
+const BEHIND_MS = 3000;
+
+/** A store has no share while its end is looked up. Fewer records than this since the last report are no backlog. */
+const BACKLOG_RECORDS = 1000;
 
 export class Run {
   /** Another array after each change. */
@@ -52,7 +55,7 @@ export class Run {
   /** True if the user has come to the last row. Its page may not have ended yet. */
   #wantsMore = false;
   #isHeld = false;
-  #busyReports = 0;
+  #caughtUpAtMs = Infinity;
   #examinedBefore = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -84,9 +87,14 @@ export class Run {
     return this.dropped > 0 || this.past.matches >= rows || this.#past.bytes >= bytes;
   }
 
-  /** The time that a live search has come to, if it doesn't keep up. */
-  get behindAtUs(): number | undefined {
-    return this.#busyReports >= BEHIND_REPORTS ? this.live?.progress?.reached_timestamp : undefined;
+  /** 0 while a live search keeps up. Records may have old times, or none, so they can only lower the figure. */
+  behindMs(nowMs: number): number {
+    const reachedUs = Math.max(
+      this.live?.progress?.reached_timestamp ?? 0,
+      Number(this.#fresh.records.at(-1)?.timestamp ?? 0),
+    );
+    const behindMs = nowMs - Math.max(this.#caughtUpAtMs, reachedUs / 1000);
+    return behindMs > BEHIND_MS ? behindMs : 0;
   }
 
   /** Starts the search, or goes on after whatever stopped it. */
@@ -137,7 +145,8 @@ export class Run {
 
   #followed({ share_read }: SearchProgress): void {
     const { partitions, examined } = this.live!;
-    this.#busyReports = share_read !== 1 && examined > this.#examinedBefore ? this.#busyReports + 1 : 0;
+    const isAtEnd = share_read === undefined ? examined - this.#examinedBefore < BACKLOG_RECORDS : share_read === 1;
+    if (isAtEnd || this.past.phase === 'new') this.#caughtUpAtMs = Date.now();
     this.#examinedBefore = examined;
     if (this.past.phase !== 'new') return;
     for (const { partition, range } of partitions) if (range) this.past.lastOffsets.set(partition, range.start);

@@ -3,6 +3,7 @@
  *
  * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
  */
+import { ServiceError } from '../../client/client.js';
 import { counted, countText, timeText } from '../parts/format.js';
 import type { Phase, Reading } from './reading.js';
 import type { Run } from './run.js';
@@ -29,19 +30,23 @@ const ENDINGS: Readonly<Record<Phase, readonly [string, Status['tone']]>> = {
   failed: ['The search failed.', 'bad'],
 };
 
-export function statusOf({ past, live, isFull, dropped, behindAtUs }: Run, nowMs: number): Status {
+export function statusOf(run: Run, nowMs: number): Status {
+  const { past, live, isFull, dropped } = run;
   if (live === undefined)
     return statusOfReading(past, isFull ? 'No more fit here. Narrow the search, or export it.' : undefined);
   const { phase, matches, examined, error } = live;
   const found = `${counted(matches, 'new match', 'new matches')} in ${counted(Math.max(examined, matches), 'new record')}.`;
   if (error !== undefined)
-    return { text: `Live is off. ${matches > 0 ? `${found} ` : ''}${ENDINGS[phase][0]} ${error.message}`, tone: 'bad' };
+    return {
+      text: `Live is off. ${matches > 0 ? `${found} ` : ''}${ENDINGS[phase][0]} ${reasonOf(error)}`,
+      tone: 'bad',
+    };
   const isOn = phase === 'new' || phase === 'reading';
-  const lag = isOn && behindAtUs !== undefined ? Math.max(1, Math.round(nowMs / 1000 - behindAtUs / 1e6)) : 0;
+  const lag = isOn ? Math.round(run.behindMs(nowMs) / 1000) : 0;
   const { text, tone } = statusOfReading(past, isFull ? 'No more fit here.' : undefined);
   const parts = [
     `${isOn ? 'Live' : 'Live is stopped'}: ${found}`,
-    lag > 0 && `The page can't keep up, and is ${countText(lag)} s behind. Narrow the filter.`,
+    lag > 0 && `It is ${countText(lag)} s behind. A narrower filter helps it to keep up.`,
     dropped > 0 && `Dropped ${counted(dropped, 'older match', 'older matches')} from view.`,
     dropped === 0 && past.phase !== 'new' && `Before that: ${text}`,
   ];
@@ -74,8 +79,14 @@ export function statusOfReading(reading: Reading, whyFull?: string): Status {
   // Records without a time have the time 0.
   const reached = phase === 'ended' ? undefined : progress?.reached_timestamp;
   const time = !reached ? '' : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)}`;
-  const parts = [progress && `${found} so far in ${readText(reading)}${time}.`, ending, error?.message];
+  const parts = [progress && `${found} so far in ${readText(reading)}${time}.`, ending, error && reasonOf(error)];
   return { text: parts.filter(Boolean).join(' '), tone };
+}
+
+/** The editor marks the place of a mistake in the filter, so the lines that point at it are left out. */
+function reasonOf(error: Error): string {
+  if (!(error instanceof ServiceError) || error.problem.position === undefined) return error.message;
+  return `${error.message.split('\n')[0]} To find this as text, choose "Plain text".`;
 }
 
 /** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */

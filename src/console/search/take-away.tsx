@@ -4,6 +4,7 @@ import { useEffect, useReducer, useState } from 'preact/hooks';
 import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
 import { bytesText, counted } from '../parts/format.js';
+import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
 import { curlOf, type Question } from './question.js';
@@ -14,9 +15,6 @@ interface TakeAwayProps {
   readonly question: Question;
   readonly columns: readonly string[];
 }
-
-/** The browser has long begun to save a file by then. Until then the file stays in memory. */
-const FILE_KEPT_MS = 60_000;
 
 export function TakeAway({ question, columns }: TakeAwayProps): VNode {
   const { me, address } = useSession();
@@ -62,7 +60,7 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
   const read = async (started: Export): Promise<void> => {
     setJob(started);
     await started.reading.read();
-    if (started.isWhole) save(started.file());
+    if (started.isWhole) saveFile(started.file());
   };
   if (job === undefined) {
     const run = async (): Promise<void> => void read(new Export(winnow, question, format, columns, redraw));
@@ -111,17 +109,11 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
           </button>
         )}
         {!isBusy && !isWhole && reading.matches > 0 && (
-          <button type="button" onClick={() => save(job.file())}>
+          <button type="button" onClick={() => saveFile(job.file())}>
             Save as {job.file().name}
           </button>
         )}
       </div>
     </Dialog>
   );
-}
-
-function save(file: File): void {
-  const href = URL.createObjectURL(file);
-  Object.assign(document.createElement('a'), { href, download: file.name }).click();
-  setTimeout(() => URL.revokeObjectURL(href), FILE_KEPT_MS);
 }

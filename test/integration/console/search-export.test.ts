@@ -7,7 +7,7 @@ import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
 const ID = '2252587866922698251';
-const LONG = 'x'.repeat(100_000);
+const LONG = 'x'.repeat(70_000);
 
 async function startExport(page: Page, format: RegExp): Promise<void> {
   await page.getByRole('button', { name: 'Export' }).click();
@@ -19,7 +19,10 @@ async function saved(page: Page, act: () => Promise<void>): Promise<{ name: stri
   const [download] = await Promise.all([page.waitForEvent('download'), act()]);
   await shoot(page, 'search-export');
   await page.getByRole('button', { name: 'Close', exact: true }).click();
-  return { name: download.suggestedFilename(), text: readFileSync(await download.path(), 'utf8') };
+  return {
+    name: download.suggestedFilename(),
+    text: readFileSync(await download.path(), 'utf8').replace(LONG, 'LONG'),
+  };
 }
 
 beforeAll(() => {
@@ -43,21 +46,22 @@ it('keeps a 19-digit id exact in the table, a click, the URL and both exports, a
   const cell = page.getByRole('gridcell').filter({ hasText: ID }).first();
   await cell.hover();
   await cell.getByTitle('Filter by this value').click();
+  await page.getByRole('button', { name: 'Only this value' }).click();
   await page.getByText('2 matches in all 3 records.').waitFor();
   expect(new URLSearchParams(page.url()).get('q')).toBe(`(has(sum) || has(note) // all\n) && id == ${ID}`);
 
   const lines = await saved(page, () => startExport(page, /JSON/));
   expect(lines.name).toBe('ids.jsonl');
   expect(lines.text.split('\n').map((line) => line.split('"payload":')[1])).toEqual([
-    `{"id":${ID}, "note":"=1+1","sum":-5}}`,
-    `{"id":${ID},"note":"${LONG}"}}`,
+    `{"id":${ID},"note":"=1+1","sum":-5}}`,
+    `{"id":${ID},"note":"LONG"}}`,
     undefined,
   ]);
   const csv = await saved(page, () => startExport(page, /CSV/));
   expect(csv.text.split('\r\n').map((line) => line.replace(/^1970[^,]*/, 'TIME'))).toEqual([
     'record.time,record.partition,record.offset,id,note,sum',
     `TIME,0,0,${ID},'=1+1,-5`,
-    `TIME,0,2,${ID},${LONG},`,
+    `TIME,0,2,${ID},LONG,`,
     '',
   ]);
 });

@@ -110,7 +110,7 @@ it('says "no match" for a whole range, and shows a broken expression as an error
   await page.locator('.search-pane').getByText('piad').first().waitFor();
   await shoot(page, 'search-none');
   await searchFor(page, 'state == ');
-  await expectStatus(page, /^The search failed\. \S/);
+  await expectStatus(page, /^The search failed\. Expected .* choose "Plain text"\./);
   expect(await page.locator('.search-pane').count()).toBe(0);
   await shoot(page, 'search-failed');
   await click(page, 'Plain text');
