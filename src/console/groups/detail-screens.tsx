@@ -112,6 +112,7 @@ function Body(watched: Watched): VNode {
   const { status, ask, onEnd } = watched;
   const { binding, revision, saved_filter } = status;
   const place = logOf(status);
+  const options = revision && optionsText(definitionOf(revision));
   const search = revision && searchParamsOf(definitionOf(revision));
   return (
     <>
@@ -123,8 +124,8 @@ function Body(watched: Watched): VNode {
           <p class="row muted">
             <span class="grow">
               {saved_filter && <a href={hrefOf('filter', { id: String(revision.filter_id) })}>{saved_filter}, </a>}
-              revision {revision.revision}, set {agoText(binding!.bound_at_micros)} ·{' '}
-              {optionsText(definitionOf(revision))}
+              revision {revision.revision}, set {agoText(binding!.bound_at_micros)}
+              {options && ` · ${options}`}
             </span>
             {place && search && me.maySearch(membersOf(place)) && (
               <a href={hrefOf('search', { ...paramsOf(place), ...search })}>Search with this filter</a>

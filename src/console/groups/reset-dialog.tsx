@@ -13,7 +13,7 @@ import { groupOf } from './watched.js';
 const MOVE_EFFECT = 'Going back, it receives records a second time. Going forward, it never receives those in between.';
 
 const PLACES = {
-  earliest: ['The first record', 'It starts over, so it receives all matches that it has had a second time.'],
+  earliest: ['The first record', 'It starts over, so it receives again the matches that it has already had.'],
   latest: ['The end', 'It never receives the records that it has not read yet.'],
   time: ['A time', `It goes on at the first record at or after that time, in your time zone. ${MOVE_EFFECT}`],
   offset: ['An offset', `It reads that offset next. ${MOVE_EFFECT}`],

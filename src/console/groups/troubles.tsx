@@ -59,7 +59,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
         <p>
           Its consumers first stopped here {agoText(fault.at_micros)}.{' '}
           {isRecord
-            ? faultAdvice(fault, "To leave out all such records, set the filter's fault policy to drop.")
+            ? faultAdvice(fault, 'Change filter can also leave out all such records.')
             : 'The log is damaged or was replaced. Reset the offset to go on.'}
         </p>
         {isRecord && !mayLook && <p class="muted">The record is unavailable. {whyHidden}</p>}

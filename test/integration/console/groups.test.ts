@@ -184,3 +184,24 @@ it('shows no old figures after a refresh has failed', async () => {
   await expectSoon(() => page.getByRole('main').innerText()).toMatch(/brief\s+unavailable\s+There is no group/);
   expect(await page.getByRole('group', { name: 'Lag' }).count()).toBe(0);
 });
+
+it('shows a hundred of thousands of groups, and why the views are missing', async () => {
+  await made('many', 'model', ['{}']);
+  const { value: model } = await owner().groups({ topic: 'many' }).next();
+  const groups = Array.from({ length: 5_000 }, (_, lag) => ({ ...model, group: `reader-${lag}`, lag }));
+  const { info } = await owner().me();
+  const page = await open('topics', {});
+  await page.route('**/v1/groups?*', (route) => route.fulfill({ json: { groups } }));
+  // The service has no listener, so it refuses the list that this makes the page ask for.
+  await page.route('**/v1/me', (route) => route.fulfill({ json: { ...info, kafka: { stream: 'kafka' } } }));
+  await page.getByRole('link', { name: 'Views and groups' }).click();
+  await page.reload();
+  await page.getByText('The views are unavailable. Views need the Kafka listener.').waitFor();
+  const names = (): Promise<string[]> => page.locator('tbody a').allInnerTexts();
+  await expectSoon(names).toHaveLength(100);
+  expect((await names())[0]).toBe('reader-4999');
+  await button(page, 'Show more').click();
+  await expectSoon(names).toHaveLength(200);
+  await page.getByRole('searchbox').fill('reader-1234');
+  await expectSoon(names).toEqual(['reader-1234']);
+});

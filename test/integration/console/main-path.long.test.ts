@@ -114,12 +114,33 @@ it('leads from a search to a view, and gets its consumer exactly the matches', {
   await shoot(page, 'path-8-reset');
   await button('Close', dialog).click();
   await scene.closeConsumers();
-  for (const [action, state] of Object.entries({ Pause: 'paused', Resume: 'active', Delete: 'deleted' })) {
+  for (const [action, state] of Object.entries({ Pause: 'paused', Resume: 'ok', Delete: 'deleted' })) {
     await button(action).click();
     await shoot(page, `path-9-${action}`);
     await button(action, dialog).click();
-    await dialog.waitFor({ state: 'detached' });
-    expect((await scene.winnow.view('eu-orders').status()).state).toBe(state);
+    await page.locator('header').getByText(state, { exact: true }).waitFor();
   }
   await page.getByText('The view is deleted').waitFor();
+});
+
+it('calls the figures unavailable while the broker is down', { timeout: TIMEOUT_MS }, async () => {
+  const topic = await scene.topic();
+  const [view, group] = [await scene.view(topic), await scene.group(topic, 'audit')];
+  const page = await tabs.open(`${scene.httpAddress}/console/#/group?stream=kafka&topic=${topic.name}&group=${group}`);
+  await page.getByRole('button', { name: 'Reset' }).click();
+  await page.getByRole('dialog').getByText(`--group ${group} --topic ${topic.name} --reset-offsets`).waitFor();
+  await page.keyboard.press('Escape');
+
+  await scene.broker.kill();
+  await page.getByText('Partitions: unavailable').waitFor();
+  await page.getByText('Members: unavailable').waitFor();
+  await shoot(page, 'down-group');
+  await page.getByRole('main').getByRole('link', { name: 'Views and groups' }).click();
+  const row = (name: string): Promise<string> => page.getByRole('row', { name }).innerText();
+  expect(await row(group)).toMatch(/not measured\s+level == "alarm"\s+unavailable/);
+  expect(await row(view.name)).toMatch(/broker unavailable\s+level == "alarm"\s+unavailable/);
+  await shoot(page, 'down-list');
+  await page.getByRole('link', { name: view.name }).click();
+  await page.getByText('Groups may be missing').waitFor();
+  await shoot(page, 'down-view');
 });
