@@ -272,6 +272,20 @@ describe('a live search', () => {
     },
   );
 
+  it.each(['broker', 'kafka'] as const)(
+    'starts at the present end if its first offset lies beyond: %s',
+    async (place) => {
+      const log = stage.topic(numbered(2, 1), place);
+      const query = { log, filter: ALL, follow: true, limit: 1, offsets: { start: Number.MAX_SAFE_INTEGER } };
+      const { records } = await stage.search(query, ({ kind }) => {
+        if (kind !== 'begin') return;
+        stage.partitions[1]!.append(late);
+        if (place === 'kafka') stage.partitions[1]!.write(join(stage.folder, `${log.source.topic}-1`), 'kafka', 5);
+      });
+      expect(records.map(placeOf)).toEqual(['1:1']);
+    },
+  );
+
   it('asks each leader once in a poll, however many partitions are idle', async () => {
     let polls = 0;
     const { end } = await stage.search(

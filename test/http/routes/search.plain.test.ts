@@ -452,6 +452,13 @@ describe('the client', () => {
     expect((await found('avro', { filter: cel`id == ${BigInt(ID)}` })).texts).toEqual([`{"id":${ID}}`]);
   });
 
+  it("knows the partitions' ranges before the first record", async () => {
+    const search = client().search({ ...placeOf('orders'), filter: cel`true`, limit: 1 });
+    for await (const _record of search)
+      expect(search.partitions.reduce((sum, { range }) => sum + range!.end! - range!.start, 0)).toBe(12);
+    expect(search.summary!.totals.matched).toBe(1);
+  });
+
   it('goes through continuations up to its limit, and adds up the totals', async () => {
     // Each reply ends early, as if the service had a low cap.
     const capped: typeof fetch = (url, init) =>
