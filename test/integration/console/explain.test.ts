@@ -86,3 +86,13 @@ it('says how plain text is searched, and offers each word by itself', async () =
   await expectSoon(() => paramOf(page, 'q')).toBe('search("now", "i") && search("<b>reboot", "i")');
   await page.getByText('<b>reboot</b> now').first().waitFor();
 });
+
+it('shows the labels of a filter in a JSON language, and says where a broken record ends the sample', async () => {
+  const expr = { all: [{ present: 'mode' }, { absent: 'battery' }] };
+  const filter = { v: 1, evaluator_version: 1, codec: 'json', expr };
+  const { id } = await stage.winnow.filters.register({ name: 'no-battery', dialect: 'laser', filter });
+  const page = await stage.open('filter', { id: String(id), store: 'shop', stream: 'shop', topic: 'damaged' });
+  expect(await partOf(page, 'battery is absent').textContent()).toContain('true for 0 of 1 ▲ rejects most');
+  await reportOf(page).getByText('The sample ends early, because record 0:1 stops the filter').waitFor();
+  await shoot(page, 'why-laser');
+});
