@@ -135,6 +135,7 @@ function Body(watched: Watched): VNode {
       </Section>
       {isView(status) ? (
         <Section title="Consumer groups">
+          {status.groups_problem && <p class="note warn">Groups may be missing. {status.groups_problem.detail}</p>}
           {status.groups.length === 0 && !status.groups_problem && (
             <p class="muted">None has committed an offset yet.</p>
           )}

@@ -70,7 +70,7 @@ function LagLine({ status }: { status: Status }): VNode {
     seen.current = count === undefined || missing !== undefined ? [] : [...seen.current, count].slice(-LAGS_KEPT);
     return seen.current;
   }, [status]);
-  const top = Math.max(...lags, 1);
+  const top = lags.reduce((most, lag) => Math.max(most, lag), 1);
   const points = lags.map((lag, at) => `${(100 * at) / (lags.length - 1 || 1)},${20 - (20 * lag) / top}`).join(' ');
   return (
     <svg viewBox="0 -1 100 22" preserveAspectRatio="none" aria-hidden="true">

@@ -41,7 +41,9 @@ export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: stri
       }
     } catch (thrown) {
       if (moved.length === 0) throw thrown;
-      throw new Error(`Only these partitions were reset: ${moved.join(', ')}. ${errorOf(thrown).message}`);
+      throw new Error(`Only these partitions were reset: ${moved.join(', ')}. ${errorOf(thrown).message}`, {
+        cause: thrown,
+      });
     }
     onEnd(`Reset ${moved.length === 1 ? 'partition' : 'partitions'} ${moved.join(', ')}.${unmoved}`);
   };

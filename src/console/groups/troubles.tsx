@@ -27,7 +27,6 @@ export function Troubles(watched: Watched): VNode {
 
 function notesOf(status: Status): string[] {
   const notes = isView(status) ? status.problems.map(({ detail }) => detail) : [];
-  if (isView(status) && status.groups_problem) notes.push(`Groups may be missing. ${status.groups_problem.detail}`);
   for (const { partition_id, offset, ...wait } of status.waiting ?? [])
     notes.push(`Partition ${partition_id} waits at offset ${offset}: ${faultText(wait)}\n${faultAdvice(wait)}`);
   const share = status.mostly_left_out ? 'Nearly all' : 'Some';

@@ -137,8 +137,8 @@ it('calls the figures unavailable while the broker is down', { timeout: TIMEOUT_
   await shoot(page, 'down-group');
   await page.getByRole('main').getByRole('link', { name: 'Views and groups' }).click();
   const row = (name: string): Promise<string> => page.getByRole('row', { name }).innerText();
-  expect(await row(group)).toMatch(/not measured\s+level == "alarm"\s+unavailable/);
-  expect(await row(view.name)).toMatch(/broker unavailable\s+level == "alarm"\s+unavailable/);
+  await expectSoon(() => row(group)).toMatch(/not measured\s+level == "alarm"\s+unavailable/);
+  await expectSoon(() => row(view.name)).toMatch(/broker unavailable\s+level == "alarm"\s+unavailable/);
   await shoot(page, 'down-list');
   await page.getByRole('link', { name: view.name }).click();
   await page.getByText('Groups may be missing').waitFor();
