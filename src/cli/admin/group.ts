@@ -195,9 +195,6 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
             left_out: status?.left_out,
             unvalidated: status?.unvalidated,
             lag: status?.offsets_in_kafka && status.lag,
-            members: status?.members,
-            members_problem: status?.members_problem,
-            kafka_state: status?.kafka_state,
           }),
         ]
       : groupLines(group, [

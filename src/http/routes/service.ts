@@ -35,6 +35,12 @@ const OK_REPLY = {
   isLenient: true,
 } as const;
 
+const ME_EXAMPLE: MeReply = {
+  has_catalog: true,
+  kafka: { stream: 'kafka', address: '127.0.0.1:9192', tls: false, needs_broker_grant: true },
+  may_export: true,
+};
+
 const LABELS = { type: 'object', additionalProperties: { type: 'string' } } as const;
 const COUNT = { type: 'integer', minimum: 0 } as const;
 
@@ -86,7 +92,7 @@ export const SERVICE: Resource = {
       label: 'me',
       access: 'known',
       summary: 'Get your own grants, and what the service offers',
-      reply: { description: 'The caller.', schema: MeSchema, example: { has_catalog: true, may_export: true } },
+      reply: { description: 'The caller.', schema: MeSchema, example: ME_EXAMPLE },
       handle: meOf,
     }),
     route({
