@@ -1,9 +1,10 @@
 /** What `winnow ui` needs to know of a broker before it starts: that it answers, and whether it can have views. */
 import type { BrokerSettings } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
+import { BrokerFault } from '../../kafka/client/broker-fault.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import { type Ask, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
-import { topicList, VERSIONS } from '../../kafka/client/questions.js';
+import { topicList, topicsNamed } from '../../kafka/client/questions.js';
 
 /** A broker that is starting gets a moment, and a wrong address is told at once. */
 const RETRY_MS_MAX = 1000;
@@ -29,9 +30,10 @@ export async function visitCluster(
     for (const topic of topics)
       if ((await ask(topicList(topic))).length === 0)
         refuse('not_found', `The broker has no topic ${topic}. Leave it out of the address to see all topics.`);
-    const { key, oldest } = METADATA_WITH_IDS.api;
-    const isOld = ((await ask(VERSIONS)).get(key)?.newest ?? 0) < oldest;
-    return { ...(await ask(OUTLINE)), obstacle: settings.tls?.cert ? LENDS : isOld ? TOO_OLD : undefined };
+    const outline = await ask(OUTLINE);
+    const withIds = await cluster.ask(undefined, topicsNamed([], METADATA_WITH_IDS)).catch((thrown: unknown) => thrown);
+    const isOld = withIds instanceof BrokerFault && withIds.isFinal;
+    return { ...outline, obstacle: settings.tls?.cert ? LENDS : isOld ? TOO_OLD : undefined };
   } finally {
     await cluster.close();
   }

@@ -1,5 +1,5 @@
 /** From `winnow ui FILE` to its records in a real browser, by the file that the browser is given. */
-import { chmodSync, readFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { launchBrowser } from '../../support/console/browser.js';
@@ -8,7 +8,7 @@ import { UiProcess } from '../../support/console/ui-process.js';
 
 afterAll(removeFolders);
 
-it('opens the search of its only input, and takes the secret out of the address', async () => {
+it('opens the search of its only input, takes the secret out of the address, and follows the file', async () => {
   const cwd = newFolder();
   writeUnder(cwd, 'my logs/a&b.json', '[\n  {"id": 2252587866922698251}\n]\n');
   writeUnder(cwd, 'browser', `#!/bin/sh\necho "$1" > ${cwd}/given\n`);
@@ -20,8 +20,12 @@ it('opens the search of its only input, and takes the secret out of the address'
   await ui.ready();
   const given = (): string => /^(\S+)\n/.exec(readFileSync(join(cwd, 'given'), 'utf8'))![1]!;
   const page = await browser.newPage();
+  page.setDefaultTimeout(60_000);
   await page.goto(await vi.waitFor(given, { timeout: 60_000 }), { waitUntil: 'commit' });
   await page.getByText('2252587866922698251').first().waitFor();
   expect(page.url()).toContain(`${ui.address}/console/#/search?store=files`);
   expect(page.url()).not.toContain(ui.secret);
+  await page.getByRole('button', { name: 'Live' }).click();
+  appendFileSync(join(cwd, 'my logs/a&b.json'), '[{"id": "appended"}]\n');
+  await page.getByText('appended').first().waitFor();
 });
