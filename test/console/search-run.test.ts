@@ -211,6 +211,17 @@ test('a live search joins the past without a repeat, holds still, and says what 
   expect(statusOf(run, 0)).toMatchObject({ text: expect.stringMatching(/^Live is off\..*cut off/), tone: 'bad' });
 });
 
+test('a live search that goes on after a cut counts what was deleted meanwhile, but not what it had given', async () => {
+  const { service, run } = await started(true);
+  const live = service.last;
+  await live.send(begin(0, 0), progress(), ...records(0, 1));
+  await live.cut();
+  await settled(run.resume());
+  await service.last.send(begin(0, 6), { frame: 'problem', partition: 0, offset: 0, deleted: 5 }, record(5));
+  expect([offsetsOf(run), gapsOf([run.live!])]).toEqual([[5, 1, 0], ['3 offsets deleted unread']]);
+  await settled(run.stop());
+});
+
 test('a live search says how far it is behind, until it has caught up', async () => {
   const { service, run } = await started(true);
   const live = service.last;

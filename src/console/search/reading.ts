@@ -82,9 +82,8 @@ export class Reading {
     const { signal } = (this.#running = new AbortController());
     [this.phase, this.error] = ['reading', undefined];
     this.#listener.onChange();
-    let phase: Phase;
-    do phase = await this.#reply(limit, signal);
-    while (phase === 'spent' && limit === undefined);
+    let phase = await this.#reply(limit, signal);
+    if (limit === undefined) while (phase === 'spent') phase = await this.#reply(limit, signal);
     [this.phase, this.#running] = [phase, undefined];
     this.#listener.onChange();
   }
@@ -100,7 +99,7 @@ export class Reading {
     const take = (found: SearchRecord | SearchProblem): void => {
       if (this.progress === undefined) early.push(found);
       else if (!('timestamp' in found)) this.#note(found);
-      else if (this.#isNew(found.partition, found.offset)) {
+      else if (this.#advance(found.partition, found.offset) > 0) {
         this.matches += 1;
         this.#listener.onRecord(found);
       }
@@ -151,18 +150,19 @@ export class Reading {
 
   #note(problem: SearchProblem): void {
     const { partition, offset, deleted } = problem;
-    if (offset === undefined) this.troubles.set(partition, problem.problem!.detail);
-    else if (this.#isNew(partition!, offset)) {
-      if (deleted === undefined) this.broken += 1;
-      else this.deleted += deleted;
-      if (this.places.length < PLACES_MAX) this.places.push(problem);
-    }
+    if (offset === undefined) return void this.troubles.set(partition, problem.problem!.detail);
+    const count = this.#advance(partition!, offset, deleted);
+    if (deleted === undefined) this.broken += count;
+    else this.deleted += count;
+    if (count > 0 && this.places.length < PLACES_MAX) this.places.push(problem);
   }
 
-  #isNew(partition: number, offset: number): boolean {
+  /** Moves past `count` offsets from `offset` up, and returns how many of them are no repeats. */
+  #advance(partition: number, offset: number, count = 1): number {
+    const [direction, next] = this.options.order === 'newest' ? [-1, offset] : [1, offset + count - 1];
     const last = this.lastOffsets.get(partition);
-    if (last !== undefined && (this.options.order === 'newest' ? offset >= last : offset <= last)) return false;
-    this.lastOffsets.set(partition, offset);
-    return true;
+    const ahead = last === undefined ? count : Math.max(0, Math.min(count, (next - last) * direction));
+    if (ahead > 0) this.lastOffsets.set(partition, next);
+    return ahead;
   }
 }

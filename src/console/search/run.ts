@@ -57,7 +57,7 @@ export class Run {
   #isHeld = false;
   #caughtUpAtMs = Infinity;
   #examinedBefore = 0;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isRedrawDue = false;
 
   constructor(
     winnow: Pick<Winnow, 'search'>,
@@ -155,12 +155,13 @@ export class Run {
 
   /** The first change shows at once, and later ones together. */
   #redrawSoon(): void {
-    this.#timer ??= setTimeout(() => this.#redraw(), this.rows.length === 0 ? 0 : REDRAW_MS);
+    if (!this.#isRedrawDue) setTimeout(() => this.#redraw(), this.rows.length === 0 ? 0 : REDRAW_MS);
+    this.#isRedrawDue = true;
   }
 
   #redraw(): void {
     const matches = this.live?.matches ?? 0;
-    this.#timer = undefined;
+    this.#isRedrawDue = false;
     const hasNews = !this.#isHeld && matches > this.#shownMatches;
     if (hasNews) [this.#shownFresh, this.#shownMatches] = [this.#fresh.records.toReversed(), matches];
     this.waiting = matches - this.#shownMatches;

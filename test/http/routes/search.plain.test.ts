@@ -454,9 +454,10 @@ describe('the client', () => {
 
   it("knows the partitions' ranges before the first record", async () => {
     const search = client().search({ ...placeOf('orders'), filter: cel`true`, limit: 1 });
-    for await (const _record of search)
-      expect(search.partitions.reduce((sum, { range }) => sum + range!.end! - range!.start, 0)).toBe(12);
-    expect(search.summary!.totals.matched).toBe(1);
+    const records = search[Symbol.asyncIterator]();
+    await records.next();
+    expect(search.partitions.reduce((sum, { range }) => sum + range!.end! - range!.start, 0)).toBe(12);
+    await records.return!();
   });
 
   it('goes through continuations up to its limit, and adds up the totals', async () => {
