@@ -17,7 +17,9 @@ export function takeKey(): string | undefined {
 /** `undefined` forgets the key. */
 export function keepKey(key: string | undefined, isLasting = false): void {
   withStorage(() => {
-    for (const storage of [sessionStorage, localStorage]) storage.removeItem(NAME);
+    localStorage.removeItem(NAME);
+    // The tab's recent filters go with their key.
+    sessionStorage.clear();
     if (key !== undefined) (isLasting ? localStorage : sessionStorage).setItem(NAME, key);
   });
 }

@@ -110,6 +110,8 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
       WINNOW_KAFKA_SETTLE_TIME: '0s',
       NODE_PATH: join(ROOT, 'node_modules'),
       WINNOW_POOL_WORKERS: '1',
+      BROWSER: 'true',
+      XDG_STATE_HOME: folder,
     });
     onTestFinished(() => opened.close());
     return opened;
@@ -119,6 +121,10 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
   let service: Terminal | undefined;
   for (const { commands, shown } of steps) {
     expect(commands, 'npx would fetch a package and run it').not.toContain('npx ');
+    if (commands.includes('winnow ui')) {
+      await openTerminal().runUntil(localize(commands), '/console/#/');
+      continue;
+    }
     if (commands.includes('winnow serve')) {
       await service?.close();
       service = openTerminal();
