@@ -68,6 +68,15 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
         {isNoMatch && matched > 0 && ` The search found none, so its ${cause} is the likely cause. Try a wider one.`}
       </p>
       <Notes texts={gapsOf(preview)} />
+      {[...hints, ...warnings.map(({ hint }) => hint)].map((sentence, at) => {
+        const fix = fixes.find(({ hint }) => hint === at);
+        return (
+          <div class="note warn">
+            <span>{sentence.split('`').map((piece, index) => (index % 2 === 1 ? <code>{piece}</code> : piece))}</span>
+            {fix && offer('Search with this', withFix(text, fix))}
+          </div>
+        );
+      })}
       {isMissingText ? (
         <p class="note">
           Plain text is looked for as one piece, in the values of the payload, the key and the headers. Names of fields,
@@ -87,22 +96,13 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
           {offer('Search without it', without(text, funnel.root, worst))}
         </div>
       )}
-      {[...hints, ...warnings.map(({ hint }) => hint)].map((sentence, at) => {
-        const fix = fixes.find(({ hint }) => hint === at);
-        return (
-          <div class="note warn">
-            <span>{sentence.split('`').map((piece, index) => (index % 2 === 1 ? <code>{piece}</code> : piece))}</span>
-            {fix && offer('Search with this', withFix(text, fix))}
-          </div>
-        );
-      })}
       {funnel.unjudged.map((group) => (
         <p>
           The filter can't judge {counted(group.records, 'record')} (<code>{group.reason}</code>)
           <Examples {...props} of={group} />
         </p>
       ))}
-      {!isMissingText && <Outlay {...props} />}
+      {matched > 0 && <Outlay {...props} />}
       {!isMissingText && <Comparison {...props} text={text} />}
     </>
   );

@@ -34,7 +34,6 @@ it('appears by itself, draws the funnel on the text, and applies a hint', async 
   const written = await partOf(page, '&&').locator('code').allTextContents();
   expect(written.join('').replaceAll(' ', '')).toBe(LOW.replaceAll(' ', ''));
   await reportOf(page).getByText('The sample is all 5 records of fleet. None matches.').waitFor();
-  await reportOf(page).getByText('The filter delivers 0% of the sampled records').waitFor();
   await expectAccessible(page);
   await shoot(page, 'why');
   await page.getByRole('button', { name: 'Search with this' }).click();
