@@ -3,7 +3,7 @@ import {
   acceptCompletion,
   autocompletion,
   closeCompletion,
-  type Completion,
+  type CompletionSource,
   completionStatus,
   currentCompletions,
   moveCompletionSelection,
@@ -27,6 +27,7 @@ export interface Shown {
   readonly recent: () => readonly string[];
   readonly onChange: (text: string) => void;
   readonly onSubmit: (text: string) => void;
+  readonly onList: (isOpen: boolean) => void;
 }
 
 /** The page's style sheet doesn't reach into a shadow root, but its variables do. */
@@ -43,6 +44,7 @@ const THEME = EditorView.theme({
   '.error': { textDecoration: 'underline wavy var(--bad)', background: 'var(--bad-soft)' },
   '.warning': { textDecoration: 'underline wavy var(--bar)' },
   '.cm-tooltip': { background: 'var(--page)', border: '1px solid var(--line-strong)', borderRadius: 'var(--radius)' },
+  '.cm-tooltip-below': { marginTop: '10px', boxShadow: '0 6px 20px #0003' },
   '.cm-tooltip.cm-tooltip-autocomplete > ul': { font: '12px var(--mono)', maxHeight: '250px', padding: '4px' },
   '.cm-tooltip.cm-tooltip-autocomplete > ul > li': { display: 'flex', gap: '24px', padding: '5px 8px' },
   '.cm-tooltip.cm-tooltip-autocomplete > ul > li:hover': { background: 'var(--hover)' },
@@ -58,29 +60,23 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
   const findingsIn = (state: EditorState): readonly Finding[] =>
     shown().checked === state.doc.toString() ? shown().findings : [];
 
-  const offered = (state: EditorState, isAsked: boolean): (Completion & { apply: (view: EditorView) => void })[] => {
+  const offered = (state: EditorState, isAsked: boolean): Suggestion[] => {
     const [text, { head }] = [state.doc.toString(), state.selection.main];
     const isRecalled = recalledAt === state.doc;
     const recent = isRecalled || text === '' ? shown().recent() : [];
     const next = isRecalled ? [] : suggestionsAfter(text.slice(0, head), shown().fields);
     const isComplete = text === '' || next.some(({ label, from }) => label === text.slice(from, head));
-    if (isComplete && !isAsked) return [];
-    const option = (one: Suggestion, to?: number): Completion & { apply: (view: EditorView) => void } => ({
-      label: one.label,
-      detail: one.detail,
-      apply: (view: EditorView) => take(view, one, to),
-    });
-    const earlier = recent.filter((label) => label !== text);
-    return [
-      ...earlier.map((label) => option({ label, detail: 'recent', from: 0 }, text.length)),
-      ...next.map((one) => option(one)),
-    ];
+    const earlier = recent.map((label) => ({ label, detail: 'recent', from: 0, to: text.length }));
+    return isComplete && !isAsked ? [] : [...earlier.filter(({ label }) => label !== text), ...next];
+  };
+  const source: CompletionSource = ({ state, pos, explicit }) => {
+    const options = offered(state, explicit).map((one) => ({ ...one, apply: (view: EditorView) => take(view, one) }));
+    return { from: options[0]?.from ?? pos, options, filter: false };
   };
   const takeFirst = (view: EditorView): boolean => {
     // The list lags behind the keys, so the first suggestion is worked out again.
-    const isOpen = currentCompletions(view.state).length > 0;
-    const [first] = completionStatus(view.state) === null ? [] : offered(view.state, isOpen);
-    first?.apply(view);
+    const [first] = completionStatus(view.state) === null ? [] : offered(view.state, isListing(view.state));
+    if (first !== undefined) take(view, first);
     return first !== undefined;
   };
   const submit = (view: EditorView): boolean => {
@@ -90,10 +86,9 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
   };
   const ask = (view: EditorView, isUp: boolean): boolean => {
     const { doc: text, selection } = view.state;
-    // Where there is a line to move to, the arrows move the caret.
-    if (text.lineAt(selection.main.head).number !== (isUp ? 1 : text.lines)) return false;
-    const rowOf = (at: number): number | undefined => view.coordsAtPos(at)?.top;
-    if (Math.abs(rowOf(selection.main.head)! - rowOf(isUp ? 0 : text.length)!) > 10) return false;
+    const [caret, edge] = [selection.main.head, isUp ? 0 : text.length].map((at) => view.coordsAtPos(at));
+    // Where there is a row to move to, the arrows move the caret.
+    if (!caret || !edge || Math.abs(caret.top - edge.top) > view.defaultLineHeight / 2) return false;
     recalledAt = isUp ? text : undefined;
     return startCompletion(view);
   };
@@ -112,7 +107,7 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
     placeholder(hint),
     keymap.of([...keys, ...standardKeymap, ...historyKeymap]),
     autocompletion({
-      override: [({ state, pos, explicit }) => ({ from: pos, options: offered(state, explicit), filter: false })],
+      override: [source],
       defaultKeymap: false,
       selectOnOpen: false,
       icons: false,
@@ -127,13 +122,20 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
       'aria-label': shown().label,
       'aria-invalid': String(findingsIn(state).some(({ level }) => level === 'error')),
     })),
-    EditorView.updateListener.of(({ docChanged, state }) => docChanged && shown().onChange(state.doc.toString())),
+    EditorView.updateListener.of(({ docChanged, state }) => {
+      if (docChanged) shown().onChange(state.doc.toString());
+      shown().onList(isListing(state));
+    }),
   ];
   return new EditorView({ root, parent: root, doc, extensions });
 }
 
+function isListing(state: EditorState): boolean {
+  return currentCompletions(state).length > 0;
+}
+
 /** Without `to`, it also replaces the rest of the word that the caret is in. */
-function take(view: EditorView, { label, from, before = label, after = '' }: Suggestion, to?: number): void {
+function take(view: EditorView, { label, from, to, before = label, after = '' }: Suggestion): void {
   const { head } = view.state.selection.main;
   const rest = /["']/.test(view.state.sliceDoc(from, head)) ? /^(?:[\w-]*["']\]?)?/ : /^\w*/;
   const end = rest.exec(view.state.sliceDoc(head))![0];

@@ -33,7 +33,9 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   const text = props.text.replace(/\r\n?/g, '\n');
   const { winnow } = useSession();
   const [check, setCheck] = useState({ checked: '', findings: [] as readonly Finding[] });
-  const isChecked = !isPlainText && text.trim() !== '';
+  const [isListing, onList] = useState(false);
+  // A text is unfinished while suggestions are open, and that is no error.
+  const isChecked = !isPlainText && text.trim() !== '' && !isListing;
   const findings = isChecked ? check.findings : [];
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(null);
@@ -44,6 +46,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
     fields,
     findings,
     checked: check.checked,
+    onList,
     recent: () => (place ? recentFilters(place) : []),
     onChange: (typed) => typed === text || onChange(typed),
     onSubmit: (typed) => {
@@ -63,7 +66,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
     view.current = editorIn(host.current!.attachShadow({ mode: 'open' }), text, hint, () => shown.current!);
     return () => view.current!.destroy();
   }, []);
-  useLayoutEffect(() => write(text), [text, isPlainText, label, check]);
+  useLayoutEffect(() => write(text), [text, isPlainText, isChecked, label, check]);
   useEffect(() => {
     let isWanted = true;
     const ask = async (): Promise<void> => {

@@ -9,8 +9,9 @@ export type KnownField = Field | DeclaredField;
 export interface Suggestion {
   readonly label: string;
   readonly detail: string;
-  /** Where the text that it replaces begins. */
+  /** The text that it replaces. */
   readonly from: number;
+  readonly to?: number;
   /** What goes before the caret, if that isn't the label, and what goes after it. */
   readonly before?: string;
   readonly after?: string;

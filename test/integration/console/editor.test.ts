@@ -147,7 +147,7 @@ describe('the list of fields', () => {
   test('filters by a value of 19 digits, adds a column, and shows HTML as text', async () => {
     const page = await openOrders();
     const button = (name: string | RegExp): Locator => fieldsOf(page).getByRole('button', { name });
-    await button(/^<img/).click();
+    await button(/^payload\["<img/).click();
     await button(`is "${HTML}"`).waitFor();
     expect(await fieldsOf(page).locator('img').count()).toBe(0);
     await button(/^id int 100%/).click();

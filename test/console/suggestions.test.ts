@@ -1,0 +1,72 @@
+/** What the console's editor offers to type next. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { type KnownField, suggestionsAfter } from '../../src/console/editor/suggestions.js';
+
+function field(path: string, type: string, ...values: string[]): KnownField {
+  const top_values = values.map((value) => ({ value, records: 1, filter: `${path} == ${value}` }));
+  return { path, records: 9, types: { [type]: 9 }, top_values };
+}
+
+const FIELDS: readonly KnownField[] = [
+  { ...field('status', 'string', '"PAID"'), enum_values: ['"OPEN"', '"PAID"'] },
+  field('id', 'int', '2252587866922698251'),
+  field('customer.name', 'string', '"Zoé"'),
+  field('items', 'list'),
+  field('items[0].sku', 'string', '"A-1"'),
+  field('headers["ce-type"]', 'string', '"order"'),
+  field('bigEndian(record.key)', 'int', '7'),
+  { path: 'refund', schema_types: ['null', 'decimal'] },
+];
+
+/** The text after each suggestion is taken. */
+function outcomes(text: string): string[] {
+  return suggestionsAfter(text, FIELDS).map(
+    ({ label, from, before = label, after = '' }) => text.slice(0, from) + before + after,
+  );
+}
+
+test.each([
+  ['sta', 'status'],
+  ['NAME', 'customer.name'],
+  ['ref', 'refund'],
+  ['record.t', 'record.time'],
+  ['headers["c', 'headers["ce-type"]'],
+  ['status ', 'status == '],
+  ['status == ', 'status == "PAID"'],
+  ['status!=op', 'status!="OPEN"'],
+  ['status == "O', 'status == "OPEN"'],
+  ['status in ', 'status in ["PAID"]'],
+  ['status in ["PAID", "O', 'status in ["PAID", "OPEN"'],
+  ['id == 22', 'id == 2252587866922698251'],
+  ['headers["ce-type"] == ', 'headers["ce-type"] == "order"'],
+  ['bigEndian(record.key) == ', 'bigEndian(record.key) == 7'],
+  ['id == 1 ', 'id == 1 && '],
+  ['id == 1 && ', 'id == 1 && status'],
+  ['!has(cus', '!has(customer.name'],
+  ['customer.name.st', 'customer.name.startsWith("")'],
+  ['items ', 'items.exists(x, )'],
+  ['items.exists(i, i.s', 'items.exists(i, i.sku'],
+  ['items.exists(i, i.sku == ', 'items.exists(i, i.sku == "A-1"'],
+  ['sear', 'search("")'],
+])('the first suggestion makes `%s` into `%s`', (text, outcome) => {
+  expect(outcomes(text)[0]).toBe(outcome);
+});
+
+test.each(['// sta', 'search("sta', 'status == "PAID"', 'wrong sta', 'error 42 '])('`%s` gets none', (text) => {
+  expect(outcomes(text)).toEqual([]);
+});
+
+test('only numbers and times are offered an order', () => {
+  expect(outcomes('refund ')).toContain('refund > ');
+  expect(outcomes('customer.name ')).not.toContain('customer.name > ');
+});
+
+test('a suggestion begins inside the text, whatever is typed', () => {
+  const parts = ['items', 'status', 'in', 'exists', ' ', '==', '&&', '1', ...'.,()[]"!é'];
+  fc.assert(
+    fc.property(fc.string({ unit: fc.constantFrom(...parts) }), (text) =>
+      suggestionsAfter(text, FIELDS).every(({ from }) => from >= 0 && from <= text.length),
+    ),
+  );
+});
