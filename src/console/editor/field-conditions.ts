@@ -32,7 +32,8 @@ export function otherThan(path: string, { value, filter, is_cut }: Omit<TopValue
   });
   if (path.endsWith(')')) absent.push('!has(record.key)');
   if (path.startsWith('bigEndian(')) absent.push('size(hex(record.key)) > 16');
-  if (filter === `${path} == ${value}`) return [...absent, `${path} != ${value}`].join(' || ');
-  // Only `==` and `!=` decide about null and about other types.
+  // A null is unknown to `startsWith`, and a tombstone to every test but `payload == null`.
+  if (filter === `${path} == ${value}` && (path !== 'payload' || value === 'null'))
+    return [...absent, `${path} != ${value}`].join(' || ');
   return [...absent, `${path} == null`, is_cut ? `!string(${path}).startsWith(${value})` : `!(${filter})`].join(' || ');
 }

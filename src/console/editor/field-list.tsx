@@ -60,11 +60,20 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
       {gaps.map((gap) => (
         <p class="note warn">{gap}</p>
       ))}
-      <ul>
-        {found.slice(0, limit).map((field) => (
-          <Item key={field.path} {...props} field={field} examined={examined} isLeading={leading.includes(field)} />
-        ))}
-      </ul>
+      <div role="toolbar" aria-label="Fields and values" aria-orientation="vertical" onKeyDown={moveFocus}>
+        <ul>
+          {found.slice(0, limit).map((field, at) => (
+            <Item
+              key={field.path}
+              {...props}
+              field={field}
+              examined={examined}
+              isFirst={at === 0}
+              isLeading={leading.includes(field)}
+            />
+          ))}
+        </ul>
+      </div>
       {found.length > limit && (
         <button onClick={() => setLimit(limit + FIELDS_STEP)}>Show more ({countText(found.length - limit)})</button>
       )}
@@ -75,6 +84,15 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
       )}
     </>
   );
+}
+
+/** The list is one stop for Tab, so that the records after it are near. The arrows move within it. */
+function moveFocus(event: KeyboardEvent): void {
+  const step = { ArrowDown: 1, ArrowRight: 1, ArrowUp: -1, ArrowLeft: -1 }[event.key];
+  if (step === undefined || event.altKey) return;
+  event.preventDefault();
+  const buttons = [...(event.currentTarget as Element).querySelectorAll('button')];
+  buttons[buttons.indexOf(event.target as HTMLButtonElement) + step]?.focus();
 }
 
 /** The fields that sort most records into a few kinds, such as a status or a level. They come first, and open. */
@@ -104,9 +122,9 @@ function gapsOf({ undecoded, records_with_more: withMore, sample, stop, fault }:
   return gaps;
 }
 
-type ItemProps = FieldListProps & { field: KnownField; examined: number; isLeading: boolean };
+type ItemProps = FieldListProps & { field: KnownField; examined: number; isFirst: boolean; isLeading: boolean };
 
-function Item({ field, examined, isLeading, columns, onColumns, onCondition }: ItemProps): VNode {
+function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondition }: ItemProps): VNode {
   const [isOpen, setOpen] = useState(isLeading);
   const { path } = field;
   const sampled = 'records' in field ? field : undefined;
@@ -121,12 +139,18 @@ function Item({ field, examined, isLeading, columns, onColumns, onCondition }: I
     const other = otherThan(path, one);
     return (
       <li class="top-value">
-        <button class="quiet" title={one.filter} onClick={() => onCondition(one.filter)}>
+        <button tabIndex={-1} class="quiet" title={one.filter} onClick={() => onCondition(one.filter)}>
           <span class="unseen">{path} is</span> <code class="grow cut">{text}</code>
           {one.records !== undefined && `${is_approximate ? '≥' : ''}${countText(one.records)}`}
           <span class="share" style={{ width: `${(100 * (one.records ?? 0)) / Math.max(records, 1)}%` }} />
         </button>
-        <button class="quiet" aria-label={`${path} is not ${text}`} title={other} onClick={() => onCondition(other)}>
+        <button
+          tabIndex={-1}
+          class="quiet"
+          aria-label={`${path} is not ${text}`}
+          title={other}
+          onClick={() => onCondition(other)}
+        >
           ≠
         </button>
       </li>
@@ -135,6 +159,7 @@ function Item({ field, examined, isLeading, columns, onColumns, onCondition }: I
   return (
     <li>
       <button
+        tabIndex={isFirst ? 0 : -1}
         class="quiet field"
         aria-expanded={isOpen}
         title={`${path}: ${types.join(', ')}, in ${counted(records, 'record')}`}
@@ -152,6 +177,7 @@ function Item({ field, examined, isLeading, columns, onColumns, onCondition }: I
           {!is_approximate && top.length > 0 && others > 0 && <p class="muted">Other values: {countText(others)}</p>}
           <div class="row">
             <button
+              tabIndex={-1}
               aria-label={`Show as column: ${path}`}
               aria-pressed={isColumn}
               onClick={() => onColumns(isColumn ? columns.filter((one) => one !== path) : [...columns, path])}
@@ -159,7 +185,12 @@ function Item({ field, examined, isLeading, columns, onColumns, onCondition }: I
               Show as column
             </button>
             {presence !== undefined && (
-              <button aria-label={`Has it: ${path}`} title={presence} onClick={() => onCondition(presence)}>
+              <button
+                tabIndex={-1}
+                aria-label={`Has it: ${path}`}
+                title={presence}
+                onClick={() => onCondition(presence)}
+              >
                 Has it
               </button>
             )}

@@ -1,14 +1,19 @@
 /** The filter editor and the list of fields, on the search screen. */
+import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { otherThan, presenceOf } from '../../../src/console/editor/field-conditions.js';
 import { findingsOf } from '../../../src/console/editor/findings.js';
 import { CALLS } from '../../../src/console/editor/suggestions.js';
 import { FUNCTIONS } from '../../../src/filter/dialect/cel/tree.js';
 import type { KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
+import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
 import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
 
-const stage = new Stage();
+const registry = await startRecordedRegistry();
+const stage = new Stage(() => ({ WINNOW_SCHEMAS_REGISTRY_URL: registry.url }));
+afterAll(() => registry.stop());
+
 const ID = '2252587866922698251';
 const HTML = '<img src=x onerror=alert(1)>';
 const LONG = 'long '.repeat(20);
@@ -21,6 +26,7 @@ const RAGGED: readonly KafkaRecordInput[] = [
   { value: '{"a": null, "t": 5, "l": null}', headers: [['ce-type', 'x']] },
   { value: '{"t": "short", "l": [{}]}' },
   { value: '{}' },
+  { value: '"text"' },
   { value: null },
 ];
 
@@ -34,6 +40,7 @@ beforeAll(() => {
     Array.from({ length: 100 }, (_, at) => ({ key: `k${at}`, value: order(at) })),
   );
   stage.write('ragged', RAGGED);
+  writeTopic(join(stage.folder, 'shop'), 'avro', RECORDED_RECORDS.filter(({ topic }) => topic === 'avro').slice(0, 1));
   const wide = (prefix: string): object =>
     Object.fromEntries(Array.from({ length: 250 }, (_, at) => [prefix + at, at]));
   const value = JSON.stringify(Object.fromEntries([...'abcde'].map((name) => [name, wide(name)])));
@@ -115,6 +122,27 @@ describe('the editor', () => {
     await expectSoon(() => boxOf(page).locator('.warning').allTextContents()).toEqual(['status']);
   });
 
+  test('in a dialog, the list is not clipped, and Escape closes only the list', async () => {
+    const page = await stage.search('orders', { q: 'id == 4', explain: '1' });
+    await page.getByRole('button', { name: 'Compare with another filter' }).click();
+    const box = page.getByRole('dialog').getByRole('textbox');
+    await box.fill('');
+    await box.press('ArrowDown');
+    // Playwright would scroll a clipped option into view, so ask the browser what is at its place.
+    const option = page.getByRole('option', { name: 'has()' });
+    await expectSoon(async () => (await option.boundingBox())?.y).toBeGreaterThan(0);
+    const { x, y, height } = (await option.boundingBox())!;
+    expect(await page.evaluate(`document.elementFromPoint(${x + 9}, ${y + height / 2}).shadowRoot !== null`)).toBe(
+      true,
+    );
+    await shoot(page, 'editor-dialog');
+    await page.keyboard.press('Escape');
+    await expectSoon(() => offered(page)).toEqual([]);
+    expect(await page.getByRole('dialog').isVisible()).toBe(true);
+    await page.keyboard.press('Escape');
+    await page.getByRole('dialog').waitFor({ state: 'hidden' });
+  });
+
   test('a check that fails marks nothing', async () => {
     const page = await openOrders();
     await page.route('**/v1/filters/validate', (route) => route.fulfill({ status: 403, body: 'no' }));
@@ -127,10 +155,19 @@ describe('the editor', () => {
     ['.status == "paid" and .total > 1', 'status == "paid" && total > 1'],
     ['select(.paid)', 'paid'],
     ['total > 1 && siz(items) > 1', 'total > 1 && size(items) > 1'],
+    ['"é😀" == "" || stauts == "PAID"', '"é😀" == "" || status == "PAID"'],
+    ['payload["stauts"] == "PAID"', 'payload["status"] == "PAID"'],
+    ['payload.stauts == "PAID"', 'payload.status == "PAID"'],
+    ['status in ["OPEN", "PAYD"]', 'status in ["OPEN", "PAID"]'],
     ['total >', undefined],
   ])('the fix of %s is %s', async (text, fixed) => {
-    expect(await findingsOf(stage.winnow, text, undefined)).toMatchObject([{ level: 'error' }]);
-    expect((await findingsOf(stage.winnow, text, undefined))[0]!.fixed).toBe(fixed);
+    const findings = await findingsOf(stage.winnow, text, {
+      kind: 'store',
+      name: 'shop',
+      stream: 'shop',
+      topic: 'avro',
+    });
+    expect(findings.map((finding) => finding.fixed)).toEqual([fixed]);
   });
 
   test('offers every function of the service, in a form that it accepts', async () => {
@@ -158,6 +195,15 @@ describe('the list of fields', () => {
     await button(/^id is 4 /).waitFor();
     await button(`id is ${ID}`).click();
     await expectSoon(() => param(page, 'q')).toBe(`id == ${ID}`);
+  });
+
+  test('is one stop for Tab, and the arrows move within it', async () => {
+    const page = await openOrders();
+    await fieldsOf(page).getByRole('button', { name: 'Sample again' }).focus();
+    for (const key of ['Tab', 'ArrowDown', 'ArrowDown', 'Enter']) await page.keyboard.press(key);
+    await expectSoon(() => param(page, 'q')).toBe('!has(status) || status != "paid"');
+    await page.keyboard.press('Tab');
+    expect(await fieldsOf(page).locator(':focus').count()).toBe(0);
   });
 
   test('says what it leaves out, and finds one of 1,000 fields', async () => {
