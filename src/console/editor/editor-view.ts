@@ -127,7 +127,7 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
       shown().onList(isListing(state));
     }),
   ];
-  return new EditorView({ root, parent: root, doc, extensions });
+  return new EditorView({ root, parent: root, doc, selection: { anchor: doc.length }, extensions });
 }
 
 function isListing(state: EditorState): boolean {

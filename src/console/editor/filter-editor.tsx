@@ -66,6 +66,8 @@ export function FilterEditor(props: FilterEditorProps): VNode {
     view.current = editorIn(host.current!.attachShadow({ mode: 'open' }), text, hint, () => shown.current!);
     return () => view.current!.destroy();
   }, []);
+  // A dialog that opens passes over a shadow root when it looks for its first field.
+  useEffect(() => void (host.current!.closest('dialog') && view.current!.focus()), []);
   useLayoutEffect(() => write(text), [text, isPlainText, isChecked, label, check]);
   useEffect(() => {
     let isWanted = true;

@@ -54,7 +54,7 @@ const typed = async (page: Page): Promise<string> => (await page.locator('.cm-li
 const param = (page: Page, name: string): string | null => new URLSearchParams(page.url().split('?')[1]).get(name);
 
 async function openOrders(): Promise<Page> {
-  const page = await stage.search('orders');
+  const page = await stage.search('orders', { fields: '1' });
   await fieldsOf(page).getByText('In all 100 records').waitFor();
   await boxOf(page).focus();
   return page;
