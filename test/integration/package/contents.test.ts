@@ -60,11 +60,23 @@ it('holds the licence of each bundled library', () => {
     .split(/^={80}\n/m)
     .slice(1);
   expect(notices.map((notice) => notice.split(' ')[0])).toEqual([
+    '@codemirror/autocomplete',
+    '@codemirror/commands',
+    '@codemirror/language',
+    '@codemirror/state',
+    '@codemirror/view',
+    '@lezer/common',
+    '@lezer/highlight',
+    '@marijn/find-cluster-break',
+    '@tanstack/virtual-core',
     'cbor-x',
     'commander',
     'msgpackr',
+    'preact',
     'smol-toml',
+    'style-mod',
     'typebox',
+    'w3c-keyname',
   ]);
   for (const notice of notices) expect(notice).toContain('Copyright');
 });
