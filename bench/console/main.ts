@@ -25,6 +25,7 @@ const [records, rate, seconds, mb] = [
 
 const BATCH_RECORDS = 500;
 const SCROLL_FRAMES = 300;
+const PATIENCE_MS = 300_000;
 
 /** Runs in the page. It notes the time between frames, and each task over 50 ms. */
 const RECORDER = `
@@ -47,6 +48,7 @@ try {
     console.log('|---|---|---|---|---|---|');
     for (const run of [scroll, follow, openHuge]) {
       const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+      page.setDefaultTimeout(PATIENCE_MS);
       await page.addInitScript(RECORDER);
       await run(page);
       await page.close();
@@ -112,9 +114,12 @@ async function scroll(page: Page): Promise<void> {
   appendOrders('orders', 0, records);
   await show(page, 'orders');
   const grid = `document.querySelector('[role=grid]')`;
-  await page.waitForFunction(`((${grid}.scrollTop = 1e9), ${grid}.ariaRowCount === '${records + 1}')`, undefined, {
-    timeout: 300_000,
-  });
+  const deadlineMs = performance.now() + PATIENCE_MS;
+  // The table loads more whenever its end comes into view.
+  while (await page.evaluate(`((${grid}.scrollTop = 1e9), ${grid}.ariaRowCount <= ${records})`)) {
+    if (performance.now() > deadlineMs) throw new Error(`The table did not come to ${records} rows.`);
+    await sleep(100);
+  }
   const scrollBy = (pixels: string) => () =>
     page.evaluate(`(async () => {
       for (let frame = 0; frame <= ${SCROLL_FRAMES}; frame += 1) {
@@ -148,7 +153,7 @@ async function follow(page: Page): Promise<void> {
     });
   }
   const endMs = performance.now();
-  await page.getByRole('gridcell', { name: `"order-${written - 1}"` }).waitFor({ timeout: 300_000 });
+  await page.getByRole('gridcell', { name: `"order-${written - 1}"` }).waitFor();
   console.log(`| The last live record showed after ${(performance.now() - endMs).toFixed(0)} ms | | | | | |`);
 }
 

@@ -53,6 +53,7 @@ export function RecordTable(props: RecordTableProps): VNode {
   const isSelected = (one: Position): boolean =>
     one.offset === selected?.offset && one.partition === selected.partition;
   const items = rows.getVirtualItems();
+  const digits = Math.max(6, ...items.map(({ index }) => String(records[index]!.offset).length));
   const isAtTop = (rows.scrollOffset ?? 0) < ROW_PX;
   const isAtEnd = items.at(-1)?.index === records.length - 1;
   useEffect(() => onTop?.(isAtTop), [isAtTop]);
@@ -80,7 +81,8 @@ export function RecordTable(props: RecordTableProps): VNode {
     if (path && box && (value.kind === 'json' || value.kind === 'bytes')) setPicked({ record, path, value, box });
   };
   const onKeyDown = (event: KeyboardEvent): void => {
-    const { row, column } = active;
+    // A live search drops old rows, so the active one may be gone.
+    const [row, column] = [within(active.row, records.length), within(active.column, columnCount)];
     const page = Math.floor(grid.current!.clientHeight / ROW_PX) - 1;
     const action = {
       ArrowUp: () => moveTo(row - 1),
@@ -109,7 +111,7 @@ export function RecordTable(props: RecordTableProps): VNode {
       <div
         ref={grid}
         class={`record-table ${columns.length > 0 ? 'chosen' : ''}`}
-        style={{ '--columns': String(paths.length) }}
+        style={{ '--columns': String(paths.length), '--digits': String(digits) }}
         role="grid"
         aria-label="Records"
         aria-description="Enter opens a record. Space filters by a cell’s value."
@@ -234,7 +236,8 @@ function Cells({ record, paths, id, active }: CellsProps): VNode {
       const tool = <button class="cell-tools filter" tabIndex={-1} aria-hidden title="Filter by this value" />;
       return [<ValueText value={value} length={CELL_LENGTH} />, mayFilter && tool];
     });
-    const time = record.time === undefined ? <i class="no-value">no time</i> : timeText(record.timestamp);
+    const [day, clock] = timeText(record.timestamp).split(' ');
+    const time = record.time ? [<span class="day">{day} </span>, clock] : <i class="no-value">no time</i>;
     const cells = [time, record.partition, record.offset, ...values].map((content, column) => (
       <div
         role="gridcell"
