@@ -52,14 +52,15 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
   if (!shown) return <p class="muted">The lines for a consumer are unavailable, because its source isn't known.</p>;
   return (
     <section class="stack" aria-label="Lines for a consumer">
-      <div class="row">
-        {choices.length > 1 &&
-          choices.map(([name]) => (
+      {choices.length > 1 && (
+        <div class="row">
+          {choices.map(([name]) => (
             <button type="button" class="quiet" aria-pressed={name === shown[0]} onClick={() => setChosen(name)}>
               {name}
             </button>
           ))}
-      </div>
+        </div>
+      )}
       <Snippet text={shown[1]} />
       <p class="muted">{shown[2]}</p>
     </section>

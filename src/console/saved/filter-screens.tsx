@@ -144,12 +144,7 @@ function SavedFilter({
       )}
       {unlisted > 0 && <p class="muted">The list lacks {unlisted} more.</p>}
       {groupCount + viewCount === 0 && <p class="muted">No group or view runs it.</p>}
-      {place && me.maySearch(membersOf(place)) && (
-        <>
-          <h2>What the latest revision does</h2>
-          <FilterReport place={place} filter={definitionOf(latest)} />
-        </>
-      )}
+      {place && me.maySearch(membersOf(place)) && <FilterReport place={place} filter={definitionOf(latest)} />}
       <h2>Revisions</h2>
       <Revisions filterId={id} place={place} actions={actions} />
       {dialog}

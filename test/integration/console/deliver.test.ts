@@ -80,6 +80,7 @@ it('shows what would come and go before it replaces a filter, and keeps its opti
   await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
   await dialog.getByRole('heading', { name: '2 records would go' }).waitFor();
   await dialog.getByText('"note":"<b>gift</b>"').waitFor();
+  await dialog.getByRole('textbox', { name: 'New filter' }).and(dialog.locator(':focus')).waitFor();
   await dialog.getByText('{"id":2252587866922698251').waitFor();
   expect(await dialog.getByRole('link', { name: '0:2' }).getAttribute('href')).toContain('record=0%3A2');
   await expectAccessible(dialog.page());
@@ -115,7 +116,7 @@ it('says what a view needs', async () => {
   await page.getByRole('dialog').getByText('winnow serve --kafka').waitFor();
 });
 
-it('saves a filter, adds a revision, moves a group to it, pauses it and deletes it', async () => {
+it('saves a filter, adds a revision, moves a group to it, pauses, archives and deletes it', async () => {
   const dialog = await begin('Save filter', 'europe', EU);
   const page = dialog.page();
   await press(dialog, 'Save');
@@ -139,6 +140,9 @@ it('saves a filter, adds a revision, moves a group to it, pauses it and deletes 
   await press(page.getByRole('listitem', { name: 'Revision 2' }), 'Pause');
   await press(dialog, 'Pause');
   await page.getByText('paused', { exact: true }).waitFor();
+  await press(page, 'Archive');
+  await press(dialog, 'Archive');
+  await page.getByRole('heading', { name: 'europe archived' }).waitFor();
   await press(page, 'Delete');
   await dialog.getByText('1 group will lose this filter and receive every record').waitFor();
   await press(dialog, 'Delete');
