@@ -201,6 +201,7 @@ test('a live search joins the past without a repeat, holds still, and says what 
   await service.last.send(begin(0, 4), ...records(3, 2, 1, 0), end('end_of_range', { examined: 4 }));
   await live.send(record(3));
   expect(offsetsOf(run)).toEqual([3, 2, 1, 0]);
+  expect(statusOf(run, 0).text).toBe('Live: 2 new matches in 2 new records. Before that: 2 matches in all 2 records.');
   run.hold(true);
   await live.send(...records(4, 5, 6, 7));
   expect([offsetsOf(run), run.waiting]).toEqual([[3, 2, 1, 0], 4]);

@@ -15,7 +15,7 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
   const chart = drag?.chart ?? chartOfRun(run);
   if (chart === undefined) return run.past.phase === 'reading' ? <div class="histogram" /> : null;
   const { from, to, unread, buckets, width_us } = chart;
-  const most = Math.max(...buckets.map(({ matched }) => matched));
+  const most = buckets.reduce((highest, { matched }) => Math.max(highest, matched), 0);
   const scale = `Up to ${countText(most)} in a bar`;
   const percent = (us: number): string => `${(100 * us) / (to - from)}%`;
   const span = (a: number, b: number): Record<string, string> => ({
@@ -69,7 +69,7 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
         <span>{label(drag ? Math.min(drag.start, drag.end) : from)}</span>
         <span class="cut">
           {most > 0 && `${scale}. `}
-          {unread ? 'Hatched time is not read.' : 'Drag to zoom in.'}
+          {unread ? 'Hatched time is not fully read.' : 'Drag to zoom in.'}
         </span>
         <span>{label(drag ? Math.max(drag.start, drag.end) : to)}</span>
       </div>

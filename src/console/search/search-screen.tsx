@@ -25,7 +25,7 @@ import { expressionOf, filterOf, isLive, isPlainText, narrowed, questionOf, type
 import { Results } from './results.js';
 import { Run } from './run.js';
 import { StatusLine } from './status-line.js';
-import { statusOf } from './status.js';
+import { isMistake, statusOf } from './status.js';
 import { TakeAway } from './take-away.js';
 import { TimeRange } from './time-range.js';
 
@@ -117,7 +117,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
           <span class="muted cut grow">{place.name}</span>
           <SavedPicker onPick={(picked) => submit(draft, picked)} />
           {run && <TakeAway question={run.question} columns={columns} />}
-          <DeliverActions place={place} filter={filter} />
+          {!isMistake((run?.live ?? run?.past)?.error) && <DeliverActions place={place} filter={filter} />}
         </div>
         <div class="search-box">
           <div class="grow">
@@ -212,7 +212,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
         )}
         <div class="search-results">
           {error && <Problem error={error} />}
-          {run && !isTimeless.current && <Histogram run={run} onRange={onRange} />}
+          {run && !isTimeless.current && !status?.nothing && <Histogram run={run} onRange={onRange} />}
           {run && status && <StatusLine run={run} status={status} />}
           {(hasNoMatch || isOpen('explain')) && (
             <div class={run?.rows.length ? 'search-pane' : 'search-pane alone'} tabIndex={0}>

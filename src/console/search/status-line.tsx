@@ -4,14 +4,14 @@ import { currentAddress, hrefOf } from '../parts/address.js';
 import { counted } from '../parts/format.js';
 import type { Reading } from './reading.js';
 import type { Run } from './run.js';
-import { gapsOf, type Status } from './status.js';
+import { gapsOf, isMistake, type Status } from './status.js';
 
 export function StatusLine({ run, status }: { run: Run; status: Status }): VNode {
   const { past, live } = run;
   const readings = live === undefined ? [past] : [live, past];
-  const { phase } = live?.phase === 'reading' && past.error !== undefined ? past : (live ?? past);
+  const { phase, error } = live?.phase === 'reading' && past.error !== undefined ? past : (live ?? past);
   const isBusy = phase === 'new' || phase === 'reading';
-  const canGoOn = phase !== 'ended' && (live !== undefined || !run.isFull);
+  const canGoOn = phase !== 'ended' && !isMistake(error) && (live !== undefined || !run.isFull);
   const unvalidated = past.unvalidated + (live?.unvalidated ?? 0);
   return (
     <div class={`search-status ${status.tone}`}>

@@ -43,7 +43,7 @@ export function statusOf(run: Run, nowMs: number): Status {
     };
   const isOn = phase === 'new' || phase === 'reading';
   const lag = isOn ? Math.round(run.behindMs(nowMs) / 1000) : 0;
-  const { text, tone } = statusOfReading(past, isFull ? 'No more fit here.' : undefined);
+  const { text, tone } = statusOfReading(past, isFull ? 'No more fit here.' : undefined, overlapOf(past, live));
   const parts = [
     `${isOn ? 'Live' : 'Live is stopped'}: ${found}`,
     lag > 0 && `It is ${countText(lag)} s behind. A narrower filter helps it to keep up.`,
@@ -53,9 +53,18 @@ export function statusOf(run: Run, nowMs: number): Status {
   return { text: parts.filter(Boolean).join(' '), tone: !isOn || lag > 0 ? 'warn' : dropped > 0 ? 'plain' : tone };
 }
 
-/** `whyFull` replaces the usual reason for an early end. */
-export function statusOfReading(reading: Reading, whyFull?: string): Status {
-  const { phase, matches, examined, broken, error, progress, options } = reading;
+/** The offsets that arrived between the starts of the two searches. Only the live one gives their matches. */
+function overlapOf(past: Reading, live: Reading): number {
+  const starts = new Map(live.partitions.map(({ partition, range }) => [partition, range?.start]));
+  return sumOf(
+    past.partitions.map(({ partition, range }) => Math.max(0, (range?.end ?? 0) - (starts.get(partition) ?? Infinity))),
+  );
+}
+
+/** `whyFull` replaces the usual reason for an early end. `overlap` records don't count as read. */
+export function statusOfReading(reading: Reading, whyFull?: string, overlap: number = 0): Status {
+  const { phase, matches, broken, error, progress, options } = reading;
+  const examined = Math.max(reading.examined - overlap, matches + broken);
   const found = counted(matches, 'match', 'matches');
   if (reading.isComplete) {
     if (matches > 0)
@@ -79,22 +88,31 @@ export function statusOfReading(reading: Reading, whyFull?: string): Status {
   // Records without a time have the time 0.
   const reached = phase === 'ended' ? undefined : progress?.reached_timestamp;
   const time = !reached ? '' : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)}`;
-  const parts = [progress && `${found} so far in ${readText(reading)}${time}.`, ending, error && reasonOf(error)];
+  const parts = [
+    progress && `${found} so far in ${readText(reading, overlap)}${time}.`,
+    ending,
+    error && reasonOf(error),
+  ];
   return { text: parts.filter(Boolean).join(' '), tone };
+}
+
+/** True for a mistake in the filter's text, which another try won't mend. */
+export function isMistake(error: Error | undefined): boolean {
+  return error instanceof ServiceError && error.problem.position !== undefined;
 }
 
 /** The editor marks the place of a mistake in the filter, so the lines that point at it are left out. */
 function reasonOf(error: Error): string {
-  if (!(error instanceof ServiceError) || error.problem.position === undefined) return error.message;
+  if (!isMistake(error)) return error.message;
   return `${error.message.split('\n')[0]} To find this as text, choose "Plain text".`;
 }
 
 /** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */
-function readText({ partitions, progress, examined, matches, broken }: Reading): string {
+function readText({ partitions, progress, examined, matches, broken }: Reading, overlap: number): string {
   const all = sumOf(partitions.map(({ range }) => (range?.end ?? Number.NaN) - (range?.start ?? 0)));
   const share = progress?.share_read;
   if (Number.isNaN(all) || share === undefined) return counted(Math.max(examined, matches + broken), 'record');
-  return `${countText(Math.max(Math.round(share * all), matches + broken))} of ${counted(all, 'record')}`;
+  return `${countText(Math.max(Math.round(share * all) - overlap, matches + broken))} of ${counted(all - overlap, 'record')}`;
 }
 
 /** Counts all that is missing from the matches although the filter didn't say no. */

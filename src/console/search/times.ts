@@ -10,7 +10,7 @@ const BARS_MAX = 128;
 export function sumOfTimes(parts: readonly (Times | undefined)[], leastWidthUs: number = 0): Times | undefined {
   const given = parts.filter((part) => part !== undefined);
   if (given.length === 0) return undefined;
-  let width = Math.max(...given.map((part) => part.width_us));
+  let width = given.reduce((widest, part) => Math.max(widest, part.width_us), 0);
   while (width < leastWidthUs) width *= 2;
   const sums = new Map<number, Times['buckets'][number]>();
   for (const { timestamp: start, examined, matched } of given.flatMap((part) => part.buckets)) {
