@@ -57,7 +57,8 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   const write = (insert: string): void => {
     const { doc } = view.current!.state;
     const change = { changes: { from: 0, to: doc.length, insert }, selection: { anchor: insert.length } };
-    view.current!.dispatch(insert === doc.toString() ? {} : change);
+    // The event's name keeps undo from joining this change to the keys before it.
+    view.current!.dispatch(insert === doc.toString() ? {} : { ...change, userEvent: 'replace' });
   };
 
   useLayoutEffect(() => {

@@ -22,7 +22,8 @@ export function rememberFilter(place: Place, text: string): void {
   const texts = [...new Set([text, ...recentFilters(place)])].slice(0, FILTERS_MAX);
   try {
     sessionStorage.setItem(keyOf(place), JSON.stringify(texts));
-  } catch {
+  } catch (thrown) {
     // A search must work also if the browser's storage is full or turned off.
+    console.warn('The filter was not added to the recent ones.', thrown);
   }
 }

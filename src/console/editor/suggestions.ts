@@ -96,26 +96,26 @@ export function suggestionsAfter(text: string, sampled: readonly KnownField[]): 
   const isTouched = last?.to === text.length;
   const isInWord = isTouched && (last.isOpen || /[n1k]$/.test(shape));
   const from = isInWord ? last.from : text.length;
-  const found: Suggestion[] = [];
+  const found: Suggestion[][] = [];
   const compared = BEFORE_VALUE.exec(isInWord ? shape.slice(0, -1) : shape);
   if (compared !== null && !(isTouched && last.text === 'in')) {
     const values = valuesOf(fields.get(written(compared.index, compared[1]!)), from);
     const inList = (one: Suggestion): Suggestion => ({ ...one, before: `[${one.label}`, after: ']' });
-    found.push(...matching(compared[2] === 'i' ? values.map(inList) : values, text));
+    found.push(matching(compared[2] === 'i' ? values.map(inList) : values, text));
   }
   const begun = isTouched && (last.kind !== 'string' || last.isOpen) ? BEGUN_PATH.exec(shape) : null;
   if (begun !== null) {
-    found.push(...matching(operands(tokens[begun.index]!.from), text));
+    found.push(matching(operands(tokens[begun.index]!.from), text));
     const owner = text[from - 1] === '.' ? fields.get(text.slice(tokens[begun.index]!.from, from - 1)) : undefined;
-    if (owner !== undefined) found.push(...matching(callsOf(from, owner), text));
-  } else if (/(?:^|[&|!(]|\(n,)$/.test(shape)) found.push(...operands(from));
+    if (owner !== undefined) found.push(matching(callsOf(from, owner), text));
+  } else if (/(?:^|[&|!(]|\(n,)$/.test(shape)) found.push(operands(from));
   else if (last !== undefined && !isTouched) {
     const path = WHOLE_PATH.exec(shape);
     const field = path === null ? undefined : fields.get(written(path.index, path[0]));
-    if (field !== undefined && shape[path!.index - 1] !== '=') found.push(...operatorsOf(field, last.to));
-    else if (/[=<>(i].*[ns1k)\]]$/.test(shape)) found.push(...marksOf(JOINS, last.to));
+    if (field !== undefined && shape[path!.index - 1] !== '=') found.push(operatorsOf(field, last.to));
+    else if (/[=<>(i].*[ns1k)\]]$/.test(shape)) found.push(marksOf(JOINS, last.to));
   }
-  return found;
+  return found.flat();
 }
 
 function shapeOf({ kind, text }: Token): string {
