@@ -185,8 +185,10 @@ function useRows(grid: RefObject<HTMLDivElement | null>, count: number): Virtual
       }),
   );
   rows.setOptions({ ...rows.options, count });
-  useLayoutEffect(() => rows._didMount(), []);
-  useLayoutEffect(() => rows._willUpdate());
+  // The library's adapters for frameworks call these too.
+  const { _didMount: didMount, _willUpdate: willUpdate } = rows;
+  useLayoutEffect(didMount, []);
+  useLayoutEffect(willUpdate);
   return rows;
 }
 

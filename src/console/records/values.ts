@@ -24,7 +24,7 @@ export interface Path {
 }
 
 const OWNER = /^(?:(?:decoded|bigEndian)\(record\.key\)|(?:record\.\w+|headers|payload)\b)/;
-const STEP = /(?:^|\.)([A-Za-z_]\w*)|\[(0|[1-9]\d*|"(?:\\["\\bfnrt]|\\u[\da-f]{4}|[^"\\\0-\x1f])*")\]/gy;
+const STEP = /(?:^|\.)([A-Za-z_]\w*)|\[(0|[1-9]\d*|"(?:\\["\\bfnrt]|\\u[\da-f]{4}|(?!["\\])[ -\uffff])*")\]/gy;
 
 export function pathOf(text: string): Path | undefined {
   const owner = OWNER.exec(text)?.[0];
@@ -84,7 +84,8 @@ function rootOf(record: SearchRecord, { owner, steps }: Path): Value {
 
 export function headerValue({ value }: NonNullable<SearchRecord['headers']>[number]): Json | Bytes {
   if (value === null) return jsonOf('null');
-  if (value.kind !== 'raw') return jsonOf(/int$/.test(value.kind) ? String(value.value) : JSON.stringify(value.value));
+  if (value.kind !== 'raw')
+    return jsonOf(value.kind.endsWith('int') ? String(value.value) : JSON.stringify(value.value));
   const stored = bytesOf(String(value.value), false);
   return stored.text === undefined ? stored : jsonOf(JSON.stringify(stored.text));
 }
