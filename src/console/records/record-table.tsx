@@ -53,7 +53,7 @@ export function RecordTable(props: RecordTableProps): VNode {
   const isSelected = (one: Position): boolean =>
     one.offset === selected?.offset && one.partition === selected.partition;
   const items = rows.getVirtualItems();
-  const digits = Math.max(6, ...items.map(({ index }) => String(records[index]!.offset).length));
+  const digits = items.reduce((most, { index }) => Math.max(most, String(records[index]!.offset).length), 6);
   const isAtTop = (rows.scrollOffset ?? 0) < ROW_PX;
   const isAtEnd = items.at(-1)?.index === records.length - 1;
   useEffect(() => onTop?.(isAtTop), [isAtTop]);

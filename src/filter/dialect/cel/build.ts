@@ -3,6 +3,8 @@ import { refuse } from '../../../core/error-codes.js';
 import { writableDouble, writableInteger, writableText } from '../writable.js';
 import { literalText } from './canonical.js';
 
+export { fieldText as celField } from './canonical.js';
+
 type Single = null | boolean | number | bigint | string | Uint8Array | Date;
 
 /** What a template may hold. A list belongs to the right of `in`. */
