@@ -3,15 +3,16 @@ import './conditions.css';
 import type { VNode } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FieldsReply } from '../../client/client.js';
+import { Offers, Select, SignButton } from '../parts/controls.js';
 import { BLANK, type Condition, ONE_OF, type Operator, readCondition, writeCondition } from './condition.js';
 import { kindsFor, type KnownFields, knownFields, operatorsFor, valuesFor } from './field-offers.js';
 import { type Joiner, joinFilter, splitFilter } from './rows.js';
 
-export interface ConditionRowsProps {
+interface ConditionRowsProps {
   /** In CEL. The text is the only stored form. */
   readonly text: string;
   readonly onChange: (text: string) => void;
-  readonly onSubmit?: (text: string) => void;
+  readonly onSubmit: (text: string) => void;
   readonly sample: FieldsReply | undefined;
 }
 
@@ -26,6 +27,8 @@ interface Form {
   readonly joiner: Joiner;
   readonly rows: readonly Row[];
 }
+
+const JOINERS = Object.entries({ '&&': 'All must hold', '||': 'Any may hold' });
 
 function formOf(text: string, fields: KnownFields): Form | undefined {
   const split = splitFilter(text);
@@ -61,16 +64,12 @@ export function ConditionRows({ text, onChange, onSubmit, sample }: ConditionRow
   const isFinished = rows.every(({ condition }) => !condition || !writeCondition(condition).problem);
   const submit = (event: Event): void => {
     event.preventDefault();
-    if (isFinished) onSubmit?.(text);
+    if (isFinished) onSubmit(text);
   };
   return (
     <section aria-label="Conditions" ref={box}>
       <form class="conditions" onSubmit={submit}>
-        <datalist id={pathsId}>
-          {Array.from(fields.keys(), (path) => (
-            <option value={path} />
-          ))}
-        </datalist>
+        <Offers id={pathsId} values={fields.keys()} />
         {rows.map(({ text: part, condition }, at) => (
           <div class="row" role="group" aria-label={`Condition ${at + 1}`}>
             <span class="muted joiner">{at === 0 ? 'Where' : joiner === '&&' ? 'and' : 'or'}</span>
@@ -79,14 +78,7 @@ export function ConditionRows({ text, onChange, onSubmit, sample }: ConditionRow
             ) : (
               <Inputs {...{ condition, fields, pathsId }} onChange={(next) => change(rows.with(at, rowOf(next)))} />
             )}
-            <button
-              type="button"
-              class="quiet"
-              aria-label="Remove"
-              onClick={() => change(rows.toSpliced(at, 1), joiner, '.add')}
-            >
-              ✕
-            </button>
+            <SignButton sign="✕" label="Remove" onClick={() => change(rows.toSpliced(at, 1), joiner, '.add')} />
             <span class="muted" role="status">
               {condition && writeCondition(condition).problem}
             </span>
@@ -101,16 +93,9 @@ export function ConditionRows({ text, onChange, onSubmit, sample }: ConditionRow
             Add a condition
           </button>
           {rows.length > 1 && (
-            <select
-              aria-label="Join"
-              value={joiner}
-              onChange={(event) => change(rows, event.currentTarget.value as Joiner)}
-            >
-              <option value="&&">All must hold</option>
-              <option value="||">Any may hold</option>
-            </select>
+            <Select label="Join" value={joiner} choices={JOINERS} onChoose={(next) => change(rows, next)} />
           )}
-          {onSubmit && <button disabled={!isFinished}>Apply</button>}
+          <button disabled={!isFinished}>Apply</button>
         </div>
       </form>
     </section>
@@ -174,11 +159,7 @@ function Inputs({ condition, fields, pathsId, onChange }: InputsProps): VNode {
             />
           );
         })}
-      <datalist id={valuesId}>
-        {offered?.values.map((value) => (
-          <option value={value} />
-        ))}
-      </datalist>
+      <Offers id={valuesId} values={offered?.values} />
       {operator === ONE_OF && (
         <button type="button" aria-label="Add a value" onClick={() => setValues([...values, ''])}>
           +
@@ -203,16 +184,8 @@ interface ChoiceProps<T> {
 
 function Choice<T extends string | { name: string }>({ label, all, chosen, onChoose }: ChoiceProps<T>): VNode {
   const shown = chosen === undefined || all.includes(chosen) ? all : [chosen, ...all];
-  return (
-    <select
-      aria-label={label}
-      value={shown.findIndex((one) => one === chosen)}
-      onChange={(event) => onChoose(shown[Number(event.currentTarget.value)]!)}
-    >
-      {chosen === undefined && <option value={-1}>Choose…</option>}
-      {shown.map((one, at) => (
-        <option value={at}>{typeof one === 'string' ? one : one.name}</option>
-      ))}
-    </select>
-  );
+  const choices = shown.map((one, at) => [String(at), typeof one === 'string' ? one : one.name] as const);
+  if (chosen === undefined) choices.unshift(['-1', 'Choose…']);
+  const value = String(shown.findIndex((one) => one === chosen));
+  return <Select {...{ label, value, choices }} onChoose={(at) => onChoose(shown[Number(at)]!)} />;
 }

@@ -6,18 +6,18 @@ import { FilterEditor } from '../editor/filter-editor.js';
 import { Dialog } from '../parts/dialog.js';
 import type { Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
-import { Loaded, Problem } from '../parts/states.js';
+import { Loaded, Notes, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { definitionOf, optionsText, readRevision, textOf, withOptionsOf } from './definition.js';
 import { readDiff, ShownDiff } from './filter-diff.js';
 import { TextChange } from './revisions.js';
-import { Notes, Outlook, rangeOf, readPreview } from './sample.js';
+import { Outlook, rangeOf, readPreview } from './sample.js';
 import { findPlace, readPresent, setFilter, type Target, targetText } from './target.js';
 
 /** Longer than the time between two keys, so that typing takes no samples. */
 const TYPING_MS = 300;
 
-export interface ChangeFilterProps {
+interface ChangeFilterProps {
   readonly target: Target;
   /** The options that it doesn't set stay as they are. A saved revision can't be edited. */
   readonly proposed?: ViewFilter | undefined;
@@ -42,7 +42,7 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
   if (load.value === undefined)
     return (
       <Dialog {...frame} isWide>
-        <Loaded load={load}>{() => null}</Loaded>
+        <Loaded load={load} />
       </Dialog>
     );
 
@@ -78,7 +78,7 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
   );
 }
 
-export interface ReviewProps {
+interface ReviewProps {
   readonly title: string;
   readonly label: string;
   readonly place: Place | undefined;

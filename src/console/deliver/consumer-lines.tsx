@@ -1,6 +1,7 @@
 /** The lines that a consumer of a view or a group needs, for each kind of client that can read it. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import type { Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
@@ -22,7 +23,7 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
     async () => (own ? (await groupOf(winnow, own).info()).identity.source_generation : ''),
     [targetHref(target)],
   );
-  if (load.value === undefined) return <Loaded load={load}>{() => null}</Loaded>;
+  if (load.value === undefined) return <Loaded load={load} />;
 
   const { kafka } = me.info;
   const choices: Choice[] = [];
@@ -35,31 +36,16 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
     choices.push(['kcat', kcatLine(reading), effect + more]);
   }
   if (own && place) {
-    const reading = {
-      address,
-      needsKey: me.info.grants !== undefined,
-      place,
-      group: own.group,
-      generation: load.value,
-    };
-    choices.push([
-      'TypeScript',
-      clientLines(reading),
-      "The TypeScript client keeps the group's offsets in Winnow's catalog.",
-    ]);
+    const needsKey = me.info.grants !== undefined;
+    const lines = clientLines({ address, needsKey, place, group: own.group, generation: load.value });
+    choices.push(['TypeScript', lines, "The TypeScript client keeps the group's offsets in Winnow's catalog."]);
   }
   const shown = choices.find(([name]) => name === chosen) ?? choices[0];
   if (!shown) return <p class="muted">The lines for a consumer are unavailable, because its source isn't known.</p>;
   return (
     <section class="stack" aria-label="Lines for a consumer">
       {choices.length > 1 && (
-        <div class="row">
-          {choices.map(([name]) => (
-            <button type="button" class="quiet" aria-pressed={name === shown[0]} onClick={() => setChosen(name)}>
-              {name}
-            </button>
-          ))}
-        </div>
+        <Tabs label="Client" names={choices.map(([name]) => name)} value={shown[0]} onChoose={setChosen} />
       )}
       <Snippet text={shown[1]} />
       <p class="muted">{shown[2]}</p>

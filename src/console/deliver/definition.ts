@@ -3,6 +3,8 @@ import type { FilterDefinition, Revision, Winnow } from '../../client/client.js'
 import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 
+export type Policy = NonNullable<FilterDefinition['fault_policy']>;
+
 export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' };
 
 const USUAL_OPTION = /^(\w+: undefined|dialect: cel|codec: auto|\w+_policy: (stop|reject))$/;
@@ -44,7 +46,7 @@ export function withOptionsOf(before: FilterDefinition | undefined, next: Filter
 }
 
 /** Returns undefined for a language that has the policy inside the filter. */
-export function policyOf({ capabilities }: Session, { dialect, fault_policy }: FilterDefinition): string | undefined {
+export function policyOf({ capabilities }: Session, { dialect, fault_policy }: FilterDefinition): Policy | undefined {
   const details = capabilities.dialect_details.find(({ name }) => name === dialect);
   return details?.beside.includes('fault_policy') ? (fault_policy ?? (dialect === 'net' ? 'drop' : 'stop')) : undefined;
 }

@@ -3,16 +3,18 @@ import type { VNode } from 'preact';
 import { useId, useState } from 'preact/hooks';
 import type { FilterDefinition, Warned } from '../../client/client.js';
 import { hrefOf } from '../parts/address.js';
+import { Offers } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import { paramsOf, type Place } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
+import { Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
 import { ChangeFilterDialog } from './change-filter.js';
 import { ConsumerLines } from './consumer-lines.js';
 import { EVERY_RECORD, suggestedName } from './definition.js';
 import { TextChange } from './revisions.js';
-import { Notes, Outlook, readPreview } from './sample.js';
+import { Outlook, readPreview } from './sample.js';
 import { readPresent, setFilter, type Target, targetHref, targetText } from './target.js';
 
 const KINDS = {
@@ -136,11 +138,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
         Name
         <input value={name} list={listId} autofocus onInput={(event) => setName(event.currentTarget.value)} />
       </label>
-      <datalist id={listId}>
-        {groups.value?.map(({ group }) => (
-          <option value={group} />
-        ))}
-      </datalist>
+      <Offers id={listId} values={groups.value?.map(({ group }) => group)} />
       <p class="muted">
         {isKafka ? ABOUT_KAFKA_GROUP : about} If Winnow has the name already, you first see what would change.
       </p>

@@ -1,15 +1,15 @@
 /** Shows which of a topic's newest records would come and go if one filter took the place of another. */
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
-import { hrefOf } from '../parts/address.js';
 import { bytesText, counted, countText } from '../parts/format.js';
-import { paramsOf, type Place } from '../parts/place.js';
+import { type Place, recordText, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
+import { Notes } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 import { TopicReader } from '../records/topic-reader.js';
 import { Visible } from '../records/value-text.js';
 import { EVERY_RECORD, forSample, searchParamsOf } from './definition.js';
-import { gapsOf, Notes, rangeOf, sampleText } from './sample.js';
+import { gapsOf, rangeOf, sampleText } from './sample.js';
 
 type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
 
@@ -18,7 +18,7 @@ const EXAMPLES_SHOWN = 3;
 const EXAMPLE_BYTES = 400;
 
 /** A filter that is undefined delivers every record. */
-export interface FilterDiffProps {
+interface FilterDiffProps {
   readonly place: Place | undefined;
   readonly before: FilterDefinition | undefined;
   readonly after: FilterDefinition | undefined;
@@ -72,16 +72,16 @@ function Side({ verb, part, place, filter = EVERY_RECORD }: SideProps): VNode {
     return all;
   }, [part]);
   const about = bytesText(part.bytes) + (part.count > examples.length ? ', for example:' : '');
-  const search = { ...paramsOf(place), ...searchParamsOf(filter) };
+  const search = searchParamsOf(filter);
   return (
     <div class={`diff-side ${part.count > 0 ? verb : ''}`}>
       <h3>
         {counted(part.count, 'record')} would {verb} {part.count > 0 && <span class="muted">{about}</span>}
       </h3>
-      {examples.map(({ partition = 0, offset }, index) => (
+      {examples.map(recordText).map((record, index) => (
         <p class="mono">
-          <a href={hrefOf('search', { ...search, record: `${partition}:${offset}` })} target="_blank" rel="opener">
-            {partition}:{offset}
+          <a href={searchHref(place, { ...search, record })} target="_blank" rel="opener">
+            {record}
           </a>
           <span class="cut">
             <Visible text={texts.value?.[index] ?? texts.error?.message ?? '…'} />

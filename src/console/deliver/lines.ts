@@ -1,8 +1,8 @@
 /** Writes what a consumer needs to read a view or a group, with names quoted for each language. */
-import { commandText } from '../../client/client.js';
+import { commandText, shellWord } from '../../client/client.js';
 import type { Place } from '../parts/place.js';
 
-export interface KafkaReading {
+interface KafkaReading {
   readonly address: string;
   readonly tls: boolean;
   readonly topic: string;
@@ -12,20 +12,22 @@ export interface KafkaReading {
 
 export function propertyLines({ address, tls, topic, group }: KafkaReading): string {
   // The listener tells the group of a fetch by its client id, and most libraries have the same one in every program.
-  const ids = group === undefined ? ['group.id=my-app'] : [`group.id=${escaped(group)}`, `client.id=${escaped(group)}`];
-  const first = [`# Subscribe to the topic ${escaped(topic)}`, `bootstrap.servers=${address}`];
+  const ids =
+    group === undefined
+      ? ['group.id=my-app']
+      : [`group.id=${propertyValue(group)}`, `client.id=${propertyValue(group)}`];
+  const first = [`# Subscribe to the topic ${propertyValue(topic)}`, `bootstrap.servers=${address}`];
   return [...first, ...(tls ? ['security.protocol=SSL'] : []), ...ids, 'auto.offset.reset=earliest'].join('\n');
 }
 
 export function kcatLine({ address, tls, topic, group }: KafkaReading): string {
-  const option = (flag: string, value: string): string => commandText(flag, [value]).replace(`${flag} -- `, `${flag} `);
-  const start = `${option('kcat -b', address)}${tls ? ' -X security.protocol=SSL' : ''}`;
-  if (group === undefined) return `${start} -C ${option('-t', topic)}`;
-  const member = `${option('-G', group)} ${option('-X', `client.id=kcat-${group}`)} -X auto.offset.reset=earliest`;
+  const start = `kcat -b ${shellWord(address)}${tls ? ' -X security.protocol=SSL' : ''}`;
+  if (group === undefined) return `${start} -C -t ${shellWord(topic)}`;
+  const member = `-G ${shellWord(group)} -X ${shellWord(`client.id=kcat-${group}`)} -X auto.offset.reset=earliest`;
   return commandText(`${start} ${member}`, [topic]);
 }
 
-export interface ClientReading {
+interface ClientReading {
   readonly address: string;
   readonly needsKey: boolean;
   readonly place: Place;
@@ -46,7 +48,7 @@ for await (const record of topic.consumerGroup(${quoted(group)}).consumer()) {
 }
 
 /** Java reads such a file as Latin-1, takes a backslash as an escape, and drops the spaces in front of a value. */
-function escaped(value: string): string {
+function propertyValue(value: string): string {
   const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return value.replace(/^ |[^ -~]|\\/g, escape);
 }

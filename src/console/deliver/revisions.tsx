@@ -13,7 +13,7 @@ import { FilterDiff } from './filter-diff.js';
 
 const PAGE = 10;
 
-export interface RevisionsProps {
+interface RevisionsProps {
   readonly filterId: number;
   readonly running?: number | undefined;
   /** With it, a revision can be compared with the one before on records. */
@@ -56,7 +56,9 @@ export function Revisions({ filterId, running, place, actions }: RevisionsProps)
     <Loaded load={load}>
       {(list) => (
         <div>
-          <ol class="revisions">{list.slice(0, PAGE).map((revision, index) => item(revision, list[index + 1]))}</ol>
+          <ol class="revisions bare">
+            {list.slice(0, PAGE).map((revision, index) => item(revision, list[index + 1]))}
+          </ol>
           {below && <button onClick={() => setBelow(undefined)}>Newest</button>}{' '}
           {next && <button onClick={() => setBelow(next.revision + 1)}>Older</button>}
           {compared && (

@@ -2,20 +2,25 @@
 import './deliver.css';
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
-import { counted, countText, shareText } from '../parts/format.js';
+import { Select } from '../parts/controls.js';
+import { counted, countText, reasonsText, shareText, sumOf } from '../parts/format.js';
 import { membersOf, type Place } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
+import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
-import { forSample, policyOf } from './definition.js';
+import { forSample, type Policy, policyOf } from './definition.js';
 
 export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
 type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample'>;
 
-const POLICIES: Readonly<Record<string, readonly [choice: string, outcome: string]>> = {
-  stop: ['Stop its partition until someone skips it', 'would stop a partition'],
-  drop: ['Leave it out, and count it', 'would be left out'],
-  pass: ['Deliver it', 'would be delivered'],
-};
+export const EMPTY_SAMPLE = 'The sample has no record to try the filter on.';
+
+const POLICY_CHOICES = Object.entries({
+  stop: 'Stop its partition until someone skips it',
+  drop: 'Leave it out, and count it',
+  pass: 'Deliver it',
+});
+const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
 export function rangeOf({ me }: Session, place: Place | undefined): ReturnType<typeof membersOf> {
   if (place === undefined) throw new Error("The console doesn't know which broker or store has the records.");
@@ -32,10 +37,6 @@ export function sampleText({ examined, sample }: Read): string {
   return examined === 1 ? 'the only record' : `all ${counted(examined, 'record')}`;
 }
 
-export function Notes({ texts }: { texts: readonly (string | false | undefined)[] }): VNode {
-  return <>{[...new Set(texts)].map((text) => text && <p class="note warn">{text}</p>)}</>;
-}
-
 /** Says where a sample has less than it should. */
 export function gapsOf({ stop, fault, sample }: Read): (string | false | undefined)[] {
   const at = `${sample?.stopped_in?.partition ?? 0}:${fault?.offset ?? '?'}`;
@@ -47,11 +48,11 @@ export function gapsOf({ stop, fault, sample }: Read): (string | false | undefin
   ];
 }
 
-export interface OutlookProps {
+interface OutlookProps {
   readonly filter: FilterDefinition;
   readonly preview: Load<Preview> | undefined;
   /** Without it, the policy can't be chosen. */
-  readonly onPolicy: ((policy: NonNullable<FilterDefinition['fault_policy']>) => void) | undefined;
+  readonly onPolicy: ((policy: Policy) => void) | undefined;
 }
 
 export function Outlook({ filter, preview, onPolicy }: OutlookProps): VNode {
@@ -62,11 +63,7 @@ export function Outlook({ filter, preview, onPolicy }: OutlookProps): VNode {
       {policy && onPolicy && (
         <label class="labelled">
           If the filter can't judge a record, such as broken JSON
-          <select value={policy} onChange={(event) => onPolicy(event.currentTarget.value as 'stop')}>
-            {Object.entries(POLICIES).map(([name, [choice]]) => (
-              <option value={name}>{choice}</option>
-            ))}
-          </select>
+          <Select value={policy} choices={POLICY_CHOICES} onChoose={onPolicy} />
         </label>
       )}
       {error && <Notes texts={[`The filter wasn't tried on records. ${error.message}`]} />}
@@ -76,23 +73,23 @@ export function Outlook({ filter, preview, onPolicy }: OutlookProps): VNode {
   );
 }
 
-function Delivered({ preview, policy }: { preview: Preview; policy: string }): VNode {
+function Delivered({ preview, policy }: { preview: Preview; policy: Policy }): VNode {
   const { examined, matched, dropped, unevaluated_count: passed, left_out = {}, hints = [], warnings = [] } = preview;
-  const reasons = Object.entries(left_out).map(([reason, count]) => `${countText(count)} ${reason}`);
-  const rejected = Object.values(left_out).reduce((sum, count) => sum + count, 0) - dropped;
+  const reasons = reasonsText(left_out);
+  const rejected = sumOf(Object.values(left_out)) - dropped;
   const fates = [
-    dropped > 0 && `${countText(dropped)} ${POLICIES[policy]![1]}`,
-    passed > 0 && `${countText(passed)} ${POLICIES['pass']![1]}`,
+    dropped > 0 && `${countText(dropped)} ${FATES[policy]}`,
+    passed > 0 && `${countText(passed)} ${FATES.pass}`,
     rejected > 0 && `${countText(rejected)} would be left out for a wrong type or codec`,
   ].filter(Boolean);
-  const why = reasons.length > 0 ? ` (${reasons.join(', ')})` : '';
+  const why = reasons && ` (${reasons})`;
   const but = dropped > 0 && policy === 'stop' ? " A view passes over broken records that can't match." : '';
   const unjudged =
     fates.length > 0 && `The filter can't judge some sampled records${why}: ${fates.join(', and ')}.${but}`;
   return (
     <>
       {examined === 0 ? (
-        <p>The sample has no record to try the filter on.</p>
+        <p>{EMPTY_SAMPLE}</p>
       ) : (
         <p>
           It delivers <b>{shareText(matched + passed, examined)}</b> of the sample: {countText(matched + passed)} of{' '}

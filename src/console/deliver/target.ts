@@ -2,6 +2,7 @@
 import {
   type ConsumerGroup,
   type Revision,
+  type TopicOptions,
   type ViewFilter,
   type ViewObject,
   type Warned,
@@ -13,11 +14,11 @@ import { type Place, placeOf } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
 import { listOf } from '../parts/use-load.js';
 
-export type Target =
-  | { readonly kind: 'view'; readonly name: string }
-  | { readonly kind: 'group'; readonly stream: string; readonly topic: string; readonly group: string };
+type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 
-export interface Present {
+export type Target = { readonly kind: 'view'; readonly name: string } | ({ readonly kind: 'group' } & GroupName);
+
+interface Present {
   readonly stream: string;
   readonly topic: string;
   readonly changedAt: number;
@@ -36,8 +37,8 @@ export function targetText(target: Target): string {
   return `${target.kind} ${target.kind === 'view' ? target.name : target.group}`;
 }
 
-export function groupOf(winnow: Winnow, { stream, topic, group }: Target & { kind: 'group' }): ConsumerGroup {
-  return winnow.stream(stream).topic(topic).consumerGroup(group);
+export function groupOf(winnow: Winnow, { stream, topic, group }: GroupName, options?: TopicOptions): ConsumerGroup {
+  return winnow.stream(stream).topic(topic, options).consumerGroup(group);
 }
 
 /** Returns the topic that the target reads, or undefined if the service doesn't know or may not tell where it is. */

@@ -6,7 +6,7 @@ import { textOf } from '../deliver/definition.js';
 import { countText } from '../parts/format.js';
 import { type ExplainNode, type FunnelNode, worstOf } from './funnel.js';
 
-export interface ExpressionProps {
+interface ExpressionProps {
   readonly filter: FilterDefinition;
   /** The root of one record's explanation, or of a preview's funnel. */
   readonly root: ExplainNode | FunnelNode;

@@ -5,19 +5,19 @@ import type { FilterDefinition } from '../../client/client.js';
 import { TEXT } from '../conditions/values.js';
 import { searchParamsOf, textOf } from '../deliver/definition.js';
 import { FilterDiff, readDiff } from '../deliver/filter-diff.js';
-import { gapsOf, Notes, type Preview, readPreview, sampleText } from '../deliver/sample.js';
+import { EMPTY_SAMPLE, gapsOf, type Preview, readPreview, sampleText } from '../deliver/sample.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { counted, shareText } from '../parts/format.js';
-import { paramsOf, type Place } from '../parts/place.js';
+import { paramsOf, type Place, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
-import { Loaded } from '../parts/states.js';
+import { Loaded, Message, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Expression } from './expression.js';
 import { type FunnelNode, withFix, without, worstOf } from './funnel.js';
 
-export interface FilterReportProps {
+interface FilterReportProps {
   readonly place: Place;
   readonly filter: FilterDefinition;
   /** True if a search has read its whole range without a match. The report then leads with why. */
@@ -51,7 +51,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const { place, filter, isNoMatch, onFilter, preview } = props;
   const { examined, matched, funnel, hints = [], fixes = [], warnings = [] } = preview;
   const text = filter.dialect === 'cel' ? textOf(filter) : '';
-  if (examined === 0) return <Notes texts={['The sample has no record to try the filter on.', ...gapsOf(preview)]} />;
+  if (examined === 0) return <Notes texts={[EMPTY_SAMPLE, ...gapsOf(preview)]} />;
   if (text === 'true') return <p class="muted">Type a filter to see what each of its conditions does.</p>;
   const cause = currentAddress().params['partitions'] ? 'time range or choice of partitions' : 'time range';
   const offer = (label: string, other: string | undefined): ComponentChildren =>
@@ -72,7 +72,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
         const fix = fixes.find(({ hint }) => hint === at);
         return (
           <div class="note warn">
-            <span>{sentence.split('`').map((piece, index) => (index % 2 === 1 ? <code>{piece}</code> : piece))}</span>
+            <Message text={sentence} />
             {fix && offer('Search with this', withFix(text, fix))}
           </div>
         );
@@ -112,8 +112,8 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
 function Examples({ place, filter, of }: FilterReportProps & { of: Pick<FunnelNode, 'example_places'> }): VNode {
   const { screen, params } = currentAddress();
   const own = { ...paramsOf(place), ...searchParamsOf(filter) };
-  const links = (of.example_places ?? []).slice(0, 3).map(({ partition = 0, offset }, at) => {
-    const record = `${partition}:${offset}`;
+  const records = (of.example_places ?? []).slice(0, 3).map(recordText);
+  const links = records.map((record, at) => {
     const href = hrefOf('search', { ...(screen === 'search' ? params : own), record });
     return [at === 0 ? ', such as ' : ', ', <a href={href}>{record}</a>];
   });
@@ -144,7 +144,7 @@ function Comparison({ place, filter, text }: FilterReportProps & { text: string 
       <button onClick={() => setOpen(true)}>Compare with another filter</button>
       {isOpen && (
         <Dialog title="Compare with another filter" isWide onClose={() => setOpen(false)}>
-          <FilterEditor label="Other expression" text={typed} onChange={setTyped} onSubmit={setOther} place={place} />
+          <FilterEditor label="Other filter" text={typed} onChange={setTyped} onSubmit={setOther} place={place} />
           {other === typed ? (
             <FilterDiff
               place={place}

@@ -7,14 +7,15 @@ import { useState } from 'preact/hooks';
 import { faultText, type GroupFault, type GroupStatus, type ViewStatus, type Winnow } from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
 import { FilterDiff } from '../deliver/filter-diff.js';
+import { groupOf } from '../deliver/target.js';
 import { go } from '../parts/address.js';
-import { Dialog, type DialogProps } from '../parts/dialog.js';
+import { type Action, Dialog, type DialogProps } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { isView, nameOf, type Status } from './standing.js';
-import { groupOf, logOf } from './watched.js';
+import { groupAt, placeOfStatus } from './watched.js';
 
 export interface Asked<Of extends Status = Status> {
   readonly status: Of;
@@ -25,15 +26,13 @@ export interface Asked<Of extends Status = Status> {
 /** `ask` opens a dialog. It keeps the props that it was made with, whatever a refresh brings. */
 export type Watched = Asked & { readonly ask: (dialog: VNode) => void };
 
-type ConfirmProps = Asked &
-  Pick<DialogProps, 'title' | 'children' | 'isWide'> &
-  NonNullable<DialogProps['action']> & { readonly done: string };
+type ConfirmProps = Asked & Pick<DialogProps, 'title' | 'children' | 'isWide'> & Action & { readonly done: string };
 
 /** Skips and pauses take no `If-Match`, so all ask first. */
 function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
   const { winnow } = useSession();
   const run = async (): Promise<void> => {
-    const now = await (isView(status) ? winnow.view(status.name).status() : groupOf(winnow, status).info());
+    const now = await (isView(status) ? winnow.view(status.name).status() : groupAt(winnow, status).info());
     if (now.changed_at !== status.changed_at)
       throw new Error(`Nothing was done, because ${nameOf(status)} has changed meanwhile. Cancel, and look again.`);
     await action.run();
@@ -52,7 +51,7 @@ export function SkipDialog({ fault, ...asked }: Asked & { fault: GroupFault }): 
   const { partition_id: partition, offset } = fault;
   const record = `offset ${offset} of partition ${partition}`;
   const run = (): Promise<unknown> =>
-    (isView(status) ? winnow.view(status.name) : groupOf(winnow, status)).skip(partition, offset);
+    (isView(status) ? winnow.view(status.name) : groupAt(winnow, status)).skip(partition, offset);
   return (
     <Confirm {...asked} title={`Skip ${record}?`} label="Skip" isRisky run={run} done={`Skipped ${record}.`}>
       <p>
@@ -104,22 +103,18 @@ export function PauseDialog({ isPausing, ...asked }: Asked & { isPausing: boolea
 async function sharersOf(winnow: Winnow, status: Status): Promise<string[]> {
   const { filter_id, revision } = status.binding!;
   const { groups = [], views = [], group_count = 0, view_count = 0 } = await winnow.filters.one(filter_id);
-  const known = views.length === 0 ? [] : await listOf(winnow.views()).catch(() => []);
+  const listed = views.length === 0 ? [] : await listOf(winnow.views()).catch(() => []);
+  const known = new Map(listed.map((view) => [view.name, view]));
   const nameIf = (name: string, runs?: Pick<Status, 'binding'>): string[] =>
     runs === undefined ? [`perhaps ${name}`] : runs.binding?.revision === revision ? [name] : [];
   const ofGroups = groups.map(async ({ stream, topic, group }) => {
     if (!isView(status) && stream === status.stream && topic === status.topic && group === status.group) return [];
-    const info = winnow.stream(stream).topic(topic).consumerGroup(group).info();
+    const info = groupOf(winnow, { stream, topic, group }).info();
     return nameIf(`group ${group} on ${stream}/${topic}`, await info.catch(() => undefined));
   });
   const ofViews = views
     .filter(({ name }) => !isView(status) || name !== status.name)
-    .map(({ name }) =>
-      nameIf(
-        `view ${name}`,
-        known.find((view) => view.name === name),
-      ),
-    );
+    .map(({ name }) => nameIf(`view ${name}`, known.get(name)));
   const unnamed = group_count + view_count - groups.length - views.length;
   return [...(await Promise.all(ofGroups)), ...ofViews, unnamed > 0 ? `up to ${counted(unnamed, 'other')}` : []].flat();
 }
@@ -127,7 +122,7 @@ async function sharersOf(winnow: Winnow, status: Status): Promise<string[]> {
 export function ReleaseDialog(asked: Asked<GroupStatus>): VNode {
   const { winnow } = useSession();
   const { status } = asked;
-  const run = (): Promise<unknown> => groupOf(winnow, status).filter().release({ ifChangedAt: status.changed_at });
+  const run = (): Promise<unknown> => groupAt(winnow, status).filter().release({ ifChangedAt: status.changed_at });
   const title = `Release ${status.group} from its filter?`;
   return (
     <Confirm {...asked} title={title} label="Release" isRisky isWide run={run} done="Released.">
@@ -135,7 +130,9 @@ export function ReleaseDialog(asked: Asked<GroupStatus>): VNode {
         The group <b>receives every record from now on</b>, even if it is paused. Its offsets stay, and the filter stays
         saved. {!status.offsets_in_kafka && 'Running consumers get an error until they rejoin.'}
       </p>
-      {status.revision && <FilterDiff place={logOf(status)} before={definitionOf(status.revision)} after={undefined} />}
+      {status.revision && (
+        <FilterDiff place={placeOfStatus(status)} before={definitionOf(status.revision)} after={undefined} />
+      )}
     </Confirm>
   );
 }

@@ -9,7 +9,7 @@ import { type Target, targetHref } from '../deliver/target.js';
 import { hrefOf, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
-import { membersOf, paramsOf } from '../parts/place.js';
+import { membersOf, searchHref } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -19,7 +19,7 @@ import { Badges, Members, Partitions, Tiles } from './figures.js';
 import { ResetDialog } from './reset-dialog.js';
 import { isView, lagOfGroup, lagText, type Status } from './standing.js';
 import { Troubles } from './troubles.js';
-import { logOf, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
+import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
 const REFRESH_MS = 2_000;
 
@@ -84,7 +84,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
       'Change filter',
       <ChangeFilterDialog
         target={targetOf(status)}
-        place={logOf(status)}
+        place={placeOfStatus(status)}
         onChanged={changed}
         onClose={() => onEnd()}
       />,
@@ -111,7 +111,7 @@ function Body(watched: Watched): VNode {
   const { me } = useSession();
   const { status, ask, onEnd } = watched;
   const { binding, revision, saved_filter } = status;
-  const place = logOf(status);
+  const place = placeOfStatus(status);
   const options = revision && optionsText(definitionOf(revision));
   const search = revision && searchParamsOf(definitionOf(revision));
   return (
@@ -128,7 +128,7 @@ function Body(watched: Watched): VNode {
               {options && ` · ${options}`}
             </span>
             {place && search && me.maySearch(membersOf(place)) && (
-              <a href={hrefOf('search', { ...paramsOf(place), ...search })}>Search with this filter</a>
+              <a href={searchHref(place, search)}>Search with this filter</a>
             )}
           </p>
         )}

@@ -3,13 +3,13 @@ import './groups.css';
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
 import type { Membership, PartitionStatus } from '../../client/client.js';
-import { bytesText, counted, countText, shareText, UNAVAILABLE } from '../parts/format.js';
+import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
 import { isView, lagOf, lagText, leftOutOf, statesOf, type Status } from './standing.js';
 
 /** About two minutes of refreshes. */
 const LAGS_KEPT = 60;
 
-export const NOT_SERVED = "This replica's Kafka listener has not served it.";
+export const NOT_SERVED = "This replica's Kafka listener hasn't served it.";
 
 export function Badges({ status }: { status: Status }): VNode {
   return (
@@ -25,7 +25,7 @@ export function Tiles({ status }: { status: Status }): VNode {
   const { listener, examined = 0, unvalidated } = status;
   const lag = lagOf(status);
   const matches = isView(status) ? undefined : status.estimated_matches_left;
-  const reasons = Object.entries(status.left_out ?? {}).map(([reason, count]) => `${countText(count)} ${reason}`);
+  const reasons = reasonsText(status.left_out ?? {});
   return (
     <div class="tiles">
       <Tile title={isView(status) ? 'Highest lag' : 'Lag'} figure={lagText(lag)}>
@@ -44,7 +44,7 @@ export function Tiles({ status }: { status: Status }): VNode {
         </Tile>
       )}
       <Tile title="Left out" figure={countText(leftOutOf(status))}>
-        {reasons.length === 0 ? "Records that the filter couldn't judge" : reasons.join(', ')}.{' '}
+        {reasons || "Records that the filter couldn't judge"}.{' '}
         {unvalidated !== undefined && `${countText(examined - unvalidated)} of ${countText(examined)} were validated. `}
         Counted by this replica, since it started or the filter changed.
       </Tile>

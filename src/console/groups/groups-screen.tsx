@@ -61,7 +61,7 @@ export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): V
       <Missing what="views" load={views} />
       <Missing what="groups" load={groups} />
       {found.length > 0 && <Rows key={narrow} all={found} hasListener={kafka !== undefined} />}
-      {found.length === 0 && all.length > 0 && <Empty title={`None of ${countText(all.length)} fits “${narrow}”`} />}
+      {found.length === 0 && all.length > 0 && <Empty title={`None of ${countText(all.length)} fits "${narrow}"`} />}
       {all.length === 0 && isComplete && (
         <Empty title={me.info.grants ? 'No views or groups that you may see' : 'No views or groups yet'}>
           <p>

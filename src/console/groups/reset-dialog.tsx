@@ -2,24 +2,27 @@
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { type ResetTo, shellWord } from '../../client/client.js';
+import { Select } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
-import { Dialog, type DialogProps } from '../parts/dialog.js';
+import { Dialog } from '../parts/dialog.js';
 import { useSession } from '../parts/session.js';
 import { errorOf } from '../parts/use-load.js';
 import type { Asked } from './confirmations.js';
 import { isView } from './standing.js';
-import { groupOf } from './watched.js';
+import { groupAt } from './watched.js';
 
 const MOVE_EFFECT = 'Going back, it receives records a second time. Going forward, it never receives those in between.';
 
-const PLACES = {
+const STARTS = {
   earliest: ['The first record', 'It starts over, so it receives again the matches that it has already had.'],
-  latest: ['The end', 'It never receives the records that it has not read yet.'],
+  latest: ['The end', "It never receives the records that it hasn't read yet."],
   time: ['A time', `It goes on at the first record at or after that time, in your time zone. ${MOVE_EFFECT}`],
   offset: ['An offset', `It reads that offset next. ${MOVE_EFFECT}`],
 } as const;
 
-type Kind = keyof typeof PLACES;
+const START_CHOICES = Object.entries(STARTS).map(([kind, [text]]) => [kind, text] as const);
+
+type Kind = keyof typeof STARTS;
 
 export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: string; ids: readonly number[] }): VNode {
   const { winnow, me } = useSession();
@@ -27,8 +30,8 @@ export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: stri
   const [kind, setKind] = useState<Kind>('earliest');
   const [text, setText] = useState('');
   const changedAt = useRef(status.changed_at);
-  const to = placeOf(kind, text);
-  const own = isView(status) || status.offsets_in_kafka ? undefined : groupOf(winnow, status);
+  const to = resetToOf(kind, text);
+  const own = isView(status) || status.offsets_in_kafka ? undefined : groupAt(winnow, status);
   const run = async (): Promise<void> => {
     const moved: number[] = [];
     let unmoved = '';
@@ -41,33 +44,27 @@ export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: stri
       }
     } catch (thrown) {
       if (moved.length === 0) throw thrown;
-      throw new Error(`Only these partitions were reset: ${moved.join(', ')}. ${errorOf(thrown).message}`, {
-        cause: thrown,
-      });
+      const message = `Only these partitions were reset: ${moved.join(', ')}. ${errorOf(thrown).message}`;
+      throw new Error(message, { cause: thrown });
     }
     onEnd(`Reset ${moved.length === 1 ? 'partition' : 'partitions'} ${moved.join(', ')}.${unmoved}`);
   };
-  const action: Pick<DialogProps, 'action'> = own
-    ? { action: { label: 'Reset', run, isRisky: true, isDisabled: to === undefined } }
-    : {};
+  const action = own && { label: 'Reset', run, isRisky: true, isDisabled: to === undefined };
   // The broker knows nothing of a view's offsets, and would move the group to 0.
   const address = isView(status) ? status.address : (me.info.kafka?.address ?? 'BROKER');
   const topic = (isView(status) ? status.name : status.topic) + (partition && `:${partition}`);
+  const partitions = ids.map((id) => [String(id), `Partition ${id}`] as const);
   return (
-    <Dialog title={`Reset ${group}`} onClose={() => onEnd()} {...action}>
+    <Dialog title={`Reset ${group}`} onClose={() => onEnd()} action={action}>
       <div class="row">
-        <select aria-label="Partition" value={partition} onChange={(event) => setPartition(event.currentTarget.value)}>
-          <option value="">All partitions</option>
-          {ids.map((id) => (
-            <option value={id}>Partition {id}</option>
-          ))}
-        </select>
+        <Select
+          label="Partition"
+          value={partition}
+          choices={[['', 'All partitions'], ...partitions]}
+          onChoose={setPartition}
+        />
         to
-        <select aria-label="Go on at" value={kind} onChange={(event) => setKind(event.currentTarget.value as Kind)}>
-          {Object.entries(PLACES).map(([value, [label]]) => (
-            <option value={value}>{label}</option>
-          ))}
-        </select>
+        <Select label="Go on at" value={kind} choices={START_CHOICES} onChoose={setKind} />
         {(kind === 'time' || kind === 'offset') && (
           <input
             aria-label={kind === 'time' ? 'Time' : 'Offset'}
@@ -77,7 +74,7 @@ export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: stri
           />
         )}
       </div>
-      <p>{PLACES[kind][1]}</p>
+      <p>{STARTS[kind][1]}</p>
       <p class="muted">
         {own
           ? 'Running consumers get an error until they rejoin.'
@@ -88,7 +85,7 @@ export function ResetDialog({ status, onEnd, group, ids }: Asked & { group: stri
   );
 }
 
-function placeOf(kind: Kind, text: string): ResetTo | undefined {
+function resetToOf(kind: Kind, text: string): ResetTo | undefined {
   // Fifteen digits are always a safe integer.
   if (kind === 'offset') return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
   if (kind === 'time') return text.includes('T') && !Number.isNaN(Date.parse(text)) ? new Date(text) : undefined;
@@ -96,12 +93,7 @@ function placeOf(kind: Kind, text: string): ResetTo | undefined {
 }
 
 function kafkaCommand(address: string, group: string, topic: string, to: ResetTo): string {
-  const target =
-    typeof to === 'string'
-      ? `--to-${to}`
-      : to instanceof Date
-        ? `--to-datetime ${to.toISOString()}`
-        : `--to-offset ${to}`;
+  const exact = to instanceof Date ? `datetime ${to.toISOString()}` : `offset ${to}`;
   const which = `--bootstrap-server ${shellWord(address)} --group ${shellWord(group)} --topic ${shellWord(topic)}`;
-  return `kafka-consumer-groups ${which} --reset-offsets ${target} --execute`;
+  return `kafka-consumer-groups ${which} --reset-offsets --to-${typeof to === 'string' ? to : exact} --execute`;
 }

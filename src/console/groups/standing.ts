@@ -1,16 +1,16 @@
 /** Sums up the status of a view or group: its states, its lag, and its place in the list. Unknown is never "ok" or 0. */
 import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
-import { countText, UNAVAILABLE } from '../parts/format.js';
+import { countText, sumOf, UNAVAILABLE } from '../parts/format.js';
 
 export type Status = GroupStatus | ViewStatus;
 
-export interface State {
+interface State {
   readonly label: string;
   readonly tone: 'bad' | 'warn' | 'good' | 'plain';
 }
 
 /** With `missing`, which says why, `count` is only the part that is known. */
-export interface Lag {
+interface Lag {
   readonly count: number | undefined;
   readonly missing?: string | undefined;
 }
@@ -30,8 +30,8 @@ export function keyOf(status: Status): string {
 export function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' | 'problem' | 'partitions'>): Lag {
   if (lag !== undefined) return { count: lag };
   const known = partitions.flatMap((partition) => partition.lag ?? []);
-  const count = known.length === 0 ? undefined : known.reduce((sum, one) => sum + one);
-  return { count, missing: problem?.detail ?? 'It was not measured.' };
+  const count = known.length === 0 ? undefined : sumOf(known);
+  return { count, missing: problem?.detail ?? "It wasn't measured." };
 }
 
 /** A view has the highest lag of its groups. */
@@ -90,5 +90,5 @@ export function inHeldOrder(all: readonly Status[], held: readonly string[]): St
 }
 
 export function leftOutOf({ left_out = {} }: Status): number {
-  return Object.values(left_out).reduce((sum, count) => sum + count, 0);
+  return sumOf(Object.values(left_out));
 }

@@ -3,15 +3,15 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { faultAdvice, faultText, type GroupFault } from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
-import { Notes } from '../deliver/sample.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText } from '../parts/format.js';
 import { membersOf, paramsOf } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
+import { Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SkipDialog, type Watched } from './confirmations.js';
 import { isView, type Status } from './standing.js';
-import { logOf, rightsOn } from './watched.js';
+import { placeOfStatus, rightsOn } from './watched.js';
 
 export function Troubles(watched: Watched): VNode {
   const faults = watched.status.partitions.flatMap(({ stuck, last_fault }) => (stuck && last_fault) || []);
@@ -42,12 +42,12 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
   const { me } = useSession();
   const { status } = asked;
   const { partition_id: partition, reason } = fault;
-  const place = logOf(status);
+  const place = placeOfStatus(status);
   // Damage, or an offset of another log, is no record.
   const isRecord = !reason.startsWith('source_');
   const mayLook = isRecord && place !== undefined && me.maySearch(membersOf(place));
   const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);
-  const whyHidden = place ? 'Your key may not search the topic.' : 'Its log is not known.';
+  const whyHidden = place ? 'Your key may not search the topic.' : "Its broker or store isn't known.";
   const title = `Stuck at offset ${fault.offset} of partition ${partition}`;
   const search = (params: Params): void => go('search', { ...paramsOf(place!), ...params });
   return (

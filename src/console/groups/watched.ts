@@ -1,6 +1,6 @@
 /** Reads the status of one view or group, and tells where it reads and what the caller may do with it. */
 import type { ConsumerGroup, GroupRights, GroupStatus, Me, ViewRights, Winnow } from '../../client/client.js';
-import type { Target } from '../deliver/target.js';
+import { groupOf, type Target } from '../deliver/target.js';
 import { type Place, placeOf } from '../parts/place.js';
 import { isView, type Status } from './standing.js';
 
@@ -16,17 +16,17 @@ export async function statusOf(winnow: Winnow, target: Target): Promise<Status> 
   const { stream, topic, group } = target;
   for await (const status of winnow.groups({ stream, topic, group })) return status;
   // The list doesn't say why it lacks a group. If there is no such group, this throws.
-  await winnow.stream(stream).topic(topic).consumerGroup(group).info();
+  await groupOf(winnow, target).info();
   throw new Error('Your key lacks source:read on this group.');
 }
 
-export function groupOf(winnow: Winnow, { stream, topic, group, identity, place }: GroupStatus): ConsumerGroup {
-  const options = { ...place, generation: identity.source_generation };
-  return winnow.stream(stream).topic(topic, options).consumerGroup(group);
+/** Returns the group with its source and generation, which a skip and a reset need. */
+export function groupAt(winnow: Winnow, status: GroupStatus): ConsumerGroup {
+  return groupOf(winnow, status, { ...status.place, generation: status.identity.source_generation });
 }
 
 /** The listener's broker has the name of its stream. */
-export function logOf(status: Status): Place | undefined {
+export function placeOfStatus(status: Status): Place | undefined {
   const { stream, topic } = status;
   return placeOf({ stream, topic, ...(isView(status) || status.offsets_in_kafka ? { broker: stream } : status.place) });
 }

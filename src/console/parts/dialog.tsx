@@ -4,18 +4,21 @@ import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Problem } from './states.js';
 import { errorOf } from './use-load.js';
 
+export interface Action {
+  readonly label: string;
+  /** If it fails, the dialog shows why. The dialog doesn't close by itself. */
+  readonly run: () => Promise<unknown>;
+  readonly isDisabled?: boolean;
+  /** True if records are lost or a filter goes. */
+  readonly isRisky?: boolean;
+}
+
 export interface DialogProps {
   readonly title: string;
   readonly onClose: () => void;
   readonly isWide?: boolean;
-  /** Without it, the dialog only has "Close". If `run` fails, the dialog shows why. It doesn't close by itself. */
-  readonly action?: {
-    readonly label: string;
-    readonly run: () => Promise<unknown>;
-    readonly isDisabled?: boolean;
-    /** True if records are lost or a filter goes. */
-    readonly isRisky?: boolean;
-  };
+  /** Without it, the dialog only has "Close". */
+  readonly action?: Action | undefined;
   readonly children: ComponentChildren;
 }
 

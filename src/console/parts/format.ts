@@ -5,6 +5,10 @@ export const UNAVAILABLE = 'unavailable';
 const WHOLE = new Intl.NumberFormat('en');
 const BYTE_UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
 
+export function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
 export function countText(count: number | undefined): string {
   return count === undefined ? UNAVAILABLE : WHOLE.format(count);
 }
@@ -12,6 +16,12 @@ export function countText(count: number | undefined): string {
 /** Such as "1 record" or "1,200 records". */
 export function counted(count: number, one: string, many: string = `${one}s`): string {
   return `${countText(count)} ${count === 1 ? one : many}`;
+}
+
+/** Such as "3 malformed, 1 too_large". */
+export function reasonsText(counts: Readonly<Record<string, number>>): string {
+  const texts = Object.entries(counts).map(([reason, count]) => `${countText(count)} ${reason}`);
+  return texts.join(', ');
 }
 
 export function bytesText(bytes: number | undefined): string {

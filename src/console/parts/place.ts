@@ -1,6 +1,6 @@
 /** Names a topic with the broker or store that holds it, in the URL and in requests. */
 import type { Source } from '../../client/client.js';
-import type { Params } from './address.js';
+import { hrefOf, type Params } from './address.js';
 
 export interface Place {
   readonly kind: Source['kind'];
@@ -11,7 +11,7 @@ export interface Place {
 }
 
 /** The members that name a topic in a search, a preview, a diff or `fields`. */
-export interface PlaceMembers {
+interface PlaceMembers {
   readonly source: { readonly stream: string; readonly topic: string };
   readonly broker?: string;
   readonly store?: string;
@@ -29,4 +29,13 @@ export function placeOf({ broker, store, stream, topic }: Params): Place | undef
   const name = broker ?? store;
   if (name === undefined || stream === undefined || topic === undefined) return undefined;
   return { kind: broker === undefined ? 'store' : 'broker', name, stream, topic };
+}
+
+export function searchHref(place: Place, params?: Params): string {
+  return hrefOf('search', { ...paramsOf(place), ...params });
+}
+
+/** Names a record as the page and the URL do, such as `2:1041`. */
+export function recordText({ partition = 0, offset }: { partition?: number; offset?: number }): string {
+  return `${partition}:${offset}`;
 }

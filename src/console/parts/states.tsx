@@ -1,4 +1,4 @@
-/** What a screen shows in place of its content: while it loads, if it is empty, and if it has failed. */
+/** What a screen says besides its content: that it loads, is empty or has failed, and what to beware of. */
 import type { ComponentChildren, VNode } from 'preact';
 import type { Load } from './use-load.js';
 
@@ -20,7 +20,17 @@ export function Empty({ title, children }: { title: string; children?: Component
   );
 }
 
-export function Loaded<T>({ load, children }: { load: Load<T>; children: (value: T) => ComponentChildren }): VNode {
+export function Loaded<T>({ load, children }: { load: Load<T>; children?: (value: T) => ComponentChildren }): VNode {
   if (load.error !== undefined) return <Problem error={load.error} retry={load.reload} />;
-  return load.value === undefined ? <p class="loading">Loading…</p> : <>{children(load.value)}</>;
+  return load.value === undefined ? <p class="loading">Loading…</p> : <>{children?.(load.value)}</>;
+}
+
+/** Shows each text once, as a warning. */
+export function Notes({ texts }: { texts: readonly (string | false | undefined)[] }): VNode {
+  return <>{[...new Set(texts)].map((text) => text && <p class="note warn">{text}</p>)}</>;
+}
+
+/** A message from the service, which puts code in backticks. */
+export function Message({ text }: { text: string }): VNode {
+  return <span>{text.split('`').map((piece, at) => (at % 2 === 1 ? <code>{piece}</code> : piece))}</span>;
 }

@@ -7,10 +7,10 @@ import { definitionOf, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
 import { findPlace, readPresent, type Target, targetHref, targetText } from '../deliver/target.js';
 import { FilterReport } from '../explain/filter-report.js';
-import { go, hrefOf, type Params } from '../parts/address.js';
+import { go, type Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
-import { counted } from '../parts/format.js';
-import { membersOf, paramsOf, type Place, placeOf } from '../parts/place.js';
+import { counted, UNAVAILABLE } from '../parts/format.js';
+import { membersOf, paramsOf, type Place, placeOf, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -57,12 +57,9 @@ async function usualPlace(session: Session, filter: FilterObject): Promise<Place
   return present && findPlace(session, first, present);
 }
 
-function SavedFilter({
-  filter,
-  latest,
-  place,
-  reload,
-}: Saved & { place: Place | undefined; reload: () => void }): VNode {
+type SavedFilterProps = Saved & { place: Place | undefined; reload: () => void };
+
+function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode {
   const { winnow, me } = useSession();
   const [dialog, setDialog] = useState<VNode>();
   const { id, name, state, group_count: groupCount = 0, view_count: viewCount = 0 } = filter;
@@ -98,7 +95,7 @@ function SavedFilter({
     return (
       <>
         {place && search && (
-          <a class="button" href={hrefOf('search', { ...paramsOf(place), ...search })}>
+          <a class="button" href={searchHref(place, search)}>
             Search with it
           </a>
         )}
@@ -152,15 +149,9 @@ function SavedFilter({
   );
 }
 
-function User({
-  target,
-  latest,
-  onMove,
-}: {
-  target: Target;
-  latest: Revision;
-  onMove: ((target: Target) => void) | undefined;
-}): VNode {
+type UserProps = { target: Target; latest: Revision; onMove: ((target: Target) => void) | undefined };
+
+function User({ target, latest, onMove }: UserProps): VNode {
   const { winnow, me } = useSession();
   const { value, error } = useLoad(() => readPresent(winnow, target), []);
   const running = value?.revision?.revision;
@@ -171,7 +162,7 @@ function User({
         <a href={targetHref(target)}>{targetText(target)}</a>
       </th>
       <td class="muted">{value?.topic}</td>
-      <td title={error?.message}>{error ? 'unavailable' : running && `runs revision ${running}`}</td>
+      <td title={error?.message}>{error ? UNAVAILABLE : running && `runs revision ${running}`}</td>
       <td class="figure">
         {onMove && rights?.change && running !== latest.revision && (
           <button onClick={() => onMove(target)}>Move to revision {latest.revision}</button>
@@ -193,19 +184,18 @@ function TopicChoice({ place, onPlace }: { place: Place | undefined; onPlace: (p
   const session = useSession();
   const { value: places = [], error, reload } = useLoad(() => allTopics(session), []);
   if (error) return <Problem error={error} retry={reload} />;
-  const keyOf = (one: Place): string => hrefOf('search', paramsOf(one));
   return (
     <label class="row">
       Search and compare on
       <select
-        value={place ? keyOf(place) : ''}
+        value={place ? searchHref(place) : ''}
         onChange={(event) => onPlace(places[event.currentTarget.selectedIndex - 1]!)}
       >
         <option value="" disabled>
           Choose a topic
         </option>
         {places.map((one) => (
-          <option value={keyOf(one)}>{[...new Set([one.name, one.stream]), one.topic].join(' / ')}</option>
+          <option value={searchHref(one)}>{[...new Set([one.name, one.stream]), one.topic].join(' / ')}</option>
         ))}
       </select>
     </label>

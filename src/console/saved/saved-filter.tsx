@@ -34,7 +34,7 @@ export async function findSaved(winnow: Winnow, name: string): Promise<Saved | u
   return undefined;
 }
 
-export interface ReviseProps extends Saved {
+interface ReviseProps extends Saved {
   readonly place: Place | undefined;
   readonly proposed?: FilterDefinition;
   readonly onDone: () => void;

@@ -1,8 +1,10 @@
 /** Lists saved filters by name: on a screen of their own, and in a dialog of the search screen. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import type { FilterObject } from '../../client/client.js';
 import { definitionOf, searchParamsOf } from '../deliver/definition.js';
 import { go, hrefOf, type Params } from '../parts/address.js';
+import { FindBox } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
 import { agoText } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
@@ -12,7 +14,8 @@ import { type Saved, savedFilters, withLatest } from './saved-filter.js';
 
 /** Each row takes a request for its text. */
 const PAGE = 20;
-const FIND = 'Find by name';
+
+export const NO_SEARCH = 'The console searches only with CEL, without listed schemas or a "pass" policy.';
 
 export function FiltersScreen({ params }: { params: Params }): VNode {
   return (
@@ -53,8 +56,6 @@ export function SavedPicker({ onPick }: { onPick: (params: Params) => void }): V
   );
 }
 
-export const NO_SEARCH = 'The console searches only with CEL, without listed schemas or a "pass" policy.';
-
 interface ListProps {
   readonly params: Params;
   readonly onParams: (params: Params) => void;
@@ -64,7 +65,7 @@ interface ListProps {
 function SavedList({ params: { q = '', before }, onParams, name }: ListProps): VNode {
   const { winnow } = useSession();
   const load = useLoad(async () => {
-    const filters = [];
+    const filters: FilterObject[] = [];
     for await (const filter of savedFilters(winnow, q, before === undefined ? undefined : Number(before)))
       if (filters.push(filter) > PAGE) break;
     const rows = await Promise.all(filters.slice(0, PAGE).map((filter) => withLatest(winnow, filter)));
@@ -74,13 +75,7 @@ function SavedList({ params: { q = '', before }, onParams, name }: ListProps): V
   const { rows, next } = load.value ?? {};
   return (
     <>
-      <input
-        type="search"
-        aria-label={FIND}
-        placeholder={FIND}
-        value={q}
-        onInput={(event) => narrow(event.currentTarget.value)}
-      />
+      <FindBox label="Find by name" text={q} onText={narrow} />
       <Loaded load={load}>
         {(page) => (
           <table aria-label="Saved filters, each with its latest revision">

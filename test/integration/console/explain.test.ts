@@ -62,7 +62,7 @@ it('reads on after a broken record, counts it, and compares with another filter'
   await report.getByText("The filter can't judge 1 record (malformed), such as 0:1.").waitFor();
   await report.getByText(/delivers 57% of the sampled records, and \d\d% of their bytes/).waitFor();
   await report.getByText('Compare with another filter').click();
-  const other = report.getByRole('textbox', { name: 'Other expression' });
+  const other = report.getByRole('textbox', { name: 'Other filter' });
   await other.fill('mode == "nominal" ');
   await other.press('Enter');
   await report.getByText('4 records would go').waitFor();
