@@ -3,22 +3,25 @@ import { launchBrowser } from '../../test/support/console/browser.js';
 import { runConsoleDemo } from './console.js';
 
 const SEARCH = {
-  topic: 'fleet',
-  q: 'after.mode == "safe" && after.fuel < 500',
-  columns: 'after.id,after.mode,after.fuel,source.region',
+  q: 'after.mode == "safe" && after.battery.charge < 0.5',
+  columns: ['after.id', 'after.battery.charge', 'source.region'].join('\n'),
 };
 
 async function takePicture(url: string): Promise<void> {
   const browser = await launchBrowser();
   try {
-    const page = await browser.newPage({ viewport: { width: 1360, height: 760 }, locale: 'en-GB' });
+    const page = await browser.newPage({ viewport: { width: 1440, height: 780 }, locale: 'en-GB' });
     await page.goto(url);
     const link = await page.getByRole('link', { name: /fleet$/ }).getAttribute('href');
     await page.goto(new URL(`${link}&${new URLSearchParams(SEARCH)}`, url).href);
+    await page.getByText(/matches in all/).waitFor();
+    await page.getByRole('grid', { name: 'Records' }).getByRole('row').nth(3).getByRole('gridcell').first().click();
+    await page.getByText('The filter selects it').waitFor();
+    await page.getByText(/^In a sample/).waitFor();
     await page.screenshot({ path: 'docs/console.png' });
   } finally {
     await browser.close();
   }
 }
 
-await runConsoleDemo({ records: 50_000, opensBrowser: false, use: takePicture });
+await runConsoleDemo({ records: 20_000, opensBrowser: false, use: takePicture });
