@@ -6,7 +6,7 @@ import { Export } from '../../src/console/search/export.js';
 import { questionOf } from '../../src/console/search/question.js';
 import { Reading } from '../../src/console/search/reading.js';
 import { LIMITS, Run } from '../../src/console/search/run.js';
-import { gapsOf, statusOf } from '../../src/console/search/status.js';
+import { gapsOf, isPlaceLost, statusOf } from '../../src/console/search/status.js';
 
 const QUESTION = questionOf({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { q: 'n > 1' }, 0);
 const PROBLEM = { code: 'unavailable', detail: 'The broker is gone.', retryable: false };
@@ -221,6 +221,45 @@ test('a live search that goes on after a cut counts what was deleted meanwhile, 
   await service.last.send(begin(0, 6), { frame: 'problem', partition: 0, offset: 0, deleted: 5 }, record(5));
   expect([offsetsOf(run), gapsOf([run.live!])]).toEqual([[5, 1, 0], ['3 offsets deleted unread']]);
   await settled(run.stop());
+});
+
+test('a partition that is added as a live search starts has its rows once', async () => {
+  const { service, run } = await started(true);
+  const live = service.last;
+  await live.send(begin(0, 0), progress());
+  await service.last.send(begin(0, 0), record(0, 1), end('end_of_range', {}));
+  await live.send(record(0, 1));
+  expect(offsetsOf(run)).toEqual([0]);
+  await settled(run.stop());
+});
+
+test('a live search that nobody sees holds no connection, and later goes on where it was', async () => {
+  const { service, run } = await started(true);
+  const live = service.last;
+  let show!: (value?: unknown) => void;
+  run.whenSeen = () => new Promise((resolve) => (show = resolve));
+  await live.send(begin(0, 0), end('deadline', {}));
+  expect(service.requests.filter(({ body }) => body['follow']).map(({ body }) => body['deadline_ms'])).toEqual([5000]);
+  await settled(show());
+  expect(service.last.body).toMatchObject({ follow: true, continuation: 'next' });
+  await settled(run.stop());
+});
+
+test('a search of a topic that was recreated can only start again', async () => {
+  const { service, run } = await started();
+  await service.last.send(
+    begin(0, 2),
+    end('', {}, { frame: 'error', problem: { ...PROBLEM, code: 'source_changed' } }),
+  );
+  expect(isPlaceLost(run.past.error)).toBe(true);
+});
+
+test('an export is incomplete if the filter has left records out', async () => {
+  const service = new Service();
+  const job = new Export(service.winnow, QUESTION, 'jsonl', [], () => undefined);
+  await settled(job.reading.read());
+  await service.last.send(begin(0, 2), end('end_of_range', { left_out: { foreign_codec: 2 } }));
+  expect(job.file().name).toBe('INCOMPLETE-orders.jsonl');
 });
 
 test('a live search says how far it is behind, until it has caught up', async () => {

@@ -11,7 +11,15 @@ import {
 } from '@codemirror/autocomplete';
 import { history, historyKeymap, insertNewline, standardKeymap } from '@codemirror/commands';
 import type { EditorState } from '@codemirror/state';
-import { Decoration, type DecorationSet, EditorView, keymap, placeholder } from '@codemirror/view';
+import {
+  Decoration,
+  type DecorationSet,
+  EditorView,
+  highlightSpecialChars,
+  keymap,
+  placeholder,
+} from '@codemirror/view';
+import { escaped } from '../records/hidden.js';
 import { tokensOf } from './cel-tokens.js';
 import type { Finding } from './findings.js';
 import { type KnownField, type Suggestion, suggestionsAfter } from './suggestions.js';
@@ -37,6 +45,7 @@ const THEME = EditorView.theme({
   '.cm-scroller': { font: '13px/20px var(--mono)', maxHeight: '30vh', overflow: 'auto' },
   '.cm-content': { padding: '5px 4px', caretColor: 'var(--text)' },
   '.cm-placeholder': { color: 'var(--muted)', fontFamily: 'system-ui, sans-serif' },
+  mark: { color: 'var(--accent)', background: 'var(--accent-soft)' },
   '.comment': { color: 'var(--muted)' },
   '.string': { color: 'var(--string)' },
   '.number': { color: 'var(--number)' },
@@ -70,7 +79,11 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
     return isComplete && !isAsked ? [] : [...earlier.filter(({ label }) => label !== text), ...next];
   };
   const source: CompletionSource = ({ state, pos, explicit }) => {
-    const options = offered(state, explicit).map((one) => ({ ...one, apply: (view: EditorView) => take(view, one) }));
+    const options = offered(state, explicit).map((one) => ({
+      ...one,
+      displayLabel: escaped(one.label.replaceAll('\n', ' ')),
+      apply: (view: EditorView) => take(view, one),
+    }));
     return { from: options[0]?.from ?? pos, options, filter: false };
   };
   const takeFirst = (view: EditorView): boolean => {
@@ -103,6 +116,12 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
   const extensions = [
     THEME,
     EditorView.lineWrapping,
+    // A filter from a link or a paste must not look like another one.
+    highlightSpecialChars({
+      addSpecialChars: /[\u00a0\u202a-\u202f\u2060-\u2068]/,
+      render: (code) =>
+        Object.assign(document.createElement('mark'), { textContent: escaped(String.fromCodePoint(code)) }),
+    }),
     history(),
     placeholder(hint),
     keymap.of([...keys, ...standardKeymap, ...historyKeymap]),

@@ -6,6 +6,7 @@ import type { Field, FieldsReply, TopValue } from '../../client/client.js';
 import { counted, countText, shareText } from '../parts/format.js';
 import { Loaded } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
+import { escaped } from '../records/hidden.js';
 import { otherThan, presenceOf } from './field-conditions.js';
 import { type KnownField, typesOf } from './suggestions.js';
 
@@ -131,16 +132,16 @@ function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondi
   const { records = 0, top_values: top = [], is_approximate } = sampled ?? {};
   const types = typesOf(field);
   const isColumn = columns.includes(path);
-  const presence = isOpen ? presenceOf(path) : undefined;
+  const presence = isOpen ? presenceOf(escaped(path)) : undefined;
   const unseen = isOpen ? (field.enum_values ?? []).filter((value) => !top.some((one) => one.value === value)) : [];
   const others = records - top.reduce((sum, one) => sum + one.records, 0);
   const valueRow = (one: Omit<TopValue, 'records'> & { records?: number }): VNode => {
-    const text = `${one.value}${one.is_cut ? '…' : ''}`;
-    const other = otherThan(path, one);
+    const text = `${escaped(one.value)}${one.is_cut ? '…' : ''}`;
+    const [same, other] = [escaped(one.filter), escaped(otherThan(path, one))];
     return (
       <li class="top-value">
-        <button tabIndex={-1} class="quiet" title={one.filter} onClick={() => onCondition(one.filter)}>
-          <span class="unseen">{path} is</span> <code class="grow cut">{text}</code>
+        <button tabIndex={-1} class="quiet" title={same} onClick={() => onCondition(same)}>
+          <span class="unseen">{escaped(path)} is</span> <code class="grow cut">{text}</code>
           {one.records !== undefined && `${is_approximate ? '≥' : ''}${countText(one.records)}`}
           <span class="share" style={{ width: `${(100 * (one.records ?? 0)) / Math.max(records, 1)}%` }} />
         </button>
@@ -165,7 +166,7 @@ function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondi
         title={`${path}: ${types.join(', ')}, in ${counted(records, 'record')}`}
         onClick={() => setOpen(!isOpen)}
       >
-        <code class="grow">{path}</code> {types[0]}
+        <code class="grow">{escaped(path)}</code> {types[0]}
         {types.length > 1 && '+'} <span class="figure">{shareText(records, examined)}</span>
       </button>
       {isOpen && (

@@ -6,6 +6,7 @@ import { CopyButton } from '../parts/copy.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { conditionsFor } from './conditions.js';
+import { escaped } from './hidden.js';
 import type { Json } from './json.js';
 import type { TopicReader } from './topic-reader.js';
 import { type Bytes, type Path, plainText } from './values.js';
@@ -30,11 +31,17 @@ interface ValueMenuProps {
 const [WIDTH_PX, HEIGHT_PX] = [380, 240];
 /** Writing out more at every click would stall the tab. The panel copies and saves a whole payload. */
 const COPY_LENGTH_MAX = 1_000_000;
+/** A path goes into the URL, and a record can have a name of megabytes. */
+const PATH_LENGTH_MAX = 1024;
 
 export function ValueMenu({ picked, reader, onCondition, onColumn, onClose }: ValueMenuProps): VNode {
   const { record, path, value, box } = picked;
   const menu = useRef<HTMLDivElement>(null);
-  const load = useLoad(() => conditionsFor(reader, record, path, value), [picked]);
+  const isNamed = path.steps.join('').length <= PATH_LENGTH_MAX;
+  const load = useLoad(
+    async () => (isNamed ? conditionsFor(reader, record, path, value) : 'This name is too long for a condition.'),
+    [picked],
+  );
   useLayoutEffect(() => {
     const [shown, opener] = [menu.current!, document.activeElement as HTMLElement];
     shown.showPopover();
@@ -43,7 +50,7 @@ export function ValueMenu({ picked, reader, onCondition, onColumn, onClose }: Va
   useLayoutEffect(() => (menu.current!.querySelector<HTMLElement>('.choice') ?? menu.current!).focus(), [load.value]);
   const choice = (label: string, text: string, choose: (text: string) => void): VNode => (
     <button class="quiet choice" onClick={() => (onClose(), choose(text))}>
-      {label} <code class="cut">{text}</code>
+      {label} <code class="cut">{escaped(text)}</code>
     </button>
   );
   const isLow = box.bottom + HEIGHT_PX > innerHeight;
@@ -76,7 +83,7 @@ export function ValueMenu({ picked, reader, onCondition, onColumn, onClose }: Va
           )
         }
       </Loaded>
-      {onColumn && choice('Show as a column', celField(path.steps, path.owner), onColumn)}
+      {onColumn && isNamed && choice('Show as a column', celField(path.steps, path.owner), onColumn)}
       {mayCopy && <CopyButton text={plainText(value)!} label="Copy value" />}
     </div>
   );

@@ -63,8 +63,8 @@ export class Export {
   }
 
   get isWhole(): boolean {
-    const { isComplete, broken, troubles } = this.reading;
-    return isComplete && broken + troubles.size + this.unreadable === 0;
+    const { isComplete, broken, troubles, leftOut } = this.reading;
+    return isComplete && broken + troubles.size + Object.keys(leftOut).length + this.unreadable === 0;
   }
 
   file(): File {

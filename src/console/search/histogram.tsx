@@ -9,6 +9,9 @@ import { type Chart, chartOf, sumOfTimes } from './times.js';
 /** A shorter drag, as a share of the chart's width, is a click that slipped. */
 const DRAG_MIN = 0.005;
 
+/** A record can claim any time, but a request has none beyond the exact integers, which end in the year 2255. */
+const TIME_US_MAX = Number.MAX_SAFE_INTEGER - 1000;
+
 export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params) => void }): VNode | null {
   // The chart holds still during a drag, or a live search would move it away under the pointer.
   const [drag, setDrag] = useState<{ readonly chart: Chart; readonly start: number; readonly end: number }>();
@@ -24,7 +27,8 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
   });
   const timeAt = ({ clientX, currentTarget }: PointerEvent): number => {
     const { left, width } = (currentTarget as Element).getBoundingClientRect();
-    return Math.max(0, from + (to - from) * Math.min(Math.max((clientX - left) / width, 0), 1));
+    const time = from + (to - from) * Math.min(Math.max((clientX - left) / width, 0), 1);
+    return Math.min(Math.max(time, 0), TIME_US_MAX);
   };
   const press = (event: PointerEvent): void => {
     if (event.button !== 0) return;
@@ -35,13 +39,13 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
     setDrag(undefined);
     if (drag === undefined) return;
     const [since, until] = [Math.min(drag.start, timeAt(event)), Math.max(drag.start, timeAt(event))];
-    if (until - since < DRAG_MIN * (to - from)) return;
+    if (until - since < DRAG_MIN * (Math.min(to, TIME_US_MAX) - from) || since === until) return;
     onRange({
       since: new Date(Math.floor(since / 1000)).toISOString(),
       until: new Date(Math.ceil(until / 1000)).toISOString(),
     });
   };
-  const label = (us: number): string => timeText(us).slice(0, to - from < 10e6 ? undefined : -4);
+  const label = (us: number): string => (to - from < 10e6 ? timeText(us) : timeText(us).replace(/\.\d{3}$/, ''));
   return (
     <div class="histogram">
       <div

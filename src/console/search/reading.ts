@@ -27,10 +27,15 @@ export interface Listener {
   onRecord(record: SearchRecord): void;
   onChange(): void;
   onProgress?(progress: SearchProgress): void;
+  /** A search without a limit waits for this between two replies. */
+  whenWanted?(): Promise<unknown>;
 }
 
 /** A search that nobody waits for any more shouldn't read a whole cluster. */
 const DEADLINE_MS = 30_000;
+
+/** All tabs share a browser's six connections to the service, so a live search hands its own back this often. */
+const LIVE_DEADLINE_MS = 5000;
 
 /** The problems that are kept with their places. A wrong codec makes one of every record. */
 const PLACES_MAX = 100;
@@ -65,6 +70,8 @@ export class Reading {
   times: Times | undefined;
   /** By partition, the last offset that was given. Set it to leave out what another search gives. */
   readonly lastOffsets = new Map<number, number>();
+  /** Stands for the last offset of a partition that has none. */
+  lastOfOthers: number | undefined;
   readonly options: SearchOptions;
   readonly #winnow: Pick<Winnow, 'search'>;
   readonly #listener: Listener;
@@ -82,8 +89,12 @@ export class Reading {
     const { signal } = (this.#running = new AbortController());
     [this.phase, this.error] = ['reading', undefined];
     this.#listener.onChange();
+    const isLimited = limit !== undefined;
     let phase = await this.#reply(limit, signal);
-    if (limit === undefined) while (phase === 'spent') phase = await this.#reply(limit, signal);
+    while (phase === 'spent' && !isLimited) {
+      await this.#listener.whenWanted?.();
+      phase = await this.#reply(limit, signal);
+    }
     [this.phase, this.#running] = [phase, undefined];
     this.#listener.onChange();
   }
@@ -123,7 +134,7 @@ export class Reading {
         ...this.options,
         ...(limit !== undefined && { limit }),
         ...(last && { continuation: last.continuation }),
-        deadline_ms: DEADLINE_MS,
+        deadline_ms: this.options.follow === true ? LIVE_DEADLINE_MS : DEADLINE_MS,
         signal,
         onProblem: (problem) => void (signal.aborted || take(problem)),
         onProgress,
@@ -160,7 +171,7 @@ export class Reading {
   /** Moves past `count` offsets from `offset` up, and returns how many of them are no repeats. */
   #advance(partition: number, offset: number, count = 1): number {
     const [direction, next] = this.options.order === 'newest' ? [-1, offset] : [1, offset + count - 1];
-    const last = this.lastOffsets.get(partition);
+    const last = this.lastOffsets.get(partition) ?? this.lastOfOthers;
     const ahead = last === undefined ? count : Math.max(0, Math.min(count, (next - last) * direction));
     if (ahead > 0) this.lastOffsets.set(partition, next);
     return ahead;

@@ -45,6 +45,8 @@ export class Run {
   readonly past: Reading;
   readonly live: Reading | undefined;
   readonly question: Question;
+  /** A live search goes on only once this resolves, and then catches up. */
+  whenSeen: (() => Promise<unknown>) | undefined;
   readonly #onRedraw: () => void;
   readonly #limits: typeof LIMITS;
   readonly #past = new Rows();
@@ -77,7 +79,12 @@ export class Run {
     this.live = new Reading(
       winnow,
       { ...always, order: 'oldest', follow: true, offsets: FROM_END },
-      { onChange, onRecord: (record) => this.#addFresh(record), onProgress: (progress) => this.#followed(progress) },
+      {
+        onChange,
+        onRecord: (record) => this.#addFresh(record),
+        onProgress: (progress) => this.#followed(progress),
+        whenWanted: async () => this.whenSeen?.(),
+      },
     );
   }
 
@@ -149,7 +156,9 @@ export class Run {
     if (isAtEnd || this.past.phase === 'new') this.#caughtUpAtMs = Date.now();
     this.#examinedBefore = examined;
     if (this.past.phase !== 'new') return;
-    for (const { partition, range } of partitions) if (range) this.past.lastOffsets.set(partition, range.start);
+    for (const { partition, range } of partitions) this.past.lastOffsets.set(partition, range?.start ?? Infinity);
+    // The live search gives all of a partition that is added later.
+    this.past.lastOfOthers = 0;
     this.#readPast();
   }
 

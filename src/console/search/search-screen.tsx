@@ -32,6 +32,9 @@ import { TimeRange } from './time-range.js';
 /** A change of one of these starts another search. */
 const ASKED = ['partitions', 'q', 'as', 'codec', 'since', 'until', 'order', 'live'];
 
+/** A link can name any number, and each costs a cell in every visible row. */
+const COLUMNS_MAX = 100;
+
 /** As in search.css. */
 const NARROW = matchMedia('(width < 1000px)');
 
@@ -76,7 +79,10 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
     () => sample.value && [...sample.value.fields, ...(sample.value.declared_fields ?? [])],
     [sample.value],
   );
-  const columns = useMemo(() => params['columns']?.split('\n').filter(Boolean) ?? [], [params['columns']]);
+  const columns = useMemo(
+    () => [...new Set(params['columns']?.split('\n'))].filter(Boolean).slice(0, COLUMNS_MAX),
+    [params['columns']],
+  );
   const [, partition, offset] = /^(\d{1,10}):(\d{1,16})$/.exec(params['record'] ?? '') ?? [];
   const selected = useMemo(
     () => (offset === undefined ? undefined : { partition: Number(partition), offset: Number(offset) }),
@@ -84,6 +90,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
   );
   const isNarrow = useIsNarrow();
   useSlashKey();
+  useKeptFocus();
   // Lines of a file all have the time 0. That is remembered, so that the controls don't flicker with each search.
   const isTimeless = useRef(false);
   const lastBucket = run?.past.times?.buckets.at(-1);
@@ -213,7 +220,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
         <div class="search-results">
           {error && <Problem error={error} />}
           {run && !isTimeless.current && !status?.nothing && <Histogram run={run} onRange={onRange} />}
-          {run && status && <StatusLine run={run} status={status} />}
+          {run && status && <StatusLine run={run} status={status} onAgain={() => submit({ q, as })} />}
           {(hasNoMatch || isOpen('explain')) && (
             <div class={run?.rows.length ? 'search-pane' : 'search-pane alone'} tabIndex={0}>
               <FilterReport
@@ -276,7 +283,10 @@ function useRun(place: Place, params: Params): Running & { submit: (typed: Typed
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const running = useMemo((): Running => {
     try {
-      return { run: new Run(winnow, questionOf(place, params, Date.now()), isLive(params), redraw) };
+      const run = new Run(winnow, questionOf(place, params, Date.now()), isLive(params), redraw);
+      // A hidden tab gets no frames, so it holds no connection and no slot of the service.
+      run.whenSeen = () => new Promise(requestAnimationFrame);
+      return { run };
     } catch (thrown) {
       return { error: errorOf(thrown) };
     }
@@ -300,6 +310,16 @@ function useIsNarrow(): boolean {
     return () => NARROW.removeEventListener('change', update);
   }, []);
   return isNarrow;
+}
+
+/** A new search removes rows and buttons. If one of them had the focus, the table or the status line takes it. */
+function useKeptFocus(): void {
+  const focused = document.activeElement;
+  useLayoutEffect(() => {
+    if (focused?.isConnected !== false || document.activeElement !== document.body) return;
+    const heirs = document.querySelectorAll<HTMLElement>('.search-status [role=status], .record-table');
+    Array.from(heirs).at(-1)?.focus({ preventScroll: true });
+  });
 }
 
 /** `/` moves the focus to the filter, unless the user is typing. The editor lives in a shadow root. */

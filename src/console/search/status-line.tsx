@@ -4,19 +4,20 @@ import { currentAddress, hrefOf } from '../parts/address.js';
 import { counted } from '../parts/format.js';
 import type { Reading } from './reading.js';
 import type { Run } from './run.js';
-import { gapsOf, isMistake, type Status } from './status.js';
+import { gapsOf, isMistake, isPlaceLost, type Status } from './status.js';
 
-export function StatusLine({ run, status }: { run: Run; status: Status }): VNode {
+export function StatusLine({ run, status, onAgain }: { run: Run; status: Status; onAgain: () => void }): VNode {
   const { past, live } = run;
   const readings = live === undefined ? [past] : [live, past];
   const { phase, error } = live?.phase === 'reading' && past.error !== undefined ? past : (live ?? past);
   const isBusy = phase === 'new' || phase === 'reading';
   const canGoOn = phase !== 'ended' && !isMistake(error) && (live !== undefined || !run.isFull);
+  const isLost = readings.some((reading) => isPlaceLost(reading.error));
   const unvalidated = past.unvalidated + (live?.unvalidated ?? 0);
   return (
     <div class={`search-status ${status.tone}`}>
       <div class="row">
-        <p role="status" aria-busy={isBusy} class="grow">
+        <p role="status" aria-busy={isBusy} class="grow" tabIndex={-1}>
           {status.text}
           <span class="unseen"> {gapsOf(readings).join(', ')}</span>
           {unvalidated > 0 && (
@@ -24,8 +25,8 @@ export function StatusLine({ run, status }: { run: Run; status: Status }): VNode
           )}
         </p>
         {(isBusy || canGoOn) && (
-          <button onClick={() => (isBusy ? run.stop() : run.resume())}>
-            {isBusy ? 'Stop' : phase === 'failed' ? 'Try again' : 'Continue'}
+          <button onClick={() => (isBusy ? run.stop() : isLost ? onAgain() : run.resume())}>
+            {isBusy ? 'Stop' : isLost ? 'Start again' : phase === 'failed' ? 'Try again' : 'Continue'}
           </button>
         )}
       </div>

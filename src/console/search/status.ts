@@ -3,7 +3,7 @@
  *
  * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
  */
-import { ServiceError } from '../../client/client.js';
+import { ServiceError, WinnowError } from '../../client/client.js';
 import { counted, countText, timeText } from '../parts/format.js';
 import type { Phase, Reading } from './reading.js';
 import type { Run } from './run.js';
@@ -101,8 +101,18 @@ export function isMistake(error: Error | undefined): boolean {
   return error instanceof ServiceError && error.problem.position !== undefined;
 }
 
+/** True if only a new search can help, because the service no longer takes the place that this one has reached. */
+export function isPlaceLost(error: Error | undefined): boolean {
+  return isForgotten(error) || (error instanceof WinnowError && error.code === 'source_changed');
+}
+
+function isForgotten(error: Error | undefined): boolean {
+  return error instanceof ServiceError && error.code === 'invalid_request' && error.problem.field === '/continuation';
+}
+
 /** The editor marks the place of a mistake in the filter, so the lines that point at it are left out. */
 function reasonOf(error: Error): string {
+  if (isForgotten(error)) return "It can't go on, because the service has restarted or another replica answers.";
   if (!isMistake(error)) return error.message;
   return `${error.message.split('\n')[0]} To find this as text, choose "Plain text".`;
 }

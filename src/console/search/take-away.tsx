@@ -9,7 +9,7 @@ import { useSession } from '../parts/session.js';
 import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
 import { curlOf, type Question } from './question.js';
 import { Gaps } from './status-line.js';
-import { statusOfReading } from './status.js';
+import { isPlaceLost, statusOfReading } from './status.js';
 
 interface TakeAwayProps {
   readonly question: Question;
@@ -103,7 +103,7 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
       )}
       <div class="row">
         {isBusy && <progress class="grow" aria-label="Share read" value={reading.progress?.share_read ?? 0} />}
-        {reading.phase !== 'ended' && !isFull && (
+        {reading.phase !== 'ended' && !isFull && !isPlaceLost(reading.error) && (
           <button type="button" onClick={() => (isBusy ? reading.stop() : void read(job))}>
             {isBusy ? 'Stop' : 'Continue'}
           </button>

@@ -1,0 +1,76 @@
+/** The search screen with records and links that are made to mislead or to stall it, and after a restart. */
+import type { Page } from 'playwright-core';
+import { beforeAll, expect, it } from 'vitest';
+import { expectSoon, Stage } from './stage.js';
+
+const stage = new Stage();
+/** Shows the text after it from right to left. */
+const TURN = '\u202e';
+
+const statusOf = (page: Page): Promise<string> => page.locator('.search-status').getByRole('status').innerText();
+const paramOf = (page: Page, name: string): string | null => new URLSearchParams(page.url().split('?')[1]).get(name);
+
+beforeAll(() => {
+  stage.write('files', [{ value: `{"name":"a${TURN}gnp.exe","n${TURN}":1}` }, { value: '{"name":"logged in user"}' }]);
+  stage.write('names', [{ value: `{"${'k'.repeat(20_000)}":1}` }]);
+  for (const timestamp of [1.7e12, 9e15]) stage.write('times', [{ value: '1', timestamp }]);
+});
+
+it('shows a character that turns text around as an escape', async () => {
+  const page = await stage.search('files', { q: `name == "b${TURN}"` });
+  await page.getByRole('button', { name: /^name string/ }).click();
+  await page.getByRole('button', { name: String.raw`name is "a\u202egnp.exe"` }).waitFor();
+  expect(await page.getByRole('region', { name: 'Fields' }).innerText()).not.toContain(TURN);
+  const box = page.getByRole('textbox', { name: 'Filter', exact: true });
+  expect(await box.innerText()).toBe(String.raw`name == "b\u202e"`);
+  await box.fill('');
+  await box.pressSequentially('name == ');
+  await page.getByRole('option', { name: String.raw`"a\u202egnp.exe"` }).waitFor();
+});
+
+it('bounds the columns of a link', async () => {
+  const columns = Array.from({ length: 20_000 }, (_, at) => `a${at >> 1}`).join('\n');
+  const page = await stage.search('files', { columns });
+  await expectSoon(() => page.getByRole('columnheader').count()).toBe(103);
+  expect(await page.getByRole('columnheader', { name: 'a0', exact: true }).count()).toBe(1);
+});
+
+it('makes no condition and no column of a huge name', async () => {
+  const page = await stage.search('names', { record: '0:0' });
+  await page.getByRole('list', { name: 'Fields of the record' }).getByRole('button', { name: '1' }).click();
+  await page.getByText('This name is too long').waitFor();
+  expect(await page.getByRole('dialog').getByRole('button').allInnerTexts()).toEqual(['Copy value']);
+});
+
+it('takes a range from a drag although a record claims a time beyond all dates', async () => {
+  const page = await stage.search('times');
+  await expectSoon(() => statusOf(page)).toMatch('2 matches');
+  const chart = page.getByRole('img', { name: /Matches by time/ });
+  const { width } = (await chart.boundingBox())!;
+  await chart.dragTo(chart, { sourcePosition: { x: width - 2, y: 9 }, targetPosition: { x: 0, y: 9 } });
+  await expectSoon(() => paramOf(page, 'until')).toMatch(/^2255-/);
+  await expectSoon(() => statusOf(page)).toMatch('1 match in 1 record');
+});
+
+it('keeps the focus near the rows when a condition replaces them', async () => {
+  const page = await stage.search('files', { columns: 'name' });
+  await page.getByRole('grid').focus();
+  for (const key of ['ArrowRight', 'ArrowRight', 'ArrowRight', 'Space']) await page.keyboard.press(key);
+  await page.getByRole('button', { name: /^Only this value/ }).press('Enter');
+  await expectSoon(() => statusOf(page)).toMatch('1 match in all 2');
+  expect(await page.locator('.search-results :focus').count()).toBe(1);
+});
+
+it('offers to start again if the service no longer takes the continuation, as after a restart', async () => {
+  const page = await stage.search('files', { live: '1' });
+  await expectSoon(() => statusOf(page)).toMatch('Before that: 2 matches');
+  await page.getByRole('button', { name: 'Stop' }).click();
+  await page.route('**/v1/search', (route) => {
+    const body = route.request().postDataJSON() as { continuation?: string };
+    return route.continue({ postData: { ...body, continuation: body.continuation?.slice(4) } });
+  });
+  await page.getByRole('button', { name: 'Continue' }).click();
+  await expectSoon(() => statusOf(page)).toMatch(/^Live is off.* the service has restarted/);
+  await page.getByRole('button', { name: 'Start again' }).click();
+  await expectSoon(() => statusOf(page)).toMatch(/^Live: .* Before that: 2 matches/);
+});
