@@ -366,8 +366,10 @@ export class Runner {
       timeMaxMs: this.options.bounds.timeMaxMs,
     };
     const endsAtMs = this.waitEndsAtMs(slot);
-    const ask = async (task: ListTask) => (await this.onTurn<ListReply>(task, slot.shard, endsAtMs, gone)).ok;
-    const inStore = (partition: WantedPartition) => this.partitions.list(partition, endsAtMs, ask);
+    const ask = async (task: ListTask): Promise<ListReply> =>
+      (await this.onTurn<ListReply>(task, slot.shard, endsAtMs, gone)).ok;
+    const inStore = (partition: WantedPartition): Promise<ListedPartition> =>
+      this.partitions.list(partition, endsAtMs, ask);
     return inputs?.list(wanted, inStore) ?? inStore(wanted);
   }
 

@@ -54,7 +54,7 @@ export const CapabilitiesSchema = Type.Object(
 );
 export type Capabilities = Type.Static<typeof CapabilitiesSchema>;
 
-const texts = (description: string) => Type.Array(Type.String(), { description });
+const texts = (description: string): Type.TArray<Type.TString> => Type.Array(Type.String(), { description });
 
 export const MeSchema = Type.Object(
   {

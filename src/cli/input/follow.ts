@@ -5,7 +5,10 @@ import { setTimeout } from 'node:timers/promises';
 import { FOLLOW_POLL_MS, FOLLOW_TAIL_BYTES, STEP_BYTES } from './limits.js';
 import type { Bytes } from './bytes.js';
 
-/** Reads from the start, and ends with `onRotated` when the file was emptied or replaced. `onWait` gets the last bytes before each pause. */
+/**
+ * Reads from the start, and ends with `onRotated` when the file was emptied or replaced. `onWait` gets the last bytes
+ * before each pause.
+ */
 export async function* followed(
   path: string,
   signal: AbortSignal,

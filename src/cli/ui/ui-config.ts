@@ -2,6 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { fstatSync } from 'node:fs';
 import { resolve } from 'node:path';
+import type { GivenValue } from '../../config/given.js';
 import { type Config, configFrom } from '../../config/load.js';
 import { ACTIONS } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
@@ -44,7 +45,7 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   if (format !== undefined) checkSegmentFormat(format, '--format');
   countOf(baseOffset, '--base-offset');
   const given = await readGiven(options);
-  const section = (name: string) => given.sections.get(name)!;
+  const section = (name: string): Map<string, GivenValue> => given.sections.get(name)!;
   const set = (name: string, key: string, value: unknown): void =>
     void (value !== undefined && section(name).set(key, { value, origin: ORIGIN }));
   const hasListener = Boolean(given.value('kafka', 'broker'));

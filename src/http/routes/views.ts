@@ -77,12 +77,10 @@ export const VIEWS: Resource = {
       method: 'GET',
       summary: 'Get a view with its problems, faults and groups',
       reply: { description: 'The view.', schema: wire.ViewStatusSchema, example: VIEW_STATUS },
-      handle: async (call) =>
-        (
-          await statusesOf(call, [(await storedView(call)) ?? refuseMissingView(viewOf(call).name)], {
-            hasMembers: true,
-          })
-        )[0],
+      handle: async (call) => {
+        const view = (await storedView(call)) ?? refuseMissingView(viewOf(call).name);
+        return (await statusesOf(call, [view], { hasMembers: true }))[0];
+      },
     }),
     route({
       ...ofView(ADMIN),

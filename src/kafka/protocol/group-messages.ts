@@ -110,7 +110,7 @@ export const DESCRIBE_GROUPS = api('DescribeGroups', {
 });
 
 /** How the `metadata` and the `assignment` of a classic consumer begin, in every version. */
-const topicsFirst = <Topic>(topic: Field<Topic>) =>
+const topicsFirst = <Topic>(topic: Field<Topic>): Message<{ version: number; topics: readonly Topic[] }> =>
   new Message(struct({ version: int16(), topics: list(topic) }), Infinity, REPLY_ITEMS_MAX);
 export const CLASSIC_SUBSCRIPTION = topicsFirst(string());
 export const CLASSIC_ASSIGNMENT = topicsFirst(struct({ name: string(), partitions: list(int32()) }));
