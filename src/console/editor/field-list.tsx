@@ -26,6 +26,9 @@ const FIELDS_STEP = 100;
 const OPEN_FIELDS_MAX = 2;
 const OPEN_VALUES_MAX = 6;
 
+/** A JSON number that is no 64-bit integer is counted as a double. One that needs all its digits may have had more. */
+const FULL_DOUBLE = /^-?(?=.*\.)[0.]*[1-9](?:\.?\d){15}/;
+
 export function FieldList(props: FieldListProps): VNode {
   return (
     <section class="field-list" aria-label="Fields">
@@ -173,6 +176,9 @@ function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondi
         <div class="field-details">
           <ul>{[...top, ...unseen.map((value) => ({ value, filter: `${path} == ${value}` }))].map(valueRow)}</ul>
           {types.length > 1 && <p class="muted">Types: {types.join(', ')}</p>}
+          {types.includes('double') && top.some(({ value }) => FULL_DOUBLE.test(value)) && (
+            <p class="muted">Long numbers may be rounded here. For all digits, click the value in a record.</p>
+          )}
           {sampled === undefined && <p class="muted">The schema has it, but the sample doesn't.</p>}
           {is_approximate && <p class="muted">It has too many values to count them all.</p>}
           {!is_approximate && top.length > 0 && others > 0 && <p class="muted">Other values: {countText(others)}</p>}

@@ -12,6 +12,7 @@ const paramOf = (page: Page, name: string): string | null => new URLSearchParams
 
 beforeAll(() => {
   stage.write('files', [{ value: `{"name":"a${TURN}gnp.exe","n${TURN}":1}` }, { value: '{"name":"logged in user"}' }]);
+  stage.write('sums', [{ value: '{"sum":0.12345678901234567890123}' }]);
   stage.write('names', [{ value: `{"${'k'.repeat(20_000)}":1}` }]);
   for (const timestamp of [1.7e12, 9e15]) stage.write('times', [{ value: '1', timestamp }]);
 });
@@ -26,6 +27,12 @@ it('shows a character that turns text around as an escape', async () => {
   await box.fill('');
   await box.pressSequentially('name == ');
   await page.getByRole('option', { name: String.raw`"a\u202egnp.exe"` }).waitFor();
+});
+
+it('says that a top value with more digits than a double is rounded', async () => {
+  const page = await stage.search('sums');
+  await page.getByRole('button', { name: /^sum double/ }).click();
+  await page.getByText('Long numbers may be rounded here.').waitFor();
 });
 
 it('bounds the columns of a link', async () => {
