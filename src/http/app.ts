@@ -124,7 +124,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
   await registerDocumentPage(app, NOTHING_HERE);
   const hasConsole = options.config.console.enabled;
   if (hasConsole) registerConsolePage(app);
-  app.get('/', PAGE_ROUTE, async (_request, reply) => reply.redirect(hasConsole ? '/console/' : '/docs'));
+  app.get('/', PAGE_ROUTE, async (_request, reply) => reply.redirect(hasConsole ? 'console/' : '/docs'));
   await app.ready();
   return app;
 }

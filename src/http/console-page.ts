@@ -39,7 +39,7 @@ export const PAGE_ROUTE = {
 } as const;
 
 export function registerConsolePage(app: FastifyInstance): void {
-  app.get('/console', PAGE_ROUTE, async (_request, reply) => reply.redirect('/console/'));
+  app.get('/console', PAGE_ROUTE, async (_request, reply) => reply.redirect('console/'));
   for (const [name, type] of Object.entries(TYPES)) {
     app.get(`/console/${name === 'index.html' ? '' : name}`, PAGE_ROUTE, async ({ headers }, reply) => {
       const packed = await readFile(new URL(`${name}.gz`, FOLDER)).catch(refuseUnbuilt);

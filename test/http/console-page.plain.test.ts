@@ -12,8 +12,8 @@ const get = (path: string, headers: Record<string, string> = {}, from = service)
 beforeAll(async () => void (service = await serviceWith({})));
 afterAll(stopServices);
 
-it.each(['/', '/console'])('leads from %s to the console', async (path) => {
-  expect(await get(path)).toMatchObject({ status: 302, headers: { location: '/console/' } });
+it.each(['/', '/console'])('leads from %s to the console, also below the path of a proxy', async (path) => {
+  expect(await get(path)).toMatchObject({ status: 302, headers: { location: 'console/' } });
 });
 
 it('forbids inline code, other hosts and frames', async () => {

@@ -131,7 +131,7 @@ export class FileLog implements InputReader {
       let piece = this.pieces.at(-1);
       const position = (next?.position ?? 0) - bytes.length;
       // Scans know a byte order mark only at a file's start, so the rest is copied after a gap that may be one.
-      const isPlain = piece ? !piece.isCopy && position - piece.length < 3 : next !== undefined && this.isUnpacked();
+      const isPlain = piece ? !piece.isCopy && position - piece.length < 3 : next !== undefined && this.isInPlace();
       const startsAt = isPlain ? position : piece?.isCopy ? piece.length : 0;
       if (!isPlain) {
         checkRoom(startsAt + bytes.length, freeBytes);
@@ -212,6 +212,11 @@ export class FileLog implements InputReader {
 
   private isUnpacked(): boolean {
     return this.input.kind === 'file' && wrappingOf(headOfFile(this.input.path)) === undefined;
+  }
+
+  /** A store refuses a name with a backslash, such as systemd's `a\x2db.log`. */
+  private isInPlace(): boolean {
+    return this.input.kind === 'file' && !basename(this.input.path).includes('\\') && this.isUnpacked();
   }
 
   /** Also notes whether the file has grown. */

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import type { Place } from '../parts/place.js';
-import { useSession } from '../parts/session.js';
+import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { clientLines, kcatLine, propertyLines } from './lines.js';
@@ -38,7 +38,8 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
   if (own && place) {
     const needsKey = me.info.grants !== undefined;
     const lines = clientLines({ address, needsKey, place, group: own.group, generation: load.value });
-    choices.push(['TypeScript', lines, "The TypeScript client keeps the group's offsets in Winnow's catalog."]);
+    const token = me.info.name === UI_KEY_NAME ? ' WINNOW_TOKEN is the secret in the URL that winnow ui printed.' : '';
+    choices.push(['TypeScript', lines, `The TypeScript client keeps the group's offsets in Winnow's catalog.${token}`]);
   }
   const shown = choices.find(([name]) => name === chosen) ?? choices[0];
   if (!shown) return <p class="muted">The lines for a consumer are unavailable, because its source isn't known.</p>;

@@ -81,7 +81,7 @@ function whyNoView({ me }: Session, { kind, name }: Place): string | undefined {
 
 function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kind: Kind; onClose: () => void }): VNode {
   const session = useSession();
-  const { winnow } = session;
+  const { winnow, me } = session;
   const { stream, topic } = place;
   const { title, label, about } = KINDS[kind];
   const [name, setName] = useState(suggestedName(searched, topic));
@@ -100,33 +100,41 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
   if (next) return next;
 
   const target: Target = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
-  const finish = (href: string, what: string, { warnings = [] }: Warned<object>, note?: string): void =>
+  // Such a key can only save under a new name.
+  const isUnseen = kind === 'saved' && !me.may('filter:read');
+  const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void =>
     setNext(
       <Dialog title={`The ${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
-        <Notes texts={[note, ...warnings.map(({ hint }) => hint)]} />
+        <Notes texts={warnings.map(({ hint }) => hint)} />
         {kind !== 'saved' && <ConsumerLines target={target} place={place} />}
-        <a href={href}>Open the {what}</a>
+        {!isUnseen && <a href={href}>Open the {what}</a>}
       </Dialog>,
     );
   const save = async (): Promise<void> => {
     const done = (id: number, reply: Warned<object>): void =>
       finish(hrefOf('filter', { id: String(id), ...paramsOf(place) }), `saved filter ${name}`, reply);
-    const saved = await findSaved(winnow, name);
+    const saved = isUnseen ? undefined : await findSaved(winnow, name);
     if (saved === undefined) return winnow.filters.register({ ...filter, name }).then((made) => done(made.id, made));
     setNext(
       <ReviseDialog {...{ ...saved, place, onClose }} proposed={filter} onDone={() => done(saved.filter.id, {})} />,
     );
   };
   const give = async (): Promise<void> => {
-    const done = (reply: Warned<object> = {}, note?: string): void =>
-      finish(targetHref(target), targetText(target), reply, note);
+    const done = (reply: Warned<object> = {}): void => finish(targetHref(target), targetText(target), reply);
     const present = await readPresent(winnow, target);
-    if (present && present.state !== 'deleted') {
-      if (present.topic !== topic) throw new Error(`The view ${name} filters ${present.topic}. Choose another name.`);
+    const run = (): Promise<void> =>
+      (kind === 'view' ? winnow.view(name).create(topic, filter) : setFilter(winnow, target, filter, 0)).then(done);
+    if (present === undefined) return run();
+    if (present.topic !== topic)
+      throw new Error(`The name ${name} belongs to a view of ${present.topic}. Choose another.`);
+    if (present.state !== 'deleted')
       return setNext(<ChangeFilterDialog {...{ target, place, onClose }} proposed={filter} onChanged={done} />);
-    }
-    const made = kind === 'view' ? winnow.view(name).create(topic, filter) : setFilter(winnow, target, filter, 0);
-    done(await made, present && 'A deleted view had this name. Its groups go on from their offsets.');
+    setNext(
+      <Dialog key="again" title={`Make ${name} again?`} action={{ label, run }} onClose={onClose}>
+        A deleted view had this name. Its groups get this filter's matches from their offsets on, and none before them.
+        <TextChange after={filter} />
+      </Dialog>,
+    );
   };
   const isAllowed = mayUse(session, kind, place, name);
   const isKafka = kind === 'group' && !whyNoView(session, place);
@@ -140,7 +148,8 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
       </label>
       <Offers id={listId} values={groups.value?.map(({ group }) => group)} />
       <p class="muted">
-        {isKafka ? ABOUT_KAFKA_GROUP : about} If Winnow has the name already, you first see what would change.
+        {isKafka ? ABOUT_KAFKA_GROUP : about}{' '}
+        {!isUnseen && 'If Winnow has the name already, you first see what would change.'}
       </p>
       <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
       <Outlook

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { FilterDefinition, Revision } from '../../client/client.js';
 import { Dialog } from '../parts/dialog.js';
 import { agoText, timeText } from '../parts/format.js';
-import type { Place } from '../parts/place.js';
+import { membersOf, type Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -23,7 +23,7 @@ interface RevisionsProps {
 }
 
 export function Revisions({ filterId, running, place, actions }: RevisionsProps): VNode {
-  const { winnow } = useSession();
+  const { winnow, me } = useSession();
   const [below, setBelow] = useState<number>();
   const [compared, setCompared] = useState<{ before: FilterDefinition; after: FilterDefinition }>();
   // One more than it shows, because the last is compared with the one before it.
@@ -40,7 +40,7 @@ export function Revisions({ filterId, running, place, actions }: RevisionsProps)
           <span class="muted grow" title={timeText(revision.created_at_micros)}>
             {agoText(revision.created_at_micros)}
           </span>
-          {place && before && (
+          {place && before && me.maySearch(membersOf(place)) && (
             <button class="quiet" onClick={() => setCompared({ before, after })}>
               Compare on records
             </button>

@@ -111,6 +111,8 @@ function Body(watched: Watched): VNode {
   const { me } = useSession();
   const { status, ask, onEnd } = watched;
   const { binding, revision, saved_filter } = status;
+  // The permission on one group shows only that revision of a saved filter which the group runs.
+  const maySeeAll = saved_filter === undefined || me.may('filter:read');
   const place = placeOfStatus(status);
   const options = revision && optionsText(definitionOf(revision));
   const search = revision && searchParamsOf(definitionOf(revision));
@@ -123,7 +125,11 @@ function Body(watched: Watched): VNode {
         {revision && (
           <p class="row muted">
             <span class="grow">
-              {saved_filter && <a href={hrefOf('filter', { id: String(revision.filter_id) })}>{saved_filter}, </a>}
+              {saved_filter && (
+                <a href={maySeeAll ? hrefOf('filter', { id: String(revision.filter_id) }) : undefined}>
+                  {saved_filter},{' '}
+                </a>
+              )}
               revision {revision.revision}, set {agoText(binding!.bound_at_micros)}
               {options && ` · ${options}`}
             </span>
@@ -168,7 +174,7 @@ function Body(watched: Watched): VNode {
           <ConsumerLines target={targetOf(status)} place={place} />
         </Section>
       )}
-      {revision && (
+      {revision && maySeeAll && (
         <Section title="Revisions">
           <Revisions
             key={`${status.changed_at} ${revision.enabled}`}

@@ -68,7 +68,9 @@ export function GroupsScreen({ params: { narrow = '' } }: { params: Params }): V
             They give consumers only the records that match a filter. <a href={hrefOf('topics')}>Search a topic</a>,
             then make a view of the search or give its filter to a group.
           </p>
-          {kafka === undefined && <p>Views need the Kafka listener. Start the service with --kafka HOST:PORT.</p>}
+          {kafka === undefined && (
+            <p>Views need a broker: winnow serve --kafka HOST:PORT, or winnow ui kafka://HOST:PORT.</p>
+          )}
         </Empty>
       )}
     </div>

@@ -34,6 +34,8 @@ export function Dialog({ title, onClose, isWide, action, children }: DialogProps
   }, []);
   // The event also comes after a dialog has left the page, and must not close the one that took its place.
   const closed = (): void => void (dialog.current && onClose());
+  // An action that has begun can't be called back, so the dialog stays to show how it ends.
+  const escaped = (event: Event): void => void (isBusy && event.preventDefault());
   const submit = (event: Event): void => {
     event.preventDefault();
     if (action === undefined || isBusy || action.isDisabled) return;
@@ -45,13 +47,19 @@ export function Dialog({ title, onClose, isWide, action, children }: DialogProps
       .finally(() => setBusy(false));
   };
   return (
-    <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-labelledby={titleId} onClose={closed}>
+    <dialog
+      ref={dialog}
+      class={isWide ? 'wide' : undefined}
+      aria-labelledby={titleId}
+      onCancel={escaped}
+      onClose={closed}
+    >
       <form class="stack" onSubmit={submit}>
         <h2 id={titleId}>{title}</h2>
         {children}
         {error && <Problem error={error} />}
         <div class="row end">
-          <button type="button" onClick={onClose}>
+          <button type="button" disabled={isBusy} onClick={onClose}>
             {action ? 'Cancel' : 'Close'}
           </button>
           {action && (

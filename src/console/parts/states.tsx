@@ -6,7 +6,11 @@ export function Problem({ error, retry }: { error: Error; retry?: () => void }):
   return (
     <div class="note bad" role="alert">
       <span>{error.message}</span>
-      {retry && <button onClick={retry}>Try again</button>}
+      {retry && (
+        <button type="button" onClick={retry}>
+          Try again
+        </button>
+      )}
     </div>
   );
 }

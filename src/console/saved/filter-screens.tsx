@@ -63,6 +63,7 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
   const { winnow, me } = useSession();
   const [dialog, setDialog] = useState<VNode>();
   const { id, name, state, group_count: groupCount = 0, view_count: viewCount = 0 } = filter;
+  const searchable = place && me.maySearch(membersOf(place)) ? place : undefined;
   const onClose = (): void => setDialog(undefined);
   const asking = (verb: string, what: string, effect: string, change: () => Promise<unknown>): VNode => {
     const isRisky = verb === 'Delete';
@@ -94,8 +95,8 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
     const toggle = (): Promise<unknown> => winnow.filters.setRevisionEnabled(id, one.revision, !one.enabled);
     return (
       <>
-        {place && search && (
-          <a class="button" href={searchHref(place, search)}>
+        {searchable && search && (
+          <a class="button" href={searchHref(searchable, search)}>
             Search with it
           </a>
         )}
@@ -141,7 +142,7 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
       )}
       {unlisted > 0 && <p class="muted">The list lacks {unlisted} more.</p>}
       {groupCount + viewCount === 0 && <p class="muted">No group or view runs it.</p>}
-      {place && me.maySearch(membersOf(place)) && <FilterReport place={place} filter={definitionOf(latest)} />}
+      {searchable && <FilterReport place={searchable} filter={definitionOf(latest)} />}
       <h2>Revisions</h2>
       <Revisions filterId={id} place={place} actions={actions} />
       {dialog}

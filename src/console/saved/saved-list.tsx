@@ -18,6 +18,10 @@ const PAGE = 20;
 export const NO_SEARCH = 'The console searches only with CEL, without listed schemas or a "pass" policy.';
 
 export function FiltersScreen({ params }: { params: Params }): VNode {
+  const { me } = useSession();
+  // A key with the permission on some groups only would get an empty list.
+  if (me.info.has_catalog && !me.may('filter:read'))
+    return <Empty title="You may not see saved filters">That needs filter:read:*/*/*.</Empty>;
   return (
     <div class="page stack">
       <h1>Saved filters</h1>

@@ -44,6 +44,8 @@ export function App(): VNode {
   useEffect(() => void (document.title = subject ? `${subject} · Winnow` : 'Winnow'), [subject]);
   const { error, value } = session;
   const caller = value?.me.info.name;
+  const hidesFilters = value?.me.info.has_catalog && !value.me.may('filter:read');
+  const sections = Object.entries(SECTIONS).filter(([name]) => name !== 'filters' || !hidesFilters);
   return (
     <>
       <header class="top row">
@@ -51,7 +53,7 @@ export function App(): VNode {
         <b>Winnow</b>
         <nav class="row grow" aria-label="Sections">
           {value &&
-            Object.entries(SECTIONS).map(([name, title]) => (
+            sections.map(([name, title]) => (
               <a key={name} href={hrefOf(name as Screen)} aria-current={name === section ? 'page' : undefined}>
                 {title}
               </a>

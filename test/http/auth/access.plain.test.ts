@@ -66,7 +66,7 @@ const BODIES: Record<string, string> = {
 
 describe('a caller without a key', () => {
   it('/ leads to the console without a key', async () => {
-    expect(await as(undefined, '/')).toMatchObject({ status: 302, headers: { location: '/console/' } });
+    expect(await as(undefined, '/')).toMatchObject({ status: 302, headers: { location: 'console/' } });
   });
 
   it.each(['/livez', '/readyz', '/openapi.json', '/console/', '/docs', '/docs/static/swagger-ui.css'])(

@@ -35,6 +35,7 @@ const FILES = {
     .map((text) => `\x1e${text}\n`)
     .join(''),
   empty: '',
+  'a\\x2db.log': lines(0, 9),
   'logs/2026/a.log': lines(0, 9),
   'kafka.log': batch(5, 14),
   'kafka.log.gz': gzipSync(batch(5, 14)),

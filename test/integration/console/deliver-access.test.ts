@@ -5,8 +5,10 @@ import { Stage } from './stage.js';
 
 const KEY = 'billing-key'.padEnd(32, '0');
 const GRANTS = 'scan stream:*/* store:*/* filter:admin:shop/orders/billing';
+const hashOf = (key: string): string => `sha256:${createHash('sha256').update(key).digest('hex')}`;
+const WRITER = `writer ${hashOf('writer')} scan stream:*/* store:*/* filter:write:*/*/*`;
 const stage = new Stage(() => ({
-  WINNOW_AUTH_KEYS: `billing sha256:${createHash('sha256').update(KEY).digest('hex')} ${GRANTS}`,
+  WINNOW_AUTH_KEYS: `billing ${hashOf(KEY)} ${GRANTS},${WRITER}`,
 }));
 stage.write('orders', [{ value: '{"id":1}' }]);
 
@@ -21,4 +23,13 @@ it('lets the owner of one group give a filter only to that group', async () => {
   await dialog.getByRole('button', { name: 'Give the filter' }).click();
   await dialog.getByText('token: process.env.WINNOW_TOKEN').waitFor();
   expect(await dialog.innerText()).not.toContain(KEY);
+});
+
+it('saves a filter for a key that may write filters but not read them', async () => {
+  const page = await stage.search('orders', { q: 'id == 1', secret: 'writer' });
+  await page.getByRole('button', { name: 'Save filter' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await dialog.getByText('The saved filter filtered-orders is ready').waitFor();
+  expect(await dialog.getByRole('link').count()).toBe(0);
 });

@@ -56,3 +56,25 @@ it.each([
   writeFileSync(file, `${properties}\n`);
   expect(await offsetsOf(`kcat -F ${file} -G my-app alarm-${topic.name}`)).toBe('1 4 ');
 });
+
+it("asks before it uses a deleted view's name again, and deletes a view with its topic", async () => {
+  const { name } = await scene.view(topic);
+  const view = scene.winnow.view(name);
+  await view.delete();
+  const params = new URLSearchParams({ broker: 'kafka', stream: 'kafka', topic: topic.name, q: 'level == "info"' });
+  const page = await tabs.open(`${scene.httpAddress}/console/#/search?${params}`);
+  await page.getByRole('button', { name: 'Make a view' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Name').fill(name);
+  await dialog.getByLabel('Name').press('Enter');
+  await dialog.getByText('A deleted view had this name.').waitFor();
+  expect(await view.status()).toMatchObject({ state: 'deleted' });
+  await dialog.getByRole('button', { name: 'Make the view' }).click();
+  await dialog.getByRole('link', { name: `Open the view ${name}` }).click();
+  expect(await view.status()).toMatchObject({ state: 'active', revision: { filter_text: 'level == "info"' } });
+  await page.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByLabel('Also delete its empty topic').check();
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await page.getByRole('heading', { name: 'Views and groups' }).waitFor();
+  await expect(view.status()).rejects.toMatchObject({ code: 'not_found' });
+});

@@ -1,6 +1,6 @@
 /** The console's list of groups and the screen of one, with Winnow's own groups on a store. */
 import { createHash } from 'node:crypto';
-import type { Locator, Page } from 'playwright-core';
+import type { Locator, Page, Route } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { cel, type ConsumerGroup, Winnow } from '../../../src/client/client.js';
 import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
@@ -10,6 +10,8 @@ const GRANTS = {
   owner: `scan stream:*/* store:shop/* ${ALL.map((action) => `${action}:*/*/*`).join(' ')}`,
   watcher: 'source:read:shop/secret/*',
   keeper: 'filter:admin:shop/secret/*',
+  auditor: 'source:read:*/*/* filter:read:*/*/*',
+  team: 'source:read:shop/audited/* filter:read:shop/audited/*',
 };
 const stage = new Stage(() => ({
   WINNOW_AUTH_KEYS: Object.entries(GRANTS)
@@ -159,6 +161,55 @@ it('does not release a filter that the confirmation has not shown', async () => 
   await button(page.getByRole('dialog'), 'Release').click();
   await page.getByRole('alert').getByText('Nothing was done').waitFor();
   expect((await group.info()).binding).toMatchObject({ revision: 2 });
+});
+
+it('offers no Cancel once an action has begun', async () => {
+  const group = await made('slow', 'post', ['{}']);
+  const page = await openGroup('slow', 'post');
+  const dialog = page.getByRole('dialog');
+  await button(page, 'Release').click();
+  const held: Route[] = [];
+  await page.route(/\/post\b/, (route) => held.push(route), { times: 1 });
+  await button(dialog, 'Release').click();
+  await expectSoon(() => held.length).toBe(1);
+  await expectSoon(() => button(dialog, 'Cancel').isDisabled()).toBe(true);
+  await page.keyboard.press('Escape');
+  expect(await dialog.isVisible()).toBe(true);
+  await held[0]!.continue();
+  await page.getByText('Released.').waitFor();
+  expect((await group.info()).binding).toBeUndefined();
+});
+
+it("resets to a time in the browser's zone", async () => {
+  stage.write(
+    'timed',
+    [10, 11, 12].map((hour) => ({ value: '{}', timestamp: Date.UTC(2020, 0, 31, hour) })),
+  );
+  const group = await made('timed', 'replay');
+  const options = { timezoneId: 'Europe/Paris', extraHTTPHeaders: { authorization: 'Bearer owner' } };
+  const page = await stage.open('group', { stream: 'shop', topic: 'timed', group: 'replay' }, options);
+  await button(page, 'Reset').click();
+  await page.getByLabel('Go on at').selectOption('A time');
+  await page.getByLabel('Time', { exact: true }).fill('2020-01-31T12:00');
+  await confirm(page, 'Reset', 'at or after that time');
+  expect(Object.fromEntries(await group.offsets())).toEqual({ 0: 0 });
+});
+
+it('offers no search to a key that may not search, and no saved filters to one that may not see them', async () => {
+  stage.write('audited', [{ value: '{}' }]);
+  const { id } = await owner().filters.register({ name: 'audited', ...EU });
+  await owner().filters.revise(id, 1, cel`region == "uk"`);
+  const page = await open('filter', { id: String(id), store: 'shop', stream: 'shop', topic: 'audited' }, 'auditor');
+  await page.getByRole('listitem', { name: 'Revision 2' }).waitFor();
+  expect(await page.getByText(/Compare on records|Search with it/).count()).toBe(0);
+  await groupOn('audited', 'own').filter().configureWith(id, 1, { create: true });
+  const teams = await openGroup('audited', 'own', 'team');
+  await teams.getByText('audited, revision 1').waitFor();
+  expect(await teams.getByRole('link', { name: 'audited' }).count()).toBe(0);
+  expect(await teams.getByRole('region', { name: 'Revisions' }).count()).toBe(0);
+  await teams.goto(`${stage.address}/console/#/filters`);
+  await teams.getByText('You may not see saved filters').waitFor();
+  expect(await teams.getByRole('link', { name: 'Saved filters' }).count()).toBe(0);
 });
 
 it('offers a key only what it may do, and calls the rest unavailable', async () => {
