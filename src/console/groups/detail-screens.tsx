@@ -125,11 +125,10 @@ function Body(watched: Watched): VNode {
         {revision && (
           <p class="row muted">
             <span class="grow">
-              {saved_filter && (
-                <a href={maySeeAll ? hrefOf('filter', { id: String(revision.filter_id) }) : undefined}>
-                  {saved_filter},{' '}
-                </a>
+              {saved_filter && maySeeAll && (
+                <a href={hrefOf('filter', { id: String(revision.filter_id) })}>{saved_filter}, </a>
               )}
+              {!maySeeAll && `${saved_filter}, `}
               revision {revision.revision}, set {agoText(binding!.bound_at_micros)}
               {options && ` · ${options}`}
             </span>
