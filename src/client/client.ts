@@ -76,7 +76,6 @@ export type { Warning } from '../wire/warnings.js';
 export type { PayloadCodec } from '../core/codecs.js';
 export type { ErrorCode } from '../core/error-codes.js';
 export { faultAdvice, faultText } from '../core/record/fault-advice.js';
-export { commandText, shellWord } from '../core/shell-word.js';
 export { cel, celField, type Expression, type ExpressionValue } from '../filter/dialect/cel/build.js';
 export * as iii from '../filter/dialect/iii/build.js';
 export * as laser from '../filter/dialect/laser/build.js';

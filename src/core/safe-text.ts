@@ -42,3 +42,12 @@ export function masked(text: string): string {
 export function safeJson(json: string): string {
   return escaped(json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, masked), '\n');
 }
+
+/**
+ * Returns a cell of RFC 4180. A text that a spreadsheet would run as a formula gets a `'` before it. Some spreadsheets
+ * also split at `;` or a tab, unless it is in quotes.
+ */
+export function csvCell(text: string, isNumber = false): string {
+  const guarded = !isNumber && /^(\s*[=+@-]|[\t\r\n])/.test(text) ? `'${text}` : text;
+  return /[",;\t\r\n]/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
+}

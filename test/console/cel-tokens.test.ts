@@ -1,7 +1,7 @@
 /** The console's tokenizer of CEL. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { indexOfByte, tokensOf } from '../../src/console/editor/cel-tokens.js';
+import { indexOfByte, tokensOf } from '../../src/console/cel/tokens.js';
 
 const shown = (text: string): string[] => tokensOf(text).map((token) => `${token.kind} ${token.text}`);
 

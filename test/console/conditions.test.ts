@@ -1,6 +1,8 @@
 /** The rows of the visual editor mean what the text means, as the service's own compiler reads it. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { DECIMAL, NUMBER, TEXT } from '../../src/console/cel/literals.js';
+import { joinFilter, splitFilter } from '../../src/console/cel/parts.js';
 import {
   BLANK,
   type Condition,
@@ -9,8 +11,6 @@ import {
   readCondition,
   writeCondition,
 } from '../../src/console/conditions/condition.js';
-import { joinFilter, splitFilter } from '../../src/console/conditions/rows.js';
-import { DECIMAL, NUMBER, TEXT } from '../../src/console/conditions/values.js';
 import { compileCel } from '../../src/filter/dialect/cel/compile.js';
 import { randomExpression } from '../filter/dialect/cel/random-expression.js';
 import { cachedRegexEngine as regex } from '../support/filter/regex-engine.js';

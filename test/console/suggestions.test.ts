@@ -1,7 +1,8 @@
 /** What the console's editor offers to type next. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type KnownField, suggestionsAfter } from '../../src/console/editor/suggestions.js';
+import type { KnownField } from '../../src/console/cel/fields.js';
+import { suggestionsAfter } from '../../src/console/editor/suggestions.js';
 
 function field(path: string, type: string, ...values: string[]): KnownField {
   const top_values = values.map((value) => ({ value, records: 1, filter: `${path} == ${value}` }));

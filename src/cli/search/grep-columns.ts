@@ -6,6 +6,7 @@
 import { refuse } from '../../core/error-codes.js';
 import { stringOf, textAt } from '../../core/json/text-at.js';
 import type { Path } from '../../core/record/path.js';
+import { csvCell } from '../../core/safe-text.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { nearestWord } from '../../filter/dialect/nearest-word.js';
 import { headersByName, textOf, timeOf } from '../../scan/describe/record-text.js';
@@ -117,15 +118,11 @@ function meantBy({ name, root, path }: Column, payload: string): string | undefi
   return meant ? fieldText(meant) : RECORD_FIELDS.includes(name) ? `record.${name}` : undefined;
 }
 
-/**
- * Returns a row of RFC 4180, without its line end. Null and missing values are empty. A text that a spreadsheet would
- * run as a formula gets a `'` before it.
- */
+/** Returns a row of RFC 4180, without its line end. Null and missing values are empty. */
 export function csvLine(row: Row): string {
   const cells = row.map((json = 'null') => {
-    let text = json === 'null' ? '' : json[0] === '"' ? stringOf(json) : json;
-    if (/^(\s*[=+@-]|[\t\r\n])/.test(text) && !/^-\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text)) text = `'${text}`;
-    return /[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+    const text = json === 'null' ? '' : json[0] === '"' ? stringOf(json) : json;
+    return csvCell(text, /^-\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text));
   });
   // Readers skip an empty line.
   return cells.join(',') || '""';

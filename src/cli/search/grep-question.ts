@@ -1,6 +1,7 @@
 /** Turns the first argument and the options of `winnow grep` into what is asked, and advises where they don't fit. */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { masked } from '../../core/safe-text.js';
+import { CEL_MARK } from '../../core/search/filter-mark.js';
 import { shellWord } from '../../core/shell-word.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import { parseTime } from '../../filter/term-times.js';
@@ -18,9 +19,6 @@ export interface Question {
 }
 
 const { fieldText, literalText } = EXPRESSIONS.writing!;
-
-/** Every condition but a plain field has one of these. */
-const CEL_MARK = /[=<>!(]|&&|\|\|| in /;
 
 /** A call of any function but these few, which cost little beside validation. */
 const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;

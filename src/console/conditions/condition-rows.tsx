@@ -3,10 +3,10 @@ import './conditions.css';
 import type { VNode } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FieldsReply } from '../../client/client.js';
+import { type Joiner, joinFilter, splitFilter } from '../cel/parts.js';
 import { Offers, Select, SignButton } from '../parts/controls.js';
 import { BLANK, type Condition, ONE_OF, type Operator, readCondition, writeCondition } from './condition.js';
 import { kindsFor, type KnownFields, knownFields, operatorsFor, valuesFor } from './field-offers.js';
-import { type Joiner, joinFilter, splitFilter } from './rows.js';
 
 interface ConditionRowsProps {
   /** In CEL. The text is the only stored form. */

@@ -5,7 +5,6 @@
  * - What is unfinished or invalid is written as `…`, which the service refuses. It can't widen a filter.
  * - A text is read as a condition only if writing that condition gives the same tokens.
  */
-import { tokensOf } from '../editor/cel-tokens.js';
 import {
   BYTES,
   DECIMAL,
@@ -17,7 +16,9 @@ import {
   TEXT,
   TIME,
   TIME_IN_TEXT,
-} from './values.js';
+} from '../cel/literals.js';
+import { absenceOf } from '../cel/paths.js';
+import { tokensOf } from '../cel/tokens.js';
 
 export interface Operator {
   readonly name: string;
@@ -93,21 +94,12 @@ export const OPERATORS: readonly Operator[] = [
   IS_EMPTY,
   // `has` takes no element, and is unknown inside an element that is missing.
   { name: 'exists', kinds: [], write: (field) => `has(${field})`, paths: /^(?!payload$).*(?<!\d\]|\))$/ },
-  { name: 'is missing', kinds: [], write: missing, paths: /^(?!payload$|.*\[\d+\]|.*\)$)/ },
+  { name: 'is missing', kinds: [], write: absenceOf, paths: /^(?!payload$|.*\[\d+\]|.*\)$)/ },
   { name: 'is null', kinds: [], write: (field) => `${field} == null` },
   { name: 'is not null', kinds: [], write: (field) => `${field} != null` },
 ];
 
 export const BLANK: Condition = { path: '', operator: OPERATORS[0], kind: TEXT, values: [''] };
-
-/** Without `a`, `!has(a.b)` is unknown. So each step is tested. */
-function missing(path: string): string {
-  const owners = Array.from(path.matchAll(new RegExp(STEP, 'g')), ({ index }) => path.slice(0, index));
-  const tests = [...owners.filter((one) => !/^(?:payload|headers|record)$/.test(one)), path].map(
-    (one) => `has(${one})`,
-  );
-  return tests.length === 1 ? `!${tests[0]}` : `!(${tests.join(' && ')})`;
-}
 
 /** `problem` says what the condition still needs. */
 export function writeCondition({ path, operator, kind, values }: Condition): { text: string; problem?: string } {

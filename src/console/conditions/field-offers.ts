@@ -1,18 +1,18 @@
 /** Says which operators and values fit a field, from the sample and the schemas of its records. */
-import type { DeclaredField, Field, FieldsReply } from '../../client/client.js';
+import type { FieldsReply } from '../../client/client.js';
+import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
+import { BOOL, type Kind, KINDS, TEXT, TIME, TIME_IN_TEXT } from '../cel/literals.js';
 import { HAS_ELEMENT, IS_EMPTY, type Operator, OPERATORS, TEXT_TESTS, writeCondition } from './condition.js';
-import { BOOL, type Kind, KINDS, TEXT, TIME, TIME_IN_TEXT } from './values.js';
 
-export type KnownField = Partial<Field> & Partial<DeclaredField>;
 export type KnownFields = ReadonlyMap<string, KnownField>;
 
 export function knownFields(sample: FieldsReply | undefined): KnownFields {
-  return new Map([...(sample?.fields ?? []), ...(sample?.declared_fields ?? [])].map((field) => [field.path, field]));
+  return new Map(fieldsOf(sample).map((field) => [field.path, field]));
 }
 
 /** Null is left out, because it says nothing of the field's other values. */
-function typesOf(field: KnownField | undefined): string[] {
-  return [...Object.keys(field?.types ?? {}), ...(field?.schema_types ?? [])].filter((type) => type !== 'null');
+function valueTypesOf(field: KnownField | undefined): string[] {
+  return typesOf(field).filter((type) => type !== 'null');
 }
 
 /** The field whose values a row compares. */
@@ -23,7 +23,7 @@ function comparedField(fields: KnownFields, path: string, operator: Operator): K
 /** The likeliest comes first. A field of which nothing is known can be of any kind. */
 export function kindsFor(fields: KnownFields, path: string, operator: Operator): Kind[] {
   const field = comparedField(fields, path, operator);
-  const types = typesOf(field);
+  const types = valueTypesOf(field);
   if (types.length === 0) return [...operator.kinds];
   const texts = field?.top_values?.map(({ value }) => TEXT.read(value)).filter(Boolean) ?? [];
   const holdsTimes = texts.length > 0 && texts.every(TIME.write);
@@ -32,7 +32,7 @@ export function kindsFor(fields: KnownFields, path: string, operator: Operator):
 }
 
 export function operatorsFor(fields: KnownFields, path: string): Operator[] {
-  const types = typesOf(fields.get(path));
+  const types = valueTypesOf(fields.get(path));
   const mayBe = (type: string): boolean => types.length === 0 || types.includes(type);
   const isFreeText = mayBe('string') && fields.get(path)?.enum_values === undefined;
   return OPERATORS.filter((operator) => {

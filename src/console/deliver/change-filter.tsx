@@ -110,7 +110,7 @@ export function ReviewDialog({ place, before, start, isFixed, label, apply, chil
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
   const isDisabled = !(diff.value ?? diff.error) || !(preview.value ?? preview.error);
   const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run: () => apply(after) };
-  const editor = { text, place, fields: sample.value?.fields, ...(after.dialect !== 'cel' && { isPlainText: true }) };
+  const editor = { text, place, sample: sample.value, ...(after.dialect !== 'cel' && { isPlainText: true }) };
   // The editor checks a CEL expression without its options, and shows the errors in place.
   const isInText = check.error instanceof ServiceError && 'position' in check.error.problem;
   const isInEditor = isInText && !isFixed && optionsText(after) === '';

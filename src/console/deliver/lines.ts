@@ -1,6 +1,7 @@
 /** Writes what a consumer needs to read a view or a group, with names quoted for each language. */
-import { commandText, shellWord } from '../../client/client.js';
+import { commandText, shellWord } from '../../core/shell-word.js';
 import type { Place } from '../parts/place.js';
+import { escapeOf } from '../records/hidden.js';
 
 interface KafkaReading {
   readonly address: string;
@@ -49,6 +50,5 @@ for await (const record of topic.consumerGroup(${quoted(group)}).consumer()) {
 
 /** Java reads such a file as Latin-1, takes a backslash as an escape, and drops the spaces in front of a value. */
 function propertyValue(value: string): string {
-  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return value.replace(/^ |[^ -~]|\\/g, escape);
+  return value.replace(/^ |[^ -~]|\\/g, escapeOf);
 }

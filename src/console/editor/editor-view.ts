@@ -19,10 +19,11 @@ import {
   keymap,
   placeholder,
 } from '@codemirror/view';
+import type { KnownField } from '../cel/fields.js';
+import { tokensOf } from '../cel/tokens.js';
 import { escaped } from '../records/hidden.js';
-import { tokensOf } from './cel-tokens.js';
 import type { Finding } from './findings.js';
-import { type KnownField, type Suggestion, suggestionsAfter } from './suggestions.js';
+import { type Suggestion, suggestionsAfter } from './suggestions.js';
 
 /** What the editor shows now. After a change, dispatch an empty transaction. */
 export interface Shown {

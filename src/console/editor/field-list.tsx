@@ -3,14 +3,15 @@ import './editor.css';
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { Field, FieldsReply, TopValue } from '../../client/client.js';
-import { counted, countText, shareText } from '../parts/format.js';
-import { Loaded } from '../parts/states.js';
+import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
+import { otherThan, presenceOf } from '../cel/paths.js';
+import { FindBox, moveFocus, SignButton } from '../parts/controls.js';
+import { counted, countText, shareText, sumOf } from '../parts/format.js';
+import { Loaded, Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
 import { escaped } from '../records/hidden.js';
-import { otherThan, presenceOf } from './field-conditions.js';
-import { type KnownField, typesOf } from './suggestions.js';
 
-export interface FieldListProps {
+interface FieldListProps {
   readonly sample: Load<FieldsReply>;
   /** The paths, in CEL, that the table shows. */
   readonly columns: readonly string[];
@@ -42,30 +43,21 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
   const [limit, setLimit] = useState(FIELDS_STEP);
   const { examined, sample } = reply;
   const leading = useMemo(() => leadingFields(reply), [reply]);
-  const all = [...new Set<KnownField>([...leading, ...reply.fields, ...(reply.declared_fields ?? [])])];
+  const all = [...new Set([...leading, ...fieldsOf(reply)])];
   const found = all.filter(({ path }) => path.toLowerCase().includes(wanted.trim().toLowerCase()));
-  const gaps = gapsOf(reply);
   return (
     <>
-      <input
-        type="search"
-        aria-label="Find a field"
-        placeholder="Find a field"
-        onInput={(event) => setWanted(event.currentTarget.value)}
-      />
+      <FindBox label="Find a field" text={wanted} onText={setWanted} />
       <p class="row muted">
         <span class="grow">
           {sample?.is_whole ? 'In all' : 'In a sample of'} {counted(examined, 'record')}
         </span>
-        <button class="quiet" aria-label="Sample again" title="Sample again" onClick={props.sample.reload}>
-          ↻
-        </button>
+        <SignButton sign="↻" label="Sample again" onClick={props.sample.reload} />
       </p>
-      {gaps.map((gap) => (
-        <p class="note warn">{gap}</p>
-      ))}
+      <Notes texts={gapsOf(reply)} />
+      {/* The list is one stop for Tab, so that the records after it are near. */}
       <div role="toolbar" aria-label="Fields and values" aria-orientation="vertical" onKeyDown={moveFocus}>
-        <ul>
+        <ul class="bare">
           {found.slice(0, limit).map((field, at) => (
             <Item
               key={field.path}
@@ -90,15 +82,6 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
   );
 }
 
-/** The list is one stop for Tab, so that the records after it are near. The arrows move within it. */
-function moveFocus(event: KeyboardEvent): void {
-  const step = { ArrowDown: 1, ArrowRight: 1, ArrowUp: -1, ArrowLeft: -1 }[event.key];
-  if (step === undefined || event.altKey) return;
-  event.preventDefault();
-  const buttons = [...(event.currentTarget as Element).querySelectorAll('button')];
-  buttons[buttons.indexOf(event.target as HTMLButtonElement) + step]?.focus();
-}
-
 /** The fields that sort most records into a few kinds, such as a status or a level. They come first, and open. */
 function leadingFields({ fields, examined }: FieldsReply): KnownField[] {
   const sorts = ({ records, top_values: top, is_approximate }: Field): boolean =>
@@ -118,9 +101,9 @@ function gapsOf({ undecoded, records_with_more: withMore, sample, stop, fault }:
     return `${counted(records, 'record')} didn't decode (${why})${detail === undefined ? '.' : `: ${detail}`}`;
   });
   const [problem, ...others] = sample?.problems ?? [];
-  if (problem) gaps.push(`${counted(others.length + 1, 'partition')} couldn't be read: ${problem.detail}`);
+  if (problem) gaps.push(`The sample lacks ${counted(1 + others.length, 'partition')}: ${problem.detail}`);
   if (!['end_of_visible', 'budget', 'deadline'].includes(stop))
-    gaps.push(`The sample stopped early: ${fault?.detail ?? fault?.reason ?? stop}`);
+    gaps.push(`The sample ends early: ${fault?.detail ?? fault?.reason ?? stop}`);
   if (withMore > 0)
     gaps.push(`Some fields of ${counted(withMore, 'record')} aren't listed. They are too many, too deep or too long.`);
   return gaps;
@@ -130,14 +113,12 @@ type ItemProps = FieldListProps & { field: KnownField; examined: number; isFirst
 
 function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondition }: ItemProps): VNode {
   const [isOpen, setOpen] = useState(isLeading);
-  const { path } = field;
-  const sampled = 'records' in field ? field : undefined;
-  const { records = 0, top_values: top = [], is_approximate } = sampled ?? {};
+  const { path, records = 0, top_values: top = [], is_approximate } = field;
   const types = typesOf(field);
   const isColumn = columns.includes(path);
   const presence = isOpen ? presenceOf(escaped(path)) : undefined;
   const unseen = isOpen ? (field.enum_values ?? []).filter((value) => !top.some((one) => one.value === value)) : [];
-  const others = records - top.reduce((sum, one) => sum + one.records, 0);
+  const others = records - sumOf(top.map((one) => one.records));
   const valueRow = (one: Omit<TopValue, 'records'> & { records?: number }): VNode => {
     const text = `${escaped(one.value)}${one.is_cut ? '…' : ''}`;
     const [same, other] = [escaped(one.filter), escaped(otherThan(path, one))];
@@ -179,7 +160,7 @@ function Item({ field, examined, isFirst, isLeading, columns, onColumns, onCondi
           {types.includes('double') && top.some(({ value }) => FULL_DOUBLE.test(value)) && (
             <p class="muted">Long numbers may be rounded here. For all digits, click the value in a record.</p>
           )}
-          {sampled === undefined && <p class="muted">The schema has it, but the sample doesn't.</p>}
+          {records === 0 && <p class="muted">The schema has it, but the sample doesn't.</p>}
           {is_approximate && <p class="muted">It has too many values to count them all.</p>}
           {!is_approximate && top.length > 0 && others > 0 && <p class="muted">Other values: {countText(others)}</p>}
           <div class="row">

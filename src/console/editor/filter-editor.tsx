@@ -2,22 +2,25 @@
 import './editor.css';
 import type { EditorView } from '@codemirror/view';
 import type { VNode } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { FieldsReply } from '../../client/client.js';
+import { fieldsOf } from '../cel/fields.js';
 import type { Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
+import { Message } from '../parts/states.js';
 import { editorIn, type Shown } from './editor-view.js';
 import { type Finding, findingsOf } from './findings.js';
 import { recentFilters, rememberFilter } from './recent-filters.js';
-import type { KnownField } from './suggestions.js';
 
-export interface FilterEditorProps {
+interface FilterEditorProps {
   readonly text: string;
   readonly onChange: (text: string) => void;
   /** Called on Enter. */
   readonly onSubmit?: (text: string) => void;
   /** Its schema is what the filter is checked against. */
   readonly place?: Place | undefined;
-  readonly fields?: readonly KnownField[] | undefined;
+  /** Its fields and values are suggested. */
+  readonly sample?: FieldsReply | undefined;
   /** True while the text is searched for as it is, so it is neither coloured nor checked. Unset if it never is. */
   readonly isPlainText?: boolean;
   /** The accessible name. Default "Filter". */
@@ -28,7 +31,7 @@ export interface FilterEditorProps {
 const CHECK_DELAY_MS = 400;
 
 export function FilterEditor(props: FilterEditorProps): VNode {
-  const { onChange, onSubmit, place, fields = [], isPlainText = false, label = 'Filter' } = props;
+  const { onChange, onSubmit, place, sample, isPlainText = false, label = 'Filter' } = props;
   // CodeMirror has one kind of line break, and positions must fit its text.
   const text = props.text.replace(/\r\n?/g, '\n');
   const { winnow } = useSession();
@@ -43,7 +46,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   shown.current = {
     label,
     isPlainText,
-    fields,
+    fields: useMemo(() => fieldsOf(sample), [sample]),
     findings,
     checked: check.checked,
     onList,
@@ -94,7 +97,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
       <div class="findings" aria-live="polite" aria-busy={isChecked && check.checked !== text}>
         {findings.map(({ level, message, fixed }) => (
           <p class={level}>
-            {message.split('`').map((part, at) => (at % 2 === 1 ? <code>{part}</code> : part))}
+            <Message text={message} />
             {fixed !== undefined && (
               <button type="button" disabled={check.checked !== text} title={fixed} onClick={() => fix(fixed)}>
                 Fix it

@@ -1,8 +1,8 @@
 /** Asks the service what is wrong with a filter, and places its answer in the text. */
 import { ServiceError, type Winnow } from '../../client/client.js';
+import { indexOfByte, tokensOf } from '../cel/tokens.js';
 import type { Place } from '../parts/place.js';
 import { errorOf } from '../parts/use-load.js';
-import { indexOfByte, tokensOf } from './cel-tokens.js';
 import { CALLS } from './suggestions.js';
 
 export interface Finding {

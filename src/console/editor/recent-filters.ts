@@ -1,5 +1,6 @@
 /** The filters that were last used on each topic. They hold personal data, so they go when the browser's tab closes. */
 import type { Place } from '../parts/place.js';
+import { withStorage } from '../parts/storage.js';
 
 /** More don't fit the list without scrolling far. */
 const FILTERS_MAX = 20;
@@ -10,20 +11,11 @@ function keyOf({ kind, name, stream, topic }: Place): string {
 
 /** Newest first. */
 export function recentFilters(place: Place): string[] {
-  try {
-    return JSON.parse(sessionStorage.getItem(keyOf(place)) ?? '[]') as string[];
-  } catch {
-    return [];
-  }
+  return withStorage(() => JSON.parse(sessionStorage.getItem(keyOf(place)) ?? '[]') as string[]) ?? [];
 }
 
 export function rememberFilter(place: Place, text: string): void {
   if (text.trim() === '') return;
   const texts = [...new Set([text, ...recentFilters(place)])].slice(0, FILTERS_MAX);
-  try {
-    sessionStorage.setItem(keyOf(place), JSON.stringify(texts));
-  } catch (thrown) {
-    // A search must work also if the browser's storage is full or turned off.
-    console.warn('The filter was not added to the recent ones.', thrown);
-  }
+  withStorage(() => sessionStorage.setItem(keyOf(place), JSON.stringify(texts)));
 }

@@ -1,10 +1,7 @@
 /** Says what could be typed next in a filter: a field, an operator, a value or a function. */
-import type { DeclaredField, Field } from '../../client/client.js';
+import { type KnownField, typesOf } from '../cel/fields.js';
+import { type Token, tokensOf } from '../cel/tokens.js';
 import { countText } from '../parts/format.js';
-import { type Token, tokensOf } from './cel-tokens.js';
-
-/** A field of the sample, or one that only a schema has. */
-export type KnownField = Field | DeclaredField;
 
 export interface Suggestion {
   readonly label: string;
@@ -44,7 +41,7 @@ export const CALLS: readonly (readonly [call: string, hint: string, types?: stri
 ];
 
 const EQUALITIES = { '==': 'is', '!=': 'is not', in: 'is one of' };
-const ORDERS = { '>': 'is above', '>=': 'is at least', '<': 'is below', '<=': 'is at most' };
+const ORDERS = { '>': 'is more than', '>=': 'is at least', '<': 'is less than', '<=': 'is at most' };
 const JOINS = { '&&': 'and', '||': 'or' };
 
 const RECORD_FIELDS: readonly KnownField[] = Object.entries({
@@ -67,13 +64,6 @@ const BEGUN_PATH = new RegExp(String.raw`(?<![n.s1k)\]])${PATH}(?:\.|\[s?)?$`);
 
 /** The patterns take quadratic time, and what is further back hardly tells what comes next. */
 const TOKENS_MAX = 200;
-
-/** The most frequent first, then those that only the schema allows. */
-export function typesOf(field: KnownField): string[] {
-  const seen = Object.entries('types' in field ? field.types : {}).toSorted(([, a], [, b]) => b - a);
-  const types = [...seen.map(([type]) => type), ...(field.schema_types ?? [])];
-  return [...new Set(types.map((type) => (type === 'string' && field.enum_values ? 'enum' : type)))];
-}
 
 /** `text` is all that is before the caret. The best suggestion comes first. */
 export function suggestionsAfter(text: string, sampled: readonly KnownField[]): Suggestion[] {
@@ -154,10 +144,9 @@ function operatorsOf(field: KnownField, from: number): Suggestion[] {
 function valuesOf(field: KnownField | undefined, from: number): Suggestion[] {
   const details = new Map<string, string>();
   // The others need more than `==` to be found.
-  if (field !== undefined && 'top_values' in field)
-    for (const { value, filter, records } of field.top_values)
-      if (filter === `${field.path} == ${value}`)
-        details.set(value, `${field.is_approximate ? '≥' : ''}${countText(records)} in the sample`);
+  for (const { value, filter, records } of field?.top_values ?? [])
+    if (filter === `${field?.path} == ${value}`)
+      details.set(value, `${field?.is_approximate ? '≥' : ''}${countText(records)} in the sample`);
   for (const value of field?.enum_values ?? []) if (!details.has(value)) details.set(value, 'in the schema');
   return Array.from(details, ([label, detail]) => ({ label, detail, from }));
 }

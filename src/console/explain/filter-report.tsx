@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';
-import { TEXT } from '../conditions/values.js';
+import { searchedText, textSearch } from '../cel/literals.js';
 import { searchParamsOf, textOf } from '../deliver/definition.js';
 import { FilterDiff, readDiff } from '../deliver/filter-diff.js';
 import { EMPTY_SAMPLE, gapsOf, type Preview, readPreview, sampleText } from '../deliver/sample.js';
@@ -56,7 +56,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const cause = currentAddress().params['partitions'] ? 'time range or choice of partitions' : 'time range';
   const offer = (label: string, other: string | undefined): ComponentChildren =>
     onFilter && other && <button onClick={() => onFilter(other)}>{label}</button>;
-  const phrase = TEXT.read(/^search\((".*"), "i"\)$/.exec(text)?.[1] ?? '');
+  const phrase = searchedText(text);
   const words = phrase.trim().split(/\s+/);
   const isMissingText = phrase !== '' && matched === 0;
   const worst = isMissingText ? undefined : worstOf(funnel.root);
@@ -81,8 +81,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
         <p class="note">
           Plain text is looked for as one piece, in the values of the payload, the key and the headers. Names of fields,
           true, false and null aren't searched: test those with a condition.
-          {words.length > 1 &&
-            offer('Search for each word', words.map((word) => `search(${TEXT.write(word)}, "i")`).join(' && '))}
+          {words.length > 1 && offer('Search for each word', words.map(textSearch).join(' && '))}
         </p>
       ) : (
         <Expression filter={filter} root={funnel.root} />

@@ -1,8 +1,8 @@
 /** Reads the funnel of a preview, and makes the filters that a report offers. */
 import type { SavedFilters } from '../../client/client.js';
-import { joinFilter, splitFilter } from '../conditions/rows.js';
+import { joinFilter, splitFilter } from '../cel/parts.js';
+import { indexOfByte } from '../cel/tokens.js';
 import type { Preview } from '../deliver/sample.js';
-import { indexOfByte } from '../editor/cel-tokens.js';
 
 export type FunnelNode = Preview['funnel']['root'];
 export type ExplainNode = Awaited<ReturnType<SavedFilters['test']>>['explanation']['root'];

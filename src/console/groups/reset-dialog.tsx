@@ -1,7 +1,8 @@
 /** Moves a group's offsets. If Kafka has them, it shows the command that does, since the service doesn't write there. */
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { type ResetTo, shellWord } from '../../client/client.js';
+import type { ResetTo } from '../../client/client.js';
+import { shellWord } from '../../core/shell-word.js';
 import { Select } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';

@@ -5,22 +5,21 @@
  * one that the service confirms on the record itself is offered.
  */
 import { cel, celField, type ExpressionValue, type SearchRecord, type TopValue } from '../../client/client.js';
-import { otherThan } from '../editor/field-conditions.js';
+import { DOUBLE_DIGITS, fits64Bits } from '../cel/literals.js';
+import { otherThan } from '../cel/paths.js';
 import { escaped } from './hidden.js';
-import { childrenOf, type Json, tokensOf, typeOf } from './json.js';
+import { childrenOf, type Json, jsonTokensOf, typeOf } from './json.js';
 import type { TopicReader } from './topic-reader.js';
 import type { Bytes, Path } from './values.js';
 
 /** `isNot` also selects the records that lack the field, which `!=` alone would leave out. */
-export interface Conditions {
+interface Conditions {
   readonly is: string;
   readonly isNot: string;
 }
 
 /** The filter goes into the URL, and several conditions must fit its 16 KiB. */
 const VALUE_LENGTH_MAX = 1024;
-/** A double tells numbers of this many digits apart, and its shortest form has at most two more. */
-const DOUBLE_DIGITS = 15;
 
 /** Returns the conditions for a value of a record, or else why there are none. */
 export async function conditionsFor(
@@ -37,7 +36,7 @@ export async function conditionsFor(
     for (const candidate of candidatesOf(field, value, hasSchema)) {
       const is = escaped(candidate.filter);
       const { found, fault } = await reader.read(record, is);
-      if (fault !== undefined) return `A filter can’t read this record (${fault}).`;
+      if (fault !== undefined) return `A filter can't judge this record (${fault}).`;
       if (found !== undefined) return { is, isNot: escaped(otherThan(field, candidate)) };
     }
   } catch (thrown) {
@@ -67,17 +66,18 @@ function candidatesOf(field: string, value: Json | Bytes, hasSchema: boolean): C
   }
   if (type === 'number') {
     const isWhole = /^-?\d+$/.test(text);
-    if (isWhole && BigInt(text) >= -(2n ** 63n) && BigInt(text) < 2n ** 64n) return [equals(literal(BigInt(text)))];
+    if (isWhole && fits64Bits(text)) return [equals(literal(BigInt(text)))];
     const double = equals(isWhole ? `${text}.0` : text);
     const digits = text.replace(/e.*|\D/gi, '').replace(/^0+/, '').length;
     if (digits <= DOUBLE_DIGITS) return [double];
     // Neighbours round to the same double. A decimal is exact as text, and `search` sees a JSON number as it is written.
+    // The shortest form of a double has at most two digits more than it always holds.
     const written = { ...double, filter: `${double.filter} && search("${text}")` };
     return [...(hasSchema ? [isWritten(text)] : []), isWhole || digits > DOUBLE_DIGITS + 2 ? written : double];
   }
   const items = Array.from(childrenOf(value), ([, item]) => (/^\d{1,3}$/.test(item.text) ? Number(item.text) : 256));
   const mayBeBytes = hasSchema && type === 'list' && items.length > 0 && items.every((item) => item < 256);
-  const compact = tokensOf(text).filter((token) => token.trim() !== '');
+  const compact = jsonTokensOf(text).filter((token) => token.trim() !== '');
   return [...(mayBeBytes ? [equals(literal(Uint8Array.from(items)))] : []), isWritten(compact.join(''))];
 }
 

@@ -11,7 +11,7 @@ export function escaped(text: string): string {
   return text.replace(HIDDEN, (run) => Array.from(run, escapeOf).join(''));
 }
 
-function escapeOf(char: string): string {
+export function escapeOf(char: string): string {
   const hex = char.codePointAt(0)!.toString(16);
   return char.length === 1 ? `\\u${hex.padStart(4, '0')}` : `\\U${hex.padStart(8, '0')}`;
 }

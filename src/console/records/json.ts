@@ -15,7 +15,7 @@ export interface Json {
   readonly isCut: boolean;
 }
 
-export type JsonType = 'object' | 'list' | 'string' | 'number' | 'keyword';
+type JsonType = 'object' | 'list' | 'string' | 'number' | 'keyword';
 
 export function jsonOf(text: string, isCut: boolean = false): Json {
   return { kind: 'json', text: text.trim(), isCut };
@@ -81,7 +81,7 @@ function closingQuote(text: string, opening: number): number {
 }
 
 /** Splits a short text into strings, numbers, keywords, signs and spaces. Joined, they are the text again. */
-export function tokensOf(text: string): string[] {
+export function jsonTokensOf(text: string): string[] {
   return text.match(/"(?:[^"\\]|\\.?)*"?|[\w.+-]+|\s+|./gs) ?? [];
 }
 
@@ -90,7 +90,7 @@ const INDENTS_MAX = 16;
 
 /** Puts each member and element of a short text on a line of its own. */
 export function indented(text: string): string {
-  const tokens = tokensOf(text).filter((token) => token.trim() !== '');
+  const tokens = jsonTokensOf(text).filter((token) => token.trim() !== '');
   let depth = 0;
   const pieces = tokens.map((token, at) => {
     const [isAfterOpening, isClosing] = [/^[[{]$/.test(tokens[at - 1] ?? ''), /^[\]}]$/.test(token)];

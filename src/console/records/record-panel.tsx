@@ -4,10 +4,11 @@ import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, SearchRecord } from '../../client/client.js';
 import { Expression } from '../explain/expression.js';
-import { currentAddress, hrefOf } from '../parts/address.js';
+import { currentAddress } from '../parts/address.js';
+import { SignButton, Tabs } from '../parts/controls.js';
 import { CopyButton } from '../parts/copy.js';
 import { bytesText, timeText } from '../parts/format.js';
-import { membersOf, paramsOf, type Place } from '../parts/place.js';
+import { membersOf, type Place, recordText, searchHref } from '../parts/place.js';
 import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
@@ -19,7 +20,7 @@ import { type Picked, ValueMenu } from './value-menu.js';
 import { Visible } from './value-text.js';
 import { storedBytes } from './values.js';
 
-export interface RecordPanelProps extends Position {
+interface RecordPanelProps extends Position {
   readonly place: Place;
   /** Its verdict on the record is explained. */
   readonly filter: FilterDefinition | undefined;
@@ -33,11 +34,11 @@ export interface RecordPanelProps extends Position {
 /** The service reads payloads of up to 32 MiB, and their base64 is longer. */
 const VALUE_BYTES_MAX = 64 * 1024 * 1024;
 const TOO_LARGE =
-  'The service doesn’t read a record this large. Its operator can raise limits.max_payload_bytes to 32 MiB.';
+  "The service doesn't read a record this large. Its operator can raise limits.max_payload_bytes to 32 MiB.";
 const VERDICTS = {
   selected: 'The filter selects it',
   rejected: 'The filter rejects it',
-  fault: 'The filter can’t judge it',
+  fault: "The filter can't judge it",
 };
 
 export function RecordPanel(props: RecordPanelProps): VNode {
@@ -50,7 +51,7 @@ export function RecordPanel(props: RecordPanelProps): VNode {
   );
   const [form, setForm] = useState('Tree');
   const [picked, setPicked] = useState<Picked>();
-  const [notice, setNotice] = useState<{ which: string; node: VNode }>();
+  const [notice, setNotice] = useState<{ which: string; text: string; isError?: true }>();
   const shown = useRef<string>(undefined);
   useEffect(() => ((shown.current = which), () => (shown.current = undefined)), [which]);
   useEffect(() => {
@@ -60,38 +61,20 @@ export function RecordPanel(props: RecordPanelProps): VNode {
     addEventListener('keydown', onKeyDown);
     return () => removeEventListener('keydown', onKeyDown);
   }, [onClose]);
-  const move = (side: 'previous' | 'next'): Promise<void> =>
-    reader.neighbour(props, side).then(
-      (to) => {
-        if (to === undefined)
-          setNotice({
-            which,
-            node: (
-              <p class="note" role="status">
-                The partition has no {side} record.
-              </p>
-            ),
-          });
-        else if (shown.current === which) onMove(to);
-      },
-      (thrown: unknown) => setNotice({ which, node: <Problem error={errorOf(thrown)} /> }),
-    );
-  const button = (sign: string, label: string, run: () => unknown): VNode => (
-    <button class="quiet" aria-label={label} title={label} onClick={run}>
-      {sign}
-    </button>
-  );
+  const move = async (side: 'previous' | 'next'): Promise<void> => {
+    try {
+      const to = await reader.neighbour(props, side);
+      if (to === undefined) setNotice({ which, text: `The partition has no ${side} record.` });
+      else if (shown.current === which) onMove(to);
+    } catch (thrown) {
+      setNotice({ which, text: errorOf(thrown).message, isError: true });
+    }
+  };
   const content = (record: SearchRecord): VNode => (
     <>
       <Facts record={record} place={place} />
       {filter && <Why {...props} filter={filter} />}
-      <div class="row" role="group" aria-label="Form of the record">
-        {['Tree', 'JSON', 'Bytes'].map((name) => (
-          <button class="quiet" aria-pressed={name === form} onClick={() => setForm(name)}>
-            {name}
-          </button>
-        ))}
-      </div>
+      <Tabs label="Form of the record" names={['Tree', 'JSON', 'Bytes']} value={form} onChoose={setForm} />
       {form === 'Tree' && <RecordTree record={record} onPick={setPicked} />}
       {form === 'JSON' && <PayloadText record={record} />}
       {form === 'Bytes' && (['key', 'payload'] as const).map((name) => <StoredBytes record={record} name={name} />)}
@@ -103,12 +86,16 @@ export function RecordPanel(props: RecordPanelProps): VNode {
         <h2 class="grow">
           Partition {partition}, offset {offset}
         </h2>
-        {button('←', 'Previous record', () => move('previous'))}
-        {button('→', 'Next record', () => move('next'))}
-        {button('✕', 'Close the record', onClose)}
+        <SignButton sign="←" label="Previous record" onClick={() => move('previous')} />
+        <SignButton sign="→" label="Next record" onClick={() => move('next')} />
+        <SignButton sign="✕" label="Close the record" onClick={onClose} />
       </div>
       <div key={which} class="stack">
-        {notice?.which === which && notice.node}
+        {notice?.which === which && (
+          <p class={notice.isError ? 'note bad' : 'note'} role={notice.isError ? 'alert' : 'status'}>
+            {notice.text}
+          </p>
+        )}
         <Loaded load={load}>
           {({ found, fault }) => {
             if (found !== undefined) return content(found);
@@ -133,7 +120,7 @@ function Facts({ record, place }: { record: SearchRecord; place: Place }): VNode
   const { partition, offset, payload_bytes: size, payload_json: json, payload_base64: stored, cut } = record;
   const mayExport = useSession().me.info.may_export;
   const id = record.schema_id ?? record.schema_guid;
-  const own = hrefOf('search', { ...paramsOf(place), record: `${partition}:${offset}` });
+  const own = searchHref(place, { record: recordText(record) });
   const save = (content: BlobPart, ending: string): void =>
     saveFile(new File([content], `${place.topic}-${partition}-${offset}.${ending}`));
   return (
@@ -174,7 +161,7 @@ function Why({ place, partition, offset, filter }: Position & { place: Place; fi
     <Loaded load={load}>
       {({ records }) => {
         const judged = records.find((one) => one.offset === offset);
-        if (judged === undefined) return <p class="note">The filter’s verdict is unavailable.</p>;
+        if (judged === undefined) return <p class="note">The filter's verdict is unavailable.</p>;
         const { verdict, fault, fault_detail: detail, explanation } = judged;
         return (
           <details open>

@@ -4,8 +4,9 @@ import { elementScroll, observeElementOffset, observeElementRect, Virtualizer } 
 import type { RefObject, VNode } from 'preact';
 import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, SearchRecord } from '../../client/client.js';
+import { SignButton } from '../parts/controls.js';
 import { timeText } from '../parts/format.js';
-import type { Place } from '../parts/place.js';
+import { type Place, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { type Position, TopicReader } from './topic-reader.js';
 import { type Picked, ValueMenu } from './value-menu.js';
@@ -114,7 +115,7 @@ export function RecordTable(props: RecordTableProps): VNode {
         style={{ '--columns': String(paths.length), '--digits': String(digits) }}
         role="grid"
         aria-label="Records"
-        aria-description="Enter opens a record. Space filters by a cell’s value."
+        aria-description="Enter opens a record. Space filters by a cell's value."
         aria-rowcount={records.length + 1}
         aria-activedescendant={items.some(({ index }) => index === active.row) ? `${id}-active` : undefined}
         tabIndex={0}
@@ -124,7 +125,7 @@ export function RecordTable(props: RecordTableProps): VNode {
         <div role="rowgroup" style={{ height: `${records.length * ROW_PX}px` }}>
           {items.map(({ index }) => (
             <div
-              key={`${records[index]!.partition}:${records[index]!.offset}`}
+              key={recordText(records[index]!)}
               id={`${id}-${index}`}
               style={{ top: `${index * ROW_PX}px` }}
               role="row"
@@ -196,11 +197,7 @@ function Head({ columns, onColumns }: Pick<RecordTableProps, 'columns' | 'onColu
   const button = (sign: string, label: string, at: number, to?: number): VNode => {
     const others = columns.toSpliced(at, 1);
     const changed = to === undefined ? others : others.toSpliced(to, 0, columns[at]!);
-    return (
-      <button class="quiet" aria-label={label} title={label} onClick={() => onColumns(changed)}>
-        {sign}
-      </button>
-    );
+    return <SignButton sign={sign} label={label} onClick={() => onColumns(changed)} />;
   };
   return (
     <div role="row" aria-rowindex={1}>

@@ -2,8 +2,9 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
+import { moveFocus } from '../parts/controls.js';
 import { childrenOf, type Step, typeOf } from './json.js';
-import { moveFocus, type Picked } from './value-menu.js';
+import type { Picked } from './value-menu.js';
 import { ValueText, Visible } from './value-text.js';
 import { headerValue, keyPath, type Path, type Value, valueAt } from './values.js';
 
@@ -33,7 +34,7 @@ export function RecordTree({ record, onPick }: Omit<Shared, 'openLevels'>): VNod
     return [root('key', keyPath(record)), ...owners];
   }, [record]);
   return (
-    <ul class="record-tree mono" aria-label="Fields of the record" onKeyDown={moveFocus}>
+    <ul class="record-tree bare mono" aria-label="Fields of the record" onKeyDown={moveFocus}>
       {roots}
     </ul>
   );

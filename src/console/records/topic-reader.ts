@@ -9,7 +9,7 @@ export interface Position {
 }
 
 /** Without `found` and `fault`, there is no such record, or the condition rejects it. */
-export interface Reading {
+interface Lookup {
   readonly found: SearchRecord | undefined;
   /** Why the condition can't judge the record. */
   readonly fault: string | undefined;
@@ -31,7 +31,7 @@ export class TopicReader {
   }
 
   /** Reads one record if `condition` selects it. Without `options`, it comes without its values. */
-  read({ partition, offset }: Position, condition: string, options: Partial<SearchOptions> = {}): Promise<Reading> {
+  read({ partition, offset }: Position, condition: string, options: Partial<SearchOptions> = {}): Promise<Lookup> {
     return this.first(partition, condition, { offsets: { start: offset, end: offset + 1 }, ...options });
   }
 
@@ -43,7 +43,7 @@ export class TopicReader {
     return offsets.toSorted((a, b) => a - b).at(side === 'next' ? 0 : -1);
   }
 
-  private async first(partition: number, condition: string, options: Partial<SearchOptions>): Promise<Reading> {
+  private async first(partition: number, condition: string, options: Partial<SearchOptions>): Promise<Lookup> {
     const problems: SearchProblem[] = [];
     const search = this.winnow.search({
       ...membersOf(this.place),

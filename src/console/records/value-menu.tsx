@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { celField, type SearchRecord } from '../../client/client.js';
+import { moveFocus } from '../parts/controls.js';
 import { CopyButton } from '../parts/copy.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -83,17 +84,8 @@ export function ValueMenu({ picked, reader, onCondition, onColumn, onClose }: Va
           )
         }
       </Loaded>
-      {onColumn && isNamed && choice('Show as a column', celField(path.steps, path.owner), onColumn)}
+      {onColumn && isNamed && choice('Show as column', celField(path.steps, path.owner), onColumn)}
       {mayCopy && <CopyButton text={plainText(value)!} label="Copy value" />}
     </div>
   );
-}
-
-/** Lets the up and down keys go through the buttons of an element. */
-export function moveFocus(event: KeyboardEvent): void {
-  const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
-  if (step === undefined) return;
-  const buttons = [...(event.currentTarget as HTMLElement).querySelectorAll('button')];
-  buttons[buttons.indexOf(event.target as HTMLButtonElement) + step]?.focus();
-  event.preventDefault();
 }

@@ -1,7 +1,7 @@
 /** Shows values as text. Whatever isn't a record's own text, such as "absent" or an escape, has a look of its own. */
 import type { ComponentChildren, VNode } from 'preact';
 import { escaped, HIDDEN } from './hidden.js';
-import { jsonOf, tokensOf, typeOf } from './json.js';
+import { jsonOf, jsonTokensOf, typeOf } from './json.js';
 import { hexOf, type Value } from './values.js';
 
 /** Shows a stranger's text, with its hidden characters as escapes. */
@@ -15,7 +15,7 @@ function marked(text: string): ComponentChildren {
 
 /** Colours a short JSON text, or the start of one. */
 export function Coloured({ text }: { text: string }): VNode {
-  const tokens = tokensOf(text);
+  const tokens = jsonTokensOf(text);
   const pieces = tokens.map((token, at) => {
     if (!/^["\w-]/.test(token)) return token;
     return <span class={tokens[at + 1] === ':' ? 'json-name' : `json-${typeOf(jsonOf(token))}`}>{marked(token)}</span>;

@@ -11,7 +11,7 @@ export interface Bytes {
 }
 
 /** Why there is no value. Only `absent` and `tombstone` say that the record has none. */
-export interface NoValue {
+interface NoValue {
   readonly kind: 'absent' | 'tombstone' | 'cut off' | 'not decoded' | 'not a path';
 }
 

@@ -4,6 +4,7 @@
  * Invariants: no value is cut, no number is parsed, and a file that may lack a match says so in its name.
  */
 import type { SearchRecord, Winnow } from '../../client/client.js';
+import { csvCell } from '../../core/safe-text.js';
 import { typeOf } from '../records/json.js';
 import { pathOf, plainText, type Value, valueAt } from '../records/values.js';
 import type { Question } from './question.js';
@@ -16,6 +17,8 @@ export const EXPORT_BYTES_MAX = 500_000_000;
 
 /** Text moves into a blob in parts of this length, so that the page's own memory stays small. */
 const PART_LENGTH = 1_000_000;
+
+const FIRST_COLUMNS = ['record.time', 'record.partition', 'record.offset'];
 
 export class Export {
   readonly reading: Reading;
@@ -35,13 +38,8 @@ export class Export {
     onChange: () => void,
     bytesMax = EXPORT_BYTES_MAX,
   ) {
-    const names = [
-      'record.time',
-      'record.partition',
-      'record.offset',
-      ...(columns.length > 0 ? columns : ['record.key', 'payload']),
-    ];
-    const paths = [...new Set(names)].map(pathOf);
+    const names = [...new Set([...FIRST_COLUMNS, ...(columns.length > 0 ? columns : ['record.key', 'payload'])])];
+    const paths = names.map(pathOf);
     const csvLine = (record: SearchRecord): string => {
       const values = paths.map((path) => valueAt(record, path));
       if (values.some(({ kind }) => kind === 'not decoded' || kind === 'not a path')) this.unreadable += 1;
@@ -51,7 +49,7 @@ export class Export {
     this.#format = format;
     this.#bytesMax = bytesMax;
     this.reading = new Reading(winnow, question, { onChange, onRecord });
-    if (format === 'csv') this.#write(`${[...new Set(names)].map(textCell).join(',')}\r\n`);
+    if (format === 'csv') this.#write(`${names.map((name) => csvCell(name)).join(',')}\r\n`);
   }
 
   get bytes(): number {
@@ -96,11 +94,5 @@ function jsonLine(record: SearchRecord): string {
 /** Null and missing values are empty, as in `winnow grep --csv`. */
 function cellOf(value: Value): string {
   if (value.kind === 'json' && value.text === 'null') return '';
-  return value.kind === 'json' && typeOf(value) === 'number' ? value.text : textCell(plainText(value) ?? '');
-}
-
-/** A spreadsheet would run a text that starts like a formula. Some also split at `;` or a tab, unless it is in quotes. */
-function textCell(text: string): string {
-  const guarded = /^[=+\-@\t\r\n]/.test(text) ? `'${text}` : text;
-  return /[",;\t\r\n]/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
+  return csvCell(plainText(value) ?? '', value.kind === 'json' && typeOf(value) === 'number');
 }

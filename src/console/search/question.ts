@@ -1,8 +1,13 @@
 /** Turns what the user typed, and the rest of the URL, into what the service is asked. */
 import type { FilterDefinition, PayloadCodec, SearchOptions } from '../../client/client.js';
-import { tokensOf } from '../editor/cel-tokens.js';
+import { CEL_MARK } from '../../core/search/filter-mark.js';
+import { shellWord } from '../../core/shell-word.js';
+import { textSearch } from '../cel/literals.js';
+import { operandOf } from '../cel/parts.js';
 import type { Params } from '../parts/address.js';
+import { sumOf } from '../parts/format.js';
 import { membersOf, type Place } from '../parts/place.js';
+import { escapeOf } from '../records/hidden.js';
 
 /** The text of the filter box. `as` is `text` or `filter` if it overrides the guess. */
 export type Typed = { readonly q: string; readonly as: string | undefined };
@@ -13,9 +18,6 @@ export type Question = Pick<
 > & {
   readonly filter: FilterDefinition;
 };
-
-/** Every condition but a plain field has one of these. `winnow grep` guesses by them too. */
-const CEL_MARK = /[=<>!(]|&&|\|\|| in /;
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 
@@ -30,7 +32,7 @@ export function typedAs(as: 'text' | 'filter', q: string): Typed {
 
 /** Returns CEL, or nothing for an empty box. */
 export function expressionOf(typed: Typed): string {
-  if (isPlainText(typed)) return `search(${JSON.stringify(typed.q)}, "i")`;
+  if (isPlainText(typed)) return textSearch(typed.q);
   return typed.q.trim() === '' ? '' : typed.q;
 }
 
@@ -45,20 +47,6 @@ export function narrowed(typed: Typed, condition: string): Typed {
   if (before === '') return typedAs('filter', condition);
   const isThere = before === added || before.endsWith(` && ${added}`);
   return typedAs('filter', isThere ? before : `${before} && ${added}`);
-}
-
-/** Makes an expression safe to stand beside `&&`. */
-function operandOf(expression: string): string {
-  const tokens = tokensOf(expression);
-  const closed = expression.trim() + (tokens.at(-1)?.kind === 'comment' ? '\n' : '');
-  let [depth, bindsLoosely] = [0, false];
-  for (const { text } of tokens.filter(({ kind }) => kind === 'operator')) {
-    depth += Number('([{'.includes(text)) - Number(')]}'.includes(text));
-    // Brackets around the broken `a) || (b` would make it a filter that the condition doesn't narrow.
-    if (depth < 0) return closed;
-    bindsLoosely ||= depth === 0 && (text === '||' || text === '?');
-  }
-  return bindsLoosely ? `(${closed})` : closed;
 }
 
 /** Throws if a time or a partition can't be read, because a search without it would be wider than asked. */
@@ -91,12 +79,7 @@ function timeOf(text: string | undefined, nowMs: number): Date | undefined {
   if (!text) return undefined;
   if (/^(now|(\d{1,9}[smhdw])+)$/.test(text)) {
     const parts = [...text.matchAll(/(\d+)(.)/g)].map(([, count, unit]) => Number(count) * UNIT_MS[unit!]!);
-    return new Date(
-      Math.max(
-        parts.reduce((ms, part) => ms - part, nowMs),
-        0,
-      ),
-    );
+    return new Date(Math.max(nowMs - sumOf(parts), 0));
   }
   const day = /^(\d{4}-\d\d-\d\d)T[\d:.]+(Z|[+-]\d\d:\d\d)$/.exec(text)?.[1] ?? '';
   // `Date` takes 31 February for a day in March.
@@ -110,12 +93,11 @@ export function curlOf({ filter, since, until, ...rest }: Question, address: str
   const micros = (time: Date | undefined): object | undefined => time && { timestamp: time.getTime() * 1000 };
   const body = JSON.stringify({ ...rest, ...options, filter_text, since: micros(since), until: micros(until) });
   // Beyond ASCII lie characters that a terminal acts on, or that hide the text around them.
-  const plain = body.replaceAll(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
-  const word = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  const plain = body.replaceAll(/[^ -~]/g, escapeOf);
   return [
-    `curl -sSNg ${word(`${address}/v1/search`)}`,
+    `curl -sSNg ${shellWord(`${address}/v1/search`)}`,
     ...(needsToken ? ['-H "authorization: Bearer $WINNOW_TOKEN"'] : []),
     "-H 'content-type: application/json'",
-    `-d ${word(plain)}`,
+    `-d ${shellWord(plain)}`,
   ].join(' \\\n  ');
 }

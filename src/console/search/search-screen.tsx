@@ -14,7 +14,8 @@ import { FilterEditor } from '../editor/filter-editor.js';
 import { rememberFilter } from '../editor/recent-filters.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
-import { membersOf, type Place, placeOf } from '../parts/place.js';
+import { Select } from '../parts/controls.js';
+import { membersOf, type Place, placeOf, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
@@ -34,6 +35,8 @@ const ASKED = ['partitions', 'q', 'as', 'codec', 'since', 'until', 'order', 'liv
 
 /** A link can name any number, and each costs a cell in every visible row. */
 const COLUMNS_MAX = 100;
+
+const ORDERS = Object.entries({ newest: 'Newest first', oldest: 'Oldest first' });
 
 /** As in search.css. */
 const NARROW = matchMedia('(width < 1000px)');
@@ -75,10 +78,6 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
     () => winnow.fields({ ...membersOf(place), ...(filter.codec && { codec: filter.codec }) }),
     [codec],
   );
-  const fields = useMemo(
-    () => sample.value && [...sample.value.fields, ...(sample.value.declared_fields ?? [])],
-    [sample.value],
-  );
   const columns = useMemo(
     () => [...new Set(params['columns']?.split('\n'))].filter(Boolean).slice(0, COLUMNS_MAX),
     [params['columns']],
@@ -113,6 +112,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
       {label}
     </button>
   );
+  const codecs = capabilities.codecs.filter((name) => name !== 'headers_only');
   const hasNoMatch = hasFilter && (status?.nothing === 'no match' || status?.nothing === 'unjudged');
   return (
     <div class="search">
@@ -133,7 +133,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
               onChange={(text) => setDraft((last) => ({ q: text, as: text.trim() === '' ? undefined : last.as }))}
               onSubmit={(text) => submit({ ...draft, q: text })}
               place={place}
-              fields={fields}
+              sample={sample.value}
               isPlainText={isText}
             />
           </div>
@@ -162,36 +162,25 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
                 aria-label={`Search all partitions, not only ${partitions}`}
                 onClick={() => submit(draft, { partitions: undefined })}
               >
-                Partition {partitions} ×
+                Partition {partitions} ✕
               </button>
             )}
             {(codec !== undefined || Boolean(sample.value?.undecoded.length)) && (
-              <select
-                aria-label="Codec"
+              <Select
+                label="Codec"
                 value={codec ?? 'auto'}
-                onChange={({ currentTarget: { value } }) =>
-                  submit(draft, { codec: value === 'auto' ? undefined : value })
-                }
-              >
-                {capabilities.codecs
-                  .filter((name) => name !== 'headers_only')
-                  .map((name) => (
-                    <option value={name}>Read as {name}</option>
-                  ))}
-              </select>
+                choices={codecs.map((name) => [name, `Read as ${name}`])}
+                onChoose={(name) => submit(draft, { codec: name === 'auto' ? undefined : name })}
+              />
             )}
             {!isTimeless.current && <TimeRange params={params} question={run?.question} onRange={onRange} />}
-            <select
-              aria-label="Order"
-              value={run?.question.order}
-              disabled={isLive(params)}
-              onChange={({ currentTarget: { value } }) =>
-                submit(draft, { order: value === 'oldest' ? value : undefined })
-              }
-            >
-              <option value="newest">Newest first</option>
-              <option value="oldest">Oldest first</option>
-            </select>
+            <Select
+              label="Order"
+              value={run?.question.order ?? 'newest'}
+              choices={ORDERS}
+              isDisabled={isLive(params)}
+              onChoose={(order) => submit(draft, { order: order === 'oldest' ? order : undefined })}
+            />
             <button
               aria-pressed={isLive(params)}
               onClick={() => submit(draft, isLive(params) ? { live: undefined } : { live: '1', until: undefined })}
@@ -247,7 +236,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
               columns={columns}
               onColumns={onColumns}
               selected={selected}
-              onSelect={(record) => change({ record: record && `${record.partition}:${record.offset}` })}
+              onSelect={(record) => change({ record: record && recordText(record) })}
               onCondition={onCondition}
             />
           )}
@@ -258,7 +247,7 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
               place={place}
               {...selected}
               filter={hasFilter || codec !== undefined ? filter : undefined}
-              onMove={(to) => change({ record: `${partition}:${to}` })}
+              onMove={(to) => change({ record: recordText({ ...selected, offset: to }) })}
               onCondition={onCondition}
               onColumn={(path) => onColumns([...new Set([...columns, path])])}
               onClose={() => change({ record: undefined })}
@@ -327,14 +316,8 @@ function useSlashKey(): void {
   useEffect(() => {
     const listen = (event: KeyboardEvent): void => {
       const target = event.composedPath()[0] as HTMLElement;
-      if (
-        event.key !== '/' ||
-        event.ctrlKey ||
-        event.metaKey ||
-        target.isContentEditable ||
-        target.closest('input, textarea, dialog')
-      )
-        return;
+      const isTyping = target.isContentEditable || target.closest('input, textarea, dialog') !== null;
+      if (event.key !== '/' || event.ctrlKey || event.metaKey || isTyping) return;
       event.preventDefault();
       const root = document.querySelector('.search-box .filter-editor > div')?.shadowRoot;
       root?.querySelector<HTMLElement>('[role=textbox]')?.focus();

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { counted } from '../parts/format.js';
+import { recordText } from '../parts/place.js';
 import type { Reading } from './reading.js';
 import type { Run } from './run.js';
 import { gapsOf, isMistake, isPlaceLost, type Status } from './status.js';
@@ -53,18 +54,15 @@ export function Gaps({ readings, isOpen = false }: { readings: readonly Reading[
             service only counts them. "Explain" shows those of a sample.
           </li>
         )}
-        {places.map(({ partition, offset, deleted, reason, detail, problem }) => (
-          <li>
-            {deleted === undefined ? (
-              <a href={hrefTo(`${partition}:${offset}`)}>{`${partition}:${offset}`}</a>
-            ) : (
-              `${partition}:${offset}`
-            )}{' '}
-            {deleted === undefined
-              ? (problem?.detail ?? detail ?? reason)
-              : `${counted(deleted, 'offset')} from here on: deleted`}
-          </li>
-        ))}
+        {places.map(({ deleted, reason, detail, problem, ...place }) => {
+          const record = recordText(place);
+          if (deleted !== undefined) return <li>{`${record} ${counted(deleted, 'offset')} from here on: deleted`}</li>;
+          return (
+            <li>
+              <a href={hrefTo(record)}>{record}</a> {problem?.detail ?? detail ?? reason}
+            </li>
+          );
+        })}
         {readings.some(({ broken, places: kept }) => broken > kept.length) && (
           <li>These are the first {places.length}.</li>
         )}

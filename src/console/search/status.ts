@@ -4,7 +4,7 @@
  * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
  */
 import { ServiceError, WinnowError } from '../../client/client.js';
-import { counted, countText, timeText } from '../parts/format.js';
+import { counted, countText, sumOf, timeText } from '../parts/format.js';
 import type { Phase, Reading } from './reading.js';
 import type { Run } from './run.js';
 
@@ -139,8 +139,4 @@ export function gapsOf(readings: readonly Reading[]): string[] {
     [Number(hasOtherTrouble), 'problem', ' with decoding'],
   ];
   return counts.filter(([count]) => count > 0).map(([count, what, how]) => counted(count, what) + how);
-}
-
-function sumOf(counts: readonly number[]): number {
-  return counts.reduce((sum, count) => sum + count, 0);
 }

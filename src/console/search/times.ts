@@ -30,7 +30,7 @@ export interface Chart extends Times {
   readonly unread: readonly [number, number] | undefined;
 }
 
-export interface Coverage {
+interface Coverage {
   readonly sinceUs: number | undefined;
   readonly untilUs: number | undefined;
   readonly isNewestFirst: boolean;

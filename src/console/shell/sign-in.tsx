@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 
-export interface SignInProps {
+interface SignInProps {
   /** Why the service refused the last key, if there was one. */
   readonly refusal: string | undefined;
   readonly onKey: (key: string, isLasting: boolean) => void;

@@ -1,5 +1,6 @@
 /** Keeps the caller's key or token in the browser: for this tab, or for all tabs until the caller signs out. */
 import { currentAddress, go, type Screen } from '../parts/address.js';
+import { withStorage } from '../parts/storage.js';
 
 /** Services below different paths of one host don't share a key. */
 const NAME = `winnow-key:${location.pathname}`;
@@ -22,13 +23,4 @@ export function keepKey(key: string | undefined, isLasting = false): void {
     sessionStorage.clear();
     if (key !== undefined) (isLasting ? localStorage : sessionStorage).setItem(NAME, key);
   });
-}
-
-/** A browser may forbid storage. The key then lasts until the page is loaded again. */
-function withStorage<T>(use: () => T | null): T | undefined {
-  try {
-    return use() ?? undefined;
-  } catch {
-    return undefined;
-  }
 }

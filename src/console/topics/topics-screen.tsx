@@ -3,10 +3,10 @@ import './topics.css';
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Source, TopicEntry } from '../../client/client.js';
-import { go, hrefOf, type Params } from '../parts/address.js';
+import { go, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, counted, countText, UNAVAILABLE } from '../parts/format.js';
-import { paramsOf } from '../parts/place.js';
+import { searchHref } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Empty, Loaded } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
@@ -91,7 +91,7 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
         {(all) =>
           fitting.length === 0 ? (
             <p class="loading">
-              {all.length === 0 ? 'It has no topic that you may read.' : `No topic has “${sought}” in its name.`}
+              {all.length === 0 ? 'It has no topic that you may read.' : `No topic has "${sought}" in its name.`}
             </p>
           ) : (
             <table class="topics">
@@ -142,7 +142,7 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
   return (
     <tr ref={row}>
       <th scope="row">
-        <a href={hrefOf('search', paramsOf({ ...source, stream, topic }))}>{name}</a>
+        <a href={searchHref({ ...source, stream, topic })}>{name}</a>
         {problem && <p class="muted">{problem}</p>}
       </th>
       <td class="figure">{countText(entry.partition_count)}</td>

@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { TEXT } from '../../../src/console/cel/literals.js';
 import { writeCondition } from '../../../src/console/conditions/condition.js';
 import { kindsFor, knownFields, operatorsFor } from '../../../src/console/conditions/field-offers.js';
-import { TEXT } from '../../../src/console/conditions/values.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
 import { expectAccessible, expectSoon, shoot, Stage } from './stage.js';
 

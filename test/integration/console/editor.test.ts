@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { otherThan, presenceOf } from '../../../src/console/editor/field-conditions.js';
+import { otherThan, presenceOf } from '../../../src/console/cel/paths.js';
 import { findingsOf } from '../../../src/console/editor/findings.js';
 import { CALLS } from '../../../src/console/editor/suggestions.js';
 import { FUNCTIONS } from '../../../src/filter/dialect/cel/tree.js';

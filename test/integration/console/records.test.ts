@@ -115,7 +115,7 @@ test('a click on an id of 19 digits finds its record, and the panel says why', a
   expect(paramOf(page, 'q')).toBe(`id == ${ID}`);
   await panelOf(page).getByText('The filter selects it').waitFor();
   await button(panelOf(page), '"A-1"').click();
-  await button(page, /^Show as a column/).click();
+  await button(page, /^Show as column /).click();
   await expectSoon(() => column(page, 4)).toEqual(['"A-1"']);
   await button(page, 'Next record').click();
   await panelOf(page).getByText('The filter rejects it').waitFor();

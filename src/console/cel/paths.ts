@@ -1,21 +1,30 @@
-/** Writes the conditions that a click on a field adds. A path is CEL, as `POST /v1/fields` writes it. */
+/** Writes conditions on a field that records may lack. A path is CEL, as `POST /v1/fields` writes it. */
 import type { TopValue } from '../../client/client.js';
-import { tokensOf } from './cel-tokens.js';
-
-/** They are always there, and `has` refuses most of them. */
-const ROOT = /^(?:payload|headers|record|record\.key)$|\)$/;
+import { tokensOf } from './tokens.js';
 
 /** Returns the paths on the way to a field, and its own. For `a[0].b` they are `a`, `a[0]` and `a[0].b`. */
 function stepsOf(path: string): string[] {
   if (path.endsWith(')')) return [];
   const ends = tokensOf(path).filter(({ kind, text }) => kind === 'name' || text === ']');
-  return ends.map(({ to }) => path.slice(0, to)).filter((step) => !ROOT.test(step));
+  // These are always there, and `has` refuses them.
+  return ends.map(({ to }) => path.slice(0, to)).filter((step) => !/^(?:payload|headers|record)$/.test(step));
+}
+
+/** The same without `record.key`. */
+function innerStepsOf(path: string): string[] {
+  return stepsOf(path).filter((step) => step !== 'record.key');
+}
+
+/** Selects the records that lack a field. Without `a`, `!has(a.b)` is unknown, so each step is tested. */
+export function absenceOf(path: string): string {
+  const tests = Array.from(new Set([...stepsOf(path), path]), (step) => `has(${step})`);
+  return tests.length === 1 ? `!${tests[0]}` : `!(${tests.join(' && ')})`;
 }
 
 /** Selects the records that have a field. Undefined for what `has` can't test, such as an element of a list. */
 export function presenceOf(path: string): string | undefined {
   if (path === 'record.key') return 'has(record.key)';
-  const named = stepsOf(path).filter((step) => !/\d\]$/.test(step));
+  const named = innerStepsOf(path).filter((step) => !/\d\]$/.test(step));
   if (named.at(-1) !== path) return undefined;
   // `validate` warns about a deep `has` without those on its way.
   return (named.length > 1 ? named.slice(1) : named).map((step) => `has(${step})`).join(' && ');
@@ -26,7 +35,7 @@ export function presenceOf(path: string): string | undefined {
  * no test of types, so neither selects a record that has a text or a number where the path needs a list.
  */
 export function otherThan(path: string, { value, filter, is_cut }: Omit<TopValue, 'records'>): string {
-  const absent = stepsOf(path).flatMap((step) => {
+  const absent = innerStepsOf(path).flatMap((step) => {
     const [, list, index] = /^(.*)\[(\d+)\]$/s.exec(step) ?? [];
     return list === undefined ? [`!has(${step})`] : [`${list} == null`, `size(${list}) <= ${index}`];
   });

@@ -1,14 +1,14 @@
 /** Splits a filter at its outermost `&&` or `||`, and joins the parts again. Each part keeps its text. */
-import { type Token, tokensOf } from '../editor/cel-tokens.js';
+import { type Token, tokensOf } from './tokens.js';
 
 export type Joiner = '&&' | '||';
 
-export interface Parts {
+interface Parts {
   readonly joiner: Joiner;
   readonly parts: readonly string[];
 }
 
-/** The tokens outside all brackets. Undefined if a bracket or a quote has no partner. */
+/** The tokens outside all brackets. Undefined if a bracket has no partner. */
 function outerTokens(text: string): Token[] | undefined {
   const outer: Token[] = [];
   let depth = 0;
@@ -16,7 +16,7 @@ function outerTokens(text: string): Token[] | undefined {
     if (/^[([{]$/.test(token.text)) depth += 1;
     else if (/^[)\]}]$/.test(token.text)) depth -= 1;
     else if (depth === 0) outer.push(token);
-    if (depth < 0 || token.isOpen) return undefined;
+    if (depth < 0) return undefined;
   }
   return depth === 0 ? outer : undefined;
 }
@@ -24,7 +24,7 @@ function outerTokens(text: string): Token[] | undefined {
 /** Returns undefined if a bracket or a quote has no partner, because it could then swallow another part. */
 export function splitFilter(text: string): Parts | undefined {
   const outer = outerTokens(text);
-  if (outer === undefined) return undefined;
+  if (outer === undefined || tokensOf(text).some(({ isOpen }) => isOpen)) return undefined;
   const has = (mark: string): boolean => outer.some((token) => token.text === mark);
   const joiner = has('||') && !has('?') ? '||' : '&&';
   const cuts = has('?') ? [] : outer.filter((token) => token.text === joiner);
@@ -34,10 +34,13 @@ export function splitFilter(text: string): Parts | undefined {
 }
 
 export function joinFilter({ joiner, parts }: Parts): string {
-  const enclosed = (part: string): string => {
-    const ended = tokensOf(part).at(-1)?.kind === 'comment' ? `${part}\n` : part;
-    // A part has an outer `||` only inside `? :`, and an outer `&&` binds tightly enough.
-    return outerTokens(part)!.some(({ text }) => text === '?') ? `(${ended})` : ended;
-  };
-  return parts.length === 1 ? parts[0]! : parts.map(enclosed).join(` ${joiner} `);
+  // A part has an outer `||` only inside `? :`, and an outer `&&` binds tightly enough.
+  return parts.length === 1 ? parts[0]! : parts.map((part) => operandOf(part, ['?'])).join(` ${joiner} `);
+}
+
+/** Makes an expression safe to stand beside an operator that binds more tightly than those in `looser`. */
+export function operandOf(expression: string, looser: readonly string[] = ['||', '?']): string {
+  const ended = expression.trim() + (tokensOf(expression).at(-1)?.kind === 'comment' ? '\n' : '');
+  // The broken `a) || (b` gets no brackets, because they would make it a filter that `&&` doesn't narrow.
+  return outerTokens(expression)?.some(({ text }) => looser.includes(text)) ? `(${ended})` : ended;
 }

@@ -1,4 +1,4 @@
-/** The kinds of value that a row can hold, and how each is written in CEL. Digits stay text throughout. */
+/** The kinds of value that a condition can hold, and how each is written in CEL. Digits stay text throughout. */
 
 export interface Kind {
   readonly name: string;
@@ -13,7 +13,7 @@ export interface Kind {
 }
 
 /** A double holds every number of this many digits. */
-const DOUBLE_DIGITS = 15;
+export const DOUBLE_DIGITS = 15;
 const RFC_3339 = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/;
 
 const asWritten = (literal: string): string => literal;
@@ -84,13 +84,17 @@ export const BYTES: Kind = {
 
 export const KINDS = [TEXT, NUMBER, DECIMAL, BOOL, TIME, TIME_IN_TEXT, DURATION, BYTES];
 
+export function fits64Bits(integer: string): boolean {
+  return BigInt(integer) >= -(2n ** 63n) && BigInt(integer) < 2n ** 64n;
+}
+
 /** Returns undefined if the service would round the number. */
 function numberLiteral(typed: string): string | undefined {
   const [, whole, fraction = '', exponent] = /^(-?\d+)(\.\d+)?(e[+-]?\d{1,3})?$/.exec(typed.trim()) ?? [];
   if (whole === undefined) return undefined;
   const isShort = (whole + fraction).replaceAll(/^[-0.]+|\.|0+$/g, '').length <= DOUBLE_DIGITS;
   if (exponent === undefined && !/[1-9]/.test(fraction)) {
-    if (BigInt(whole) < -(2n ** 63n) || BigInt(whole) >= 2n ** 64n) return undefined;
+    if (!fits64Bits(whole)) return undefined;
     // With its point, a long integer would become a double.
     return whole.length > DOUBLE_DIGITS ? whole : typed.trim();
   }
@@ -102,4 +106,14 @@ export function longComparison(path: string, relation: string, typed: string): s
   const [, sign, whole, fraction] = /^(-?)(\d{1,18})\.(\d{1,18})$/.exec(typed.trim()) ?? [];
   if (fraction === undefined) return undefined;
   return `(${path} ${sign ? '+' : '-'} ${whole}) * 1${'0'.repeat(fraction.length)} ${relation} ${sign}${BigInt(fraction)}`;
+}
+
+/** Returns the filter that finds a plain text, in any letter case. */
+export function textSearch(text: string): string {
+  return `search(${JSON.stringify(text)}, "i")`;
+}
+
+/** The reverse of `textSearch`. It is empty for any other filter. */
+export function searchedText(filter: string): string {
+  return TEXT.read(/^search\((".*"), "i"\)$/.exec(filter)?.[1] ?? '');
 }
