@@ -1,10 +1,11 @@
 /** The names and listings of `winnow ui`'s topics. test/integration/cli runs the command itself. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { InputList } from '../../src/cli/input/list.js';
 import { FileLog } from '../../src/cli/ui/file-log.js';
 import { FileTopics } from '../../src/cli/ui/file-topics.js';
+import { uiConfigOf } from '../../src/cli/ui/ui-config.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
@@ -46,6 +47,14 @@ it('lets a scan begin near its first line, in the file itself', async () => {
   expect(segment!.baseOffset).toBeGreaterThan(1000);
   expect(segment).toMatchObject({ place: { path: 'lines' }, startsAt: segment!.baseOffset * line.length });
   expect(readdirSync(own.folder)).toEqual([]);
+});
+
+it('has the console whatever the settings say, but keeps its export off', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('WINNOW_CONSOLE_EXPORT', 'false');
+  vi.stubEnv('WINNOW_CONSOLE_ENABLED', 'false');
+  const { config } = await uiConfigOf(['.'], { open: false }, 'secret');
+  expect(config.console).toEqual({ enabled: true, export: false });
 });
 
 it('names a missing file in one line', async () => {

@@ -16,6 +16,7 @@ it.each([
   [group('g', { lag: 1200 }), '1,200', 'ok'],
   [group('g', { lag: undefined, problem: DOWN }), 'unavailable', 'not measured'],
   [group('g', { lag: undefined, problem: NO_COMMIT, partitions: [{ lag: 7 }, {}] }), 'at least 7', 'ok'],
+  [group('g', { lag: undefined, problem: NO_COMMIT, partitions: [{ problem: NO_COMMIT }] }), 'no commits', 'ok'],
   [group('g', { revision: undefined }), '0', 'not stuck'],
   [group('g', { revision: { enabled: false }, stuck: true }), '0', 'stuck, paused'],
   [view('v'), 'no commits', 'ok'],

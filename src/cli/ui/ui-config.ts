@@ -54,7 +54,7 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   const input = fstatSync(0);
   const isPiped = options.config !== '-' && (input.isFIFO() || input.isFile() || input.isSocket());
   const inputs = names.length > 0 ? names : isPiped ? ['-'] : isConfigured ? [] : ['.'];
-  for (const name of ['auth', 'console', 'columns', ...(inputs.length > 0 ? SOURCE_SECTIONS : [])])
+  for (const name of ['auth', 'columns', ...(inputs.length > 0 ? SOURCE_SECTIONS : [])])
     if (name !== 'catalog' || options.catalog === undefined) section(name).clear();
 
   const urls = [...new Set(inputs.flatMap((name) => brokerOf(name)?.url ?? []))];
@@ -78,6 +78,7 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   set('http', 'host', HOST);
   set('http', 'port', port);
   set('columns', 'enabled', false);
+  set('console', 'enabled', true);
   set('schemas', 'folder', options.schemas && resolve(options.schemas));
   set('schemas', 'registry_url', options.schemaRegistry);
   set('schemas', 'id_bytes', options.schemaIdBytes);
@@ -86,6 +87,9 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   const variables = [...section('schemas')].flatMap(([key, { origin, value }]) =>
     origin === ORIGIN ? `WINNOW_SCHEMAS_${key.toUpperCase()}=${shellWord(String(value))}` : [],
   );
+  // The shell that started this command may have had these variables for that one line only.
+  for (const { origin, value } of [...section('brokers').values(), ...section('kafka').values()])
+    if (/^WINNOW_(BROKERS_\w+|KAFKA_BROKER)$/.test(origin)) variables.push(`${origin}=${shellWord(String(value))}`);
   const file = inputs.length === 0 ? configFileOf(options) : undefined;
   const words = ['winnow serve', ...(file ? ['--config', shellWord(file)] : [])];
   if (urls[0] !== undefined && config.kafka?.broker.login)

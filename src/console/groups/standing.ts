@@ -29,6 +29,8 @@ export function keyOf(status: Status): string {
 
 export function lagOfGroup({ lag, problem, partitions }: Pick<ViewReader, 'lag' | 'problem' | 'partitions'>): Lag {
   if (lag !== undefined) return { count: lag };
+  if (partitions.length > 0 && partitions.every((one) => one.problem?.code === 'no_commit'))
+    return { count: undefined };
   const known = partitions.flatMap((partition) => partition.lag ?? []);
   const count = known.length === 0 ? undefined : sumOf(known);
   return { count, missing: problem?.detail ?? "It wasn't measured." };

@@ -86,6 +86,14 @@ it('makes a view that kcat reads from two commands at once, and then from the se
   expect(await kcat(JSON.parse(line).kafka, 'alarms')).toEqual(alarms);
 });
 
+it('repeats the variable that names its broker in the command that it advises', async () => {
+  const url = `kafka://${scene.broker.address}`;
+  const ui = new UiProcess([], { env: { WINNOW_BROKERS_MAIN: url } });
+  onTestFinished(async () => void (await ui.stop()));
+  await ui.ready();
+  await eventually(() => expect(ui.error).toContain(`for good: WINNOW_BROKERS_MAIN=${url} winnow serve --kafka main `));
+});
+
 it('lends its login to no Kafka client, and prints no password', async () => {
   const ui = await started(secureUrl(KAFKA_PASSWORD));
   expect(await topicsOf(ui)).toContain(topic.name);
