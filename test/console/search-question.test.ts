@@ -11,6 +11,8 @@ test.each([
   ['state = "paid"', undefined, 'state = "paid"'],
   ['a == 1', 'text', 'search("a == 1", "i")'],
   ['paid', 'filter', 'paid'],
+  ['true', undefined, 'true'],
+  ['true love', undefined, 'search("true love", "i")'],
   [' ', 'text', ''],
 ])('%s as %s is searched as %s', (q, as, expression) => {
   expect(expressionOf({ q, as })).toBe(expression);

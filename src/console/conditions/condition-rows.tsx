@@ -30,10 +30,13 @@ interface Form {
 
 const JOINERS = Object.entries({ '&&': 'All must hold', '||': 'Any may hold' });
 
+/** Each row is read in about a hundred ways at each key, and a long path in quadratic time. */
+const [ROWS_MAX, ROW_LENGTH_MAX] = [50, 1000];
+
 function formOf(text: string, fields: KnownFields): Form | undefined {
   const split = splitFilter(text);
-  const rowOf = (part: string): Row => {
-    const readings = readCondition(part);
+  const rowOf = (part: string, at: number): Row => {
+    const readings = at < ROWS_MAX && part.length <= ROW_LENGTH_MAX ? readCondition(part) : [];
     const fitting = readings.find(({ path, operator, kind }) => kindsFor(fields, path, operator!).includes(kind));
     return { text: part, condition: fitting ?? readings[0] };
   };
@@ -53,6 +56,8 @@ export function ConditionRows({ text, onChange, onSubmit, sample }: ConditionRow
     focusNext.current = '';
   }, [form?.rows.length]);
   if (form === undefined) return <p class="muted">Close the filter's brackets and quotes to edit it as rows.</p>;
+  if (form.rows.length > ROWS_MAX && form !== edited)
+    return <p class="muted">This filter has more than {ROWS_MAX} conditions. Edit it as text.</p>;
   const change = (rows: readonly Row[], joiner = form.joiner, focus = ''): void => {
     const next = { joiner, rows, text: joinFilter({ joiner, parts: rows.map((row) => row.text) }) };
     focusNext.current = focus;

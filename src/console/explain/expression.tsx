@@ -4,6 +4,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition } from '../../client/client.js';
 import { textOf } from '../deliver/definition.js';
 import { countText } from '../parts/format.js';
+import { Visible } from '../records/value-text.js';
 import { type ExplainNode, type FunnelNode, worstOf } from './funnel.js';
 
 interface ExpressionProps {
@@ -18,11 +19,21 @@ export function Expression({ filter, root }: ExpressionProps): VNode {
   const bytes = new TextEncoder().encode(textOf(filter));
   const written = (start: number, end: number): VNode | null => {
     const text = new TextDecoder().decode(bytes.subarray(start, end)).trim();
-    return text === '' ? null : <code>{text}</code>;
+    return text === '' ? null : (
+      <code>
+        <Visible text={text.replaceAll(/[\t\n\r]/g, ' ')} />
+      </code>
+    );
   };
   const worst = 'rejected' in root && root.children ? worstOf(root) : undefined;
   const partsOf = ({ label, span, children = [] }: ExplainNode): ComponentChildren => {
-    if (span === undefined) return [<code>{label}</code>, ...children.map(draw)];
+    if (span === undefined)
+      return [
+        <code>
+          <Visible text={label} />
+        </code>,
+        ...children.map(draw),
+      ];
     const ends = [span.start, ...children.map((child) => child.span!.end)];
     const parts = children.flatMap((child, at) => [written(ends[at]!, child.span!.start), draw(child)]);
     return [...parts, written(ends.at(-1)!, span.end)];

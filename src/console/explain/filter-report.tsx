@@ -14,6 +14,7 @@ import { paramsOf, type Place, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
+import { escaped } from '../records/hidden.js';
 import { Expression } from './expression.js';
 import { type FunnelNode, withFix, without, worstOf } from './funnel.js';
 
@@ -57,7 +58,8 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const offer = (label: string, other: string | undefined): ComponentChildren =>
     onFilter && other && <button onClick={() => onFilter(other)}>{label}</button>;
   const phrase = searchedText(text);
-  const words = phrase.trim().split(/\s+/);
+  const bare = phrase.trim().replace(/^(["'])(.+)\1$/s, '$2');
+  const words = bare.trim().split(/\s+/);
   const isMissingText = phrase !== '' && matched === 0;
   const worst = isMissingText ? undefined : worstOf(funnel.root);
   return (
@@ -72,7 +74,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
         const fix = fixes.find(({ hint }) => hint === at);
         return (
           <div class="note warn">
-            <Message text={sentence} />
+            <Message text={escaped(sentence)} />
             {fix && offer('Search with this', withFix(text, fix))}
           </div>
         );
@@ -81,10 +83,19 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
         <p class="note">
           Plain text is looked for as one piece, in the values of the payload, the key and the headers. Names of fields,
           true, false and null aren't searched: test those with a condition.
+          {bare !== phrase && offer('Search without the quotes or spaces around it', textSearch(bare))}
           {words.length > 1 && offer('Search for each word', words.map(textSearch).join(' && '))}
         </p>
       ) : (
         <Expression filter={filter} root={funnel.root} />
+      )}
+      {matched === 0 && /^[\w.]+ in [\w.]+$/.test(text) && (
+        <p class="note">
+          <span>
+            This was read as a filter, because <code>in</code> is an operator.
+          </span>
+          {offer('Search for it as text', textSearch(text))}
+        </p>
       )}
       {worst && (
         <div class="row">

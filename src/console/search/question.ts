@@ -22,7 +22,8 @@ export type Question = Pick<
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
 
 export function isPlainText({ q, as }: Typed): boolean {
-  return q.trim() !== '' && (as === 'text' || (as !== 'filter' && !CEL_MARK.test(q)));
+  const looksLikeFilter = CEL_MARK.test(q) || /^\s*(?:true|false)\s*$/.test(q);
+  return q.trim() !== '' && (as === 'text' || (as !== 'filter' && !looksLikeFilter));
 }
 
 /** Sets `as` only if the guess would be wrong. */

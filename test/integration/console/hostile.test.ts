@@ -18,12 +18,13 @@ beforeAll(() => {
 });
 
 it('shows a character that turns text around as an escape', async () => {
-  const page = await stage.search('files', { q: `name == "b${TURN}"` });
+  const page = await stage.search('files', { q: `name == "b${TURN}" || x == 1` });
   await page.getByRole('button', { name: /^name string/ }).click();
   await page.getByRole('button', { name: String.raw`name is "a\u202egnp.exe"` }).waitFor();
-  expect(await page.getByRole('region', { name: 'Fields' }).innerText()).not.toContain(TURN);
+  await page.getByText('None matches.').waitFor();
+  expect(await page.locator('.search-body').innerText()).not.toContain(TURN);
   const box = page.getByRole('textbox', { name: 'Filter', exact: true });
-  expect(await box.innerText()).toBe(String.raw`name == "b\u202e"`);
+  expect(await box.innerText()).toBe(String.raw`name == "b\u202e" || x == 1`);
   await box.fill('');
   await box.pressSequentially('name == ');
   await page.getByRole('option', { name: String.raw`"a\u202egnp.exe"` }).waitFor();
@@ -40,6 +41,23 @@ it('bounds the columns of a link', async () => {
   const page = await stage.search('files', { columns });
   await expectSoon(() => page.getByRole('columnheader').count()).toBe(103);
   expect(await page.getByRole('columnheader', { name: 'a0', exact: true }).count()).toBe(1);
+});
+
+it('leaves a filter with thousands of conditions or steps as text', async () => {
+  const page = await stage.search('files', { q: `a${' && a'.repeat(2000)}`, conditions: '1' });
+  await page.getByText('This filter has more than 50 conditions.').waitFor();
+  await page.getByRole('textbox', { name: 'Filter', exact: true }).fill(`a${'.a'.repeat(7000)} == 1`);
+  await page.getByTitle("Edit this part in the filter's text.").waitFor();
+});
+
+it('offers the text that was probably meant', async () => {
+  const page = await stage.search('files', { q: 'logged in user' });
+  await page.getByRole('button', { name: 'Search for it as text' }).click();
+  await expectSoon(() => statusOf(page)).toMatch('1 match');
+  await page.getByRole('textbox', { name: 'Filter', exact: true }).fill('"gnp.exe" ');
+  await page.keyboard.press('Enter');
+  await page.getByRole('button', { name: 'Search without the quotes' }).click();
+  await expectSoon(() => statusOf(page)).toMatch('1 match');
 });
 
 it('makes no condition and no column of a huge name', async () => {
