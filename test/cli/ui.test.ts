@@ -6,6 +6,7 @@ import { InputList } from '../../src/cli/input/list.js';
 import { FileLog } from '../../src/cli/ui/file-log.js';
 import { FileTopics } from '../../src/cli/ui/file-topics.js';
 import { uiConfigOf } from '../../src/cli/ui/ui-config.js';
+import { loggedText } from '../../src/cli/ui/ui-run.js';
 import { winnow } from '../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
 
@@ -16,6 +17,12 @@ const around = () => ({
   options: {},
   signal: new AbortController().signal,
   warn: () => undefined,
+});
+
+it('names the view, partition and offset of a warning', () => {
+  const fields = { stream: 'kafka', view: 'eu', partition_id: 0, offset: 7, reason: 'malformed' };
+  expect(loggedText(fields, 'view is stuck')).toBe('view is stuck (view eu, partition 0, offset 7): malformed');
+  expect(loggedText({}, 'it is late')).toBe('it is late');
 });
 
 it('gives every input a name of its own that a list of topics shows and a request may hold', () => {

@@ -1,9 +1,15 @@
 /** The lines that the console gives a consumer. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
+import { searchParamsOf } from '../../src/console/deliver/definition.js';
 import { kcatLine, propertyLines } from '../../src/console/deliver/lines.js';
 
 const READING = { address: 'winnow.example:9192', tls: true, topic: '-orders', group: ` it's $é\\\n` };
+
+it('marks the text of a search link as a filter only if it would pass for plain text', () => {
+  const marks = ['a == 1', 'paid'].map((filter) => searchParamsOf({ dialect: 'cel', filter })!['as']);
+  expect(marks).toEqual([undefined, 'filter']);
+});
 
 it('keeps each name one argument of kcat', () => {
   const words = (line: string): string[] =>

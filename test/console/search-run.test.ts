@@ -199,11 +199,11 @@ test('a live search joins the past without a repeat, holds still, and says what 
   const live = service.last;
   await live.send(begin(2, 2), record(2), progress({ examined: 1 }));
   await service.last.send(begin(0, 4), ...records(3, 2, 1, 0), end('end_of_range', { examined: 4 }));
-  await live.send(record(3));
+  await live.send(record(3), progress({ examined: 2 }));
   expect(offsetsOf(run)).toEqual([3, 2, 1, 0]);
   expect(statusOf(run, 0).text).toBe('Live: 2 new matches in 2 new records. Before that: 2 matches in all 2 records.');
   run.hold(true);
-  await live.send(...records(4, 5, 6, 7));
+  await live.send(...records(4, 5, 6, 7), progress({ examined: 6 }));
   expect([offsetsOf(run), run.waiting]).toEqual([[3, 2, 1, 0], 4]);
   await settled(run.hold(false));
   expect(offsetsOf(run)).toEqual([7, 6, 5, 4]);
@@ -254,12 +254,23 @@ test('a search of a topic that was recreated can only start again', async () => 
   expect(isPlaceLost(run.past.error)).toBe(true);
 });
 
-test('an export is incomplete if the filter has left records out', async () => {
+test.each([
+  [10, 'orders.jsonl'],
+  [2, 'INCOMPLETE-orders.jsonl'],
+])("an export of %i records, of which the filter couldn't judge two, is named %s", async (examined, name) => {
   const service = new Service();
   const job = new Export(service.winnow, QUESTION, 'jsonl', [], () => undefined);
   await settled(job.reading.read());
-  await service.last.send(begin(0, 2), end('end_of_range', { left_out: { foreign_codec: 2 } }));
-  expect(job.file().name).toBe('INCOMPLETE-orders.jsonl');
+  await service.last.send(begin(0, 2), end('end_of_range', { examined, left_out: { foreign_codec: 2 } }));
+  expect([job.file().name, job.unjudged]).toEqual([name, 2]);
+});
+
+test('matches that came after the last progress are not counted among its records', async () => {
+  const { service, run } = await started();
+  await service.last.send(begin(0, 10), record(9), progress({ examined: 5 }), ...records(3, 2));
+  expect(statusOf(run, 0).text).toBe('1 match so far in 5 of 10 records, and 2 more after those. Searching…');
+  await service.last.send(end('end_of_range', { examined: 10 }));
+  expect(statusOf(run, 0).text).toBe('3 matches in all 10 records.');
 });
 
 test('a live search says how far it is behind, until it has caught up', async () => {

@@ -27,13 +27,22 @@ import { type UiArguments, type UiConfig, uiConfigOf } from './ui-config.js';
 /** The time in which running searches get their last frame. Somebody who pressed Ctrl-C is waiting. */
 const GRACE_MS = 500;
 
+const PORT_TAKEN = 'The usual ports were taken, so this one holds only for this run.';
+
 function say(text: string): void {
   STANDARD_OUTPUT.error(`winnow ui: ${text}`);
 }
 
-function sayLogged(fields: { reason?: unknown; detail?: unknown; fault?: unknown }, message: string): void {
-  if (!message.startsWith('the catalog is new'))
-    say([message, fields.reason ?? fields.detail ?? fields.fault ?? []].flat().join(': '));
+function sayLogged(fields: object, message: string): void {
+  if (!message.startsWith('the catalog is new')) say(loggedText({ ...fields }, message));
+}
+
+/** Such as `view is stuck (view eu, partition 1, offset 7): malformed`. */
+export function loggedText(fields: Readonly<Record<string, unknown>>, message: string): string {
+  const { view, group, topic, partition_id: partition, offset, reason, detail, fault } = fields;
+  const known = Object.entries({ view, group, topic, partition, offset }).filter(([, value]) => value !== undefined);
+  const place = known.map((pair) => pair.join(' ')).join(', ');
+  return [place ? `${message} (${place})` : message, reason ?? detail ?? fault ?? []].flat().join(': ');
 }
 
 const LOG: Log = { debug: () => undefined, info: () => undefined, warn: sayLogged, error: sayLogged };
@@ -57,11 +66,13 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
     const cluster = await visitAll(wanted);
     const config = { ...wanted.config, stores, catalog: catalogOf(wanted.config, cluster) };
     service = await started(config, cluster, { log: LOG, graceMs: GRACE_MS, inputs });
-    const url = `${service.address}/console/#/${pageOf(wanted, inputs)}secret=${secret}`;
+    const codec = options.codec === 'text' ? 'codec=text&' : '';
+    const url = `${service.address}/console/#/${pageOf(wanted, inputs)}${codec}secret=${secret}`;
     STANDARD_OUTPUT.out(url);
     const catalog = config.catalog.file || config.catalog.url;
     if (service.kafkaAddress !== undefined) {
-      say(`While this runs, Kafka clients read views at ${service.kafkaAddress}. Views are kept in ${catalog}`);
+      const moved = service.kafkaAddress === LISTEN ? '' : `${PORT_TAKEN} `;
+      say(`While this runs, Kafka clients read views at ${service.kafkaAddress}. ${moved}Views are kept in ${catalog}`);
       say(`To serve them for good: ${wanted.serve} --catalog ${shellWord(catalog)}`);
     }
     if (process.stderr.isTTY) say('Press Ctrl-C to stop.');

@@ -31,7 +31,7 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
   const session = useSession();
   const { winnow } = session;
   const saved = proposed && 'filter_id' in proposed ? proposed : undefined;
-  const name = targetText(target);
+  const [name, isView] = [targetText(target), target.kind === 'view'];
   const load = useLoad(async () => {
     const present = await readPresent(winnow, target);
     if (present === undefined || present.state === 'deleted') throw new Error(`There is no ${name}.`);
@@ -68,7 +68,13 @@ export function ChangeFilterDialog({ target, proposed, place, onChanged, onClose
     revision?.enabled === false && 'The new revision is paused, so consumers get nothing until it is resumed.',
   ];
   return (
-    <ReviewDialog {...frame} label="Change the filter" place={found} {...{ before, start, apply }} isFixed={!!saved}>
+    <ReviewDialog
+      {...frame}
+      label="Change the filter"
+      place={found}
+      {...{ before, start, apply, isView }}
+      isFixed={!!saved}
+    >
       <Notes texts={notes} />
       <p>
         The new filter applies from each consumer's position on. Nothing is read again.
@@ -85,13 +91,15 @@ interface ReviewProps {
   readonly before: FilterDefinition | undefined;
   readonly start: FilterDefinition;
   readonly isFixed?: boolean;
+  readonly isView?: boolean;
   readonly apply: (filter: FilterDefinition) => Promise<void>;
   readonly onClose: () => void;
   /** States the effect. */
   readonly children: ComponentChildren;
 }
 
-export function ReviewDialog({ place, before, start, isFixed, label, apply, children, ...frame }: ReviewProps): VNode {
+export function ReviewDialog(props: ReviewProps): VNode {
+  const { place, before, start, isFixed, isView, label, apply, children, ...frame } = props;
   const session = useSession();
   const [after, setAfter] = useState(start);
   const text = textOf(after);
@@ -122,6 +130,7 @@ export function ReviewDialog({ place, before, start, isFixed, label, apply, chil
       {text !== '' && <TextChange before={before} after={after} />}
       <Outlook
         filter={after}
+        isView={isView === true}
         preview={check.value && !diff.error ? preview : undefined}
         onPolicy={isFixed ? undefined : (fault_policy) => setAfter({ ...after, fault_policy })}
       />

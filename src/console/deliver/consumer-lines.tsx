@@ -5,7 +5,7 @@ import { Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import type { Place } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
-import { Loaded } from '../parts/states.js';
+import { Loaded, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { clientLines, kcatLine, propertyLines } from './lines.js';
 import { groupOf, type Target, targetHref } from './target.js';
@@ -13,6 +13,8 @@ import { groupOf, type Target, targetHref } from './target.js';
 type Choice = readonly [name: string, lines: string, note: string];
 
 const ONLY_WINNOW = "List only this address: a consumer that reaches the broker doesn't get the filter.";
+const ONLY_NOW =
+  'This address works only while `winnow ui` runs. Its terminal shows the `winnow serve` command that serves for good.';
 const TLS = ' A private certificate authority, a client certificate or SASL needs its usual settings too.';
 
 export function ConsumerLines({ target, place }: { target: Target; place?: Place | undefined }): VNode {
@@ -50,6 +52,7 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
       )}
       <Snippet text={shown[1]} />
       <p class="muted">{shown[2]}</p>
+      <Notes texts={[me.info.name === UI_KEY_NAME && ONLY_NOW]} />
     </section>
   );
 }

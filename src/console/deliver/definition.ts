@@ -2,6 +2,7 @@
 import type { FilterDefinition, Revision, Winnow } from '../../client/client.js';
 import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
+import { typedAs } from '../search/question.js';
 
 export type Policy = NonNullable<FilterDefinition['fault_policy']>;
 
@@ -28,7 +29,7 @@ export function searchParamsOf(filter: FilterDefinition): Params | undefined {
   const { dialect, codec, schema_refs, reader_schema, fault_policy, foreign_policy, mismatch_policy } = filter;
   const deliversMore = [fault_policy, foreign_policy, mismatch_policy].includes('pass');
   if (dialect !== 'cel' || (schema_refs ?? reader_schema) !== undefined || deliversMore) return undefined;
-  return { q: textOf(filter), as: 'filter', codec: codec === 'auto' ? undefined : codec };
+  return { ...typedAs('filter', textOf(filter)), codec: codec === 'auto' ? undefined : codec };
 }
 
 /** Writes the options that aren't the usual ones, such as `codec: avro, fault_policy: drop`. */

@@ -18,7 +18,12 @@ import { Outlook, readPreview } from './sample.js';
 import { readPresent, setFilter, type Target, targetHref, targetText } from './target.js';
 
 const KINDS = {
-  view: { title: 'Make a view', label: 'Make the view', about: 'Kafka clients read a view like a topic of this name.' },
+  view: {
+    title: 'Make a view',
+    label: 'Make the view',
+    about:
+      'Kafka clients read a view like a topic of this name. Winnow creates an empty topic of that name on the cluster, for their offsets.',
+  },
   group: { title: 'Give to a group', label: 'Give the filter', about: 'A new group, or one that reads this topic.' },
   saved: { title: 'Save filter', label: 'Save', about: 'Several groups and views can run a saved filter.' },
 } as const;
@@ -153,6 +158,7 @@ function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kin
       </p>
       <Notes texts={[!isAllowed && name !== '' && `You may not give ${name} a filter. That needs filter:admin.`]} />
       <Outlook
+        isView={kind === 'view'}
         filter={filter}
         preview={preview}
         onPolicy={(fault_policy) => setFilterOptions({ ...filter, fault_policy })}

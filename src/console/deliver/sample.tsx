@@ -20,6 +20,8 @@ const POLICY_CHOICES = Object.entries({
   drop: 'Leave it out, and count it',
   pass: 'Deliver it',
 });
+const ONLY_CANDIDATES =
+  "This holds only for records that may match. If a record's bytes show that it can't, it is rejected unparsed, even if it is broken.";
 const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
 export function rangeOf({ me }: Session, place: Place | undefined): ReturnType<typeof membersOf> {
@@ -50,14 +52,17 @@ export function gapsOf({ stop, fault, sample }: Read): (string | false | undefin
 
 interface OutlookProps {
   readonly filter: FilterDefinition;
+  readonly isView: boolean;
   readonly preview: Load<Preview> | undefined;
   /** Without it, the policy can't be chosen. */
   readonly onPolicy: ((policy: Policy) => void) | undefined;
 }
 
-export function Outlook({ filter, preview, onPolicy }: OutlookProps): VNode {
+export function Outlook({ filter, isView, preview, onPolicy }: OutlookProps): VNode {
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
+  const passes = [policy, filter.foreign_policy, filter.mismatch_policy].includes('pass');
+  const parsesAll = passes || (filter.validate ?? (isView ? 'candidates' : 'all')) === 'all';
   return (
     <>
       {policy && onPolicy && (
@@ -66,26 +71,26 @@ export function Outlook({ filter, preview, onPolicy }: OutlookProps): VNode {
           <Select value={policy} choices={POLICY_CHOICES} onChoose={onPolicy} />
         </label>
       )}
+      {policy && !parsesAll && <p class="muted">{ONLY_CANDIDATES}</p>}
       {error && <Notes texts={[`The filter wasn't tried on records. ${error.message}`]} />}
-      {value && <Delivered preview={value} policy={policy ?? 'drop'} />}
+      {value && <Delivered preview={value} policy={policy ?? 'drop'} parsesAll={parsesAll} />}
       {preview && !value && !error && <p class="muted">Trying the filter on the newest records…</p>}
     </>
   );
 }
 
-function Delivered({ preview, policy }: { preview: Preview; policy: Policy }): VNode {
+/** A sample parses every record, so it may count broken ones that the consumer's filter would never parse. */
+function Delivered({ preview, policy, parsesAll }: { preview: Preview; policy: Policy; parsesAll: boolean }): VNode {
   const { examined, matched, dropped, unevaluated_count: passed, left_out = {}, hints = [], warnings = [] } = preview;
   const reasons = reasonsText(left_out);
   const rejected = sumOf(Object.values(left_out)) - dropped;
   const fates = [
-    dropped > 0 && `${countText(dropped)} ${FATES[policy]}`,
+    dropped > 0 && `${parsesAll || policy !== 'stop' ? '' : 'at most '}${countText(dropped)} ${FATES[policy]}`,
     passed > 0 && `${countText(passed)} ${FATES.pass}`,
     rejected > 0 && `${countText(rejected)} would be left out for a wrong type or codec`,
   ].filter(Boolean);
   const why = reasons && ` (${reasons})`;
-  const but = dropped > 0 && policy === 'stop' ? " A view passes over broken records that can't match." : '';
-  const unjudged =
-    fates.length > 0 && `The filter can't judge some sampled records${why}: ${fates.join(', and ')}.${but}`;
+  const unjudged = fates.length > 0 && `The filter can't judge some sampled records${why}: ${fates.join(', and ')}.`;
   return (
     <>
       {examined === 0 ? (

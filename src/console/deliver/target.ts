@@ -50,6 +50,12 @@ export async function findPlace({ winnow, me }: Session, target: Target, present
   return placeOf({ stream, topic, ...(status?.place ?? listeners) });
 }
 
+/** True if the topic is a view's empty one. Ask only after it was refused, because a view's status measures its lag. */
+export async function isViewAt(winnow: Winnow, { kind, stream, topic }: Place): Promise<boolean> {
+  const status = kind === 'broker' ? winnow.view(topic).status() : undefined;
+  return (await status?.catch(() => undefined))?.stream === stream;
+}
+
 /** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */
 export async function readPresent(winnow: Winnow, target: Target): Promise<Present | undefined> {
   if (target.kind === 'view') {

@@ -5,6 +5,7 @@ import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FieldsReply } from '../../client/client.js';
 import { fieldsOf } from '../cel/fields.js';
+import { tokensOf } from '../cel/tokens.js';
 import type { Place } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Message } from '../parts/states.js';
@@ -37,8 +38,9 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   const { winnow } = useSession();
   const [check, setCheck] = useState({ checked: '', findings: [] as readonly Finding[] });
   const [isListing, onList] = useState(false);
-  // A text is unfinished while suggestions are open, and that is no error.
-  const isChecked = !isPlainText && text.trim() !== '' && !isListing;
+  // A text is unfinished while suggestions are open or a row of conditions leaves a gap, and that is no error.
+  const hasGap = text.includes('…') && tokensOf(text).some((token) => token.text === '…');
+  const isChecked = !isPlainText && text.trim() !== '' && !isListing && !hasGap;
   const findings = isChecked ? check.findings : [];
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(null);

@@ -153,7 +153,7 @@ function Body(watched: Watched): VNode {
                   <b>{reader.group}</b> · lag {lagText(lagOfGroup(reader))}
                 </summary>
                 {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
-                <Partitions of={reader} />
+                <Partitions of={reader} isInKafka />
                 <div class="row">
                   <Members of={reader} />
                   <button onClick={() => ask(reset)}>Reset</button>
@@ -164,7 +164,7 @@ function Body(watched: Watched): VNode {
         </Section>
       ) : (
         <Section title="Partitions">
-          <Partitions of={status} />
+          <Partitions of={status} isInKafka={status.offsets_in_kafka === true} />
           <Members of={status} />
         </Section>
       )}

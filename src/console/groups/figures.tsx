@@ -9,7 +9,10 @@ import { isView, lagOf, lagText, leftOutOf, statesOf, type Status } from './stan
 /** About two minutes of refreshes. */
 const LAGS_KEPT = 60;
 
-export const NOT_SERVED = "This replica's Kafka listener hasn't served it.";
+export const NOT_SERVED = 'No Kafka client has read it from this Winnow server.';
+
+const ABOUT_LAG = 'It counts all records, not only matches.';
+const ABOUT_COMMITS = ' Some clients, such as kcat, commit only up to their last match, so some lag stays.';
 
 export function Badges({ status }: { status: Status }): VNode {
   return (
@@ -24,29 +27,29 @@ export function Badges({ status }: { status: Status }): VNode {
 export function Tiles({ status }: { status: Status }): VNode {
   const { listener, examined = 0, unvalidated } = status;
   const lag = lagOf(status);
+  const isInKafka = isView(status) || status.offsets_in_kafka;
   const matches = isView(status) ? undefined : status.estimated_matches_left;
   const reasons = reasonsText(status.left_out ?? {});
   return (
     <div class="tiles">
       <Tile title={isView(status) ? 'Highest lag' : 'Lag'} figure={lagText(lag)}>
         <LagLine status={status} />
-        {lag.missing ??
-          (matches === undefined
-            ? 'It counts all records, not only matches.'
-            : `Matches among them: about ${countText(matches)}.`)}
+        {lag.missing ?? (matches === undefined ? ABOUT_LAG : `Matches among them: about ${countText(matches)}.`)}
+        {isInKafka && Boolean(lag.count) && ABOUT_COMMITS}
       </Tile>
-      {(isView(status) || status.offsets_in_kafka || listener) && (
+      {(isInKafka || listener) && (
         <Tile title="Bytes saved" figure={bytesText(listener?.bytes_avoided)}>
           {listener === undefined
             ? NOT_SERVED
             : `${shareText(listener.bytes_avoided, listener.bytes_examined)} of ${bytesText(listener.bytes_examined)}. ` +
-              `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} matched. Counted by this replica, since it started.`}
+              `${countText(listener.records_matched)} of ${counted(listener.records_examined, 'record')} matched. Counted since this Winnow server started.`}
         </Tile>
       )}
       <Tile title="Left out" figure={countText(leftOutOf(status))}>
         {reasons || "Records that the filter couldn't judge"}.{' '}
-        {unvalidated !== undefined && `${countText(examined - unvalidated)} of ${countText(examined)} were validated. `}
-        Counted by this replica, since it started or the filter changed.
+        {unvalidated !== undefined &&
+          `Another ${countText(unvalidated)} of ${countText(examined)} couldn't match and were rejected unparsed, broken or not. `}
+        Counted since this Winnow server started, or the filter changed.
       </Tile>
     </div>
   );
@@ -100,14 +103,20 @@ export function Members({ of: { members, members_problem, kafka_state } }: { of:
 
 type Partition = Partial<PartitionStatus>;
 
-export function Partitions({ of }: { of: Pick<Partition, 'problem'> & { partitions: readonly Partition[] } }): VNode {
+interface PartitionsProps {
+  readonly of: Pick<Partition, 'problem'> & { partitions: readonly Partition[] };
+  /** Kafka commits the next offset to read, and Winnow stores the last one that is done. */
+  readonly isInKafka: boolean;
+}
+
+export function Partitions({ of, isInKafka }: PartitionsProps): VNode {
   if (of.partitions.length === 0)
     return <p class="muted">{`Partitions: ${UNAVAILABLE}. ${of.problem?.detail ?? ''}`}</p>;
   return (
     <table class="partitions" aria-label="Partitions">
       <thead>
         <tr>
-          {['Partition', 'Done up to', 'End', 'Lag'].map((heading) => (
+          {['Partition', isInKafka ? 'Committed' : 'Done up to', 'End', 'Lag'].map((heading) => (
             <th class="figure">{heading}</th>
           ))}
           <th>Notes</th>
@@ -119,7 +128,13 @@ export function Partitions({ of }: { of: Pick<Partition, 'problem'> & { partitio
             <th scope="row" class="figure">
               {partition_id}
             </th>
-            <td class="figure">{stored_offset ?? (end_offset === undefined ? UNAVAILABLE : 'nothing')}</td>
+            <td class="figure">
+              {stored_offset !== undefined
+                ? stored_offset + Number(isInKafka)
+                : end_offset === undefined
+                  ? UNAVAILABLE
+                  : 'nothing'}
+            </td>
             <td class="figure">{end_offset ?? UNAVAILABLE}</td>
             <td class="figure">{countText(lag)}</td>
             <td class="muted">

@@ -135,7 +135,7 @@ function Rows({ all, hasListener }: { all: readonly Status[]; hasListener: boole
         <p class="muted grow">
           {shown.length < all.length && `The first ${countText(shown.length)} of ${counted(all.length, 'row')}. `}
           Lag counts all records, not only matches. {hasListener ? 'Bytes saved and records' : 'Records'} left out are
-          this replica's, since it started. A new filter counts those left out anew.
+          counted since this Winnow server started. A new filter counts those left out anew.
         </p>
         {shown.length < all.length && <button onClick={() => setRowsMax(rowsMax + ROWS_STEP)}>Show more</button>}
       </div>

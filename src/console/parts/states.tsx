@@ -5,7 +5,7 @@ import type { Load } from './use-load.js';
 export function Problem({ error, retry }: { error: Error; retry?: () => void }): VNode {
   return (
     <div class="note bad" role="alert">
-      <span>{error.message}</span>
+      <Message text={error.message} />
       {retry && (
         <button type="button" onClick={retry}>
           Try again
@@ -31,10 +31,21 @@ export function Loaded<T>({ load, children }: { load: Load<T>; children?: (value
 
 /** Shows each text once, as a warning. */
 export function Notes({ texts }: { texts: readonly (string | false | undefined)[] }): VNode {
-  return <>{[...new Set(texts)].map((text) => text && <p class="note warn">{text}</p>)}</>;
+  return (
+    <>
+      {[...new Set(texts)].map(
+        (text) =>
+          text && (
+            <p class="note warn">
+              <Message text={text} />
+            </p>
+          ),
+      )}
+    </>
+  );
 }
 
 /** A message from the service, which puts code in backticks. */
 export function Message({ text }: { text: string }): VNode {
-  return <span>{text.split('`').map((piece, at) => (at % 2 === 1 ? <code>{piece}</code> : piece))}</span>;
+  return <span>{text.split(/`([^`]+)`/).map((piece, at) => (at % 2 === 1 ? <code>{piece}</code> : piece))}</span>;
 }

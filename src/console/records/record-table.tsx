@@ -19,7 +19,7 @@ export interface RecordTableProps {
   readonly filter: FilterDefinition | undefined;
   /** Another array for each change. A record stays the same object, so what is derived from it can be kept. */
   readonly records: readonly SearchRecord[];
-  /** Paths in CEL. Without any, the table shows the key and the payload. */
+  /** Paths in CEL. Without any, the table shows the payload, and the key if a record has one. */
   readonly columns: readonly string[];
   readonly onColumns: (columns: readonly string[]) => void;
   readonly selected: Position | undefined;
@@ -46,11 +46,18 @@ export function RecordTable(props: RecordTableProps): VNode {
   const rows = useRows(grid, records.length);
   const [active, setActive] = useState({ row: 0, column: 0 });
   const [picked, setPicked] = useState<Picked>();
-  const paths = useMemo(
-    () => (columns.length > 0 ? columns.map(fixedPath) : [keyPath, fixedPath('payload')]),
-    [columns.join()],
+  // The lines of a file have only an offset.
+  const isPlaced = useMemo(() => records.some(({ time, partition }) => time || partition > 0), [records]);
+  const hasKey = useMemo(
+    () => records.some((one) => (one.key ?? one.key_text ?? one.key_json ?? one.cut?.['key']) !== undefined),
+    [records],
   );
-  const columnCount = PLACE_COLUMNS.length + paths.length;
+  const placeNames = isPlaced ? PLACE_COLUMNS : PLACE_COLUMNS.slice(-1);
+  const paths = useMemo(
+    () => (columns.length > 0 ? columns.map(fixedPath) : [...(hasKey ? [keyPath] : []), fixedPath('payload')]),
+    [columns.join(), hasKey],
+  );
+  const columnCount = placeNames.length + paths.length;
   const isSelected = (one: Position): boolean =>
     one.offset === selected?.offset && one.partition === selected.partition;
   const items = rows.getVirtualItems();
@@ -76,7 +83,7 @@ export function RecordTable(props: RecordTableProps): VNode {
   }, [selected?.partition, selected?.offset]);
 
   const pick = (row: number, column: number): void => {
-    const [record, path] = [records[row]!, paths[column - PLACE_COLUMNS.length]?.(records[row]!)];
+    const [record, path] = [records[row]!, paths[column - placeNames.length]?.(records[row]!)];
     const value = valueAt(record, path);
     const box = document.getElementById(`${id}-${row}`)?.children[column]?.getBoundingClientRect();
     if (path && box && (value.kind === 'json' || value.kind === 'bytes')) setPicked({ record, path, value, box });
@@ -111,7 +118,7 @@ export function RecordTable(props: RecordTableProps): VNode {
     <>
       <div
         ref={grid}
-        class={`record-table ${columns.length > 0 ? 'chosen' : ''}`}
+        class={`record-table ${columns.length > 0 || !hasKey ? 'even' : ''} ${isPlaced ? 'placed' : ''}`}
         style={{ '--columns': String(paths.length), '--digits': String(digits) }}
         role="grid"
         aria-label="Records"
@@ -121,7 +128,11 @@ export function RecordTable(props: RecordTableProps): VNode {
         tabIndex={0}
         onKeyDown={onKeyDown}
       >
-        <Head columns={columns} onColumns={onColumns} />
+        <Head
+          names={[...placeNames, ...(columns.length > 0 ? [] : ['Key', 'Payload'].slice(-paths.length))]}
+          columns={columns}
+          onColumns={onColumns}
+        />
         <div role="rowgroup" style={{ height: `${records.length * ROW_PX}px` }}>
           {items.map(({ index }) => (
             <div
@@ -136,6 +147,7 @@ export function RecordTable(props: RecordTableProps): VNode {
               <Cells
                 record={records[index]!}
                 paths={paths}
+                isPlaced={isPlaced}
                 id={id}
                 active={index === active.row ? active.column : -1}
               />
@@ -193,7 +205,11 @@ function useRows(grid: RefObject<HTMLDivElement | null>, count: number): Virtual
   return rows;
 }
 
-function Head({ columns, onColumns }: Pick<RecordTableProps, 'columns' | 'onColumns'>): VNode {
+function Head({
+  names,
+  columns,
+  onColumns,
+}: Pick<RecordTableProps, 'columns' | 'onColumns'> & { names: string[] }): VNode {
   const button = (sign: string, label: string, at: number, to?: number): VNode => {
     const others = columns.toSpliced(at, 1);
     const changed = to === undefined ? others : others.toSpliced(to, 0, columns[at]!);
@@ -201,7 +217,7 @@ function Head({ columns, onColumns }: Pick<RecordTableProps, 'columns' | 'onColu
   };
   return (
     <div role="row" aria-rowindex={1}>
-      {[...PLACE_COLUMNS, ...(columns.length > 0 ? [] : ['Key', 'Payload'])].map((name) => (
+      {names.map((name) => (
         <div role="columnheader">{name}</div>
       ))}
       {columns.map((path, at) => (
@@ -221,12 +237,13 @@ function Head({ columns, onColumns }: Pick<RecordTableProps, 'columns' | 'onColu
 interface CellsProps {
   readonly record: SearchRecord;
   readonly paths: readonly ColumnPath[];
+  readonly isPlaced: boolean;
   readonly id: string;
   /** The column that the keys act on, or -1. */
   readonly active: number;
 }
 
-function Cells({ record, paths, id, active }: CellsProps): VNode {
+function Cells({ record, paths, isPlaced, id, active }: CellsProps): VNode {
   // Preact skips the nodes that it has drawn before, so scrolling costs only the new rows.
   return useMemo(() => {
     const values = paths.map((pathIn) => {
@@ -237,7 +254,7 @@ function Cells({ record, paths, id, active }: CellsProps): VNode {
     });
     const [day, clock] = timeText(record.timestamp).split(' ');
     const time = record.time ? [<span class="day">{day} </span>, clock] : <i class="no-value">no time</i>;
-    const cells = [time, record.partition, record.offset, ...values].map((content, column) => (
+    const cells = [...(isPlaced ? [time, record.partition] : []), record.offset, ...values].map((content, column) => (
       <div
         role="gridcell"
         id={column === active ? `${id}-active` : undefined}
@@ -247,5 +264,5 @@ function Cells({ record, paths, id, active }: CellsProps): VNode {
       </div>
     ));
     return <>{cells}</>;
-  }, [record, paths, active]);
+  }, [record, paths, isPlaced, active]);
 }

@@ -1,14 +1,16 @@
 /**
  * Writes all matches of a search as JSON lines or CSV. It needs no DOM.
  *
- * Invariants: no value is cut, no number is parsed, and a file that may lack a match says so in its name.
+ * Invariants: no value is cut, no number is parsed, and a file that was cut short or lacks values says so in its name.
  */
 import type { SearchRecord, Winnow } from '../../client/client.js';
 import { csvCell } from '../../core/safe-text.js';
+import { sumOf } from '../parts/format.js';
 import { typeOf } from '../records/json.js';
 import { pathOf, plainText, type Value, valueAt } from '../records/values.js';
 import type { Question } from './question.js';
 import { Reading } from './reading.js';
+import { statusOfReading } from './status.js';
 
 export type Format = 'jsonl' | 'csv';
 
@@ -61,8 +63,14 @@ export class Export {
   }
 
   get isWhole(): boolean {
-    const { isComplete, broken, troubles, leftOut } = this.reading;
-    return isComplete && broken + troubles.size + Object.keys(leftOut).length + this.unreadable === 0;
+    const { isComplete, troubles } = this.reading;
+    // With a wrong codec the file would be empty, and pass for "no match".
+    return isComplete && troubles.size + this.unreadable === 0 && statusOfReading(this.reading).nothing !== 'unjudged';
+  }
+
+  /** The records that were read, but aren't in the file because the filter couldn't judge them. */
+  get unjudged(): number {
+    return this.reading.broken + sumOf(Object.values(this.reading.leftOut));
   }
 
   file(): File {

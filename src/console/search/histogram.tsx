@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Params } from '../parts/address.js';
-import { counted, countText, timeText } from '../parts/format.js';
+import { counted, countText, sumOf, timeText } from '../parts/format.js';
 import type { Run } from './run.js';
 import { type Chart, chartOf, sumOfTimes } from './times.js';
 
@@ -19,7 +19,9 @@ export function Histogram({ run, onRange }: { run: Run; onRange: (range: Params)
   if (chart === undefined) return run.past.phase === 'reading' ? <div class="histogram" /> : null;
   const { from, to, unread, buckets, width_us } = chart;
   const most = buckets.reduce((highest, { matched }) => Math.max(highest, matched), 0);
-  const scale = `Up to ${countText(most)} in a bar`;
+  // The service counts all that it has read, also beyond the matches that were asked for.
+  const isAhead = sumOf(buckets.map(({ matched }) => matched)) > run.past.reported + (run.live?.reported ?? 0);
+  const scale = `Up to ${countText(most)} in a bar${isAhead && !drag ? ", with matches that aren't listed yet" : ''}`;
   const percent = (us: number): string => `${(100 * us) / (to - from)}%`;
   const span = (a: number, b: number): Record<string, string> => ({
     left: percent(Math.min(a, b) - from),

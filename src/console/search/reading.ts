@@ -56,6 +56,8 @@ export class Reading {
   /** True if the whole range was read, and nothing in it was deleted first. */
   isComplete = false;
   matches = 0;
+  /** The matches that had come by the last progress. Only they belong with its figures. */
+  reported = 0;
   examined = 0;
   unvalidated = 0;
   broken = 0;
@@ -89,9 +91,9 @@ export class Reading {
     const { signal } = (this.#running = new AbortController());
     [this.phase, this.error] = ['reading', undefined];
     this.#listener.onChange();
-    const isLimited = limit !== undefined;
     let phase = await this.#reply(limit, signal);
-    while (phase === 'spent' && !isLimited) {
+    while (phase === 'spent') {
+      if (limit !== undefined) break;
       await this.#listener.whenWanted?.();
       phase = await this.#reply(limit, signal);
     }
@@ -126,6 +128,7 @@ export class Reading {
       this.times = sumOfTimes([times, progress.histogram]);
       this.progress = progress;
       for (const found of early.splice(0)) take(found);
+      this.reported = this.matches;
       this.#listener.onProgress?.(progress);
       this.#listener.onChange();
     };

@@ -9,6 +9,7 @@ import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useReducer, useRef, useState } from 'preact/hooks';
 import { ConditionRows } from '../conditions/condition-rows.js';
 import { DeliverActions } from '../deliver/deliver-actions.js';
+import { isViewAt } from '../deliver/target.js';
 import { FieldList } from '../editor/field-list.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { rememberFilter } from '../editor/recent-filters.js';
@@ -78,6 +79,8 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
     () => winnow.fields({ ...membersOf(place), ...(filter.codec && { codec: filter.codec }) }),
     [codec],
   );
+  const isView = useLoad(async () => sample.error !== undefined && isViewAt(winnow, place), [sample.error]).value;
+  useEffect(() => void (isView && go('view', { name: place.topic }, 'replace')), [isView]);
   const columns = useMemo(
     () => [...new Set(params['columns']?.split('\n'))].filter(Boolean).slice(0, COLUMNS_MAX),
     [params['columns']],

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { counted } from '../parts/format.js';
 import { recordText } from '../parts/place.js';
+import { Message } from '../parts/states.js';
 import type { Reading } from './reading.js';
 import type { Run } from './run.js';
 import { gapsOf, isMistake, isPlaceLost, type Status } from './status.js';
@@ -19,10 +20,10 @@ export function StatusLine({ run, status, onAgain }: { run: Run; status: Status;
     <div class={`search-status ${status.tone}`}>
       <div class="row">
         <p role="status" aria-busy={isBusy} class="grow" tabIndex={-1}>
-          {status.text}
+          <Message text={status.text} />
           <span class="unseen"> {gapsOf(readings).join(', ')}</span>
           {unvalidated > 0 && (
-            <span class="muted"> {counted(unvalidated, 'record')} without the text went unvalidated.</span>
+            <span class="muted"> {counted(unvalidated, 'record')} lacked the text, and went unchecked for damage.</span>
           )}
         </p>
         {(isBusy || canGoOn) && (
@@ -46,7 +47,9 @@ export function Gaps({ readings, isOpen = false }: { readings: readonly Reading[
       <summary>{gaps.join(', ')}</summary>
       <ul tabIndex={0}>
         {[...new Map(readings.flatMap(({ troubles }) => [...troubles]))].map(([partition, detail]) => (
-          <li>{partition === undefined ? detail : `Partition ${partition}: ${detail}`}</li>
+          <li>
+            <Message text={partition === undefined ? detail : `Partition ${partition}: ${detail}`} />
+          </li>
         ))}
         {readings.some(({ leftOut }) => Object.keys(leftOut).length > 0) && (
           <li>

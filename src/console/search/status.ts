@@ -22,7 +22,7 @@ const UNJUDGED_SHARE_HIGH = 0.9;
 const ENDINGS: Readonly<Record<Phase, readonly [string, Status['tone']]>> = {
   new: ['Searching…', 'plain'],
   reading: ['Searching…', 'plain'],
-  paused: ['The rest is not read yet.', 'plain'],
+  paused: ['The rest is not read yet. Scroll down for more.', 'plain'],
   ended: ['Some records were deleted before they were read.', 'warn'],
   spent: ['Stopped at the limit for one request. The rest was not read.', 'warn'],
   stopped: ['Stopped. The rest was not read.', 'warn'],
@@ -34,14 +34,14 @@ export function statusOf(run: Run, nowMs: number): Status {
   const { past, live, isFull, dropped } = run;
   if (live === undefined)
     return statusOfReading(past, isFull ? 'No more fit here. Narrow the search, or export it.' : undefined);
-  const { phase, matches, examined, error } = live;
-  const found = `${counted(matches, 'new match', 'new matches')} in ${counted(Math.max(examined, matches), 'new record')}.`;
+  const { phase, matches, reported, examined, error } = live;
+  const isOn = phase === 'new' || phase === 'reading';
+  const found = `${counted(reported, 'new match', 'new matches')} in ${counted(Math.max(examined, reported), 'new record')}${isOn ? '' : sinceText(live)}.`;
   if (error !== undefined)
     return {
       text: `Live is off. ${matches > 0 ? `${found} ` : ''}${ENDINGS[phase][0]} ${reasonOf(error)}`,
       tone: 'bad',
     };
-  const isOn = phase === 'new' || phase === 'reading';
   const lag = isOn ? Math.round(run.behindMs(nowMs) / 1000) : 0;
   const { text, tone } = statusOfReading(past, isFull ? 'No more fit here.' : undefined, overlapOf(past, live));
   const parts = [
@@ -65,7 +65,7 @@ function overlapOf(past: Reading, live: Reading): number {
 export function statusOfReading(reading: Reading, whyFull?: string, overlap: number = 0): Status {
   const { phase, matches, broken, error, progress, options } = reading;
   const examined = Math.max(reading.examined - overlap, matches + broken);
-  const found = counted(matches, 'match', 'matches');
+  const found = counted(reading.reported, 'match', 'matches');
   if (reading.isComplete) {
     if (matches > 0)
       return { text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}.`, tone: 'plain' };
@@ -89,11 +89,15 @@ export function statusOfReading(reading: Reading, whyFull?: string, overlap: num
   const reached = phase === 'ended' ? undefined : progress?.reached_timestamp;
   const time = !reached ? '' : `, ${options.order === 'newest' ? 'back' : 'up'} to ${timeText(reached).slice(0, -4)}`;
   const parts = [
-    progress && `${found} so far in ${readText(reading, overlap)}${time}.`,
+    progress && `${found} so far in ${readText(reading, overlap)}${time}${sinceText(reading)}.`,
     ending,
     error && reasonOf(error),
   ];
   return { text: parts.filter(Boolean).join(' '), tone };
+}
+
+function sinceText({ matches, reported }: Reading): string {
+  return matches > reported ? `, and ${countText(matches - reported)} more after those` : '';
 }
 
 /** True for a mistake in the filter's text, which another try won't mend. */
@@ -112,13 +116,14 @@ function isForgotten(error: Error | undefined): boolean {
 
 /** The editor marks the place of a mistake in the filter, so the lines that point at it are left out. */
 function reasonOf(error: Error): string {
-  if (isForgotten(error)) return "It can't go on, because the service has restarted or another replica answers.";
+  if (isForgotten(error)) return "It can't go on, because the service has restarted or another Winnow server answers.";
   if (!isMistake(error)) return error.message;
-  return `${error.message.split('\n')[0]} To find this as text, choose "Plain text".`;
+  const isOverLimit = (error as ServiceError).problem.limit !== undefined;
+  return error.message.split('\n')[0] + (isOverLimit ? '' : ' To find this as text, choose "Plain text".');
 }
 
 /** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */
-function readText({ partitions, progress, examined, matches, broken }: Reading, overlap: number): string {
+function readText({ partitions, progress, examined, reported: matches, broken }: Reading, overlap: number): string {
   const all = sumOf(partitions.map(({ range }) => (range?.end ?? Number.NaN) - (range?.start ?? 0)));
   const share = progress?.share_read;
   if (Number.isNaN(all) || share === undefined) return counted(Math.max(examined, matches + broken), 'record');

@@ -6,6 +6,7 @@ import { Dialog } from '../parts/dialog.js';
 import { bytesText, counted } from '../parts/format.js';
 import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
+import { Message, Notes } from '../parts/states.js';
 import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
 import { curlOf, type Question } from './question.js';
 import { Gaps } from './status-line.js';
@@ -79,7 +80,7 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
       </Dialog>
     );
   }
-  const { reading, isWhole, isFull, unreadable } = job;
+  const { reading, isWhole, isFull, unreadable, unjudged } = job;
   const isBusy = reading.phase === 'reading';
   const { text } = statusOfReading(
     reading,
@@ -88,8 +89,12 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
   return (
     <Dialog title="Export" onClose={onClose}>
       <p role="status" aria-busy={isBusy}>
-        {text} {isWhole ? `Saved ${job.file().name}, ${bytesText(job.file().size)}.` : isBusy && bytesText(job.bytes)}
+        <Message text={text} />{' '}
+        {isWhole ? `Saved ${job.file().name}, ${bytesText(job.file().size)}.` : isBusy && bytesText(job.bytes)}
       </p>
+      <Notes
+        texts={[unjudged > 0 && `The file lacks ${counted(unjudged, 'record')} that the filter couldn't judge.`]}
+      />
       <Gaps readings={[reading]} />
       {unreadable > 0 && (
         <p>

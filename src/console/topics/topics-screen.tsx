@@ -3,12 +3,13 @@ import './topics.css';
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Source, TopicEntry } from '../../client/client.js';
-import { go, type Params } from '../parts/address.js';
+import { isViewAt } from '../deliver/target.js';
+import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { Snippet } from '../parts/copy.js';
 import { agoText, counted, countText, UNAVAILABLE } from '../parts/format.js';
 import { searchHref } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
-import { Empty, Loaded } from '../parts/states.js';
+import { Empty, Loaded, Message } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 
 /** A cluster may have 100,000 topics. A table of this many rows is still drawn between two keystrokes. */
@@ -33,7 +34,7 @@ export function TopicsScreen({ params }: { params: Params }): VNode {
                 aria-label="Find a topic"
                 placeholder="Find a topic"
                 value={sought}
-                onInput={(event) => go('topics', { q: event.currentTarget.value || undefined }, 'replace')}
+                onInput={(event) => go('topics', { ...params, q: event.currentTarget.value || undefined }, 'replace')}
                 onKeyDown={({ key }) => key === 'Enter' && page.current!.querySelector<HTMLElement>('th a')?.click()}
               />
             </div>
@@ -124,6 +125,7 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
 function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; name: string }): VNode {
   const { winnow } = useSession();
   const { stream, topic } = entry;
+  const place = { ...source, stream, topic };
   const row = useRef<HTMLTableRowElement>(null);
   const [wasSeen, setSeen] = useState(false);
   useEffect(() => {
@@ -135,18 +137,25 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
     if (!wasSeen) return undefined;
     const found = (await listOf(winnow.topics(source, { topic }))).find((one) => one.stream === stream);
     if (found === undefined) throw new Error('The topic is gone.');
-    return found;
+    return { ...found, isView: found.problem !== undefined && (await isViewAt(winnow, place)) };
   }, [wasSeen]);
-  const problem = error?.message ?? value?.problem?.detail;
+  const { codec } = currentAddress().params;
+  const isView = value?.isView === true;
+  const problem = isView ? undefined : (error?.message ?? value?.problem?.detail);
   const newest = value?.newest_timestamp;
   return (
     <tr ref={row}>
       <th scope="row">
-        <a href={searchHref({ ...source, stream, topic })}>{name}</a>
-        {problem && <p class="muted">{problem}</p>}
+        <a href={isView ? hrefOf('view', { name: topic }) : searchHref(place, { codec })}>{name}</a>{' '}
+        {isView && <span class="badge">view</span>}
+        {problem && (
+          <p class="muted">
+            <Message text={problem} />
+          </p>
+        )}
       </th>
       <td class="figure">{countText(entry.partition_count)}</td>
-      <td class="figure">{(value ?? error) && countText(value?.records)}</td>
+      <td class="figure">{(value ?? error) && !isView && countText(value?.records)}</td>
       <td class="figure muted">{newest === undefined ? problem && UNAVAILABLE : agoText(newest)}</td>
     </tr>
   );

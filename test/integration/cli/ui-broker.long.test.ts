@@ -77,6 +77,8 @@ it('makes a view that kcat reads from two commands at once, and then from the se
   }
   expect([await whole.stop(), await one.stop()]).toEqual([0, 0]);
   expect(whole.error.split('\n')).toHaveLength(3);
+  for (const { error } of [one, whole])
+    expect(error.includes('holds only for this run')).toBe(!error.includes('views at 127.0.0.1:9192.'));
 
   const [, words] = /for good: winnow (.*)/.exec(whole.error)!;
   const env = { ...TEST_SETTINGS, WINNOW_KAFKA_LISTEN: '127.0.0.1:0' };

@@ -141,6 +141,9 @@ it('writes an unfinished row so that a search with it is refused', async () => {
   const page = await stage.search('json', { conditions: '1' });
   await page.getByRole('button', { name: 'Add a condition' }).click();
   await page.keyboard.type('name');
+  await page.locator('.findings[aria-busy=false]').waitFor({ state: 'attached' });
+  expect(await page.getByText('Expected a field').count()).toBe(0);
   await page.getByRole('textbox', { name: 'Filter' }).press('Enter');
-  await page.getByText(/The search failed.*Expected a field or a value/).waitFor();
+  const failure = page.getByText(/The search failed.*Expected a field or a value/);
+  expect(await failure.locator('code').first().innerText()).toBe('…');
 });

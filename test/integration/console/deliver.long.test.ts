@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Scene, type Topic } from '../listener/scene.js';
-import { shoot, Tabs } from './stage.js';
+import { expectSoon, shoot, Tabs } from './stage.js';
 
 const run = promisify(execFile);
 const tabs = new Tabs();
@@ -34,6 +34,8 @@ it.each([
   await page.getByRole('button', { name: button }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByText('2 of all 5 records').waitFor();
+  for (const text of ['creates an empty topic', 'it is rejected unparsed'])
+    expect(await dialog.getByText(text).count()).toBe(name === undefined ? 1 : 0);
   if (name !== undefined) await dialog.getByLabel('Name').fill(name);
   await dialog.getByLabel('Name').press('Enter');
   const lines = dialog.getByRole('region', { name: 'Lines for a consumer' });
@@ -77,4 +79,35 @@ it("asks before it uses a deleted view's name again, and deletes a view with its
   await dialog.getByRole('button', { name: 'Delete' }).click();
   await page.getByRole('heading', { name: 'Views and groups' }).waitFor();
   await expect(view.status()).rejects.toMatchObject({ code: 'not_found' });
+});
+
+it("leads from a view's topic to its screen, which shows what kcat has committed", async () => {
+  const base = await scene.topic();
+  await scene.write(base, '.x...');
+  const { name } = await scene.view(base);
+  await offsetsOf(`kcat -b ${scene.address} -X auto.offset.reset=earliest -G readers ${name}`);
+  const page = await tabs.open(`${scene.httpAddress}/console/#/topics?q=${name}`);
+  await page
+    .getByRole('rowheader', { name: `${name} view` })
+    .getByRole('link')
+    .click();
+  const partitions = page.getByRole('table', { name: 'Partitions' });
+  await expectSoon(() => partitions.innerText()).toMatch(/Committed\s+End\s+Lag\s+Notes\s+0\s+2\s+5\s+3/);
+  await page.getByText('commit only up to their last match').waitFor();
+  await shoot(page, 'view-of-kcat');
+  await page.goto(`${scene.httpAddress}/console/#/search?broker=kafka&stream=kafka&topic=${name}`);
+  await page.waitForURL(`**/#/view?name=${name}`);
+});
+
+it('says that only `winnow ui` serves the address of a view', async () => {
+  const { name } = await scene.view(topic);
+  const page = await tabs.open(`${scene.httpAddress}/console/#/view?name=${name}`);
+  await page.getByText('List only this address').waitFor();
+  const note = page.getByText('works only while winnow ui runs');
+  expect(await note.count()).toBe(0);
+  await page.route('**/v1/me', async (route) =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), name: 'winnow-ui' } }),
+  );
+  await page.reload();
+  await note.waitFor();
 });

@@ -66,13 +66,27 @@ it('keeps a 19-digit id exact in the table, a click, the URL and both exports, a
   ]);
 });
 
-it('exports more than the table holds, and saves an incomplete export only on request and under such a name', async () => {
+it('exports more than the table holds, and says how many broken records the file lacks', async () => {
   const page = await stage.search('many', { q: 'n >= 0' });
+  const { name, text } = await saved(page, async () => {
+    await startExport(page, /JSON/);
+    await page.getByText("The file lacks 1 record that the filter couldn't judge.").waitFor();
+    await expectAccessible(page);
+  });
+  expect([name, text.trim().split('\n').length]).toEqual(['many.jsonl', 1499]);
+});
+
+it('saves an export that was cut short only on request, and under such a name', async () => {
+  const page = await stage.search('many', { q: 'n >= 0' });
+  await page.getByRole('gridcell').first().waitFor();
+  await page.route('**/v1/search', async (route) => {
+    const response = await route.fetch({ postData: { ...route.request().postDataJSON(), limit: 5 } });
+    await route.fulfill({ response });
+  });
   await startExport(page, /JSON/);
   await page.getByText('The export is incomplete').waitFor();
-  await expectAccessible(page);
-  const { name, text } = await saved(page, () => page.getByRole('button', { name: 'Save as' }).click());
-  expect([name, text.trim().split('\n').length]).toEqual(['INCOMPLETE-many.jsonl', 1499]);
+  const { name } = await saved(page, () => page.getByRole('button', { name: 'Save as' }).click());
+  expect(name).toBe('INCOMPLETE-many.jsonl');
 });
 
 it('gives a command that finds the same records when it is pasted into a shell', async () => {
