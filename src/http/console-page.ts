@@ -21,9 +21,9 @@ const TYPES = {
 };
 
 const HEADERS = {
-  // The editor draws its underlines with `data:` images. Trusted types forbid every way of turning text into markup.
+  // Trusted types forbid every way of turning text into markup.
   'content-security-policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',

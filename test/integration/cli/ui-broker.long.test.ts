@@ -25,7 +25,7 @@ beforeAll(async () => {
     .filter(isWanted)
     .map(({ value }) => value!)
     .toSorted();
-});
+}, 240_000);
 afterAll(async () => {
   await scene.stop();
   removeFolders();

@@ -17,7 +17,7 @@ beforeAll(async () => {
   await scene.listen();
   topic = await scene.topic();
   await scene.write(topic, '.x..x');
-});
+}, 240_000);
 afterAll(() => scene.stop());
 
 /** Returns the offsets that kcat prints before the end of the topic. */
