@@ -146,7 +146,8 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
   return (
     <tr ref={row}>
       <th scope="row">
-        <a href={isView ? hrefOf('view', { name: topic }) : searchHref(place, { codec })}>{name}</a>{' '}
+        <a href={isView ? hrefOf('view', { name: topic }) : searchHref(place, { codec })}>{name}</a>
+        {isView && ' '}
         {isView && <span class="badge">view</span>}
         {problem && (
           <p class="muted">

@@ -172,7 +172,7 @@ test('the panel says if a record is gone, and steps over gaps', async () => {
   expect(await page.evaluate('navigator.clipboard.readText()')).toBe(page.url());
 });
 
-test('a record that the service doesn’t read is neither called gone nor stepped over', async () => {
+test('a record that the service does not read is neither called gone nor stepped over', async () => {
   stage.write('huge', [{ value: '1' }, { value: 'x'.repeat(11 * 2 ** 20) }, { value: '3' }]);
   const page = await stage.search('huge', { record: '0:0', fields: '0' });
   await button(page, 'Next record').click();
@@ -180,7 +180,7 @@ test('a record that the service doesn’t read is neither called gone nor steppe
   expect(paramOf(page, 'record')).toBe('0:1');
 });
 
-test('saving isn’t offered if export is turned off', async () => {
+test('saving is not offered if export is turned off', async () => {
   const page = await stage.tabs.open(`${stage.address}/console/`);
   await page.route('**/v1/me', (route) => route.fulfill({ json: { has_catalog: true, may_export: false } }));
   await page.evaluate("location.hash = '#/search?store=shop&stream=shop&topic=gaps&record=0:0'");
