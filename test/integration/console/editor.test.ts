@@ -101,7 +101,8 @@ describe('the editor', () => {
     await boxOf(page).press('Control+z');
     expect(await typed(page)).toBe('total > 1\n&& id == 4');
     await page.reload();
-    await boxOf(page).fill('x');
+    // Nothing is suggested for this text. In an open list of suggestions, Arrow Up would move.
+    await boxOf(page).fill('qqq');
     await page.keyboard.press('ArrowUp');
     await page.getByRole('option', { name: /id == 4\s*recent/ }).click();
     expect(await typed(page)).toBe('total > 1\n&& id == 4');
