@@ -7,7 +7,7 @@
  */
 import v8 from 'node:v8';
 import { type Admission, createAdmission } from './admission/admission.js';
-import { clustersOf } from './kafka/client/cluster.js';
+import { openRemoteLog } from './open-remote-log.js';
 import type { RegisteredSchema } from './registry/schema-folder.js';
 import type { IdentifiedSchema, SchemaOptions } from './codec/schema-source.js';
 import { budgetCaps, type Config } from './config/load.js';
@@ -69,8 +69,9 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
 export async function startRuntime<Pool extends TaskPool>(options: RuntimeOptions<Pool>): Promise<Runtime<Pool>> {
   const { config, workers, modules, schemas, continuationKeys, columns, startPool, onThrottle, ...runnerOptions } =
     options;
-  const brokers = clustersOf(config.brokers);
-  for (const cluster of brokers.values()) cluster.onThrottle = onThrottle;
+  const brokers = new Map(
+    Object.entries(config.brokers).map(([name, one]) => [name, openRemoteLog(name, one, onThrottle)]),
+  );
   const registry = options.registry && new SchemaRegistry(options.registry, PROCESS_CLOCK);
   const fetched = registry && new FetchedSchemas(registry, schemas, PROCESS_CLOCK);
   const schemaOptions = {
@@ -104,7 +105,7 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   const close = async (): Promise<void> => {
     registry?.close();
     await pool.close();
-    for (const cluster of brokers.values()) await cluster.close();
+    for (const broker of brokers.values()) await broker.close();
   };
   try {
     await checkSchemas(pool, schemas);

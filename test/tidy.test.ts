@@ -83,10 +83,10 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   catalog: ['wire', 'segment', 'codec', 'filter', 'source'],
   pool: ['wire', 'segment', 'codec', 'filter', 'scan'],
   run: ['wire', 'source', 'kafka', 'registry', 'admission', 'pool', 'metrics', 'catalog', 'scan'],
-  search: ['wire', 'kafka', 'filter', 'scan', 'run'],
+  search: ['wire', 'source', 'filter', 'scan', 'run'],
   'column-cache': ['wire', 'config', 'metrics', 'source', 'scan', 'run'],
   listener: ['wire', 'admission', 'config', 'kafka', 'metrics', 'scan', 'catalog', 'run'],
-  views: ['wire', 'config', 'kafka', 'catalog'],
+  views: ['wire', 'config', 'source', 'kafka', 'catalog'],
   http: [
     'wire',
     'run',

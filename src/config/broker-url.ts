@@ -12,6 +12,7 @@
  */
 import { isAbsolute } from 'node:path';
 import { isLoopback } from '../core/loopback.js';
+import type { Fault } from './setting.js';
 
 export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer'] as const;
 
@@ -51,10 +52,19 @@ export interface TokenEndpoint {
   readonly form: Readonly<Record<string, string>>;
 }
 
+interface UrlParts {
+  readonly userInfo: string | undefined;
+  readonly hosts: string;
+  readonly options: URLSearchParams;
+  readonly tls: BrokerSettings['tls'];
+  /** Ends a message about the hosts. */
+  readonly advice: string;
+}
+
 export const BROKER_URL_FORM = 'kafka://HOST:PORT or kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512';
 
 export const ENCODING_ADVICE = ' (percent-encode the user and the password: / is %2F, ? is %3F, and @ is %40)';
-const URL_PATTERN = /^(kafkas?):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
+const URL_PATTERN = /^([a-z]+):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
 const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
 const PORT = 9092;
 const TLS_FILES = ['ca', 'cert', 'key'];
@@ -67,22 +77,14 @@ const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS];
 const EXTENSION_PATTERN = /^(?!auth=)[A-Za-z]+=[ -~]+$/;
 
 /** Parses a cluster's URL. An error names the invalid part without quoting it. */
-export function readBrokerUrl(url: string): BrokerSettings | { readonly fault: string } {
-  const parts = URL_PATTERN.exec(url);
-  // A reserved character in a password ends it early, which leaves its @ in a later part.
-  const advice = (parts === null ? url : parts[4])?.includes('@') ? ENCODING_ADVICE : '';
-  if (parts === null) return { fault: `expected ${BROKER_URL_FORM}${advice}` };
-  const [, scheme, userInfo, hosts, query = ''] = parts;
-  const addresses = hosts!.split(',').map((text) => readAddress(text));
+export function readBrokerUrl(url: string): BrokerSettings | Fault {
+  if (/^iggys?:/.test(url)) return { fault: 'this is an Iggy URL, and the Kafka listener works only with Kafka' };
+  const parts = splitUrl(url, 'kafka', BROKER_URL_FORM, OPTIONS);
+  if ('fault' in parts) return parts;
+  const { userInfo, hosts, options, tls, advice } = parts;
+  const addresses = hosts.split(',').map((text) => readAddress(text));
   const wrong = addresses.indexOf(undefined);
   if (wrong >= 0) return { fault: `address ${wrong + 1} isn't HOST:PORT${advice}` };
-  const options = new URLSearchParams(query);
-  if ([...options.keys()].some((name) => !OPTIONS.includes(name)))
-    return { fault: `unknown option in the URL: the options are ${OPTIONS.join(', ')}${advice}` };
-  const tls = readTls(scheme === 'kafkas', options);
-  if (tls !== undefined && 'fault' in tls) return tls;
-  const relative = FILE_OPTIONS.find((name) => !isAbsolute(options.get(name) ?? '/'));
-  if (relative !== undefined) return { fault: `${relative} must be an absolute path` };
   const login = readLogin(userInfo, options, tls !== undefined);
   if (login !== undefined && 'fault' in login) return login;
   return {
@@ -92,9 +94,26 @@ export function readBrokerUrl(url: string): BrokerSettings | { readonly fault: s
   };
 }
 
+/** Reads what the URLs of all brokers share. An `s` after the `scheme` means TLS. */
+export function splitUrl(url: string, scheme: string, form: string, known: readonly string[]): UrlParts | Fault {
+  const [, given, userInfo, hosts, query = ''] = URL_PATTERN.exec(url) ?? [];
+  // A reserved character in a password ends it early, which leaves its @ in a later part.
+  const advice = (hosts === undefined ? url : query).includes('@') ? ENCODING_ADVICE : '';
+  if (hosts === undefined || (given !== scheme && given !== `${scheme}s`))
+    return { fault: `expected ${form}${advice}` };
+  const options = new URLSearchParams(query);
+  if ([...options.keys()].some((name) => !known.includes(name)))
+    return { fault: `unknown option in the URL: the options are ${known.join(', ')}${advice}` };
+  const tls = readTls(scheme, given !== scheme, options);
+  if (tls !== undefined && 'fault' in tls) return tls;
+  const relative = FILE_OPTIONS.find((name) => !isAbsolute(options.get(name) ?? '/'));
+  if (relative !== undefined) return { fault: `${relative} must be an absolute path` };
+  return { userInfo, hosts, options, tls, advice };
+}
+
 /** Parses `HOST:PORT`. An IPv6 address stands in brackets. */
-export function readAddress(text: string, portMin = 1): BrokerAddress | undefined {
-  const [, host, port = PORT] = ADDRESS_PATTERN.exec(text) ?? [];
+export function readAddress(text: string, portMin = 1, usualPort = PORT): BrokerAddress | undefined {
+  const [, host, port = usualPort] = ADDRESS_PATTERN.exec(text) ?? [];
   if (host === undefined || Number(port) < portMin || Number(port) > 65_535) return undefined;
   return { host: host.replaceAll(/[[\]]/g, ''), port: Number(port) };
 }
@@ -103,21 +122,17 @@ export function addressText({ host, port }: BrokerAddress): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-function readTls(isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | { readonly fault: string } {
+function readTls(scheme: string, isTls: boolean, options: URLSearchParams): BrokerSettings['tls'] | Fault {
   const given = TLS_FILES.filter((name) => options.has(name));
   if (!isTls)
     return given.length === 0
       ? undefined
-      : { fault: `${given.join(', ')} can only be used with TLS: start the URL with kafkas://` };
+      : { fault: `${given.join(', ')} can only be used with TLS: start the URL with ${scheme}s://` };
   if (options.has('cert') !== options.has('key')) return { fault: 'cert and key must be given together' };
   return Object.fromEntries(given.map((name) => [name, options.get(name)!]));
 }
 
-function readLogin(
-  userInfo: string | undefined,
-  options: URLSearchParams,
-  isTls: boolean,
-): Login | undefined | { readonly fault: string } {
+function readLogin(userInfo: string | undefined, options: URLSearchParams, isTls: boolean): Login | undefined | Fault {
   const mechanism = SASL_MECHANISMS.find((one) => one === options.get('sasl')?.toLowerCase());
   if (mechanism === 'oauthbearer') {
     const extensions = options.getAll('extensions').flatMap((list) => list.split(','));
@@ -139,7 +154,7 @@ function readTokenSource(
   userInfo: string | undefined,
   options: URLSearchParams,
   isTls: boolean,
-): TokenLogin['source'] | { readonly fault: string } {
+): TokenLogin['source'] | Fault {
   const [url, file] = [options.get('token_url'), options.get('token_file')];
   const form = [...options].filter(([name]) => FORM_OPTIONS.includes(name));
   if (file !== null && url === null && userInfo === undefined && form.length === 0) return { file };
@@ -155,7 +170,7 @@ function readTokenSource(
   return 'fault' in user ? user : { url, client: user.user, secret: user.password, form: Object.fromEntries(form) };
 }
 
-function readUser(userInfo: string): { user: string; password: string } | { readonly fault: string } {
+export function readUser(userInfo: string): { user: string; password: string } | Fault {
   const colon = userInfo.indexOf(':');
   if (colon < 1) return { fault: 'expected USER:PASSWORD before the @' };
   try {

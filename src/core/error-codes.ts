@@ -103,3 +103,9 @@ export function isAllowed(check: () => void): boolean {
     throw thrown;
   }
 }
+
+/** For `catch`: returns a refusal, and throws anything else again. */
+export function asRefusal(thrown: unknown): Refusal {
+  if (thrown instanceof Refusal) return thrown;
+  throw thrown;
+}

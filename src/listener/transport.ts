@@ -2,7 +2,7 @@
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, createServer } from 'node:tls';
 import type { ListenerSettings } from '../config/listener-settings.js';
-import { readTlsFiles } from '../kafka/client/tls-files.js';
+import { readTlsFiles } from '../config/tls-files.js';
 import type { BrokerAddress } from './exchange.js';
 
 /** Starts to connect, and calls `onReady` once the broker may be written to. */

@@ -7,9 +7,8 @@
  * - No worker is held between two tasks, so none waits for the registry or for the reader.
  */
 import type { Clock } from '../core/clock.js';
-import { type Problem, Refusal } from '../core/error-codes.js';
+import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../core/limits/limits.js';
-import { asRefusal } from '../kafka/client/survey.js';
 import type { DescribedRecord, DescribeReply, DescribeTask, WorkerTask } from '../scan/task.js';
 import type { MetSchemas } from './fetched-schemas.js';
 

@@ -11,7 +11,6 @@ import { setMaxListeners } from 'node:events';
 import type { Admission } from '../admission/admission.js';
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { type LoopDelayGuard, SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
-import type { Cluster } from '../kafka/client/cluster.js';
 import type { Definition } from '../catalog/catalog.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
@@ -36,6 +35,7 @@ import type {
   WorkerReply,
   WorkerTask,
 } from '../scan/task.js';
+import type { RemoteLog } from '../source/remote/remote-log.js';
 import { peekContinuation } from '../wire/continuation.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import { notChecked } from '../wire/warnings.js';
@@ -69,8 +69,8 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
   readonly scansPerShard: number;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
-  /** Kafka clusters by their configured names; default none. */
-  readonly brokers?: ReadonlyMap<string, Cluster>;
+  /** By their configured names; default none. */
+  readonly brokers?: ReadonlyMap<string, RemoteLog>;
   /** Resolves groups and revisions. Absent without a catalog; they are then refused. */
   readonly policies?: Policies;
   /** Absent without a schema registry. */
@@ -216,11 +216,13 @@ export class Runner {
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
     const { slot, request, span, search, mayRead, isCounted, rights } = run;
-    const { policies, brokers, continuationKeys, inputs } = this.options;
+    const { policies, continuationKeys, inputs } = this.options;
     const resolved =
       run.resolved ??
       (policies === undefined ? resolveWithoutCatalog(request) : await policies.resolve(request, run.checkOwner));
     const partition = namesPartition(request) ? await this.list(run, request.store, resolved, gone) : undefined;
+    const remote =
+      request.broker === undefined ? undefined : this.topics.remoteOf(request.broker, request.source.stream);
     const plan = planScan({
       request: inputs ? withSchemas(request, await inputs.schemasOf(request.source)) : request,
       requestId: run.requestId,
@@ -230,6 +232,7 @@ export class Runner {
       framed: run.framed,
       wantsWholePages: run.wantsWholePages ?? false,
       resolved,
+      brokerFormat: remote?.format,
       ...(partition === undefined ? {} : { partition }),
     });
     const continued = () =>
@@ -239,10 +242,7 @@ export class Runner {
           : undefined,
       );
     const log =
-      run.log ??
-      (request.broker === undefined
-        ? undefined
-        : await openBrokerLog(brokers, request.broker, request, storedOffsets(resolved), continued(), gone));
+      run.log ?? (remote && (await openBrokerLog(remote, request, storedOffsets(resolved), continued(), gone)));
     const listed = span && { length: span.end, identity: span.identity };
     const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
     const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));

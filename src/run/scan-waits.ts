@@ -8,12 +8,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { refuse } from '../core/error-codes.js';
-import { Arrivals } from '../kafka/client/arrivals.js';
-import type { Cluster } from '../kafka/client/cluster.js';
 import type { Clock } from '../core/clock.js';
 import type { EndFrame } from '../wire/frames.js';
 import { WAIT_MS_MAX } from '../wire/scan-request.js';
 import { refuseClientGone } from './acquire.js';
+import { remoteTopicOf } from './broker-log.js';
 import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
 import type { ScanSink } from './sink.js';
 import type { TopicPartitions } from './topic-partitions.js';
@@ -37,7 +36,6 @@ const WAITING_BYTES_MIN = 32 * 2 ** 10;
 export class ScanWaits {
   readonly #runner: Runner;
   readonly #clock: Clock;
-  readonly #arrivals = new Map<Cluster, Arrivals>();
   #waitingBytes = 0;
 
   constructor(runner: Runner, clock: Clock) {
@@ -67,8 +65,7 @@ export class ScanWaits {
           if (broker === undefined) await pause(STORE_POLL_MS, undefined, { signal: ending }).catch(() => undefined);
           else {
             const ends = new Map(others.map((other) => [other.partition_id, other.offset])).set(partition, end);
-            const topic = { topic: source.topic, isCommitted: request.isolation !== 'uncommitted' };
-            await this.#arrivalsAt(runner.topics.clusterOf(broker, source.stream)).wait(topic, ends, ending);
+            await runner.topics.remoteOf(broker, source.stream).wait(remoteTopicOf(request), ends, ending);
             over.abort();
           }
           slot = (await runner.admit(slot.shard, clock.nowMs(), gone)) ?? refuseClientGone();
@@ -83,11 +80,6 @@ export class ScanWaits {
     } finally {
       this.#waitingBytes -= bytes;
     }
-  }
-
-  #arrivalsAt(cluster: Cluster): Arrivals {
-    if (!this.#arrivals.has(cluster)) this.#arrivals.set(cluster, new Arrivals(cluster));
-    return this.#arrivals.get(cluster)!;
   }
 }
 

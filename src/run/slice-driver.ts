@@ -9,7 +9,6 @@
  * - A busy worker reads no messages, so a run is cancelled through a flag in shared memory.
  */
 import type { FairSemaphore, SemaphoreRefusal } from '../admission/fair-semaphore.js';
-import type { LogReading } from '../kafka/client/log-reading.js';
 import type { Clock } from '../core/clock.js';
 import { copyBytes } from '../core/copy-bytes.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
@@ -31,7 +30,8 @@ import {
   type ExplainTask,
   type WorkerReply,
 } from '../scan/task.js';
-import type { ChunkWanted, LogChunk } from '../source/log-chunk.js';
+import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
+import type { LogReading } from '../source/remote/log-reading.js';
 import { packed } from '../wire/msgpack.js';
 import { compileMsOf } from './compile-time.js';
 import { acquire } from './acquire.js';

@@ -4,8 +4,8 @@
  */
 import { refuse } from '../core/error-codes.js';
 import { OFFSET_MAX } from '../core/limits/limits.js';
-import type { Range } from '../kafka/client/survey.js';
 import type { ResolvedEntry } from '../scan/plan/plan-resolved.js';
+import type { Range } from '../source/remote/remote-log.js';
 import type { Page } from '../wire/page.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 

@@ -3,20 +3,15 @@
  *
  * Every member of every group asks with each heartbeat, so they share one listing of partitions for a short time.
  */
-import type { Cluster } from '../kafka/client/cluster.js';
-import { partitionCount } from '../kafka/client/partition-log.js';
-import { topicList } from '../kafka/client/questions.js';
 import { TOPIC_LISTING_MS, TOPICS_LISTED } from '../core/limits/catalog-limits.js';
-import { SURVEY_RETRY_MS_MAX } from '../core/limits/status-limits.js';
 import type { Clock } from '../core/clock.js';
 import { refuse } from '../core/error-codes.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { topicName } from '../scan/plan/plan-partition.js';
-import { checkBrokerStream } from '../scan/plan/plan.js';
 import type { TopicTask } from '../scan/task.js';
 import type { FoundTopic } from '../source/files/listed-partition.js';
+import type { RemoteLog } from '../source/remote/remote-log.js';
 import { refuseClientGone } from './acquire.js';
-import { clusterNamed } from './broker-log.js';
 import type { InputTopics } from './input-topics.js';
 
 export type { FoundTopic };
@@ -45,7 +40,7 @@ interface Listing {
 
 interface PartitionsDeps {
   readonly clock: Clock;
-  readonly brokers?: ReadonlyMap<string, Cluster>;
+  readonly brokers?: ReadonlyMap<string, RemoteLog>;
   /** Their names are no folders. */
   readonly inputs?: InputTopics | undefined;
 }
@@ -83,16 +78,25 @@ export class TopicPartitions {
   ): Promise<FoundTopic[]> {
     const found = await ('store' in log
       ? (this.#askWorker({ kind: 'topic', store: log.store, grants }, shard) as Promise<FoundTopic[]>)
-      : this.#onBroker(log.broker, only, signal));
+      : this.remoteOf(log.broker)
+          .topics(only, signal)
+          .catch((thrown: unknown) => (signal.aborted ? refuseClientGone() : Promise.reject(thrown as Error))));
     return found
       .filter(({ topic }) => (only === undefined ? withInternal === true || !topic.startsWith('__') : topic === only))
       .toSorted((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
   }
 
-  /** Throws unless that broker is configured, and may be read under the stream's name. */
-  clusterOf(broker: string, stream: string): Cluster {
-    checkBrokerStream(broker, stream);
-    return clusterNamed(this.#deps.brokers, broker);
+  /** Throws `not_found` unless that broker is configured, and may be read under the name of the `stream`. */
+  remoteOf(broker: string, stream = broker): RemoteLog {
+    const remote = this.#deps.brokers?.get(broker);
+    if (remote === undefined) {
+      const detail = `No broker named ${JSON.stringify(broker)} is configured. Use a name from the service's [brokers] section.`;
+      return refuse('not_found', detail, { field: '/broker', given: broker });
+    }
+    // Permissions are granted by stream, so a topic must be reachable under only one stream name.
+    if (remote.hasStreams || stream === broker) return remote;
+    const detail = `Broker ${broker} has no stream ${JSON.stringify(stream)}. Set \`source.stream\` to the broker's name, "${broker}".`;
+    return refuse('not_found', detail, { field: '/source/stream', given: stream });
   }
 
   #listing(wanted: WantedTopic, shard: string): Listing {
@@ -114,28 +118,17 @@ export class TopicPartitions {
     return listing;
   }
 
-  async #onBroker(stream: string, only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
-    const cluster = this.clusterOf(stream, stream);
-    const listed = await cluster
-      .settled(signal, () => cluster.ask(undefined, topicList(only)), SURVEY_RETRY_MS_MAX)
-      .catch((thrown: unknown) => (signal.aborted ? refuseClientGone() : Promise.reject(thrown as Error)));
-    return listed.map(({ name, partitions }) => ({ stream, topic: name, ids: idsBelow(partitions) }));
-  }
-
   async #find({ log, grants, ...source }: WantedTopic, shard: string): Promise<number[]> {
     if ('store' in log)
       return this.#askWorker(
         { kind: 'topic', store: log.store, topic: this.#deps.inputs ? source : topicName(source), grants },
         shard,
       ) as Promise<number[]>;
-    return idsBelow(await partitionCount(this.clusterOf(log.broker, source.stream), source.topic, this.#stopped));
+    const length = await this.remoteOf(log.broker, source.stream).partitionCount(source, this.#stopped);
+    return Array.from({ length }, (_, id) => id);
   }
 }
 
 export function pathOf({ stream, topic }: Omit<WantedTopic, 'log'>): string {
   return `${stream}/${topic}`;
-}
-
-function idsBelow(length: number): number[] {
-  return Array.from({ length }, (_, id) => id);
 }

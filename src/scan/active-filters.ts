@@ -18,7 +18,7 @@ import type { FrameTable } from '../core/kernel.js';
 import { type Outcome, type Reason, REASON_NAMES } from '../core/record/verdict.js';
 import type { Program } from '../filter/engine/program.js';
 import type { Frame } from '../segment/frame.js';
-import type { ChunkWanted } from '../source/log-chunk.js';
+import type { ChunkWanted } from '../source/remote/log-chunk.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
 import { addTo } from './counters.js';
 import {
@@ -125,14 +125,14 @@ export class ActiveFilters {
     return lowest;
   }
 
-  /** Returns the offset or time (ms) to fetch next, given that the log has been read up to `from`. */
+  /** Returns the offset or time (µs) to fetch next, given that the log has been read up to `from`. */
   wantedFrom(from: number): Pick<ChunkWanted, 'offset' | 'timestamp'> {
     const { table } = this;
     let offset = Infinity;
     let timestamp = Infinity;
     for (let filter = 0; filter < table.count; filter++) {
       if (!table.isRunning(filter)) continue;
-      if (from === 0 && table.waits(filter)) timestamp = Math.min(timestamp, table.waitsUntilMs(filter));
+      if (from === 0 && table.waits(filter)) timestamp = Math.min(timestamp, table.waitsUntilUs(filter));
       else offset = Math.min(offset, table.wantsFrom(filter));
     }
     return { offset: Math.max(from, offset), ...(timestamp === Infinity ? {} : { timestamp }) };

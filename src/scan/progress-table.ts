@@ -155,9 +155,9 @@ export class ProgressTable {
     this.cells[filter * COLUMNS + START_OFFSET] = offset;
   }
 
-  /** Returns the start timestamp in milliseconds, rounded up. */
-  waitsUntilMs(filter: number): number {
-    return Math.ceil((this.timeHigh(filter) * 2 ** 32 + this.timeLow(filter)) / 1000);
+  /** Returns the start timestamp in microseconds. */
+  waitsUntilUs(filter: number): number {
+    return this.timeHigh(filter) * 2 ** 32 + this.timeLow(filter);
   }
 
   timeHigh(filter: number): number {

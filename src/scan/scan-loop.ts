@@ -16,7 +16,7 @@ import type { FrameFault } from '../segment/frame.js';
 import { describeUnknown } from '../segment/unknown-file.js';
 import { type CursorMark, startMark } from '../source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_SKIPPED, CURSOR_TORN } from '../source/cursor-status.js';
-import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
+import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import { headOf } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import { type CheckResult, CHECK_CANCELLED, CHECK_DEADLINE, CHECK_GO_ON } from './control.js';

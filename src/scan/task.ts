@@ -12,6 +12,7 @@ import type {
   SchemaName,
   SchemaOptions,
 } from '../codec/schema-source.js';
+import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { ColumnReport, MadeBlock, WantedBlock } from './columns/exchange.js';
 import type { Problem } from '../core/error-codes.js';
 import type { TimeCounts } from '../core/histogram.js';
@@ -20,7 +21,6 @@ import type { SegmentFormatName } from '../segment/formats.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { StoreGrants } from '../source/files/links.js';
 import type { Isolation, PartitionListing, PartitionName, PartitionSeen } from '../source/files/listed-partition.js';
-import type { LogChunk, ChunkWanted } from '../source/log-chunk.js';
 import type { OpenedBefore } from '../source/segment-source.js';
 import type { FunnelState } from '../filter/advice/funnel.js';
 import type { HintState } from '../filter/advice/hints.js';

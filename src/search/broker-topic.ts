@@ -1,20 +1,13 @@
 /** A broker's topic as one search reads it: the chunks for its windows, and the ends of its partitions as they grow. */
-import { PROCESS_CLOCK } from '../core/clock.js';
-import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { BROKER_CHUNK_BYTES } from '../core/limits/broker-limits.js';
-import { areOfTwoLogs, identityOfTopic } from '../core/log-identity.js';
 import { RecentlyUsed } from '../core/recently-used.js';
 import { changeOf, type LogState, type ReaderPlace } from '../core/same-log.js';
-import { BrokerFault } from '../kafka/client/broker-fault.js';
-import { type Cluster, unlessAborted } from '../kafka/client/cluster.js';
-import { FetchedBatches } from '../kafka/client/fetched-batches.js';
-import { PartitionLog } from '../kafka/client/partition-log.js';
-import { LOG_END, offsetsAt, type PartitionName, printedId, type TopicOutline } from '../kafka/client/questions.js';
-import { asRefusal } from '../kafka/client/survey.js';
-import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import type { BrokerLog } from '../run/broker-log.js';
+import type { LogChunk } from '../source/remote/log-chunk.js';
+import type { LogSurvey, RemoteLog, RemotePartition, RemoteTopic } from '../source/remote/remote-log.js';
 import type { Cursor, Window } from './cursor.js';
-import { KEPT_CHUNKS_BYTES_MAX, LEADERS_AGE_MS_MAX, PARTITIONS_MAX, RECORD_BYTES_GUESS } from './limits.js';
+import { KEPT_CHUNKS_BYTES_MAX, PARTITIONS_MAX, RECORD_BYTES_GUESS } from './limits.js';
 
 /** A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. */
 const FETCH_MARGIN = 1.1;
@@ -23,18 +16,18 @@ const FETCH_MARGIN = 1.1;
 export const BROKER_FIELD = '/broker';
 
 /** It has the offsets from `first` on. */
-type Chunk = Awaited<ReturnType<PartitionLog['read']>> & { readonly first: number };
+type Chunk = LogChunk & { readonly first: number };
 
 export class BrokerTopic {
-  readonly #cluster: Cluster;
-  readonly #name: Omit<PartitionName, 'partition'>;
-  readonly #partitions = new Map<number, { readonly log: PartitionLog; bytesPerOffset: number }>();
+  readonly #remote: RemoteLog;
+  readonly #name: RemoteTopic;
+  readonly #partitions = new Map<number, { readonly log: RemotePartition; bytesPerOffset: number }>();
   /** By partition. */
   readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, KEPT_CHUNKS_BYTES_MAX);
-  #outline: (TopicOutline & { readonly staleAtMs: number }) | undefined;
+  #survey: LogSurvey | undefined;
 
-  constructor(cluster: Cluster, name: Omit<PartitionName, 'partition'>) {
-    this.#cluster = cluster;
+  constructor(remote: RemoteLog, name: RemoteTopic) {
+    this.#remote = remote;
     this.#name = name;
   }
 
@@ -43,7 +36,7 @@ export class BrokerTopic {
     const { partition, isNewest } = cursor;
     const key = String(partition);
     const known = this.#partitions.get(partition) ?? {
-      log: await PartitionLog.open(this.#cluster, { ...this.#name, partition }, signal).catch(marked),
+      log: await this.#remote.open(this.#name, partition, signal).catch(marked),
       bytesPerOffset: RECORD_BYTES_GUESS,
     };
     this.#partitions.set(partition, known);
@@ -54,7 +47,7 @@ export class BrokerTopic {
       const upTo = Math.min(to, from + offsets, kept !== undefined && kept.first > offset ? kept.first : to);
       const bytesMax = Math.min(Math.ceil((upTo - offset) * known.bytesPerOffset * FETCH_MARGIN), BROKER_CHUNK_BYTES);
       const chunk = await known.log.read(offset, bytesMax, ending).catch(marked);
-      const { bytes, nextOffset, logStart } = chunk;
+      const { bytes, firstOffset: first, nextOffset, logStart } = chunk;
       // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
       if (offset > from && logStart > offset) {
         this.#kept.delete(key);
@@ -65,7 +58,6 @@ export class BrokerTopic {
         refuse('unavailable', detail, { field: BROKER_FIELD });
       }
       if (bytes.length === 0) return { ...chunk, first: nextOffset };
-      const first = new FetchedBatches(bytes, []).firstOffsetOf(0);
       known.bytesPerOffset = bytes.length / Math.max(nextOffset - first, 1);
       return { ...chunk, first: Math.min(first, offset) };
     };
@@ -74,13 +66,14 @@ export class BrokerTopic {
       if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);
       return { ...chunk, end: isNewest ? to : Math.min(to, chunk.nextOffset) };
     };
-    return { reading: { next }, state: await known.log.stateFor([cursor.identity], signal).catch(marked) };
+    return { reading: { next }, state: await known.log.stateFor([], [cursor.identity], signal).catch(marked) };
   }
 
   /** Returns a problem if the log no longer has what the cursor has read. */
   async changeFor({ partition, read, identity }: Cursor, signal: AbortSignal): Promise<Problem | undefined> {
-    const state = await PartitionLog.open(this.#cluster, { ...this.#name, partition }, signal)
-      .then((log) => log.stateFor([identity], signal))
+    const state = await this.#remote
+      .open(this.#name, partition, signal)
+      .then((log) => log.stateFor([], [identity], signal))
       .catch(asRefusal);
     if (state instanceof Refusal) return undefined;
     return changeProblem(state, { offset: read - 1, log_identity: identity ?? null });
@@ -88,7 +81,7 @@ export class BrokerTopic {
 
   /** True if the broker's quota has held Winnow back since that time. */
   wasThrottledSince(atMs: number): boolean {
-    return this.#cluster.throttledUntilMs > atMs;
+    return this.#remote.throttledUntilMs > atMs;
   }
 
   /** Lets go of a partition's chunk unless it has `offset`. */
@@ -97,27 +90,9 @@ export class BrokerTopic {
     if (kept && (offset < kept.first || offset >= kept.nextOffset)) this.#kept.delete(String(partition));
   }
 
-  /**
-   * Asks each leader once where its partitions end. An end that isn't told at once is undefined, and so are all if the
-   * topic no longer has that `identity`.
-   */
-  async ends(identity: string | undefined, signal: AbortSignal): Promise<(number | undefined)[]> {
-    const known = this.#outline;
-    if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
-      const topic = await briefly(this.#cluster.topic(this.#name.topic));
-      if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
-      this.#outline = { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX };
-    }
-    const { leaders, id: topicId } = this.#outline!;
-    if (identity !== undefined && areOfTwoLogs(identity, identityOfTopic(printedId(topicId)))) return [];
-    const ends = leaders.map((): number | undefined => undefined);
-    const asked = [...new Set(leaders)].map(async (leader) => {
-      const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
-      const endOf = leader && (await briefly(this.#cluster.ask(leader, offsetsAt(this.#name, ids, LOG_END))));
-      for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
-    });
-    await unlessAborted(signal, Promise.all(asked));
-    return ends;
+  /** See {@link LogSurvey.ends}. A search passes the same signal each time. */
+  ends(identity: string | undefined, signal: AbortSignal): Promise<(number | undefined)[]> {
+    return (this.#survey ??= this.#remote.survey(signal)).ends(this.#name, identity);
   }
 }
 
@@ -127,15 +102,6 @@ export function changeProblem(log: LogState, place: ReaderPlace): Problem | unde
   return change === undefined
     ? undefined
     : { code: 'source_changed', detail: `The log has changed: ${change}. Start a new search.` };
-}
-
-/** Returns undefined if the broker fails or is slow. */
-function briefly<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
-  const late = AbortSignal.timeout(LEADERS_AGE_MS_MAX);
-  return unlessAborted(late, asked).catch((thrown: unknown) => {
-    if (thrown instanceof BrokerFault || late.aborted) return undefined;
-    throw thrown;
-  });
 }
 
 function marked(thrown: unknown): never {

@@ -44,9 +44,6 @@ export const POLL_MS = 200;
 /** Each partition of a store is polled with a scan, which takes about 1 ms. This keeps an idle one at a tenth of a core. */
 export const POLL_MS_PER_STORED_PARTITION = 10;
 
-/** How long a live search believes that it knows all partitions and their leaders, and waits for a leader's answer. */
-export const LEADERS_AGE_MS_MAX = 2000;
-
 /** The pause before a window is tried again, because the service was busy or a store's files were being replaced. */
 export const RETRY_MS = 50;
 export const FILE_RETRIES = 3;

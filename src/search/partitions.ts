@@ -3,9 +3,8 @@
  *
  * Invariant: a partition that can't be measured gets a problem, and never an empty range.
  */
-import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { areOfTwoLogs } from '../core/log-identity.js';
-import { asRefusal } from '../kafka/client/survey.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { BrokerTopic } from './broker-topic.js';

@@ -4,17 +4,17 @@
  * Invariant: every wanted partition is in the result. One that can't be measured has a problem, never an empty range.
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
-import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../core/limits/limits.js';
-import { identityOfTopic } from '../core/log-identity.js';
+import { identityAt } from '../core/same-log.js';
 import { nearestWord } from '../filter/dialect/nearest-word.js';
-import { printedId } from '../kafka/client/questions.js';
-import { asRefusal, type Range, Survey, type TopicRanges } from '../kafka/client/survey.js';
 import { refuseClientGone } from '../run/acquire.js';
+import { remoteTopicOf } from '../run/broker-log.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { scanPage } from '../run/scan-page.js';
 import { type Probe, refuseHidden, storedRange, UNFILTERED } from '../run/stored-range.js';
+import type { Range, TopicRanges } from '../source/remote/remote-log.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 /** A topic in a `store` or on a `broker`, or the `segments` of one partition. Exactly one of them is given. */
@@ -40,7 +40,7 @@ export interface PartitionProblem {
 }
 
 export interface LogRanges {
-  /** Of a broker's topic (`core/log-identity.ts`). In a store each partition has its own, which its pages tell. */
+  /** Of the whole topic (`core/log-identity.ts`). Without one, each partition has its own, which its pages tell. */
   readonly identity: string | undefined;
   /** Ascending. */
   readonly partitions: readonly (PartitionRange | PartitionProblem)[];
@@ -71,10 +71,10 @@ export async function rangesOf(
     }
     return { identity: undefined, partitions };
   }
-  const survey = new Survey(runner.topics.clusterOf(broker, source.stream), signal);
-  const [sinceMs, untilMs] = [times.sinceUs, times.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
-  const found = await survey
-    .between(source.topic, log.isolation !== 'uncommitted', { sinceMs, untilMs, indexes: log.partitions })
+  const found = await runner.topics
+    .remoteOf(broker, source.stream)
+    .survey(signal)
+    .ranges(remoteTopicOf(log), { sinceUs: times.sinceUs, untilUs: times.untilUs, indexes: log.partitions })
     .then((ranges) => unlessView(ranges, source.topic, asker))
     .catch(asRefusal);
   if (signal.aborted) refuseClientGone();
@@ -82,9 +82,8 @@ export async function rangesOf(
     if (found.code !== 'not_found') throw found;
     return refuseMissing(runner, log, asker, signal);
   }
-  const topicId = printedId(found.id);
   return {
-    identity: topicId === '' ? undefined : identityOfTopic(topicId),
+    identity: found.log && identityAt(found.log, -1),
     partitions: wantedOf(log, [...found.partitions.keys()]).map((id) => entryOf(id, found.partitions[id]!)),
   };
 }
@@ -92,7 +91,7 @@ export async function rangesOf(
 /** A view's own topic is empty, which must not pass for "no match". The catalog is asked only about an empty topic. */
 export async function unlessView(ranges: TopicRanges, topic: string, asker: Asker): Promise<TopicRanges> {
   const isEmpty = !ranges.partitions.some((range) => 'end' in range && range.end > 0);
-  const base = isEmpty ? await asker.baseOfView?.(ranges.id) : undefined;
+  const base = isEmpty && ranges.id !== undefined ? await asker.baseOfView?.(ranges.id) : undefined;
   if (base === undefined) return ranges;
   const advice = `Read its base ${base} with the filter that GET /v1/views/${topic} shows.`;
   return refuse('invalid_request', `Topic ${topic} is a view's empty topic. ${advice}`, { field: '/source/topic' });

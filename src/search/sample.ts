@@ -9,9 +9,7 @@
  * - A part that can't be read is listed, and the others go on. A fault, damage or the deadline ends the sample.
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
-import { type Problem, Refusal } from '../core/error-codes.js';
-import type { LogReading } from '../kafka/client/log-reading.js';
-import { asRefusal } from '../kafka/client/survey.js';
+import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
 import type { Asker, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
@@ -21,6 +19,7 @@ import { UNFILTERED } from '../run/stored-range.js';
 import type { ExplainPlan, RangeInput } from '../scan/plan/plan-preview.js';
 import type { ScanSpec } from '../scan/plan/spec.js';
 import type { ExplainJob } from '../scan/task.js';
+import type { LogReading } from '../source/remote/log-reading.js';
 import type { Origin, RangeRead } from '../wire/preview.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 import { endingAt } from './window-scans.js';

@@ -3,13 +3,13 @@
  *
  * Invariant: a figure that isn't known is absent, and so is every sum that it is a part of.
  */
-import { Refusal } from '../core/error-codes.js';
-import { asRefusal, type Range, Survey } from '../kafka/client/survey.js';
+import { asRefusal, Refusal } from '../core/error-codes.js';
 import { problemFor } from '../run/groups/kafka-lag.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { storedRange } from '../run/stored-range.js';
 import type { FoundTopic, LogName } from '../run/topic-partitions.js';
+import type { Range } from '../source/remote/remote-log.js';
 import type { TopicEntry, TopicPartition } from '../wire/browse/topics.js';
 import { probeOf, unlessView } from './ranges.js';
 
@@ -29,11 +29,11 @@ export async function* measureTopics(
   asker: Asker,
   signal: AbortSignal,
 ): AsyncGenerator<TopicEntry> {
-  const survey = 'broker' in log ? new Survey(runner.topics.clusterOf(log.broker, log.broker), signal) : undefined;
+  const survey = 'broker' in log ? runner.topics.remoteOf(log.broker).survey(signal) : undefined;
   const measure = async (found: FoundTopic): Promise<TopicEntry> => {
     const { ids, ...source } = found;
     if (survey !== undefined) {
-      const measured = survey.between(source.topic, true, { wantsNewest: true });
+      const measured = survey.ranges({ ...source, isCommitted: true }, { wantsNewest: true });
       const ranges = await measured.then((all) => unlessView(all, source.topic, asker)).catch(asRefusal);
       if (ranges instanceof Refusal) return { ...entryOf(found), ...problemFor(ranges) };
       return summed(

@@ -9,6 +9,7 @@ import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { COUNT_MAX, DEADLINE_MS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
 import { stampOfIdentity } from '../core/log-identity.js';
 import { refuseClientGone } from '../run/acquire.js';
+import { remoteTopicOf } from '../run/broker-log.js';
 import type { Asker, UnadmittedRequest } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { PlannedScan } from '../run/slice-driver.js';
@@ -55,9 +56,9 @@ export class WindowScans {
 
   constructor(runner: Runner, query: SearchQuery, asker: Asker) {
     [this.#runner, this.#query, this.#asker] = [runner, query, asker];
-    const { broker, source, isolation } = query.log;
-    const name = { topic: source.topic, isCommitted: isolation !== 'uncommitted' };
-    if (broker !== undefined) this.broker = new BrokerTopic(runner.topics.clusterOf(broker, source.stream), name);
+    const { broker, source } = query.log;
+    const name = remoteTopicOf(query.log);
+    if (broker !== undefined) this.broker = new BrokerTopic(runner.topics.remoteOf(broker, source.stream), name);
   }
 
   /**

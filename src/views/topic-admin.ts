@@ -6,12 +6,12 @@ import { setMaxListeners } from 'node:events';
 import { addressText, type BrokerAddress, type BrokerSettings } from '../config/broker-url.js';
 import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
-import { BrokerFault } from '../kafka/client/broker-fault.js';
 import type { Cluster } from '../kafka/client/cluster.js';
 import { LIST_OFFSETS, LOG_END, METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
 import type { Question, TopicOutline } from '../kafka/client/questions.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import { BrokerFault } from '../source/remote/retries.js';
 
 // Brokers from 3.0 on have these versions, and name topics by id in them.
 const CREATE = speak(admin.CREATE_TOPICS, 7, 7);

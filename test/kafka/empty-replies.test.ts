@@ -1,10 +1,10 @@
 /** A broker may answer "nothing" although it has records, or just before it gets one. A reader skips none of them. */
 import { describe, expect, it, vi } from 'vitest';
 import { Cluster } from '../../src/kafka/client/cluster.js';
-import { LogReading } from '../../src/kafka/client/log-reading.js';
 import { PartitionLog } from '../../src/kafka/client/partition-log.js';
 import { NO_UUID } from '../../src/kafka/protocol/fields.js';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
+import { LogReading } from '../../src/source/remote/log-reading.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 
 const { signal } = new AbortController();

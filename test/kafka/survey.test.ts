@@ -2,21 +2,24 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.js';
 import { PROCESS_CLOCK } from '../../src/core/clock.js';
-import { BrokerFault } from '../../src/kafka/client/broker-fault.js';
 import { Cluster } from '../../src/kafka/client/cluster.js';
 import { PartitionLog } from '../../src/kafka/client/partition-log.js';
 import { LOG_START } from '../../src/kafka/client/questions.js';
 import { Survey } from '../../src/kafka/client/survey.js';
 import { COMMITS, FIND_COORDINATOR, LIST_GROUPS } from '../../src/kafka/protocol/group-messages.js';
 import { LIST_OFFSETS, METADATA } from '../../src/kafka/protocol/messages.js';
+import { knownRanges } from '../../src/run/groups/known-ranges.js';
+import { BrokerFault } from '../../src/source/remote/retries.js';
 
 const { signal } = new AbortController();
 const NONE = new Map<number, number>();
+const named = (topic: string, isCommitted = false) => ({ stream: 'main', topic, isCommitted });
 
 /** A broker's port is its node id. Each coordinates 150 groups, which have committed 3 on the topic `eu`. */
 class FakeCluster {
   readonly cluster = new Cluster('main', readBrokerUrl('kafka://broker.invalid:1') as BrokerSettings);
   readonly survey = new Survey(this.cluster, signal);
+  readonly rangesOf = knownRanges(this.survey);
   /** Such as `ListOffsets 2`. */
   readonly asked: string[] = [];
   /** The node of each partition. */
@@ -72,18 +75,18 @@ class FakeCluster {
 
 describe('the ranges of a topic', () => {
   it('take one request for the topic and two for each leader, however often they are needed', async () => {
-    const { survey, asked } = new FakeCluster();
-    await survey.ranges('orders', false, NONE);
-    const { partitions } = await survey.ranges('orders', false, new Map([[0, 10]]));
+    const { rangesOf, asked } = new FakeCluster();
+    await rangesOf(named('orders'), NONE);
+    const { partitions } = await rangesOf(named('orders'), new Map([[0, 10]]));
     expect(partitions).toEqual([0, 1, 2, 3].map((start) => ({ start, end: 10 })));
     expect(asked).toEqual(['Metadata 1', 'ListOffsets 1', 'ListOffsets 1', 'ListOffsets 2', 'ListOffsets 2']);
   });
 
   it('are measured again for a reader that is beyond them', async () => {
     const fake = new FakeCluster();
-    await fake.survey.ranges('orders', false, NONE);
+    await fake.rangesOf(named('orders'), NONE);
     fake.end = 12;
-    expect((await fake.survey.ranges('orders', false, new Map([[0, 11]]))).partitions[0]).toEqual({
+    expect((await fake.rangesOf(named('orders'), new Map([[0, 11]]))).partitions[0]).toEqual({
       start: 0,
       end: 12,
     });
@@ -92,7 +95,7 @@ describe('the ranges of a topic', () => {
   it('lack only the partitions whose leader is down or missing, and that broker is not asked again', async () => {
     const fake = Object.assign(new FakeCluster(), { down: 2, leaders: [1, 2, -1] });
     for (const topic of ['orders', 'refunds']) {
-      expect((await fake.survey.ranges(topic, false, NONE)).partitions).toMatchObject([
+      expect((await fake.rangesOf(named(topic), NONE)).partitions).toMatchObject([
         { start: 0, end: 10 },
         { code: 'unavailable', message: "Broker main can't be reached." },
         { code: 'unavailable', message: 'Broker main has no leader for this partition.' },
@@ -106,7 +109,11 @@ describe('a part of a topic', () => {
   it('takes one request for each leader and time, and asks only the leaders of the wanted partitions', async () => {
     const { survey, asked, times } = new FakeCluster();
     times.set(100, 4).set(200, 7);
-    const { partitions } = await survey.between('orders', true, { sinceMs: 100, untilMs: 200, indexes: [1, 3] });
+    const { partitions } = await survey.ranges(named('orders', true), {
+      sinceUs: 100_000,
+      untilUs: 200_000,
+      indexes: [1, 3],
+    });
     expect([partitions[1], partitions[3]]).toEqual([
       { start: 4, end: 7 },
       { start: 4, end: 7 },
@@ -115,18 +122,18 @@ describe('a part of a topic', () => {
   });
 
   it.each([
-    ['a time after all records is the end', { sinceMs: 999 }, { start: 10, end: 10 }],
-    ['a record that arrived after the end was found is not in it', { untilMs: 300 }, { start: 0, end: 10 }],
-    ['an end before the start leaves it empty', { sinceMs: 200, untilMs: 100 }, { start: 7, end: 7 }],
+    ['a time after all records is the end', { sinceUs: 999_000 }, { start: 10, end: 10 }],
+    ['a record that arrived after the end was found is not in it', { untilUs: 300_000 }, { start: 0, end: 10 }],
+    ['an end before the start leaves it empty', { sinceUs: 200_000, untilUs: 100_000 }, { start: 7, end: 7 }],
   ])('stays within the log: %s', async (_, wanted, range) => {
     const { survey, times } = new FakeCluster();
     times.set(100, 4).set(200, 7).set(300, 11);
-    expect((await survey.between('orders', true, wanted)).partitions[0]).toEqual(range);
+    expect((await survey.ranges(named('orders', true), wanted)).partitions[0]).toEqual(range);
   });
 
   it('is asked for again while a leader is being elected', async () => {
     const fake = Object.assign(new FakeCluster(), { leaders: [-1] });
-    const found = fake.survey.between('orders', true, {});
+    const found = fake.survey.ranges(named('orders', true), {});
     await vi.waitUntil(() => fake.asked.length > 0, { interval: 1 });
     fake.leaders = [2];
     expect((await found).partitions).toEqual([{ start: 0, end: 10 }]);

@@ -3,12 +3,12 @@
  * is cut, and they ask for no more than they use.
  */
 import { describe, expect, it } from 'vitest';
-import { LogReading } from '../../src/kafka/client/log-reading.js';
 import { BROKER_FIRST_CHUNK_BYTES } from '../../src/core/limits/broker-limits.js';
 import { ScanProgress } from '../../src/scan/progress.js';
 import { CONTROL_CELLS, type ScanState } from '../../src/scan/task.js';
 import { inlineSource } from '../../src/source/inline.js';
-import type { LogChunk } from '../../src/source/log-chunk.js';
+import type { LogChunk } from '../../src/source/remote/log-chunk.js';
+import { LogReading } from '../../src/source/remote/log-reading.js';
 import { encodeMsgpack } from '../../src/wire/msgpack.js';
 import { FakeLog } from '../support/scan/fake-log.js';
 import { newRunner, planOf, WIDE_BOUNDS } from '../support/scan/scan-harness.js';

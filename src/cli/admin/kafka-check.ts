@@ -2,7 +2,6 @@
  * Follows a client's way for `winnow kafka check`: to the listener, and on to each address that it advertises. The
  * broker is asked directly too, to tell which of the two is at fault. A step that fails is a finding, and the rest go on.
  */
-import { BrokerFault } from '../../kafka/client/broker-fault.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import { askGroups, type KafkaGroup } from '../../kafka/client/group-members.js';
 import {
@@ -19,6 +18,7 @@ import type { BrokerSettings } from '../../config/broker-url.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 import { checkReaders, summaryOf } from './kafka-readers.js';
 import type { CheckReport, Findings } from './kafka-report.js';
 import type { ServiceAccess } from './service-command.js';

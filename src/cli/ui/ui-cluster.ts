@@ -1,10 +1,10 @@
 /** What `winnow ui` needs to know of a broker before it starts: that it answers, and whether it can have views. */
 import type { BrokerSettings } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
-import { BrokerFault } from '../../kafka/client/broker-fault.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import { type Ask, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
 import { topicList, topicsNamed } from '../../kafka/client/questions.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 
 /** A broker that is starting gets a moment, and a wrong address is told at once. */
 const RETRY_MS_MAX = 1000;

@@ -8,9 +8,9 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
+import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { BrokerFault } from './broker-fault.js';
-import { type Cluster, unlessAborted } from './cluster.js';
+import type { Cluster } from './cluster.js';
 import { FETCH_BY_NAME, type PartitionName } from './questions.js';
 
 /** How long one Fetch waits, as with Kafka's own consumer. A new wait joins the next one. */

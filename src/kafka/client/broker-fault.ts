@@ -1,20 +1,6 @@
-/** What can go wrong with a broker, in words for the user. */
+/** Puts the errors of a Kafka broker in words for the user. */
+import { BrokerFault } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-
-/**
- * A failed exchange with a broker. The message completes a sentence that starts with the broker's name and address:
- * "Broker main (localhost:9092) doesn't answer within 5000 ms."
- */
-export class BrokerFault extends Error {
-  override readonly name = 'BrokerFault';
-  /** True if a retry would fail in the same way. */
-  readonly isFinal: boolean;
-
-  constructor(message: string, isFinal = false) {
-    super(message);
-    this.isFinal = isFinal;
-  }
-}
 
 /** The coordinator is loading, missing or has moved. A new cluster says so until somebody has asked for a group. */
 const COORDINATOR_ERRORS: readonly number[] = [14, 15, 16];

@@ -2,25 +2,18 @@
  * Keeps connections to the brokers of a configured Kafka cluster, and retries temporary failures.
  *
  * Scans can share a connection, because brokers answer in order and scans never ask them to wait for records. A moved
- * leader, a restarting broker or a lost connection is retried for BROKER_RETRY_MS_MAX, with growing pauses. Other
- * failures are refused at once, with the cluster's name and the broker's address.
+ * leader, a restarting broker and a lost connection are temporary.
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
-import { BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN, BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import { WIDE_TOPIC_AGE_MS_MAX, WIDE_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
-import { Refusal } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { BrokerFault } from './broker-fault.js';
+import { BrokerFault, Retries } from '../../source/remote/retries.js';
 import { BrokerConnection, type ConnectionOptions, connectionOptions } from './connection.js';
 import { type Question, type TopicOutline, topicsNamed } from './questions.js';
 
-export class Cluster {
-  readonly name: string;
-  /** When the latest wait for a quota ends, on the process clock. */
-  throttledUntilMs = -Infinity;
+export class Cluster extends Retries {
   /** Called with each stretch of such waiting. Waits that overlap count once. */
   onThrottle: ((ms: number) => void) | undefined;
   private readonly addresses: readonly BrokerAddress[];
@@ -33,7 +26,7 @@ export class Cluster {
 
   /** Doesn't connect yet. Refuses if a TLS file can't be read. */
   constructor(name: string, settings: BrokerSettings, answerMsMax = BROKER_ANSWER_MS_MAX) {
-    this.name = name;
+    super(name);
     this.addresses = settings.addresses;
     this.options = { ...connectionOptions(name, settings), answerMsMax };
   }
@@ -71,39 +64,6 @@ export class Cluster {
     return known !== undefined && PROCESS_CLOCK.nowMs() < known.untilMs ? known.topic : undefined;
   }
 
-  /**
-   * Runs `attempt` and retries temporary failures. Refuses with `unavailable` if they persist. Throws the signal's
-   * reason as soon as it aborts.
-   */
-  async settled<Result>(
-    signal: AbortSignal,
-    attempt: () => Promise<Result>,
-    retryMsMax = BROKER_RETRY_MS_MAX,
-  ): Promise<Result> {
-    let startedAtMs = PROCESS_CLOCK.nowMs();
-    for (let pauseMs = BROKER_PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 2, BROKER_PAUSE_MS_MAX)) {
-      signal.throwIfAborted();
-      try {
-        return await unlessAborted(signal, attempt());
-      } catch (thrown) {
-        if (!(thrown instanceof BrokerFault)) throw thrown;
-        // A timeout that comes this late means that the process was stopped, as by Ctrl-Z. The retries begin now.
-        const wasStopped = PROCESS_CLOCK.nowMs() - startedAtMs > BROKER_ANSWER_MS_MAX + BROKER_PAUSE_MS_MAX;
-        // They also do if the request may have waited for a quota.
-        if ((wasStopped || this.throttledUntilMs > startedAtMs) && pauseMs === BROKER_PAUSE_MS_MIN)
-          startedAtMs = PROCESS_CLOCK.nowMs();
-        const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > retryMsMax;
-        if (thrown.isFinal || isOver) throw this.refusalOf(thrown);
-      }
-      await pause(pauseMs, undefined, { signal });
-    }
-  }
-
-  refusalOf({ message, isFinal }: BrokerFault): Refusal {
-    const more = isFinal ? { retryable: false } : { retry_after_s: 1 };
-    return new Refusal({ code: 'unavailable', detail: `Broker ${this.name} ${message}.`, ...more });
-  }
-
   /** Ends all connections. */
   async close(): Promise<void> {
     const connections = await Promise.allSettled(this.connections.values());
@@ -136,18 +96,4 @@ export class Cluster {
       throw thrown;
     }
   }
-}
-
-/** Creates the configured clusters, by name. Refuses if a TLS file can't be read. */
-export function clustersOf(brokers: Readonly<Record<string, BrokerSettings>>): ReadonlyMap<string, Cluster> {
-  return new Map(Object.entries(brokers).map(([name, settings]) => [name, new Cluster(name, settings)]));
-}
-
-/** The result of `work`, or the signal's reason if that comes first; then nobody waits for `work` any more. */
-export function unlessAborted<Result>(signal: AbortSignal, work: Promise<Result>): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason as Error);
-    signal.addEventListener('abort', onAbort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }

@@ -10,6 +10,7 @@
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContextOptions } from 'node:tls';
 import type { BrokerAddress, BrokerSettings } from '../../config/broker-url.js';
+import { readLoginFile, readTlsFiles } from '../../config/tls-files.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import {
   BROKER_ANSWER_MS_MAX,
@@ -19,13 +20,12 @@ import {
 } from '../../core/limits/broker-limits.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 import { type Api, headerVersions } from '../protocol/apis.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
 import { REPLY_HEADER, REQUEST_HEADER } from '../protocol/messages.js';
-import { BrokerFault } from './broker-fault.js';
 import { prepareLogin } from './login.js';
 import { APIS_NEEDED, type Question, VERSIONS, type Versions } from './questions.js';
-import { readLoginFile, readTlsFiles } from './tls-files.js';
 import { RENEWAL_SHARE } from './tokens.js';
 
 /** The TLS and login settings, with the TLS files already read. */

@@ -1,8 +1,13 @@
 /** Turns a Fetch reply into a chunk for a scan: the complete batches, the log's bounds and the aborted transactions. */
-import type { LogChunk } from '../../source/log-chunk.js';
-import { BrokerFault } from './broker-fault.js';
+import { BROKER_FIRST_CHUNK_BYTES } from '../../core/limits/broker-limits.js';
+import type { LogChunk } from '../../source/remote/log-chunk.js';
+import type { RemotePartition } from '../../source/remote/remote-log.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 import { FetchedBatches } from './fetched-batches.js';
 import type { Fetched } from './questions.js';
+
+/** Each step of the search for the last record goes back this many times as far. */
+const LOOK_BACK_GROWTH = 16;
 
 /** Builds the chunk for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
 export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {
@@ -15,6 +20,7 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
   return {
     // SAFETY: the connection receives every reply into shared memory.
     bytes: bytes as Uint8Array<SharedArrayBuffer>,
+    firstOffset: bytes.length === 0 ? fromOffset : batches.firstOffsetOf(0),
     nextOffset: Math.max(fromOffset, lastOffset + 1),
     logStart,
     end: isCommitted ? lastStableOffset : highWatermark,
@@ -23,8 +29,29 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
   };
 }
 
+/** Returns an offset at or before the last visible record, or the log's `start` if there is none. */
+export async function placeOfLast(
+  log: Pick<RemotePartition, 'end' | 'read'>,
+  start: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const end = await log.end(signal);
+  let below = end;
+  for (let distance = 1; below > start; distance *= LOOK_BACK_GROWTH) {
+    const from = Math.max(end - distance, start);
+    for (let at = from; at < below;) {
+      const chunk = await log.read(at, BROKER_FIRST_CHUNK_BYTES, signal);
+      if (hasRecordsBelow(chunk, below)) return from;
+      if (chunk.nextOffset <= at) break;
+      at = chunk.nextOffset;
+    }
+    below = from;
+  }
+  return start;
+}
+
 /** True if some batch of the chunk that begins below `end` has a visible record. */
-export function hasRecordsBelow({ bytes, aborted, logStart }: LogChunk, end: number): boolean {
+function hasRecordsBelow({ bytes, aborted, logStart }: LogChunk, end: number): boolean {
   const batches = new FetchedBatches(bytes, aborted);
   for (let at = 0; at < bytes.length && batches.firstOffsetOf(at) < end; at = batches.endOf(at)) {
     if (batches.lastOffsetOf(at) >= logStart && batches.hasRecords(at)) return true;

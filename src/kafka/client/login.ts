@@ -3,8 +3,8 @@
  * the others only over TLS or on one machine.
  */
 import type { Login } from '../../config/broker-url.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { BrokerFault } from './broker-fault.js';
 import { type Ask, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './questions.js';
 import { ScramFault, scramLogin } from './scram.js';
 import { tokenFor } from './tokens.js';

@@ -11,12 +11,14 @@ import type { BrokerAddress } from '../../config/broker-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_THROTTLE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { areOfTwoLogs, type EpochRun, identityOfTopic, markOfIdentity } from '../../core/log-identity.js';
-import { cutOf, type EpochEnd, type LogState } from '../../core/same-log.js';
-import type { LogChunk } from '../../source/log-chunk.js';
+import { cutOf, type EpochEnd, type LogState, type ReaderPlace } from '../../core/same-log.js';
+import type { LogChunk } from '../../source/remote/log-chunk.js';
+import type { RemotePartition } from '../../source/remote/remote-log.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { BrokerFault, faultOf } from './broker-fault.js';
+import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { chunkOf } from './log-chunk.js';
+import { chunkOf, placeOfLast } from './log-chunk.js';
 import {
   batchesFrom,
   epochEnd,
@@ -41,7 +43,7 @@ interface Leader {
   readonly ends: Map<number, EpochEnd | undefined>;
 }
 
-export class PartitionLog {
+export class PartitionLog implements RemotePartition {
   /** As Kafka prints it; empty if the cluster gives topics none. */
   readonly topicId: string;
   private readonly cluster: Cluster;
@@ -66,8 +68,13 @@ export class PartitionLog {
     return new PartitionLog(cluster, name, topicId, leader);
   }
 
-  /** Returns what is needed to check the readers that left the log with these identities (`core/same-log.ts`). */
-  async stateFor(identities: readonly (string | null | undefined)[], signal: AbortSignal): Promise<LogState> {
+  /** The log's end costs a request, and only `stored` needs it. */
+  async stateFor(
+    stored: readonly ReaderPlace[],
+    continued: readonly (string | undefined)[],
+    signal: AbortSignal,
+  ): Promise<LogState> {
+    const identities = [...stored.map((place) => place.log_identity), ...continued];
     const own = identityOfTopic(this.topicId);
     const runs = identities.flatMap((one) => (one && !areOfTwoLogs(one, own) && markOfIdentity(one)) || []);
     const ends = new Map<number, EpochEnd | undefined>();
@@ -81,17 +88,18 @@ export class PartitionLog {
       }),
     );
     const epochEnds = [...ends.values()].filter((found) => found !== undefined);
-    return { ...(this.topicId !== '' && { topicId: this.topicId }), epochs: this.epochs, epochEnds };
+    const end = stored.length > 0 && { end: await this.highWatermark(signal) };
+    return { ...(this.topicId !== '' && { topicId: this.topicId }), epochs: this.epochs, epochEnds, ...end };
   }
 
   /** The first offset that exists. */
   start(signal: AbortSignal): Promise<number> {
-    return this.offsetAt(LOG_START, signal);
+    return this.asked(signal, (leader) => this.listOffsets(leader, LOG_START));
   }
 
   /** The offset after the last visible record: the last stable offset, or the high watermark for uncommitted reads. */
   end(signal: AbortSignal): Promise<number> {
-    return this.offsetAt(LOG_END, signal);
+    return this.asked(signal, (leader) => this.listOffsets(leader, LOG_END));
   }
 
   /** Past the last offset that all replicas have, whatever the isolation: an open transaction doesn't hold it back. */
@@ -99,9 +107,12 @@ export class PartitionLog {
     return this.asked(signal, (leader) => this.listOffsets(leader, LOG_END, { ...this.name, isCommitted: false }));
   }
 
-  /** Returns the offset of the first record at or after `timeMs`, or −1. */
-  offsetAt(timeMs: number, signal: AbortSignal): Promise<number> {
-    return this.asked(signal, (leader) => this.listOffsets(leader, timeMs));
+  async nearLast(signal: AbortSignal): Promise<number> {
+    return placeOfLast(this, await this.start(signal), signal);
+  }
+
+  offsetAt(timeUs: number, signal: AbortSignal): Promise<number> {
+    return this.asked(signal, (leader) => this.listOffsets(leader, Math.ceil(timeUs / 1000)));
   }
 
   /**
@@ -223,16 +234,6 @@ export class PartitionLog {
       `Topic ${this.name.topic} was deleted and recreated while it was being read. Start a new scan.`,
     );
   }
-}
-
-/** Returns how many partitions a topic has. They are numbered from 0. A topic that isn't there yet has none. */
-export function partitionCount(cluster: Cluster, topic: string, signal: AbortSignal): Promise<number> {
-  return cluster.settled(signal, async () => {
-    const { error, leaders } = await cluster.topic(topic);
-    if (isNoTopic(error)) return 0;
-    if (error !== KAFKA_ERRORS.none) throw faultOf(error);
-    return leaders.length;
-  });
 }
 
 function leaderIn({ leaders, leaderEpochs }: TopicOutline, partition: number): Leader | undefined {

@@ -1,13 +1,14 @@
 /** What Winnow's own client asks brokers. A question is a request, and what its sender wants to know from the reply. */
 import type { BrokerAddress } from '../../config/broker-url.js';
 import type { EpochEnd } from '../../core/same-log.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { type Given, NO_UUID, offsetOf, type ValueOf } from '../protocol/fields.js';
 import * as groupMessages from '../protocol/group-messages.js';
 import * as messages from '../protocol/messages.js';
-import { BrokerFault, faultOf } from './broker-fault.js';
+import { faultOf } from './broker-fault.js';
 
 export interface Question<Answer> {
   /** With the versions in which the question may be asked. */

@@ -1,6 +1,6 @@
 /**
- * Asks a cluster where its logs begin and end, and what its groups have committed. One survey serves one list or scrape,
- * and remembers its answers, so the cost is one request for each topic or broker, not one for each partition.
+ * Asks a cluster where its logs begin and end, and what its groups have committed. One survey serves one list, scrape or
+ * search. The cost is one request for each topic or broker, not one for each partition.
  *
  * Invariant: a broker that is down delays a survey once. After that its part of each answer is missing at once, and the
  * other brokers' parts are still there.
@@ -8,11 +8,15 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../config/broker-url.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { GROUPS_PER_QUESTION, SURVEY_ANSWER_MS_MAX, SURVEY_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import { areOfTwoLogs, identityOfTopic } from '../../core/log-identity.js';
+import type { LogSurvey, Range, RemoteTopic, TopicRanges, WantedRanges } from '../../source/remote/remote-log.js';
+import { BrokerFault, unlessAborted } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
-import { BrokerFault, faultOf } from './broker-fault.js';
-import { type Cluster, unlessAborted } from './cluster.js';
+import { faultOf } from './broker-fault.js';
+import type { Cluster } from './cluster.js';
 import { askGroups, type KafkaGroup } from './group-members.js';
 import {
   type Ask,
@@ -24,38 +28,25 @@ import {
   LOG_START,
   offsetsAt,
 } from './questions.js';
-import { isNoTopic, type ListedOffset, NEWEST, OUTLINE, type Question } from './questions.js';
+import {
+  isNoTopic,
+  type ListedOffset,
+  NEWEST,
+  OUTLINE,
+  printedId,
+  type Question,
+  type TopicOutline,
+} from './questions.js';
 
 const PAUSE_MS = SURVEY_RETRY_MS_MAX / 10;
+
+/** How long a live search believes that it knows all partitions and their leaders, and waits for a leader's answer. */
+const LEADERS_AGE_MS_MAX = 2000;
 
 const HIDDEN = new BrokerFault(
   "doesn't show Winnow these members. It is a share or streams group, or reads a topic that Winnow may not describe",
   true,
 );
-
-/** The first offset that exists, and the one after the last that may be seen. */
-export interface Range {
-  readonly start: number;
-  readonly end: number;
-  /** The highest time of a record, in microseconds. Only if it was wanted, and the broker knows it. */
-  readonly newestUs?: bigint;
-}
-
-export interface TopicRanges {
-  /** As 32 hex digits. */
-  readonly id: string;
-  /** One for each partition: its range, or why that is unknown. */
-  readonly partitions: readonly (Range | Refusal)[];
-}
-
-/** A part of a topic. A time stands for the first record at or after it, or for the end if there is none. */
-interface Wanted {
-  readonly sinceMs?: number | undefined;
-  readonly untilMs?: number | undefined;
-  /** Other partitions aren't asked for, and their entries mean nothing. */
-  readonly indexes?: readonly number[] | undefined;
-  readonly wantsNewest?: true;
-}
 
 export interface TopicReaders {
   /** By topic, then by group. */
@@ -64,10 +55,12 @@ export interface TopicReaders {
   refusal?: Refusal;
 }
 
-export class Survey {
+type Topic = Omit<RemoteTopic, 'stream'>;
+
+export class Survey implements LogSurvey {
   readonly #cluster: Cluster;
   readonly #gone: AbortSignal;
-  readonly #ranges = new Map<string, Promise<TopicRanges>>();
+  readonly #outlines = new Map<string, TopicOutline & { readonly staleAtMs: number }>();
   #readers: Promise<TopicReaders> | undefined;
   readonly #coordinators = new Map<string, BrokerAddress | Refusal>();
   #pausedMs = 0;
@@ -81,22 +74,33 @@ export class Survey {
     setMaxListeners(0, gone);
   }
 
-  /** `reached` has the offsets at which a reader goes on. If one is beyond a remembered end, the log is measured again. */
-  async ranges(topic: string, isCommitted: boolean, reached: Commits): Promise<TopicRanges> {
-    const key = `${isCommitted} ${topic}`;
-    const known = await this.#ranges.get(key);
-    const isOld = (range: Range | Refusal, id: number): boolean => 'end' in range && (reached.get(id) ?? 0) > range.end;
-    if (known?.partitions.some(isOld) ?? true) this.#ranges.set(key, this.#findRanges(topic, isCommitted));
-    return this.#ranges.get(key)!;
+  /** With `wanted`, it asks again for a moment while a leader is missing or has moved. */
+  async ranges(name: Topic, wanted?: WantedRanges): Promise<TopicRanges> {
+    const found = await this.#findRanges(name, wanted);
+    const ranges = wanted?.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
+    const mayPass = wanted && ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
+    if (!mayPass || this.#gone.aborted || (this.#pausedMs += PAUSE_MS) > SURVEY_RETRY_MS_MAX) return found;
+    return pause(PAUSE_MS).then(() => this.ranges(name, wanted));
   }
 
-  /** Measures a part of a topic. Asks again for a moment while a leader is missing or has moved. */
-  async between(topic: string, isCommitted: boolean, wanted: Wanted): Promise<TopicRanges> {
-    const found = await this.#findRanges(topic, isCommitted, wanted);
-    const ranges = wanted.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
-    const mayPass = ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
-    if (!mayPass || this.#gone.aborted || (this.#pausedMs += PAUSE_MS) > SURVEY_RETRY_MS_MAX) return found;
-    return pause(PAUSE_MS).then(() => this.between(topic, isCommitted, wanted));
+  /** Asks each leader once. */
+  async ends(name: Topic, identity: string | undefined): Promise<(number | undefined)[]> {
+    const known = this.#outlines.get(name.topic);
+    if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
+      const topic = await briefly(this.#cluster.topic(name.topic));
+      if (topic === undefined || topic.error !== KAFKA_ERRORS.none) return [];
+      this.#outlines.set(name.topic, { ...topic, staleAtMs: PROCESS_CLOCK.nowMs() + LEADERS_AGE_MS_MAX });
+    }
+    const { leaders, id: topicId } = this.#outlines.get(name.topic)!;
+    if (identity !== undefined && areOfTwoLogs(identity, identityOfTopic(printedId(topicId)))) return [];
+    const ends = leaders.map((): number | undefined => undefined);
+    const asked = [...new Set(leaders)].map(async (leader) => {
+      const ids = [...leaders.keys()].filter((id) => leaders[id] === leader);
+      const endOf = leader && (await briefly(this.#cluster.ask(leader, offsetsAt(name, ids, LOG_END))));
+      for (const id of ids) if (endOf?.(id).error === KAFKA_ERRORS.none) ends[id] = endOf(id).offset;
+    });
+    await unlessAborted(this.#gone, Promise.all(asked));
+    return ends;
   }
 
   /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
@@ -137,7 +141,8 @@ export class Survey {
     return groups.map((name) => found.get(name) ?? refusal);
   }
 
-  async #findRanges(topic: string, isCommitted: boolean, wanted: Wanted = {}): Promise<TopicRanges> {
+  async #findRanges({ topic, isCommitted }: Topic, wanted: WantedRanges = {}): Promise<TopicRanges> {
+    const [sinceMs, untilMs] = [wanted.sinceUs, wanted.untilUs].map((us) => us && Math.max(Math.ceil(us / 1000), 0));
     const { error, id, leaders } = await this.#reach('', () => this.#cluster.topic(topic));
     if (isNoTopic(error)) refuse('not_found', 'No partition of this topic was found.');
     if (error !== KAFKA_ERRORS.none) throw this.#refusal(error);
@@ -155,16 +160,13 @@ export class Survey {
         );
       // The end is asked for first, so that a record which arrives between two answers isn't skipped.
       const answers = await ask(LOG_START, LOG_END)
-        .then(async (bounds) => [
-          ...bounds,
-          ...(await ask(wanted.sinceMs, wanted.untilMs, wanted.wantsNewest && NEWEST)),
-        ])
+        .then(async (bounds) => [...bounds, ...(await ask(sinceMs, untilMs, wanted.wantsNewest && NEWEST))])
         .catch(asRefusal);
       for (const index of indexes)
         partitions[index] = answers instanceof Refusal ? answers : this.#rangeOf(answers.map((of) => of?.(index)));
     };
     await Promise.all([...new Set(asked.flatMap((index) => leaders[index] ?? []))].map(askLeader));
-    return { id, partitions };
+    return { id, log: { topicId: printedId(id) || undefined }, partitions };
   }
 
   #rangeOf(answers: readonly (ListedOffset | undefined)[]): Range | Refusal {
@@ -226,7 +228,11 @@ export class Survey {
   }
 }
 
-export function asRefusal(thrown: unknown): Refusal {
-  if (thrown instanceof Refusal) return thrown;
-  throw thrown;
+/** Returns undefined if the broker fails or is slow. */
+function briefly<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  const late = AbortSignal.timeout(LEADERS_AGE_MS_MAX);
+  return unlessAborted(late, asked).catch((thrown: unknown) => {
+    if (thrown instanceof BrokerFault || late.aborted) return undefined;
+    throw thrown;
+  });
 }

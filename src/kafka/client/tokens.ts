@@ -8,7 +8,7 @@ import { readFile } from 'node:fs/promises';
 import type { TokenEndpoint, TokenLogin } from '../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
-import { BrokerFault } from './broker-fault.js';
+import { BrokerFault } from '../../source/remote/retries.js';
 
 /** Less than BROKER_RETRY_MS_MAX, so that a request that hangs gets a second try. */
 const TOKEN_ANSWER_MS_MAX = 4000;

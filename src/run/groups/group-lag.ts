@@ -11,19 +11,22 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
 import { checkStoredOffset, type LogState } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
-import { type Commits, printedId } from '../../kafka/client/questions.js';
-import { type Range, Survey } from '../../kafka/client/survey.js';
+import type { Commits } from '../../kafka/client/questions.js';
+import { Survey } from '../../kafka/client/survey.js';
 import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
+import type { Range } from '../../source/remote/remote-log.js';
 import type { GroupStatus, Membership, ViewFigures, ViewReader } from '../../wire/group-status.js';
 import type { Page } from '../../wire/page.js';
 import type { ScanRequest } from '../../wire/scan-request.js';
+import { remoteTopicOf } from '../broker-log.js';
 import type { Rights } from '../run-request.js';
 import type { Runner } from '../runner.js';
 import { scanPage } from '../scan-page.js';
 import { NO_GROUP, type Probe, storedRange, UNFILTERED } from '../stored-range.js';
 import type { GroupTallies } from './group-tallies.js';
 import { committedFigures, type Figures, membershipOf, problemFor, totalsOf } from './kafka-lag.js';
+import { knownRanges, type KnownRanges } from './known-ranges.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
@@ -56,17 +59,25 @@ interface Measurable {
 }
 
 interface Ranged extends Pick<Measurable, 'ids'> {
-  /** What a stored offset must fit. Only a broker tells that without a scan. */
-  readonly log?: LogState;
+  /** What a stored offset must fit. Only some brokers tell that without a scan. */
+  readonly log?: LogState | undefined;
   /** `done` is the offset at which the group goes on. */
   rangeOf(this: void, request: ScanRequest, done: number): Range | Promise<Range>;
+}
+
+/** The cluster behind the Kafka listener. */
+interface Listener {
+  readonly survey: Survey;
+  readonly rangesOf: KnownRanges;
 }
 
 export class LagMeasurement {
   readonly #options: LagOptions;
   readonly #topics = new Map<string, Promise<readonly number[]>>();
   readonly #ranges = new Map<string, Promise<Range>>();
-  readonly #surveys = new Map<Cluster, Survey>();
+  /** By broker. */
+  readonly #known = new Map<string, KnownRanges>();
+  #listener: Listener | undefined;
 
   constructor(options: LagOptions) {
     this.#options = options;
@@ -116,7 +127,7 @@ export class LagMeasurement {
   /** Returns the members of Kafka groups that have just been measured on `topic`, in their order. */
   async kafkaMembers(stream: string, topic: string, groups: readonly string[]): Promise<Membership[]> {
     try {
-      return (await this.#listenerSurvey(stream).describe(groups)).map((one) => membershipOf(one, topic));
+      return (await this.#listenerOf(stream).survey.describe(groups)).map((one) => membershipOf(one, topic));
     } catch (thrown) {
       return groups.map(() => ({ members_problem: problemFor(thrown).problem }));
     }
@@ -130,13 +141,13 @@ export class LagMeasurement {
   }
 
   async #readersOf(view: ViewObject): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
-    const survey = this.#listenerSurvey(view.stream);
+    const { survey, rangesOf } = this.#listenerOf(view.stream);
     const { commits, refusal } = await survey.readers();
     const groups: ViewReader[] = [];
     for (const [group, read] of [...(commits.get(view.name) ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
       const committed = read();
       if (committed.size === 0) continue;
-      const partitions = await baseFigures(survey, view, committed).catch(problemFor);
+      const partitions = await baseFigures(rangesOf, view, committed).catch(problemFor);
       const figures = Array.isArray(partitions)
         ? { ...totalsOf(partitions), partitions }
         : { ...partitions, partitions: [] };
@@ -147,9 +158,9 @@ export class LagMeasurement {
 
   /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
   async #inKafka({ group: { stream, topic, group } }: Progress): Promise<Measurable> {
-    const survey = this.#listenerSurvey(stream);
+    const { survey, rangesOf } = this.#listenerOf(stream);
     const commits = await survey.commits(group, topic);
-    const { partitions } = await survey.ranges(topic, false, commits);
+    const { partitions } = await rangesOf({ stream, topic, isCommitted: false }, commits);
     return { ids: partitions.keys(), figuresOf: (id) => committedFigures(partitions[id], commits, id) };
   }
 
@@ -193,15 +204,16 @@ export class LagMeasurement {
     { group: { stream, topic }, offsets }: Progress,
     place: LogPlace & { broker: string },
   ): Promise<Ranged> {
-    const survey = this.#survey(this.#options.runner.topics.clusterOf(place.broker, stream));
+    const remote = this.#options.runner.topics.remoteOf(place.broker, stream);
+    const rangesOf = kept(this.#known, place.broker, () => knownRanges(remote.survey(this.#options.gone)));
     const reached = new Map([...offsets].map(([id, { offset }]) => [id, offset + 1]));
-    const { id, partitions } = await survey.ranges(topic, place.isolation !== 'uncommitted', reached);
+    const { log, partitions } = await rangesOf(remoteTopicOf({ ...place, source: { stream, topic } }), reached);
     const rangeOf: Ranged['rangeOf'] = ({ partition_id }) => {
       const range = partitions[partition_id] ?? refuse('not_found', 'The topic has no such partition.');
       if (range instanceof Refusal) throw range;
       return range;
     };
-    return { ids: partitions.keys(), log: { topicId: printedId(id) || undefined }, rangeOf };
+    return { ids: partitions.keys(), log, rangeOf };
   }
 
   async #inStore({ group: { stream, topic } }: Progress, log: LogPlace, endsAtMs: number): Promise<Ranged> {
@@ -221,17 +233,12 @@ export class LagMeasurement {
   }
 
   /** Replicas that share a catalog may listen for different clusters, or for none. */
-  #listenerSurvey(stream: string): Survey {
-    const { kafka } = this.#options;
-    if (kafka?.stream === stream) return this.#survey(kafka.cluster);
-    return refuse(
-      'unsupported',
-      'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.',
-    );
-  }
-
-  #survey(cluster: Cluster): Survey {
-    return kept(this.#surveys, cluster, () => new Survey(cluster, this.#options.gone));
+  #listenerOf(stream: string): Listener {
+    const { kafka, gone } = this.#options;
+    if (kafka?.stream !== stream)
+      refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
+    const survey = this.#listener?.survey ?? new Survey(kafka.cluster, gone);
+    return (this.#listener ??= { survey, rangesOf: knownRanges(survey) });
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */
@@ -270,8 +277,12 @@ function entryOf({ revision: definition }: Progress, stored: StoredOffset | null
 }
 
 /** A group commits on the view, at the offsets of the base. */
-async function baseFigures(survey: Survey, view: ViewObject, commits: Commits): Promise<ViewReader['partitions']> {
-  const { id, partitions } = await survey.ranges(view.topic, false, commits);
+async function baseFigures(
+  rangesOf: KnownRanges,
+  view: ViewObject,
+  commits: Commits,
+): Promise<ViewReader['partitions']> {
+  const { id, partitions } = await rangesOf({ stream: view.stream, topic: view.topic, isCommitted: false }, commits);
   if (id !== view.base_id) refuse('source_changed', `The topic ${view.topic} was deleted and created again.`);
   return partitions.map((range, partition_id) => ({ partition_id, ...committedFigures(range, commits, partition_id) }));
 }

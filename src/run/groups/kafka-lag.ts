@@ -2,7 +2,7 @@
 import { Refusal } from '../../core/error-codes.js';
 import type { KafkaGroup } from '../../kafka/client/group-members.js';
 import type { Commits } from '../../kafka/client/questions.js';
-import type { Range } from '../../kafka/client/survey.js';
+import type { Range } from '../../source/remote/remote-log.js';
 import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../../wire/group-status.js';
 
 export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;

@@ -53,6 +53,8 @@ export interface PlanInput {
   readonly resolved?: ReadonlyMap<number, ResolvedEntry>;
   /** The listing of the partition, if the request names a store. That of a command's input is planned already. */
   readonly partition?: ListedPartition | Pick<ScanSpec, 'segments' | 'log'>;
+  /** The format of the log, if the request names a broker. */
+  readonly brokerFormat?: SegmentSpec['format'];
 }
 
 export interface ScanPlan {
@@ -81,7 +83,7 @@ export function planScan(input: PlanInput): ScanPlan {
   const starts = plannedStarts(request, resolved);
   const stored =
     partition && 'layout' in partition ? { segments: planPartition(partition), log: logStateOf(partition) } : partition;
-  const { segments, inline } = stored === undefined ? givenSegments(request) : { ...stored, inline: [] };
+  const { segments, inline } = stored === undefined ? givenSegments(input) : { ...stored, inline: [] };
   frameFormatOf([], segments);
   const filters = planFilters(request, segments, starts, resolved);
   const schemas = planSchemas(request.schemas);
@@ -152,37 +154,13 @@ export function namesPartition<Request extends Pick<ScanRequest, 'segments' | 's
   return store !== undefined;
 }
 
-function givenSegments(request: ScanRequest): { segments: SegmentSpec[]; inline: Uint8Array[] } {
+function givenSegments({ request, brokerFormat }: PlanInput): { segments: SegmentSpec[]; inline: Uint8Array[] } {
   if (namesPartition(request)) throw new Error('the partition was not listed');
   const { broker, segments, isolation } = request;
   if (broker === undefined) return planSegments(segments!, isolation);
-  return { segments: [planLog(broker, request.source)], inline: [] };
-}
-
-/** Permissions are granted by stream, so the stream must have the broker's name. Any other is `not_found`. */
-export function checkBrokerStream(broker: string, stream: string): void {
-  if (stream !== broker) {
-    refuse(
-      'not_found',
-      `Broker ${broker} has no stream ${JSON.stringify(stream)}. Set \`source.stream\` to the broker's name, "${broker}".`,
-      {
-        field: '/source/stream',
-        given: stream,
-      },
-    );
-  }
-}
-
-/** Plans a broker's log as one segment that arrives in chunks. */
-function planLog(broker: string, { stream }: ScanRequest['source']): SegmentSpec {
-  checkBrokerStream(broker, stream);
-  return {
-    format: checkSegmentFormat('kafka', '/broker'),
-    place: { broker },
-    baseOffset: 0,
-    sealed: true,
-    verifyChecksums: true,
-  };
+  // A broker's log is one segment that arrives in chunks.
+  const log = { format: brokerFormat!, place: { broker }, baseOffset: 0, sealed: true, verifyChecksums: true };
+  return { segments: [log], inline: [] };
 }
 
 /** Returns the start of each filter, with `next` resolved. */

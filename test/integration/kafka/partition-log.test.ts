@@ -2,8 +2,8 @@
  * Reading partitions over the Kafka protocol, from a real broker: what its own client says of a partition, ours says too.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cluster } from '../../../src/kafka/client/cluster.js';
-import { partitionCount, PartitionLog } from '../../../src/kafka/client/partition-log.js';
+import { KafkaLog } from '../../../src/kafka/client/kafka-log.js';
+import { PartitionLog } from '../../../src/kafka/client/partition-log.js';
 import { OUTLINE } from '../../../src/kafka/client/questions.js';
 import { BROKER_CHUNK_BYTES } from '../../../src/core/limits/broker-limits.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
@@ -13,7 +13,7 @@ import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-br
 
 let broker: KafkaBroker;
 let client: KafkaClient;
-let cluster: Cluster;
+let cluster: KafkaLog;
 const { signal } = new AbortController();
 
 beforeAll(async () => {
@@ -28,8 +28,8 @@ afterAll(async () => {
   await broker.stop();
 });
 
-function clusterAt(url: string): Cluster {
-  return new Cluster('main', readBrokerUrl(url) as BrokerSettings);
+function clusterAt(url: string): KafkaLog {
+  return new KafkaLog('main', readBrokerUrl(url) as BrokerSettings);
 }
 
 function open(topic: string, isCommitted = true, partition = 0): Promise<PartitionLog> {
@@ -37,9 +37,11 @@ function open(topic: string, isCommitted = true, partition = 0): Promise<Partiti
 }
 
 it('a topic has no partitions until it is created', async () => {
-  expect(await partitionCount(cluster, 'later', signal)).toBe(0);
+  expect(await cluster.partitionCount({ stream: 'main', topic: 'later' }, signal)).toBe(0);
   await client.createTopic('later');
-  await expect.poll(() => partitionCount(cluster, 'later', signal), { timeout: 10_000 }).toBe(1);
+  await expect
+    .poll(() => cluster.partitionCount({ stream: 'main', topic: 'later' }, signal), { timeout: 10_000 })
+    .toBe(1);
 });
 
 describe('a partition', () => {
@@ -54,7 +56,7 @@ describe('a partition', () => {
       const { start, end } = await client.read({ topic, committed: isCommitted });
       expect([log.topicId, await log.start(signal), await log.end(signal)]).toEqual([topicId, start, end]);
       expect(await log.highWatermark(signal)).toBe(5);
-      expect(await log.offsetAt(4, signal)).toBe(3);
+      expect(await log.offsetAt(4000, signal)).toBe(3);
       // The record of now is in another segment than those of 1970, and a reply never holds two.
       expect(await log.read(2, BROKER_CHUNK_BYTES, signal)).toMatchObject({ logStart: start, end, nextOffset: 4 });
     }

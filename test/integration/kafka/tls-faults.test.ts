@@ -10,9 +10,9 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Connection } from '../../../src/client/connection.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
+import { readTlsFiles } from '../../../src/config/tls-files.js';
 import { Cluster } from '../../../src/kafka/client/cluster.js';
 import { OUTLINE } from '../../../src/kafka/client/questions.js';
-import { readTlsFiles } from '../../../src/kafka/client/tls-files.js';
 import { getJson } from '../../../src/registry/request.js';
 import { type Identity, makeIdentity } from '../../support/certificates.js';
 

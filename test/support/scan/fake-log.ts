@@ -2,9 +2,9 @@
  * An in-memory Kafka partition that answers like a broker. It returns one or more whole batches, starting with the one
  * that contains the offset, and the aborted transactions that overlap them.
  */
-import { chunkOf } from '../../../src/kafka/client/log-chunk.js';
-import type { PartitionLog } from '../../../src/kafka/client/partition-log.js';
-import type { LogChunk } from '../../../src/source/log-chunk.js';
+import { chunkOf, placeOfLast } from '../../../src/kafka/client/log-chunk.js';
+import type { LogChunk } from '../../../src/source/remote/log-chunk.js';
+import type { RemotePartition } from '../../../src/source/remote/remote-log.js';
 import { kafkaBatch, type KafkaRecordInput } from '../kafka/kafka-writer.js';
 import type { Seeded } from '../random/seeded.js';
 
@@ -23,7 +23,7 @@ interface Transaction {
   lastOffset: number;
 }
 
-export class FakeLog implements Pick<PartitionLog, 'start' | 'end' | 'offsetAt' | 'read'> {
+export class FakeLog implements Omit<RemotePartition, 'stateFor'> {
   /** Offsets and timestamps (ms) of what a reader of committed records sees. */
   readonly visible: { readonly offset: number; readonly timestamp: number }[] = [];
   /** How many bytes each read asked for, and where. */
@@ -77,16 +77,16 @@ export class FakeLog implements Pick<PartitionLog, 'start' | 'end' | 'offsetAt' 
     }
   }
 
-  start(): Promise<number> {
-    return Promise.resolve(0);
+  nearLast(signal: AbortSignal): Promise<number> {
+    return placeOfLast(this, 0, signal);
   }
 
   end(): Promise<number> {
     return Promise.resolve(this.next);
   }
 
-  offsetAt(timeMs: number): Promise<number> {
-    return Promise.resolve(this.visible.find(({ timestamp }) => timestamp >= timeMs)?.offset ?? -1);
+  offsetAt(timeUs: number): Promise<number> {
+    return Promise.resolve(this.visible.find(({ timestamp }) => timestamp * 1000 >= timeUs)?.offset ?? -1);
   }
 
   read(from: number, bytesMax: number): Promise<LogChunk> {

@@ -110,6 +110,7 @@ let scans = 0;
 /** Plans a request as the service does. */
 export function planOf(request: object, options: ScanOptions = {}): ScanPlan {
   return planScan({
+    brokerFormat: 'kafka',
     request: checked(ScanRequestSchema, request) as ScanRequest,
     requestId: `request-${scans}`,
     arrivedAtMs: options.arrivedAtMs ?? 0,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { loadConfig } from '../../../src/config/load.js';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { BrokerFault } from '../../../src/kafka/client/broker-fault.js';
+import type { KafkaLog } from '../../../src/kafka/client/kafka-log.js';
 import { LOG_END, LOG_START } from '../../../src/kafka/client/questions.js';
 import { FETCH, LIST_OFFSETS, METADATA, OFFSET_FOR_LEADER_EPOCH } from '../../../src/kafka/protocol/messages.js';
 import { loadModules } from '../../../src/pool/modules.js';
@@ -13,6 +13,7 @@ import { NO_METRICS } from '../../../src/run/run-metrics.js';
 import { type Runtime, startRuntime } from '../../../src/runtime.js';
 import type { FoundRecord, SearchEnd, SearchEvent, SearchProblem, SearchQuery } from '../../../src/search/query.js';
 import { search } from '../../../src/search/search.js';
+import { BrokerFault } from '../../../src/source/remote/retries.js';
 import { TEST_SETTINGS } from '../test-settings.js';
 import type { ModelPartition } from './model-partition.js';
 
@@ -61,7 +62,7 @@ export class SearchStage {
       metrics: NO_METRICS,
       startPool: (options, warmUp) => ScanPool.start({ ...options, ...THREADS, onRestart() {}, onFault() {} }, warmUp),
     });
-    stage.runtime.runner.topics.clusterOf('main', 'main').ask = async (address, { api, write, read }) => {
+    (stage.runtime.runner.topics.remoteOf('main') as KafkaLog).ask = async (address, { api, write, read }) => {
       const node = address?.port ?? [1, 2].find((one) => !stage.down.includes(one)) ?? 1;
       stage.asked.push(`${api.name} ${node}`);
       if (stage.down.includes(node)) throw new BrokerFault("can't be reached", true);

@@ -4,14 +4,14 @@
  * The worker asks with a `ChunkWanted`, and the thread that talks to the broker answers with a `LogChunk`. For example,
  * a scan from offset 500 asks for `{offset: 500}`, gets the batches 480–620, and then asks for `{offset: 621}`.
  */
-import type { EpochRun } from '../core/log-identity.js';
-import type { AbortedTransaction } from '../segment/frame.js';
+import type { EpochRun } from '../../core/log-identity.js';
+import type { AbortedTransaction } from '../../segment/frame.js';
 
 /** What a scan needs next of a log. */
 export interface ChunkWanted {
   /** From this offset on. Infinity if only a time or the last record is wanted. */
   readonly offset: number;
-  /** Or from the first record at or after this time (milliseconds), if that comes earlier. */
+  /** Or from the first record at or after this time (microseconds), if that comes earlier. */
   readonly timestamp?: number;
   /** Start at or before the last visible record instead. */
   readonly isLast?: boolean;
@@ -20,8 +20,10 @@ export interface ChunkWanted {
 }
 
 export interface LogChunk {
-  /** Batches back to back, in shared memory. The first one may begin below the offset that was asked for. */
+  /** One segment in the log's format, in shared memory. It may be empty. */
   readonly bytes: Uint8Array<SharedArrayBuffer>;
+  /** Where the bytes begin, which may be below the offset that was asked for; `nextOffset` if there is nothing. */
+  readonly firstOffset: number;
   /** Where the next chunk begins; the offset that was asked for if there is nothing. */
   readonly nextOffset: number;
   /** Lowest offset that exists. */

@@ -5,9 +5,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import type { BrokerSettings } from '../../config/broker-url.js';
-import { refuse } from '../../core/error-codes.js';
-import { shellWord } from '../../core/shell-word.js';
+import type { BrokerSettings } from './broker-url.js';
+import { refuse } from '../core/error-codes.js';
+import { shellWord } from '../core/shell-word.js';
 
 const JKS_START = 'feedfeed';
 /** A long ASN.1 sequence whose first member is the version 3. */

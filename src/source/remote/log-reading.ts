@@ -5,15 +5,11 @@
  * start at BROKER_FIRST_CHUNK_BYTES and grow, but exceed what the scan can use by at most one batch.
  */
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH } from '../../core/limits/broker-limits.js';
-import type { LogChunk, ChunkWanted } from '../../source/log-chunk.js';
-import { hasRecordsBelow } from './log-chunk.js';
-import type { PartitionLog } from './partition-log.js';
-
-/** Each step of the search for the last record goes back this many times as far. */
-const LOOK_BACK_GROWTH = 16;
+import type { LogChunk, ChunkWanted } from './log-chunk.js';
+import type { RemotePartition } from './remote-log.js';
 
 /** What a scan needs of a partition. */
-type Log = Pick<PartitionLog, 'start' | 'end' | 'offsetAt' | 'read'>;
+type Log = Omit<RemotePartition, 'stateFor'>;
 
 export class LogReading {
   private readonly log: Log;
@@ -24,7 +20,7 @@ export class LogReading {
     this.log = log;
   }
 
-  /** Fetches the next chunk, which is empty past the end of the log. Refuses like `PartitionLog.read`. */
+  /** Fetches the next chunk, which is empty past the end of the log. Refuses like `RemotePartition.read`. */
   async next(wanted: ChunkWanted, signal: AbortSignal): Promise<LogChunk> {
     const from = await this.place(wanted, signal);
     if (from >= this.end) return nothing(from, this.end);
@@ -37,7 +33,7 @@ export class LogReading {
   }
 
   private async place({ offset, timestamp, isLast }: ChunkWanted, signal: AbortSignal): Promise<number> {
-    if (isLast === true) return this.placeOfLast(signal);
+    if (isLast === true) return this.log.nearLast(signal);
     if (timestamp === undefined) return offset;
     // The end is asked for first, so that a record which arrives between the two answers isn't skipped.
     const end = await this.log.end(signal);
@@ -45,25 +41,9 @@ export class LogReading {
     // If all records are older, start at the end.
     return Math.min(offset, found < 0 ? end : found);
   }
-
-  /** Returns an offset at or before the last visible record, or the log's start if there is none. */
-  private async placeOfLast(signal: AbortSignal): Promise<number> {
-    const [start, end] = [await this.log.start(signal), await this.log.end(signal)];
-    let below = end;
-    for (let distance = 1; below > start; distance *= LOOK_BACK_GROWTH) {
-      const from = Math.max(end - distance, start);
-      for (let at = from; at < below;) {
-        const chunk = await this.log.read(at, BROKER_FIRST_CHUNK_BYTES, signal);
-        if (hasRecordsBelow(chunk, below)) return from;
-        if (chunk.nextOffset <= at) break;
-        at = chunk.nextOffset;
-      }
-      below = from;
-    }
-    return start;
-  }
 }
 
 function nothing(from: number, end: number): LogChunk {
-  return { bytes: new Uint8Array(new SharedArrayBuffer(0)), nextOffset: from, logStart: 0, end, aborted: [] };
+  const bytes = new Uint8Array(new SharedArrayBuffer(0));
+  return { bytes, firstOffset: from, nextOffset: from, logStart: 0, end, aborted: [] };
 }

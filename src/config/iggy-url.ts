@@ -1,0 +1,40 @@
+/**
+ * Parses the URL of an Iggy server, as used in `[brokers]`, in environment variables and on the command line:
+ *
+ *   iggy://USER:PASSWORD@localhost:8090
+ *   iggys://iggy.example?token_file=/run/secrets/iggy&ca=/etc/winnow/iggy.pem
+ *
+ * Invariant: error messages never repeat the URL, which may contain a password or a token.
+ */
+import { type BrokerAddress, readAddress, readUser, splitUrl } from './broker-url.js';
+import type { Fault } from './setting.js';
+
+export interface IggySettings {
+  readonly address: BrokerAddress;
+  /** `ca` is the path of a PEM file, for a server that the system doesn't trust. */
+  readonly tls?: { readonly ca?: string };
+  /** A token is a personal access token. */
+  readonly login:
+    { readonly user: string; readonly password: string } | { readonly token: string } | { readonly tokenFile: string };
+}
+
+const FORM = 'iggy://USER:PASSWORD@HOST:PORT or iggys://HOST:PORT?token_file=FILE';
+const PORT = 8090;
+
+export function readIggyUrl(url: string): IggySettings | Fault {
+  const parts = splitUrl(url, 'iggy', FORM, ['ca', 'token', 'token_file']);
+  if ('fault' in parts) return parts;
+  const { userInfo, hosts, options, tls, advice } = parts;
+  const address = hosts.includes(',') ? undefined : readAddress(hosts, 1, PORT);
+  if (address === undefined) return { fault: `expected the HOST:PORT of one server${advice}` };
+  const [token, tokenFile] = [options.get('token'), options.get('token_file')];
+  if ([userInfo, token, tokenFile].filter(Boolean).length !== 1)
+    return { fault: 'Iggy needs one login: USER:PASSWORD@ before the host, ?token=TOKEN or ?token_file=FILE' };
+  // A token is base64, in which a + is no space.
+  const login = userInfo
+    ? readUser(userInfo)
+    : token
+      ? { token: token.replaceAll(' ', '+') }
+      : { tokenFile: tokenFile! };
+  return 'fault' in login ? login : { address, ...(tls && { tls }), login };
+}

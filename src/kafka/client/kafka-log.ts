@@ -1,0 +1,47 @@
+/** A Kafka cluster as a {@link RemoteLog}. Its topics are in one stream, which has the cluster's name. */
+import { SURVEY_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
+import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
+import type { RemoteLog, RemoteTopic } from '../../source/remote/remote-log.js';
+import { KAFKA_ERRORS } from '../protocol/error-codes.js';
+import { Arrivals } from './arrivals.js';
+import { faultOf } from './broker-fault.js';
+import { Cluster } from './cluster.js';
+import { PartitionLog } from './partition-log.js';
+import { isNoTopic, topicList } from './questions.js';
+import { Survey } from './survey.js';
+
+export class KafkaLog extends Cluster implements RemoteLog {
+  readonly format = 'kafka';
+  readonly hasStreams = false;
+  readonly #arrivals = new Arrivals(this);
+
+  async topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
+    const listed = await this.settled(signal, () => this.ask(undefined, topicList(only)), SURVEY_RETRY_MS_MAX);
+    return listed.map(({ name, partitions }) => ({
+      stream: this.name,
+      topic: name,
+      ids: [...Array(partitions).keys()],
+    }));
+  }
+
+  partitionCount({ topic }: TopicName, signal: AbortSignal): Promise<number> {
+    return this.settled(signal, async () => {
+      const { error, leaders } = await this.topic(topic);
+      if (isNoTopic(error)) return 0;
+      if (error !== KAFKA_ERRORS.none) throw faultOf(error);
+      return leaders.length;
+    });
+  }
+
+  survey(signal: AbortSignal): Survey {
+    return new Survey(this, signal);
+  }
+
+  open({ topic, isCommitted }: RemoteTopic, partition: number, signal: AbortSignal): Promise<PartitionLog> {
+    return PartitionLog.open(this, { topic, partition, isCommitted }, signal);
+  }
+
+  wait(topic: RemoteTopic, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {
+    return this.#arrivals.wait(topic, ends, signal);
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * What Winnow needs of a broker whose logs it reads over the network. Scans, searches, lists and lag know only this.
+ *
+ * Invariants:
+ * - Nothing here changes the broker: no offset is stored there, and no group is joined.
+ * - A method throws a `Refusal`, after retries where they can help, or the reason of its signal.
+ * - Partitions are numbered from 0, and times are microseconds.
+ */
+import type { Refusal } from '../../core/error-codes.js';
+import type { LogState, ReaderPlace } from '../../core/same-log.js';
+import type { SegmentFormatName } from '../../segment/formats.js';
+import type { FoundTopic, TopicName } from '../files/listed-partition.js';
+import type { LogChunk } from './log-chunk.js';
+
+export interface RemoteLog {
+  /** The format of all its chunks. A scan must know it before the first one, to begin its pages. */
+  readonly format: SegmentFormatName;
+  /** If false, all topics are in one stream that has the broker's name, and callers have checked that. */
+  readonly hasStreams: boolean;
+  /** When the latest wait for a quota ends, on the process clock. */
+  readonly throttledUntilMs: number;
+  /** Lists the topics in any order. `only` is a topic's name, which may save work: others may still be listed. */
+  topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]>;
+  /** A topic that isn't there yet has none. */
+  partitionCount(topic: TopicName, signal: AbortSignal): Promise<number>;
+  survey(signal: AbortSignal): LogSurvey;
+  /** Refuses `not_found` where there is no such partition. */
+  open(topic: RemoteTopic, partition: number, signal: AbortSignal): Promise<RemotePartition>;
+  /**
+   * Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may end without a record,
+   * and does so after a failure: the scan that follows finds out.
+   */
+  wait(topic: RemoteTopic, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface RemoteTopic extends TopicName {
+  /** True if open and aborted transactions are hidden. */
+  readonly isCommitted: boolean;
+}
+
+/** Measures topics for one list, scrape or search. A broker that is down delays it once, and briefly. */
+export interface LogSurvey {
+  /** Refuses `not_found` for a missing topic. With `wanted`, it asks again for a moment about what has failed. */
+  ranges(topic: RemoteTopic, wanted?: WantedRanges): Promise<TopicRanges>;
+  /**
+   * Tells a live search where each partition ends now. It never refuses: an end that isn't told at once is undefined,
+   * and so are all if {@link TopicRanges.log} no longer has that `identity`.
+   */
+  ends(topic: RemoteTopic, identity: string | undefined): Promise<(number | undefined)[]>;
+}
+
+/** A part of a topic. A time stands for the first record at or after it, or for the end if there is none. */
+export interface WantedRanges {
+  readonly sinceUs?: number | undefined;
+  readonly untilUs?: number | undefined;
+  /** The entries of other partitions mean nothing. These may not exist. */
+  readonly indexes?: readonly number[] | undefined;
+  readonly wantsNewest?: true;
+}
+
+export interface TopicRanges {
+  /** Kafka's id of the topic as 32 hex digits, by which views know it. */
+  readonly id?: string;
+  /** What the offsets of all partitions must fit. Absent if records identify each log, so that only a scan can tell. */
+  readonly log?: LogState;
+  /** One for each partition: its range, or why that is unknown. */
+  readonly partitions: readonly (Range | Refusal)[];
+}
+
+/** The first offset that exists, and the one after the last that may be seen. */
+export interface Range {
+  readonly start: number;
+  readonly end: number;
+  /** The highest time of a record. Only if it was wanted, and the broker knows it. */
+  readonly newestUs?: bigint;
+}
+
+/** All its chunks come from the same log. Once that is cut, purged or created again, reads refuse `source_changed`. */
+export interface RemotePartition {
+  /**
+   * Returns what is needed to check the groups that have `stored` offsets, and the tokens that have `continued`
+   * identities (`core/same-log.ts`). It has the log's `end` at least if an offset is stored.
+   */
+  stateFor(
+    stored: readonly ReaderPlace[],
+    continued: readonly (string | undefined)[],
+    signal: AbortSignal,
+  ): Promise<LogState>;
+  /** The offset after the last visible record. */
+  end(signal: AbortSignal): Promise<number>;
+  /** An offset at or shortly before the last visible record, or the log's start if there is none. */
+  nearLast(signal: AbortSignal): Promise<number>;
+  /** The offset of the first record at or after a time, or −1. */
+  offsetAt(timeUs: number, signal: AbortSignal): Promise<number>;
+  /**
+   * Fetches from `fromOffset`, or from the log's start if that is higher. Returns about `bytesMax`, but at least one
+   * record unless it is at the end. Refuses `source_changed` if the log ends before `fromOffset`.
+   */
+  read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
+}

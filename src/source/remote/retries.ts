@@ -1,0 +1,76 @@
+/**
+ * Retries the temporary failures of a broker for BROKER_RETRY_MS_MAX, with growing pauses. Other failures are refused at
+ * once, with the broker's name.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { Refusal } from '../../core/error-codes.js';
+import { BROKER_ANSWER_MS_MAX, BROKER_PAUSE_MS_MAX, BROKER_PAUSE_MS_MIN } from '../../core/limits/broker-limits.js';
+import { BROKER_RETRY_MS_MAX } from '../../core/limits/broker-limits.js';
+
+/**
+ * A failed exchange with a broker. The message completes a sentence that starts with the broker's name and address:
+ * "Broker main (localhost:9092) doesn't answer within 5000 ms."
+ */
+export class BrokerFault extends Error {
+  override readonly name = 'BrokerFault';
+  /** True if a retry would fail in the same way. */
+  readonly isFinal: boolean;
+
+  constructor(message: string, isFinal = false) {
+    super(message);
+    this.isFinal = isFinal;
+  }
+}
+
+export class Retries {
+  readonly name: string;
+  /** When the latest wait for a quota ends, on the process clock. */
+  throttledUntilMs = -Infinity;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  /**
+   * Runs `attempt` and retries temporary failures. Refuses with `unavailable` if they persist. Throws the signal's
+   * reason as soon as it aborts.
+   */
+  async settled<Result>(
+    signal: AbortSignal,
+    attempt: () => Promise<Result>,
+    retryMsMax = BROKER_RETRY_MS_MAX,
+  ): Promise<Result> {
+    let startedAtMs = PROCESS_CLOCK.nowMs();
+    for (let pauseMs = BROKER_PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 2, BROKER_PAUSE_MS_MAX)) {
+      signal.throwIfAborted();
+      try {
+        return await unlessAborted(signal, attempt());
+      } catch (thrown) {
+        if (!(thrown instanceof BrokerFault)) throw thrown;
+        // A timeout that comes this late means that the process was stopped, as by Ctrl-Z. The retries begin now.
+        const wasStopped = PROCESS_CLOCK.nowMs() - startedAtMs > BROKER_ANSWER_MS_MAX + BROKER_PAUSE_MS_MAX;
+        // They also do if the request may have waited for a quota.
+        if ((wasStopped || this.throttledUntilMs > startedAtMs) && pauseMs === BROKER_PAUSE_MS_MIN)
+          startedAtMs = PROCESS_CLOCK.nowMs();
+        const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > retryMsMax;
+        if (thrown.isFinal || isOver) throw this.refusalOf(thrown);
+      }
+      await pause(pauseMs, undefined, { signal });
+    }
+  }
+
+  refusalOf({ message, isFinal }: BrokerFault): Refusal {
+    const more = isFinal ? { retryable: false } : { retry_after_s: 1 };
+    return new Refusal({ code: 'unavailable', detail: `Broker ${this.name} ${message}.`, ...more });
+  }
+}
+
+/** The result of `work`, or the signal's reason if that comes first; then nobody waits for `work` any more. */
+export function unlessAborted<Result>(signal: AbortSignal, work: Promise<Result>): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason as Error);
+    signal.addEventListener('abort', onAbort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
+}
