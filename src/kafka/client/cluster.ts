@@ -9,6 +9,7 @@ import { PROCESS_CLOCK } from '../../core/clock.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../core/limits/broker-limits.js';
 import { WIDE_TOPIC_AGE_MS_MAX, WIDE_TOPICS_KEPT } from '../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
+import { Connections } from '../../source/remote/reply-socket.js';
 import { BrokerFault, Retries } from '../../source/remote/retries.js';
 import { BrokerConnection, type ConnectionOptions, connectionOptions } from './connection.js';
 import { type Question, type TopicOutline, topicsNamed } from './questions.js';
@@ -18,8 +19,8 @@ export class Cluster extends Retries {
   onThrottle: ((ms: number) => void) | undefined;
   private readonly addresses: readonly BrokerAddress[];
   private readonly options: ConnectionOptions;
-  /** By `HOST:PORT` or line; one that can't be used any more is replaced when it is needed. */
-  private readonly connections = new Map<string, Promise<BrokerConnection>>();
+  /** By `HOST:PORT` or line. */
+  private readonly connections = new Connections<BrokerConnection>();
   /** The address for requests that any broker can answer. It moves to the next one after each failure. */
   private preferred = 0;
   private readonly wideTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(WIDE_TOPICS_KEPT, Infinity);
@@ -39,7 +40,8 @@ export class Cluster extends Retries {
     const { preferred } = this;
     const { host, port } = address ?? this.addresses[preferred % this.addresses.length]!;
     try {
-      const connection = await this.connection({ host, port }, line);
+      const open = (): Promise<BrokerConnection> => BrokerConnection.open({ host, port }, this.options);
+      const connection = await this.connections.get(line ?? `${host}:${port}`, open);
       return await connection.ask(question, (ms) => this.noteThrottle(ms));
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
@@ -65,9 +67,8 @@ export class Cluster extends Retries {
   }
 
   /** Ends all connections. */
-  async close(): Promise<void> {
-    const connections = await Promise.allSettled(this.connections.values());
-    for (const one of connections) if (one.status === 'fulfilled') one.value.close();
+  close(): Promise<void> {
+    return this.connections.close();
   }
 
   private noteThrottle(ms: number): void {
@@ -76,24 +77,5 @@ export class Cluster extends Retries {
     if (addedMs <= 0) return;
     this.throttledUntilMs = nowMs + ms;
     this.onThrottle?.(addedMs);
-  }
-
-  private async connection(address: BrokerAddress, key = `${address.host}:${address.port}`): Promise<BrokerConnection> {
-    const existing = this.connections.get(key);
-    if (existing !== undefined) {
-      const connection = await existing;
-      if (connection.isUsable) return connection;
-      // Another caller has already replaced the connection.
-      if (this.connections.get(key) !== existing) return this.connection(address, key);
-      connection.closeWhenIdle();
-    }
-    const opened = BrokerConnection.open(address, this.options);
-    this.connections.set(key, opened);
-    try {
-      return await opened;
-    } catch (thrown) {
-      if (this.connections.get(key) === opened) this.connections.delete(key);
-      throw thrown;
-    }
   }
 }

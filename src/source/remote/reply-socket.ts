@@ -1,0 +1,200 @@
+/**
+ * A TCP or TLS connection to a broker whose replies arrive in the order of the requests. Each is a header of a fixed
+ * size and a body. A subclass knows the protocol.
+ *
+ * Bodies are received into shared memory, so that a worker gets fetched records without another copy. This runs on the
+ * main thread, where a reply of 4 MiB costs about a millisecond in some sixty steps.
+ *
+ * Invariant: the first failure closes the connection and fails every request.
+ */
+import { connect as connectTcp, isIP, type Socket } from 'node:net';
+import { connect as connectTls, type SecureContextOptions } from 'node:tls';
+import { PROCESS_CLOCK } from '../../core/clock.js';
+import { copyBytes } from '../../core/copy-bytes.js';
+import { BROKER_ANSWER_MS_MAX, BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
+import { type TlsAdvice, tlsTrouble } from '../../core/tls/diagnosis.js';
+import { BrokerFault } from './retries.js';
+
+export interface SocketOptions {
+  /** With the files already read. */
+  readonly tls: SecureContextOptions | undefined;
+  readonly answerMsMax?: number;
+}
+
+export interface Reply {
+  readonly header: Buffer;
+  readonly body: Buffer<SharedArrayBuffer>;
+}
+
+interface Waiting {
+  timer: NodeJS.Timeout;
+  resolve(reply: Reply): void;
+  reject(fault: BrokerFault): void;
+}
+
+export abstract class ReplySocket {
+  /** The size of the next reply's header. */
+  protected abstract headerBytes: number;
+  protected abstract readonly tlsAdvice: TlsAdvice;
+  /** A broker reads no request while a quota makes its client wait. On the process clock. */
+  protected mutedUntilMs = -Infinity;
+  protected replies = 0;
+  /** True if the broker has ended the connection. */
+  protected hasHungUp = false;
+  private readonly socket: Socket;
+  private readonly answerMsMax: number;
+  private readonly waiting: Waiting[] = [];
+  private isReplaced = false;
+  private fault: BrokerFault | undefined;
+  private header: Buffer | undefined;
+  private body: Reply['body'] | undefined;
+  /** Bytes of the header, or of the body after it, that have arrived. */
+  private arrived = 0;
+
+  protected constructor({ host, port }: { host: string; port: number }, { tls, answerMsMax }: SocketOptions) {
+    this.answerMsMax = answerMsMax ?? BROKER_ANSWER_MS_MAX;
+    // TLS server names must be host names, not IP addresses.
+    const servername = isIP(host) === 0 ? { servername: host } : {};
+    this.socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ ...tls, host, port, ...servername });
+    this.socket.setNoDelay(true);
+    this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
+    this.socket.on('error', (error: NodeJS.ErrnoException) => this.end(this.faultOf(error)));
+    this.socket.on('close', () => this.end(this.faultOf()));
+  }
+
+  get isUsable(): boolean {
+    return this.fault === undefined;
+  }
+
+  /** Ends it; requests that wait for their reply fail. */
+  close(): void {
+    this.end(new BrokerFault('was disconnected by Winnow'));
+  }
+
+  /** Ends it as soon as no request waits for its reply. */
+  closeWhenIdle(): void {
+    this.isReplaced = true;
+    if (this.waiting.length === 0) this.close();
+  }
+
+  /** Checks a header, and returns how many bytes to receive after it. A fault ends the connection. */
+  protected abstract bodyBytesOf(header: Buffer): number | BrokerFault;
+
+  /** What to add to "closed the connection". A broker that just hangs up gives a hint by when it does. */
+  protected abstract hangUpHint(): string;
+
+  /** Runs the first exchanges, such as the login. Closes the connection if they fail or take too long. */
+  protected async greet(exchanges: () => Promise<void>): Promise<this> {
+    const late = new BrokerFault(`doesn't answer within ${BROKER_CONNECT_MS_MAX} ms`);
+    const timer = setTimeout(() => this.end(late), BROKER_CONNECT_MS_MAX);
+    try {
+      await exchanges();
+      return this;
+    } catch (thrown) {
+      this.close();
+      throw thrown;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Sends a request, and waits for its reply. Throws a {@link BrokerFault}. */
+  protected exchange(header: Uint8Array, body: Uint8Array): Promise<Reply> {
+    if (this.fault !== undefined) return Promise.reject(this.fault);
+    return new Promise((resolve, reject) => {
+      const { answerMsMax } = this;
+      const onLate = (): void => {
+        const leftMs = this.mutedUntilMs + answerMsMax - PROCESS_CLOCK.nowMs();
+        if (leftMs > 0) asked.timer = setTimeout(onLate, leftMs);
+        else this.end(new BrokerFault(`doesn't answer within ${answerMsMax} ms`));
+      };
+      const asked: Waiting = { timer: setTimeout(onLate, answerMsMax), resolve, reject };
+      this.waiting.push(asked);
+      this.socket.cork();
+      this.socket.write(header);
+      this.socket.write(body);
+      this.socket.uncork();
+    });
+  }
+
+  /** Only the first fault counts: what follows is its consequence. */
+  protected end(fault: BrokerFault): BrokerFault {
+    if (this.fault !== undefined) return this.fault;
+    this.fault = fault;
+    this.socket.destroy();
+    for (const { timer, reject } of this.waiting.splice(0)) {
+      clearTimeout(timer);
+      reject(fault);
+    }
+    return fault;
+  }
+
+  private receive(chunk: Buffer): void {
+    for (let at = 0; at < chunk.length && this.fault === undefined;) {
+      const header = (this.header ??= Buffer.alloc(this.headerBytes));
+      const target = this.body ?? header;
+      const part = chunk.subarray(at, at + target.length - this.arrived);
+      copyBytes(part, target, this.arrived);
+      at += part.length;
+      this.arrived += part.length;
+      if (this.arrived < target.length) return;
+      this.arrived = 0;
+      if (this.body === undefined) this.begin(header);
+      else this.answer({ header, body: this.body });
+    }
+  }
+
+  /** Allocates a body's buffer. Untouched pages cost no memory, so a large length alone uses none. */
+  private begin(header: Buffer): void {
+    const bytes = this.waiting.length === 0 ? new BrokerFault('sent an unexpected reply') : this.bodyBytesOf(header);
+    if (bytes instanceof BrokerFault) return void this.end(bytes);
+    this.body = Buffer.from(new SharedArrayBuffer(bytes));
+    if (bytes === 0) this.answer({ header, body: this.body });
+  }
+
+  private answer(reply: Reply): void {
+    this.header = this.body = undefined;
+    this.replies += 1;
+    const asked = this.waiting.shift()!;
+    clearTimeout(asked.timer);
+    asked.resolve(reply);
+    if (this.isReplaced) this.closeWhenIdle();
+  }
+
+  private faultOf(error?: NodeJS.ErrnoException): BrokerFault {
+    const trouble = tlsTrouble(error, this.tlsAdvice);
+    if (trouble !== undefined) return new BrokerFault(trouble.text, trouble.isFinal);
+    if (error !== undefined && error.code !== 'ECONNRESET' && error.code !== 'EPIPE')
+      return new BrokerFault(`can't be reached: ${error.code ?? error.message}`);
+    this.hasHungUp ||= this.fault === undefined;
+    return new BrokerFault(`closed the connection${this.hangUpHint()}`);
+  }
+}
+
+/** Keeps one connection for each key. One that can't be used any more is replaced when it is needed. */
+export class Connections<Connection extends ReplySocket> {
+  private readonly all = new Map<string, Promise<Connection>>();
+
+  async get(key: string, open: () => Promise<Connection>): Promise<Connection> {
+    const existing = this.all.get(key);
+    if (existing !== undefined) {
+      const connection = await existing;
+      if (connection.isUsable) return connection;
+      // Another caller has already replaced the connection.
+      if (this.all.get(key) !== existing) return this.get(key, open);
+      connection.closeWhenIdle();
+    }
+    const opened = open();
+    this.all.set(key, opened);
+    try {
+      return await opened;
+    } catch (thrown) {
+      if (this.all.get(key) === opened) this.all.delete(key);
+      throw thrown;
+    }
+  }
+
+  async close(): Promise<void> {
+    for (const one of await Promise.allSettled(this.all.values())) if (one.status === 'fulfilled') one.value.close();
+  }
+}
