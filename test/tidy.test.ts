@@ -77,6 +77,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   metrics: [],
   source: ['segment'],
   kafka: ['config', 'segment', 'source'],
+  iggy: ['config', 'segment', 'source'],
   registry: ['wire', 'config', 'codec'],
   filter: ['codec'],
   scan: ['wire', 'segment', 'codec', 'filter', 'source'],

@@ -1,0 +1,63 @@
+/** An Iggy server as a {@link RemoteLog}. Its streams and topics go by name. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { SURVEY_RETRY_MS_MAX } from '../core/limits/status-limits.js';
+import type { FoundTopic, TopicName } from '../source/files/listed-partition.js';
+import type { RemoteLog } from '../source/remote/remote-log.js';
+import { unlessAborted } from '../source/remote/retries.js';
+import { type Command, type PartitionSize, STREAMS, topicsOf } from './messages.js';
+import { IggyPartition } from './partition.js';
+import { IggyServer } from './server.js';
+import { IggySurvey } from './survey.js';
+
+/** A poll can't wait for records, so the server is asked for a topic's ends this often while anybody waits. */
+const WAIT_STEP_MS = 100;
+
+export class IggyLog extends IggyServer implements RemoteLog {
+  readonly format = 'iggy_polled';
+  readonly hasStreams = true;
+  /** By topic, the next look at its ends, which all who wait for it share. Null after a failure. */
+  readonly #looks = new Map<string, Promise<PartitionSize[] | null>>();
+
+  async topics(_only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
+    const ask = <Answer>(command: Command<Answer>): Promise<Answer> =>
+      this.settled(signal, () => this.ask(command), SURVEY_RETRY_MS_MAX);
+    const found: FoundTopic[] = [];
+    for (const stream of await ask(STREAMS)) {
+      for (const { topic, partitions } of await ask(topicsOf(stream)))
+        found.push({ stream, topic, ids: [...Array(partitions).keys()] });
+    }
+    return found;
+  }
+
+  async partitionCount(topic: TopicName, signal: AbortSignal): Promise<number> {
+    return (await this.settled(signal, () => this.partitions(topic)))?.length ?? 0;
+  }
+
+  survey(signal: AbortSignal): IggySurvey {
+    return new IggySurvey(this, signal);
+  }
+
+  open({ stream, topic }: TopicName, partition: number, signal: AbortSignal): Promise<IggyPartition> {
+    return IggyPartition.open(this, { stream, topic, partition }, signal);
+  }
+
+  async wait(topic: TopicName, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const sizes = await unlessAborted(signal, this.#nextLook(topic)).catch(() => null);
+      // An end that has fallen also ends the wait, so that a purge is told at once.
+      if ([...ends].some(([partition, end]) => sizes?.[partition]?.end !== end)) return;
+    }
+  }
+
+  #nextLook(topic: TopicName): Promise<PartitionSize[] | null> {
+    const key = JSON.stringify([topic.stream, topic.topic]);
+    const look =
+      this.#looks.get(key) ??
+      pause(WAIT_STEP_MS).then(() => {
+        this.#looks.delete(key);
+        return this.partitions(topic).catch(() => null);
+      });
+    this.#looks.set(key, look);
+    return look;
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * The bodies of the commands that Winnow sends to Iggy, and of their replies. All of them only read.
+ *
+ * Integers are little-endian. A name has a length u8 before its UTF-8, and a text a length u32.
+ *
+ *   stream     id u32, created u64, topics u32, bytes u64, records u64, name; 0.9 adds a block of options
+ *   topic      id u32, created u64, partitions u32, expiry u64, compression u8, size limit u64, replicas u8 (only 0.8),
+ *              bytes u64, records u64, name; 0.9 adds two blocks of options
+ *   partition  id u32, created u64, segments u32, current offset u64, bytes u64, records u64
+ *
+ * Ids and times of creation can't identify a log. Ids are used again, a purge changes neither, and 0.8 tells other
+ * times after a restart.
+ */
+import { OFFSET_MAX } from '../core/limits/limits.js';
+import type { TopicName } from '../source/files/listed-partition.js';
+import { BrokerFault } from '../source/remote/retries.js';
+
+export type Protocol = '0.8' | '0.9';
+
+export interface Command<Answer> {
+  readonly code: number;
+  /** Completes "a request for …". */
+  readonly what: string;
+  readonly body: Uint8Array;
+  /** Of a longer reply, only the start is received. Without it, a longer reply than a list needs is a fault. */
+  readonly bytesMax?: number;
+  read(fields: Fields, protocol: Protocol): Answer;
+  /** Returns the answer that an error's status stands for. Without one, the error is a fault. */
+  refused?(status: number): Answer | undefined;
+}
+
+/** The status for a user who lacks a permission. */
+export const FORBIDDEN = 41;
+
+export const NAME_BYTES_MAX = 255;
+
+/** A list makes an id for each partition, and one reply has 40 bytes for each. Iggy creates up to 1,000 at a time. */
+const PARTITIONS_MAX = 100_000;
+
+/** Reads a body from its start. Throws a {@link BrokerFault} that names the byte if it ends too early. */
+export class Fields {
+  readonly bytes: Buffer<SharedArrayBuffer>;
+  /** The announced size. It is above that of `bytes` if only the start was received. */
+  readonly size: number;
+  at = 0;
+  readonly #what: string;
+
+  constructor(bytes: Buffer<SharedArrayBuffer>, size: number, what: string) {
+    this.bytes = bytes;
+    this.size = size;
+    this.#what = what;
+  }
+
+  /** Steps over `count` bytes, and returns where they start. */
+  skip(count: number): number {
+    if (count > this.bytes.length - this.at) this.fail(`${count} more bytes are missing`);
+    return (this.at += count) - count;
+  }
+
+  u32(): number {
+    return this.bytes.readUInt32LE(this.skip(4));
+  }
+
+  /** For an offset, a count or a time. */
+  u64(): number {
+    const value = this.u32() + this.u32() * 2 ** 32;
+    return value < OFFSET_MAX ? value : this.fail('a number is too large');
+  }
+
+  name(): string {
+    return this.bytes.toString('utf8', this.skip(this.bytes[this.skip(1)]!), this.at);
+  }
+
+  text(): string {
+    return this.bytes.toString('utf8', this.skip(this.u32()), this.at);
+  }
+
+  /** Reads items up to the end. */
+  list<Item>(readItem: () => Item): Item[] {
+    const items: Item[] = [];
+    while (this.at < this.bytes.length) items.push(readItem());
+    return items;
+  }
+
+  fail(why: string): never {
+    throw new BrokerFault(`sent an invalid reply to a request for ${this.#what}: at byte ${this.at}, ${why}`);
+  }
+}
+
+export function u32(value: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32LE(value);
+  return bytes;
+}
+
+export function name(value: string): Buffer {
+  const bytes = Buffer.from(value);
+  return Buffer.concat([Buffer.of(bytes.length), bytes]);
+}
+
+/** Always by name, also if that is a number. */
+export function identifiers(...names: string[]): Buffer {
+  return Buffer.concat(names.flatMap((one) => [Buffer.of(2), name(one)]));
+}
+
+const NO_BODY = new Uint8Array(0);
+
+export const PING: Command<void> = { code: 1, what: 'a ping', body: NO_BODY, read: () => undefined };
+
+export const NODE_COUNT: Command<number> = {
+  code: 12,
+  what: 'its nodes',
+  body: NO_BODY,
+  read(fields) {
+    fields.text();
+    return fields.u32();
+  },
+};
+
+/** The version is the fifth text of the statistics. It is empty if the user may not read them. */
+export const RELEASE: Command<string> = {
+  code: 10,
+  what: 'its version',
+  body: NO_BODY,
+  read(fields) {
+    fields.skip(108);
+    return Array.from({ length: 5 }, () => fields.text())[4]!;
+  },
+  refused: (status) => (status === FORBIDDEN ? '' : undefined),
+};
+
+export const STREAMS: Command<string[]> = {
+  code: 201,
+  what: 'its streams',
+  body: NO_BODY,
+  read: (fields, protocol) =>
+    fields.list(() => {
+      fields.skip(32);
+      const stream = fields.name();
+      if (protocol === '0.9') fields.skip(fields.u32());
+      return stream;
+    }),
+};
+
+export function topicsOf(stream: string): Command<{ topic: string; partitions: number }[]> {
+  return {
+    code: 301,
+    what: `the topics of stream ${stream}`,
+    body: identifiers(stream),
+    read: (fields, protocol) => fields.list(() => readTopic(fields, protocol)),
+  };
+}
+
+export interface PartitionSize {
+  /** The offset of the next record. */
+  readonly end: number;
+  /** The records that it holds. */
+  readonly count: number;
+}
+
+/** The answer is null if there is no such topic. */
+export function partitionsOf({ stream, topic }: TopicName): Command<PartitionSize[] | null> {
+  return {
+    code: 300,
+    what: `topic ${stream}/${topic}`,
+    body: identifiers(stream, topic),
+    read(fields, protocol) {
+      if (fields.size === 0) return null;
+      const { partitions } = readTopic(fields, protocol);
+      let id = 0;
+      const sizes = fields.list(() => {
+        if (fields.u32() !== id++) fields.fail(`partition ${id - 1} is missing`);
+        fields.skip(12);
+        const [current, , count] = [fields.u64(), fields.skip(8), fields.u64()];
+        // The current offset is 0 both before and after the first record.
+        return { end: current === 0 && count === 0 ? 0 : current + 1, count };
+      });
+      return sizes.length === partitions ? sizes : fields.fail(`there are ${id} partitions, not ${partitions}`);
+    },
+  };
+}
+
+function readTopic(fields: Fields, protocol: Protocol): { topic: string; partitions: number } {
+  fields.skip(12);
+  const partitions = fields.u32();
+  if (partitions > PARTITIONS_MAX) fields.fail(`a topic has more than ${PARTITIONS_MAX} partitions`);
+  fields.skip(protocol === '0.8' ? 34 : 33);
+  const topic = fields.name();
+  if (protocol === '0.9') for (let block = 0; block < 2; block += 1) fields.skip(fields.u32());
+  return { topic, partitions };
+}

@@ -1,0 +1,205 @@
+/**
+ * Reads one partition of an Iggy server.
+ *
+ * Invariants:
+ * - All chunks come from the same log. Iggy gives a log no id, so after each poll the latest record that was read is
+ *   asked for again. If it is still the same, no purge came before that poll.
+ * - A poll without records proves nothing, because 0.9 answers so when it can't read its files. The end of the log is
+ *   the current offset that the server tells, and records count as deleted only if the log starts after them.
+ */
+import { refuse } from '../core/error-codes.js';
+import { BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH, BROKER_REPLY_BYTES_MAX } from '../core/limits/broker-limits.js';
+import { OFFSET_MAX } from '../core/limits/limits.js';
+import { type RecordStamp, stampOfIdentity } from '../core/log-identity.js';
+import type { LogState, ReaderPlace } from '../core/same-log.js';
+import type { LogChunk } from '../source/remote/log-chunk.js';
+import type { RemotePartition } from '../source/remote/remote-log.js';
+import type { PartitionSize } from './messages.js';
+import { type PartitionName, placeText, poll, type Polled, type PollStart } from './poll.js';
+import { type IggyServer, mayExist } from './server.js';
+
+/** The size that records are taken to have until some were read. So a first chunk of 64 KiB asks for 16. */
+const FIRST_RECORD_BYTES = 4096;
+
+/**
+ * The most records in one poll, which is 1 MiB of the smallest ones. A poll has no limit in bytes, so this is all that
+ * protects the server's memory if records suddenly become large.
+ */
+const POLL_RECORDS_MAX = 8192;
+
+/** A longer reply is dropped, and fewer records are asked for. A single record may take BROKER_REPLY_BYTES_MAX. */
+const POLL_BYTES_MAX = 4 * BROKER_CHUNK_BYTES;
+
+/** A poll's reply, and the offset after the log's last record. */
+type Found = Polled & { readonly end: number };
+
+export class IggyPartition implements RemotePartition {
+  readonly #server: IggyServer;
+  readonly #place: PartitionName;
+  /** The end that the server told last. */
+  #end = 0;
+  /** The latest record that a reader knows. */
+  #known: RecordStamp | undefined;
+
+  constructor(server: IggyServer, place: PartitionName) {
+    this.#server = server;
+    this.#place = place;
+  }
+
+  /** Refuses `not_found` where there is no such partition. */
+  static async open(server: IggyServer, place: PartitionName, signal: AbortSignal): Promise<IggyPartition> {
+    const { stream, topic, partition } = place;
+    const opened = new IggyPartition(server, place);
+    await server.settled(signal, async () => {
+      // A poll is cheaper than the list of a wide topic.
+      const polled = mayExist(place) ? await server.ask(poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX)) : null;
+      if (polled !== null && polled.current > 0) return void (opened.#end = polled.current + 1);
+      const { length } = (await server.partitions(place)) ?? server.refuseMissing(place);
+      if (partition < length) return;
+      const detail = `Topic ${stream}/${topic} of broker ${server.name} has no partition ${partition}: it has ${length}, numbered from 0.`;
+      refuse('not_found', detail, { field: '/partition_id', limit: length - 1, given: partition });
+    });
+    return opened;
+  }
+
+  async stateFor(
+    stored: readonly ReaderPlace[],
+    continued: readonly (string | undefined)[],
+    signal: AbortSignal,
+  ): Promise<LogState> {
+    const identities = [...stored.map((place) => place.log_identity), ...continued];
+    const offsets = [...stored, ...identities.flatMap((one) => stampOfIdentity(one) ?? [])].map(({ offset }) => offset);
+    const stamps: RecordStamp[] = [];
+    let end = Infinity;
+    // From the latest down, so that a purge in between shows in the first stamp.
+    for (const offset of new Set(offsets.toSorted((a, b) => b - a))) {
+      if (offset < 0) break;
+      const found = await this.#server.settled(signal, () => this.#from(offset, 1));
+      if (found.first?.offset === offset) stamps.push(found.first);
+      end = Math.min(end, found.end);
+    }
+    this.#remember(stamps[0]);
+    return { stamps, ...(end < Infinity && { end }) };
+  }
+
+  async end(signal: AbortSignal): Promise<number> {
+    return (await this.#server.settled(signal, () => this.#poll({ offset: OFFSET_MAX }))).end;
+  }
+
+  async nearLast(signal: AbortSignal): Promise<number> {
+    return Math.max(0, (await this.end(signal)) - 1);
+  }
+
+  offsetAt(timeUs: number, signal: AbortSignal): Promise<number> {
+    return this.#server.settled(signal, async () => {
+      const found = await this.firstSince(timeUs, (await this.edge('last')).first);
+      this.#remember(found);
+      return found?.offset ?? -1;
+    });
+  }
+
+  read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
+    return this.#server.settled(signal, async () => {
+      const { first, whole, end } = await this.#records(fromOffset, bytesMax, signal);
+      await this.#checkSameLog();
+      if (fromOffset > end)
+        this.#refuseChanged(`its next offset is ${end}, which is before ${fromOffset}. Start at an earlier offset`);
+      this.#remember(whole?.last);
+      const firstOffset = first?.offset ?? end;
+      return {
+        bytes: whole?.bytes ?? new Uint8Array(new SharedArrayBuffer(0)),
+        firstOffset,
+        nextOffset: whole === undefined ? end : whole.last.offset + 1,
+        logStart: firstOffset > fromOffset ? firstOffset : 0,
+        end,
+        aborted: [],
+      };
+    });
+  }
+
+  /** Finds the log's first or last record. There is none only if the log is empty. Throws a `BrokerFault`. */
+  async edge(which: 'first' | 'last'): Promise<Found> {
+    const found = await this.#poll(which);
+    if (found.first !== undefined || (await this.#size()).count === 0) return found;
+    throw this.#server.fault(`doesn't send the ${which} record of ${placeText(this.#place)}. See its log`);
+  }
+
+  /** Finds the first record at or after a time, given the log's `last` one. Throws a `BrokerFault`. */
+  async firstSince(timeUs: number, last: RecordStamp | undefined): Promise<RecordStamp | undefined> {
+    if (last === undefined || last.timestamp < timeUs) return undefined;
+    const { first } = await this.#poll({ timeUs: Math.max(0, Math.ceil(timeUs)) });
+    if (first !== undefined) return first;
+    throw this.#server.fault(`finds no record of ${placeText(this.#place)} by its time. See its log`);
+  }
+
+  /** Polls about `bytesMax`. The count follows the size of the records: it falls at once, and rises in steps. */
+  async #records(offset: number, bytesMax: number, signal: AbortSignal): Promise<Found> {
+    const { recordBytes } = this.#server;
+    const key = JSON.stringify([this.#place.stream, this.#place.topic]);
+    for (let countMax = POLL_RECORDS_MAX; ; signal.throwIfAborted()) {
+      const expected = recordBytes.get(key) ?? FIRST_RECORD_BYTES;
+      const count = Math.max(1, Math.min(countMax, Math.floor(bytesMax / expected)));
+      const found = await this.#from(offset, count);
+      const { first, whole, size, end } = found;
+      if (first === undefined) return found;
+      const sent = whole === undefined ? Math.min(count, end - first.offset) : whole.last.offset - first.offset + 1;
+      recordBytes.set(key, Math.max(size / sent, expected / BROKER_CHUNK_GROWTH), 0);
+      if (whole !== undefined) return found;
+      countMax = sent >> 1;
+      if (count > 1) continue;
+      const detail = `Record ${first.offset} of ${placeText(this.#place)} has ${size} bytes, but Winnow reads at most ${BROKER_REPLY_BYTES_MAX}. Go on at offset ${first.offset + 1}.`;
+      refuse('too_large', detail, { limit: BROKER_REPLY_BYTES_MAX, given: size });
+    }
+  }
+
+  /** Polls from `offset`, or from the log's start if that is higher. It finds no record only if none is left. */
+  async #from(offset: number, count: number): Promise<Found> {
+    const found = await this.#poll({ offset }, count);
+    if (found.first === undefined ? offset >= found.end : found.first.offset === offset) return found;
+    const start = await this.edge('first');
+    if (start.first === undefined) return start;
+    if (start.first.offset > offset) return this.#from(start.first.offset, count);
+    throw this.#server.fault(
+      `doesn't send record ${offset} of ${placeText(this.#place)}, although it has it. See its log`,
+    );
+  }
+
+  async #poll(start: PollStart, count = 1): Promise<Found> {
+    const command = poll(this.#place, start, count, count > 1 ? POLL_BYTES_MAX : BROKER_REPLY_BYTES_MAX);
+    const polled = (await this.#server.ask(command)) ?? this.#refuseDeleted();
+    const reached = (polled.whole?.last ?? polled.first)?.offset ?? -1;
+    const told = Math.max(polled.current, reached) + 1;
+    // An end that has fallen would cut a scan short, so it is asked for a second time.
+    const isDoubtful = told < this.#end || (polled.current === 0 && reached < 0);
+    this.#end = isDoubtful ? Math.max((await this.#size()).end, reached + 1) : told;
+    return { ...polled, end: this.#end };
+  }
+
+  async #size(): Promise<PartitionSize> {
+    return (await this.#server.partitions(this.#place))?.[this.#place.partition] ?? this.#refuseDeleted();
+  }
+
+  /** If retention has deleted the known record, nothing is left to compare. */
+  async #checkSameLog(): Promise<void> {
+    const known = this.#known;
+    if (known === undefined) return;
+    const { offset, fingerprint, timestamp } = known;
+    const { first, end } = await this.#from(offset, 1);
+    const isOther = first?.offset === offset && (first.fingerprint !== fingerprint || first.timestamp !== timestamp);
+    if (offset < end && !isOther) return;
+    const cause = 'It was purged or created again, or the server has lost records';
+    this.#refuseChanged(`record ${offset} is ${isOther ? 'now another one' : 'gone'}. ${cause}. Start a new scan`);
+  }
+
+  #remember(stamp: RecordStamp | undefined): void {
+    if (stamp !== undefined && stamp.offset > (this.#known?.offset ?? -1)) this.#known = stamp;
+  }
+
+  #refuseDeleted(): never {
+    return this.#refuseChanged('it was deleted. Start a new scan');
+  }
+
+  #refuseChanged(how: string): never {
+    return refuse('source_changed', `Winnow can't go on in ${placeText(this.#place)}: ${how}.`);
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * The command that reads records. Its reply is a segment in the format `iggy_polled` (`segment/iggy/polled.ts`).
+ *
+ * Only the records' headers are read here, to check that they follow each other and to find the last one. A worker
+ * verifies their checksums.
+ */
+import type { RecordStamp } from '../core/log-identity.js';
+import { readU32 } from '../segment/little-endian.js';
+import type { TopicName } from '../source/files/listed-partition.js';
+import { type Command, type Fields, identifiers, type Protocol, u32 } from './messages.js';
+
+export interface PartitionName extends TopicName {
+  readonly partition: number;
+}
+
+export type PollStart = { readonly offset: number } | { readonly timeUs: number } | 'first' | 'last';
+
+export interface Polled {
+  /** The partition's highest offset. It is also 0 if the partition is empty, or if 0.9 has failed to read it. */
+  readonly current: number;
+  /** The size of the reply, even if that was too long to receive. */
+  readonly size: number;
+  readonly first: RecordStamp | undefined;
+  /** Absent if there is no record, or the reply was too long. */
+  readonly whole?: { readonly bytes: Uint8Array<SharedArrayBuffer>; readonly last: RecordStamp };
+}
+
+/** A consumer that is no group, with the id 0. The server keeps nothing for it, because no poll commits. */
+const CONSUMER = Buffer.of(1, 1, 4, 0, 0, 0, 0);
+const NO_COMMIT = Buffer.of(0);
+
+/** The statuses for a stream, topic or partition that isn't there. */
+const NOT_FOUND = [20, 1009, 1010, 2010, 2011, 3007, 3008];
+
+export function placeText({ stream, topic, partition }: PartitionName): string {
+  return `partition ${partition} of topic ${stream}/${topic}`;
+}
+
+/** The answer is null if there is no such partition. */
+export function poll(place: PartitionName, start: PollStart, count: number, bytesMax: number): Command<Polled | null> {
+  const [kind, value] =
+    typeof start === 'string'
+      ? [start === 'first' ? 3 : 4, 0]
+      : 'offset' in start
+        ? [1, start.offset]
+        : [2, start.timeUs];
+  const strategy = Buffer.alloc(9, kind);
+  strategy.writeBigUInt64LE(BigInt(value), 1);
+  const source = [identifiers(place.stream, place.topic), Buffer.of(1), u32(place.partition)];
+  return {
+    code: 100,
+    what: `${placeText(place)}${kind === 1 ? ` from offset ${value}` : ''}`,
+    body: Buffer.concat([CONSUMER, ...source, strategy, u32(count), NO_COMMIT]),
+    bytesMax,
+    read(fields, protocol) {
+      const [partition, current, records] = [fields.u32(), fields.u64(), fields.u32()];
+      if (records > count) fields.fail(`there are ${records} records, but ${count} were asked for`);
+      if (records > 0 && partition !== place.partition) fields.fail(`it names partition ${partition}`);
+      return { current, size: fields.size, ...readRecords(fields, protocol, records) };
+    },
+    refused: (status) => (NOT_FOUND.includes(status) ? null : undefined),
+  };
+}
+
+/** The layouts are in `segment/iggy/frames.ts` for 0.8, and in `segment/iggy/batches.ts` for 0.9. */
+function readRecords(fields: Fields, protocol: Protocol, count: number): Pick<Polled, 'first' | 'whole'> {
+  const { bytes } = fields;
+  const isBatched = protocol === '0.9';
+  const [headerBytes, lengthsAt] = isBatched ? [48, 32] : [64, 48];
+  const numberAt = (at: number): number => readU32(bytes, at) + readU32(bytes, at + 4) * 2 ** 32;
+  let [batch, frame, offset, leftInBatch] = [0, 0, 0, 0];
+  const stamp = (): RecordStamp => {
+    // As `fingerprintOf` has it. A frame from a batch loses its checksum when it is unpacked.
+    const id = readU32(bytes, frame + 8) ^ readU32(bytes, frame + 20);
+    const fingerprint = (isBatched ? id : id ^ readU32(bytes, frame)) >>> 0;
+    return { offset, fingerprint, timestamp: numberAt(isBatched ? batch + 16 : frame + 32), position: 0 };
+  };
+  let first: RecordStamp | undefined;
+  for (let index = 0; index < count; index += 1, leftInBatch -= 1) {
+    if (isBatched && leftInBatch === 0) leftInBatch = readU32(bytes, (batch = fields.skip(256)) + 48);
+    frame = fields.skip(headerBytes);
+    offset = isBatched ? numberAt(batch + 8) + readU32(bytes, frame + 24) : numberAt(frame + 24);
+    first ??= stamp();
+    if (offset !== first.offset + index || !Number.isSafeInteger(offset + 1))
+      fields.fail(`record ${first.offset + index} has the offset ${offset}`);
+    if (bytes.length < fields.size) return { first };
+    fields.skip(readU32(bytes, frame + lengthsAt) + readU32(bytes, frame + lengthsAt + 4));
+  }
+  if (fields.at < fields.size) fields.fail(`more follows after ${count} records`);
+  return first === undefined ? { first } : { first, whole: { bytes, last: stamp() } };
+}
