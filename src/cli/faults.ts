@@ -94,3 +94,8 @@ export function leftOutLines(leftOut: LeftOut | undefined, advise: Adviser): str
     ...Array.from(advice, (sentences) => `  ${sentences}`),
   ];
 }
+
+/** Describes the `torn_bytes` of a scan or search. */
+export function tornText(bytes: number): string {
+  return `skipped ${figure(bytes)} ${bytes === 1 ? 'byte' : 'bytes'} of unfinished writes, which are not records`;
+}

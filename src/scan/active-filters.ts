@@ -225,6 +225,12 @@ export class ActiveFilters {
     pass[LAST_POSITION] = place.position;
   }
 
+  /** Notes bytes that a crash left just before `offset`. They count on the page that examines that record. */
+  passTorn(bytes: number, offset: number): void {
+    this.settleAll();
+    this.table.passTorn(bytes, offset);
+  }
+
   /** Deactivates a filter that has no verdict on the current record when the slice ends. */
   leaveUnjudged(filter: number): void {
     this.settle(filter);

@@ -51,8 +51,11 @@ const STAMP_FINGERPRINT = 17;
 const STAMP_TIMESTAMP = 18;
 /** The hint's proof, NO_PROOF, or MOVED if the hint has changed since the last page. */
 const HINT_PROOF = 19;
+/** Bytes left by a crash: those before the records of the open page, and those that no record has followed yet. */
+const PAGE_TORN = 20;
+const TORN_AHEAD = 21;
 /** The counts for the response, then the same for the open page: seven, and one for each reason to leave a record out. */
-const COUNTS = 20;
+const COUNTS = 22;
 const COUNTS_LENGTH = 7 + (REASON_NAMES.length - 1);
 const PAGE_COUNTS = COUNTS + COUNTS_LENGTH;
 const COLUMNS = PAGE_COUNTS + COUNTS_LENGTH;
@@ -203,6 +206,20 @@ export class ProgressTable {
     cells[row + PAGE_COUNTS + EXAMINED_BYTES]! += bytes;
     cells[row + PAGE_LAST] = lastOffset;
     cells[row + NEXT_OFFSET] = lastOffset + 1;
+    cells[row + PAGE_TORN]! += cells[row + TORN_AHEAD]!;
+    cells[row + TORN_AHEAD] = 0;
+  }
+
+  /** Notes bytes that a crash left just before `offset`, for the filters that have come that far. */
+  passTorn(bytes: number, offset: number): void {
+    for (let filter = 0; filter < this.count; filter++) {
+      if (!this.waits(filter) && this.wantsFrom(filter) <= offset) this.cells[filter * COLUMNS + TORN_AHEAD]! += bytes;
+    }
+  }
+
+  /** Those after the page's last record count only if the page `endsPast` them. Otherwise the next page has them. */
+  pageTorn(filter: number, endsPast: boolean): number {
+    return this.cells[filter * COLUMNS + PAGE_TORN]! + (endsPast ? this.cells[filter * COLUMNS + TORN_AHEAD]! : 0);
   }
 
   /** Notes why a record that counts as rejected or dropped was left out. */
@@ -323,6 +340,7 @@ export class ProgressTable {
     this.cells[row + PAGE_LAST] = -1;
     this.cells[row + PAGE_REPLY_BYTES] = 0;
     this.cells[row + PAGE_SKIPPED] = 0;
+    this.cells[row + PAGE_TORN] = 0;
   }
 
   /** Counts a filled page and returns the new total. */

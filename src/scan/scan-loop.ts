@@ -46,8 +46,6 @@ export class ScanPass {
   private mark: CursorMark;
   private readonly records: RecordLoop;
   private source: SegmentSource | null = null;
-  /** Bytes left by a crash that were skipped in the segments closed so far. */
-  private skippedBytes: number;
   /** True if the only segment is a broker's log, which arrives in chunks. */
   private readonly isInChunks: boolean;
   /** The chunk being read. Undefined once it is used up and the next one must be fetched. */
@@ -61,7 +59,6 @@ export class ScanPass {
     this.chunk = deps.chunk;
     this.opened = state.opened;
     this.phase = state.phase;
-    this.skippedBytes = state.skippedBytes;
     this.segment = state.segment;
     this.mark = { ...state.mark };
     this.records = new RecordLoop(deps, state.last);
@@ -86,14 +83,13 @@ export class ScanPass {
 
   /** Returns where the next slice resumes. Call it after `run`. */
   save(): ScanCursorState {
-    const { phase, segment, mark, opened, skippedBytes } = this;
+    const { phase, segment, mark, opened } = this;
     const { last } = this.records;
     return {
       phase,
       segment,
       mark,
       opened,
-      skippedBytes,
       last: last.offset === NONE ? null : last,
       frontier: this.deps.context.frontier,
     };
@@ -130,6 +126,7 @@ export class ScanPass {
       this.reachEnd(0);
       return true;
     }
+    const { skippedBytes } = cursor;
     const check = this.records.run(this.phase === 'locate');
     if (check !== CHECK_GO_ON) return this.halt(check);
     if (!this.isRunning) return false;
@@ -137,6 +134,10 @@ export class ScanPass {
     switch (this.records.cursorStatus) {
       case CURSOR_SKIPPED:
         control.skipped();
+        if (this.phase === 'scan' && cursor.skippedBytes > skippedBytes) {
+          const offset = Math.max(cursor.reachedOffset + 1, cursor.options.firstOffset ?? 0);
+          this.deps.activeFilters.passTorn(cursor.skippedBytes - skippedBytes, offset);
+        }
         break;
       case CURSOR_DAMAGED:
         this.meetDamage();
@@ -235,7 +236,6 @@ export class ScanPass {
 
   private closeSegment(): void {
     if (this.source === null) return;
-    this.skippedBytes += this.deps.cursor.skippedBytes;
     this.source.close();
     this.source = null;
   }
@@ -243,21 +243,15 @@ export class ScanPass {
   /** Handles the end of the visible records. */
   private reachEnd(unfinishedBytes: number): void {
     const { context } = this.deps;
-    const tornBytes = unfinishedBytes + this.skippedBytes;
     context.frontier = Math.max(context.frontier, this.mark.previousOffset);
     if (this.phase === 'locate') this.goToLast();
-    else
-      this.deps.activeFilters.stopAll({
-        stop: 'end_of_visible',
-        ...(tornBytes === 0 ? {} : { torn_bytes: tornBytes }),
-      });
+    else this.deps.activeFilters.stopAll({ stop: 'end_of_visible', torn_bytes: unfinishedBytes });
   }
 
   /** Starts the real scan once the last visible record is known: there, or earlier if another filter starts earlier. */
   private goToLast(): void {
     const { last } = this.records;
     this.phase = 'scan';
-    this.skippedBytes = 0;
     if (this.chunk !== undefined) {
       const { end } = this.chunk;
       this.deps.activeFilters.startAtLast(Math.max(last.offset === NONE ? end - 1 : last.offset, 0));

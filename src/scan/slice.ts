@@ -319,7 +319,6 @@ export class SliceRunner {
         phase: seeksLast ? 'locate' : 'scan',
         ...(placed ?? { segment: 0, mark: firstMark(scan.spec) }),
         opened,
-        skippedBytes: 0,
         last: null,
         frontier: givenFrontier(scan.spec.segments),
       },

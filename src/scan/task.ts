@@ -141,8 +141,6 @@ export interface ScanCursorState {
   readonly mark: CursorMark;
   /** Each segment as the first slice found it, or null if it isn't needed. */
   readonly opened: readonly (OpenedSegment | null)[];
-  /** Bytes that a crash left behind and that were stepped over so far. */
-  readonly skippedBytes: number;
   /** The last visible record met while locating it. */
   readonly last: { readonly segment: number; readonly offset: number; readonly mark: CursorMark } | null;
   /** Highest offset known so far, −1 if none. */

@@ -127,6 +127,9 @@ export class Merge {
       this.totals.examinedBytes += bytes;
       for (const { unvalidated } of pages)
         if (unvalidated !== undefined) this.totals.unvalidated = (this.totals.unvalidated ?? 0) + unvalidated;
+      // A live search sees the same unfinished end with every poll.
+      const torn = examined > 0 || this.#query.follow !== true ? sumOf(pages, 'torn_bytes') : 0;
+      if (torn > 0) this.totals.torn_bytes = (this.totals.torn_bytes ?? 0) + torn;
       if (replyOf(this.#query) === 'count') this.totals.matched += sumOf(pages, 'matched');
       for (const [reason, count] of pages.flatMap((page) => Object.entries(page.left_out ?? {})))
         leftOut[reason] = (leftOut[reason] ?? 0) + count;

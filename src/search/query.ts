@@ -66,6 +66,7 @@ export interface SearchTotals {
   leftOut: LeftOut;
   /** As in a page. */
   unvalidated?: number;
+  torn_bytes?: number;
 }
 
 export interface SearchStatus {

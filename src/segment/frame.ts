@@ -28,12 +28,16 @@ export const FRAME_SKIPPED = 5;
 
 export type FrameStatus = 0 | 1 | 2 | 3 | 4 | 5;
 
-/** Which checksums to verify: none, those that are set, or all (a missing one then counts as wrong). */
+/**
+ * Which checksums to verify: none, those that are set, all (a missing one then counts as wrong), or those that are set
+ * where a crash may have cut the record (`iggy/crash.ts`).
+ */
 export const CHECK_NONE = 0;
 export const CHECK_SET = 1;
 export const CHECK_ALL = 2;
+export const CHECK_SEAMS = 3;
 
-export type ChecksumRule = 0 | 1 | 2;
+export type ChecksumRule = 0 | 1 | 2 | 3;
 
 /**
  * Why a frame or batch is invalid or out of place. `frame-fault.ts` describes each value.
@@ -118,10 +122,11 @@ export interface ReaderOptions {
   /** Verify checksums that are set. */
   readonly verifyChecksums: boolean;
   /**
-   * True for a file in the data folder of a broker whose offsets have no gaps (Iggy). Every checksum must then be set,
-   * and bytes left by a crash are skipped. Default false.
+   * True for a file in the data folder of a broker whose offsets have no gaps (Iggy). Every checksum must then be set.
    */
   readonly isGapless?: boolean;
+  /** True for a poll reply, which holds nothing that a crash left behind. */
+  readonly isReply?: boolean;
   /** Speeds up checksums of bytes that are in the kernel's memory. */
   readonly kernel?: Kernel | undefined;
   /** Lowest offset that exists: what lies below it was deleted, although the file still holds it. Default 0. */

@@ -142,7 +142,8 @@ describe('frames a batch at a time', () => {
     expect(rows(false)).toEqual([0, 0, 0]);
     expect(rows(true)).toEqual([0, 0, 0]);
     bytes[0] = 1;
-    expect(rows(false)).toEqual([0, 0, 0]);
+    // The next offset doesn't follow on, so the reader looks for a torn write in the first frame.
+    expect(rows(false)).toEqual([-1, 0, 0]);
     expect(rows(true)).toEqual([]);
   });
 });

@@ -17,6 +17,10 @@ import { xxh3 } from './xxh3';
 const HEADER_BYTES: u64 = 64;
 const OFFSET_MAX: u64 = (1 << 53) - 1;
 
+const CHECK_ALL: u32 = 2;
+const CHECK_SEAMS: u32 = 3;
+const RESTART_MICROS_MIN: u64 = 50_000;
+
 const ROWS: usize = <usize>FRAME_ROWS;
 const TIMESTAMP_LOW_AT: usize = FRAMES_AT + ROWS * 8;
 const TIMESTAMP_HIGH_AT: usize = TIMESTAMP_LOW_AT + ROWS * 4;
@@ -30,8 +34,8 @@ export const MARKS_AT: usize = HEADER_REASON_AT + ROWS;
 
 /**
  * Reads up to `most` frames (at most FRAME_ROWS) from `at`…`end` of the window, and returns how many it read. `marks`
- * are the marks that a frame may have (see `src/segment/plain-frame.ts`), or 0 for frames from a file. `checks` is 0 to
- * ignore checksums, 1 to verify those that are set, or 2 to require them all.
+ * are the marks that a frame may have (see `src/segment/plain-frame.ts`), or 0 for frames from a file. `checks` is a
+ * `ChecksumRule` of `src/segment/frame.ts`.
  */
 export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32): i32 {
   let row: i32 = 0;
@@ -46,9 +50,9 @@ export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32
     const offset = load<u64>(frame, 24);
     if (frameBytes > held || (load<u64>(frame, 56) & ~(<u64>marks)) != 0 || offset > OFFSET_MAX) break;
     if (offset <= before && row > 0) break;
-    if (checks != 0) {
+    if (checks != 0 && !(checks == CHECK_SEAMS && followsOn(frame, frameBytes, held))) {
       const checksum = load<u64>(frame);
-      if (checksum == 0 ? checks > 1 : checksum != xxh3(frame + 8, <usize>frameBytes - 8)) break;
+      if (checksum == 0 ? checks == CHECK_ALL : checksum != xxh3(frame + 8, <usize>frameBytes - 8)) break;
     }
     before = offset;
     const cell = (<usize>row) << 2;
@@ -66,6 +70,13 @@ export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32
     row++;
   }
   return row;
+}
+
+/** As `followsOn` in `src/segment/iggy/crash.ts`. The window has `held` bytes from `frame` on. */
+function followsOn(frame: usize, frameBytes: u64, held: u64): bool {
+  const next = frame + <usize>frameBytes;
+  if (frameBytes + HEADER_BYTES > held || load<u64>(next, 24) != load<u64>(frame, 24) + 1) return false;
+  return load<u64>(next, 32) - load<u64>(frame, 32) < RESTART_MICROS_MIN;
 }
 
 /** Fills a row for a record that is all payload, without a timestamp, headers or marks. */

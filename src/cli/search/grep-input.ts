@@ -5,7 +5,7 @@ import { wasNotLookedUp } from '../../core/record/not-looked-up.js';
 import { REASON_NAMES } from '../../core/record/verdict.js';
 import type { SearchProblem } from '../../search/query.js';
 import type { LeftOut } from '../../wire/page.js';
-import { addLeftOut, type Adviser, leftOutLines, schemaText } from '../faults.js';
+import { addLeftOut, type Adviser, leftOutLines, schemaText, tornText } from '../faults.js';
 import { transactionNotes, unsealedHints } from '../input/file-hints.js';
 import { bytesFrom } from '../input/bytes.js';
 import { type LineChunk, type LineChunks, lineChunks } from '../input/lines.js';
@@ -211,6 +211,7 @@ export class InputGrep implements InputReader {
         if (countsOnly) this.selected = matched;
         this.run.outcome.hasMetLimit ||= event.stop === 'limit';
         this.leaveOut(leftOut);
+        if (event.totals.torn_bytes !== undefined) await this.say(tornText(event.totals.torn_bytes));
         await this.reportGaps(gaps);
         if (event.problem !== undefined) throw new Refusal(event.problem);
         if (event.stop !== 'end_of_range' && event.stop !== 'limit') refuseEarly(event.stop);

@@ -7,7 +7,15 @@ import { type Problem, Refusal } from '../../core/error-codes.js';
 import { brokenOf } from '../../core/record/fault-advice.js';
 import type { EndFrame, ProgressFrame } from '../../wire/frames.js';
 import type { LeftOut, PageFrame } from '../../wire/page.js';
-import { addLeftOut, type Adviser, leftOutLines, schemaText, SERVICE_ADVISER, withAdvice } from '../faults.js';
+import {
+  addLeftOut,
+  type Adviser,
+  leftOutLines,
+  schemaText,
+  SERVICE_ADVISER,
+  tornText,
+  withAdvice,
+} from '../faults.js';
 import type { LocalEngine } from '../local-engine.js';
 import { EVERYTHING, type LiveSink, NORMAL_STOPS, parseFrame, type Reading, responses } from './responses.js';
 import { foundOf, type LogRecord } from './grep-search.js';
@@ -50,7 +58,7 @@ export class ScanReport {
     if (brokenOf(this.leftOut) > this.dropped)
       lines.push('  The codec may be wrong. With --validate all and the fault policy stop, the scan says why.');
     if (this.unvalidated > 0) lines.push(`${figure(this.unvalidated)} of the rejected records were not validated`);
-    if (this.tornBytes > 0) lines.push(`the file ends in an unfinished frame of ${figure(this.tornBytes)} bytes`);
+    if (this.tornBytes > 0) lines.push(tornText(this.tornBytes));
     if (this.trouble !== undefined) lines.push(withAdvice(this.trouble, this.fault, advise));
     return lines;
   }
@@ -124,7 +132,7 @@ export class PageSink implements LiveSink {
     report.unvalidated += page.unvalidated ?? 0;
     report.examinedBytes += page.examined_bytes;
     if (page.next_scan_offset !== undefined) report.nextScanOffset = page.next_scan_offset + shift;
-    report.tornBytes = page.torn_bytes ?? 0;
+    report.tornBytes += page.torn_bytes ?? 0;
     this.left -= page.matched + page.unevaluated_count;
     const printing = this.print(page, shift, this.printing).then(() => {
       if (this.printing === printing) this.printing = undefined;

@@ -256,7 +256,8 @@ export class FilterPager {
     const { context, change, table, index, entry } = this;
     const { spec, frontier, counters } = context;
     const startedAtMs = context.nowMs();
-    const { budget, ...rest } = ending;
+    const { budget, torn_bytes: unfinishedBytes = 0, ...rest } = ending;
+    const tornBytes = unfinishedBytes + table.pageTorn(index, stoppedAt >= 0 || ending.stop === 'end_of_visible');
     const last = table.pageLast(index);
     const nextScanOffset = stoppedAt >= 0 ? stoppedAt : last + 1;
     const offsets = {
@@ -272,6 +273,7 @@ export class FilterPager {
     const counts = table.pageCounts(index);
     const bytes = encodePage(context, entry, context.frameFormat, this.page!, counts, {
       ...rest,
+      ...(tornBytes === 0 ? {} : { torn_bytes: tornBytes }),
       ...(budget === undefined || budget === 'pages' ? {} : { budget }),
       ...offsets,
       ...identityMembers(logIdentity),

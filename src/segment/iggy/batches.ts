@@ -28,7 +28,8 @@ import type { Batch, BatchDetails } from '../batch.js';
 import { Checksums } from '../checksum.js';
 import {
   CHECK_ALL,
-  CHECK_NONE,
+  CHECK_SEAMS,
+  CHECK_SET,
   type ChecksumRule,
   FRAME_CORRUPT,
   FRAME_END,
@@ -40,7 +41,7 @@ import {
   type ReaderOptions,
 } from '../frame.js';
 import { readU53, ViewOfBytes } from '../little-endian.js';
-import { judgeBroken, type RecordFinder } from './crash.js';
+import { followsOn, judgeBroken, judgeChanged, type RecordFinder } from './crash.js';
 import { FrameCopier } from './frame-copier.js';
 import { checksOf } from './frames.js';
 import { isTime } from './layout.js';
@@ -59,7 +60,7 @@ const ZEROS_AT = 72;
 /** Says that fields of an idempotent producer follow. */
 const HAS_PRODUCER = 1;
 
-/** Faults of complete batches. A crash can't cause them, so the reader doesn't search for a next record. */
+/** Faults that a crash can't cause where all checksums are verified, so the reader doesn't search for a next record. */
 const FINAL_FAULTS: ReadonlySet<FrameFault> = new Set<FrameFault>([
   'order',
   'gap',
@@ -79,6 +80,8 @@ class IggyBatchReader implements CountableReader, RecordFinder {
   readonly prefixBytes = 0;
   readonly batchBytesMin = BATCH_HEADER_BYTES + FRAME_HEADER_BYTES;
   readonly headerBytes = BATCH_HEADER_BYTES + FRAME_HEADER_BYTES;
+  readonly timeAt = 16;
+  offsetAfter = 0;
   readonly announcedOffset = -1;
   readonly fault = '';
   readonly #options: ReaderOptions;
@@ -96,6 +99,8 @@ class IggyBatchReader implements CountableReader, RecordFinder {
   /** Offset deltas of the first and last record of the batch that `#faultOf` checked last. */
   #firstDelta = 0;
   #lastDelta = 0;
+  /** Where its last frame starts. */
+  #lastFrame = 0;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
@@ -125,9 +130,10 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     batch.start = at;
     batch.fault = 'torn';
     const status = this.#parse(view, bytes, at, end, left, batch);
-    const isBroken = status === FRAME_TORN || (status === FRAME_CORRUPT && !FINAL_FAULTS.has(batch.fault));
-    if (!isBroken || this.#options.isGapless !== true) return status;
-    return judgeBroken(this, view, bytes, at, end, left, this.#options.sealed, batch);
+    const isFinal = this.#checks === CHECK_ALL && FINAL_FAULTS.has(batch.fault);
+    const isBroken = status === FRAME_TORN || (status === FRAME_CORRUPT && !isFinal);
+    if (!isBroken || this.#options.isReply === true) return status;
+    return judgeBroken(this, view, bytes, at, end, left, this.#options, batch);
   }
 
   describe(bytes: Uint8Array, batch: Batch): BatchDetails {
@@ -154,7 +160,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
   }
 
   isWhole(view: DataView, bytes: Uint8Array, at: number, end: number): boolean {
-    return this.#faultOf(view, bytes, at, end) === '';
+    return this.#faultOf(view, bytes, at, end, true) === '';
   }
 
   #parse(view: DataView, bytes: Uint8Array, at: number, end: number, left: number, batch: Batch): FrameStatus {
@@ -162,25 +168,29 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     if (left < BATCH_HEADER_BYTES) return FRAME_TORN;
     if (end - at < BATCH_HEADER_BYTES) return needs(batch, BATCH_HEADER_BYTES);
     // A newer batch may have a different layout, so don't read its other fields.
-    if (view.getUint8(at + 52) > HAS_PRODUCER && isBatchHeader(view, at)) return corrupt(batch, 'version');
+    if (view.getUint8(at + 52) > HAS_PRODUCER && isUncutHeader(view, at)) return corrupt(batch, 'version');
     const size = readU53(view, at + 32);
     if (size < this.batchBytesMin) return corrupt(batch, 'length');
-    if (size > this.#bytesMax) return corrupt(batch, isBatchHeader(view, at) ? 'unpacked_size' : 'length');
+    if (size > this.#bytesMax) return corrupt(batch, isUncutHeader(view, at) ? 'unpacked_size' : 'length');
     if (size > left) return FRAME_TORN;
     if (size > end - at) return needs(batch, size);
-    const fault = this.#faultOf(view, bytes, at, at + size);
+    const fault = this.#faultOf(view, bytes, at, at + size, this.#checks === CHECK_SET || this.#checks === CHECK_ALL);
     if (fault !== '') return corrupt(batch, fault);
     const baseOffset = readU53(view, at + 8);
     batch.next = at + size;
     batch.firstOffset = baseOffset + this.#firstDelta;
     batch.lastOffset = baseOffset + this.#lastDelta;
     batch.hasRecords = true;
-    return batch.lastOffset > OFFSET_MAX ? corrupt(batch, 'offset') : FRAME_OK;
+    this.offsetAfter = batch.lastOffset + 1;
+    if (batch.lastOffset > OFFSET_MAX) return corrupt(batch, 'offset');
+    if (this.#checks !== CHECK_SEAMS || followsOn(this, view, at, end, batch)) return FRAME_OK;
+    // A batch that was cut anywhere has lost its last frame.
+    const isUncut = this.#matches(view, bytes, this.#lastFrame, this.#lastFrame + 8, batch.next);
+    return isUncut ? FRAME_OK : judgeChanged(this, view, at, end, left, batch);
   }
 
   /** What is wrong with the batch that fills `bytes[at, end)`, or ''. */
-  #faultOf(view: DataView, bytes: Uint8Array, at: number, end: number): FrameFault {
-    const isChecked = this.#checks !== CHECK_NONE;
+  #faultOf(view: DataView, bytes: Uint8Array, at: number, end: number, isChecked: boolean): FrameFault {
     let records = 0;
     let delta = -1;
     for (let frame = at + BATCH_HEADER_BYTES; frame < end;) {
@@ -194,6 +204,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
       else if (delta <= before) return 'order';
       else if (this.#options.isGapless === true && delta !== before + 1) return 'gap';
       records += 1;
+      this.#lastFrame = frame;
       frame += size;
     }
     this.#lastDelta = delta;
@@ -256,6 +267,11 @@ function frameBytes(view: DataView, at: number): number {
 /** True if a batch header may be at `at`, whatever its checksum says. */
 function isBatchHeader(view: DataView, at: number): boolean {
   return isTime(view, at + 16) && isZero(view, at + ZEROS_AT, at + BATCH_HEADER_BYTES);
+}
+
+/** Stricter, because a few torn bytes and the header behind them can pass for one. */
+function isUncutHeader(view: DataView, at: number): boolean {
+  return isBatchHeader(view, at) && (isTime(view, at + 24) || view.getUint32(at + 28, true) === 0);
 }
 
 /** True if all reserved fields of the batch header are zero. */

@@ -1,5 +1,5 @@
 /**
- * Distinguishes the remains of a crash from damage in Iggy's own files.
+ * Distinguishes the remains of a crash from damage in Iggy's files.
  *
  * If the server dies during a write, the file ends in a partial record. Iggy 0.8 then appends after it, and reuses the
  * lost record's offset:
@@ -15,16 +15,24 @@
  * If no intact record follows, the broken one must be the last: it reaches the end of the file, or only zeros follow.
  * In an unsealed file it is not yet written. After a sealed file, the next file's first offset is checked. Anything
  * else is damage, including a file with an unknown layout.
+ *
+ * Outside the broker's folder, offsets may have gaps, so the broken record's own header says which offset to look for.
+ * Checksums needn't be verified there, and a torn record parses, with the start of the next as its end. So a checksum
+ * is still compared unless the next record follows on at once (`followsOn`), which it can't across a restart.
  */
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import {
   FRAME_CORRUPT,
   FRAME_NEEDS_BYTES,
+  FRAME_OK,
   FRAME_SKIPPED,
   FRAME_TORN,
   type FrameFault,
   type FrameStatus,
+  type ReaderOptions,
 } from '../frame.js';
+import { readU53 } from '../little-endian.js';
+import { isTime } from './layout.js';
 
 /** A partial record is shorter than this. If no intact record starts within this distance, it wasn't a crash. */
 const SEARCHED_BYTES_MAX = FRAME_BYTES_MAX;
@@ -37,9 +45,16 @@ const SEARCHED_BYTES_FIRST = 64 * 1024;
 const HASHED_BYTES_MAX = 4 * FRAME_BYTES_MAX;
 const HASH_BYTES_MIN = 4 * 1024;
 
+/** No server restarts and gets its next record within this time. `workers/kernel/frames.ts` has the same number. */
+const RESTART_MICROS_MIN = 50_000;
+
 /** How one layout's records are found among other bytes. */
 export interface RecordFinder {
   readonly headerBytes: number;
+  /** Where the header has the server's timestamp. */
+  readonly timeAt: number;
+  /** The offset that follows the record that was parsed last. */
+  readonly offsetAfter: number;
   /** Returns the size claimed by the header at `at`, or 0 if no record can begin there. */
   sizeAt(view: DataView, at: number): number;
   /** True if the record in `bytes[at, end)` has correct checksums. */
@@ -62,6 +77,39 @@ const NOTHING = 0;
 const DAMAGE = -1;
 const BEGUN = -2;
 
+/** True if the record at `at` is followed, before `end`, by the header of the next offset, written right after it. */
+export function followsOn(finder: RecordFinder, view: DataView, at: number, end: number, place: Place): boolean {
+  const { next } = place;
+  if (next + finder.headerBytes > end || finder.offsetAt(view, next) !== finder.offsetAfter) return false;
+  const micros = readU53(view, next + finder.timeAt) - readU53(view, at + finder.timeAt);
+  return micros >= 0 && micros < RESTART_MICROS_MIN;
+}
+
+/** For a record that parses but fails a checksum nobody asked for: CORRUPT if another write begins in it, else OK. */
+export function judgeChanged(
+  finder: RecordFinder,
+  view: DataView,
+  at: number,
+  end: number,
+  left: number,
+  place: Place,
+): FrameStatus {
+  const { headerBytes, timeAt, offsetAfter } = finder;
+  place.needed = Math.min(left, place.next - at + 2 * headerBytes);
+  if (place.needed > end - at) return FRAME_NEEDS_BYTES;
+  place.fault = 'checksum';
+  const hasHeader = finder.sizeAt(view, at) > 0;
+  if (hasHeader && place.next < at + left && place.next + headerBytes > at + left) return FRAME_CORRUPT;
+  for (let next = at + 1; next + headerBytes <= at + place.needed; next += 1) {
+    if (finder.sizeAt(view, next) === 0) continue;
+    const offset = finder.offsetAt(view, next);
+    const isInside = offset === finder.offsetAt(view, at) || (offset === offsetAfter && next < place.next);
+    // A header that was cut has no valid offset. The origin timestamp tells the next header from chance.
+    if (hasHeader ? isInside : next - at < headerBytes && isTime(view, next + timeAt + 8)) return FRAME_CORRUPT;
+  }
+  return FRAME_OK;
+}
+
 /**
  * Decides whether the broken record at `at` is torn, damaged or to be skipped. `place.fault` says what is wrong with
  * it. The other arguments are those of `FrameReader.read`.
@@ -73,20 +121,23 @@ export function judgeBroken(
   at: number,
   end: number,
   left: number,
-  isSealed: boolean,
+  { sealed, isGapless }: ReaderOptions,
   place: Place,
 ): FrameStatus {
   const searched = Math.min(left, SEARCHED_BYTES_MAX);
   const seenEnd = at + Math.min(end - at, searched);
-  const next = findNext(finder, view, bytes, at + 1, seenEnd, at + left, place.expectedOffset);
+  const next = findNext(finder, view, bytes, at, seenEnd, at + left, place.expectedOffset);
   if (next > 0) return skip(place, at, next);
+  if (next === DAMAGE && place.fault === 'torn') place.fault = 'length';
   if (next === DAMAGE) return FRAME_CORRUPT;
   if (seenEnd < at + searched) {
     place.needed = Math.min(searched, Math.max(SEARCHED_BYTES_FIRST, 2 * (end - at)));
     return FRAME_NEEDS_BYTES;
   }
+  const isTorn = place.fault === 'torn' || (next === BEGUN && finder.sizeAt(view, at) > 0);
+  if (isGapless !== true) return isTorn ? FRAME_TORN : FRAME_CORRUPT;
   if (left > searched || (next !== BEGUN && !isLast(finder, view, bytes, at, seenEnd))) return FRAME_CORRUPT;
-  return isSealed ? skip(place, at, seenEnd) : FRAME_TORN;
+  return sealed ? skip(place, at, seenEnd) : FRAME_TORN;
 }
 
 function skip(place: Place, at: number, next: number): FrameStatus {
@@ -109,22 +160,24 @@ function findNext(
   finder: RecordFinder,
   view: DataView,
   bytes: Uint8Array,
-  from: number,
+  broken: number,
   end: number,
   segmentEnd: number,
   expectedOffset: number,
 ): number {
   let hashed = 0;
   let found = NOTHING;
-  for (let at = from; at + finder.headerBytes <= end; at += 1) {
+  for (let at = broken + 1; at + finder.headerBytes <= end; at += 1) {
     const size = finder.sizeAt(view, at);
     if (size === 0) continue;
-    if (at + size >= segmentEnd && finder.offsetAt(view, at) === expectedOffset) found = BEGUN;
+    const offset = finder.offsetAt(view, at);
+    const wanted = expectedOffset < 0 ? finder.offsetAt(view, broken) : expectedOffset;
+    if (at + size >= segmentEnd && offset === wanted) found = BEGUN;
     if (at + size > end) continue;
     if (finder.isWhole(view, bytes, at, at + size)) {
-      const offset = finder.offsetAt(view, at);
-      if (offset === expectedOffset || expectedOffset < 0) return at;
-      if (offset > expectedOffset) return DAMAGE;
+      // Less than a header was never a record, and may not have its offset.
+      if (offset === wanted || (expectedOffset < 0 && at - broken < finder.headerBytes)) return at;
+      if (offset > wanted) return DAMAGE;
       at += size - 1;
     }
     hashed += Math.max(size, HASH_BYTES_MIN);

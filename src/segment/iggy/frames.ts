@@ -20,6 +20,7 @@ import { Checksums } from '../checksum.js';
 import {
   CHECK_ALL,
   CHECK_NONE,
+  CHECK_SEAMS,
   CHECK_SET,
   type ChecksumRule,
   FRAME_CORRUPT,
@@ -35,7 +36,7 @@ import {
 } from '../frame.js';
 import { readU53, readU64, ViewOfBytes } from '../little-endian.js';
 import { isTime } from './layout.js';
-import { judgeBroken, type RecordFinder } from './crash.js';
+import { followsOn, judgeBroken, judgeChanged, type RecordFinder } from './crash.js';
 
 /** Bytes of a frame header; before server 0.7 it had no reserved field. */
 export const IGGY_HEADER_BYTES = 64;
@@ -44,33 +45,33 @@ export const EARLY_HEADER_BYTES = 56;
 /** Parses and checks the frames of one segment. */
 export class FrameRules implements RecordFinder {
   readonly headerBytes: number;
+  readonly timeAt = 32;
+  offsetAfter = 0;
   /** Which checksums are compared. */
   readonly checks: ChecksumRule;
-  readonly #isGapless: boolean;
-  readonly #isSealed: boolean;
+  readonly #options: ReaderOptions;
   readonly #checksums: Checksums;
   readonly #views = new ViewOfBytes();
 
   constructor(headerBytes: number, options: ReaderOptions) {
     this.headerBytes = headerBytes;
-    this.#isGapless = options.isGapless === true;
     this.checks = checksOf(options);
-    this.#isSealed = options.sealed;
+    this.#options = options;
     this.#checksums = new Checksums(options.kernel);
   }
 
   /** Reads one frame, or returns why there is none. See {@link FrameReader.read}. */
   read(bytes: Uint8Array, at: number, end: number, left: number, frame: Frame): FrameStatus {
     const status = this.parse(bytes, at, end, left, frame);
-    if (!this.#isGapless || (status !== FRAME_TORN && status !== FRAME_CORRUPT)) return status;
+    if (this.#options.isReply === true || (status !== FRAME_TORN && status !== FRAME_CORRUPT)) return status;
     const view = this.#views.of(bytes);
     if (status === FRAME_TORN) {
       frame.fault = 'torn';
     } else if (frame.fault === 'reserved' && this.isWhole(view, bytes, at, at + this.#frameBytes(view, at))) {
       // The checksum is correct, so a newer server set the reserved field.
-      return corrupt(frame, 'version');
+      return corrupt(frame, this.checks === CHECK_ALL ? 'version' : 'reserved');
     }
-    return judgeBroken(this, view, bytes, at, end, left, this.#isSealed, frame);
+    return judgeBroken(this, view, bytes, at, end, left, this.#options, frame);
   }
 
   /** Like `read`, but doesn't search past a broken frame. */
@@ -94,8 +95,8 @@ export class FrameRules implements RecordFinder {
     if (!this.#hasZeros(view, at)) return corrupt(frame, 'reserved');
     const offset = readU53(view, at + 24);
     if (offset > OFFSET_MAX) return corrupt(frame, 'offset');
-    if (this.checks !== CHECK_NONE) {
-      const isSet = (view.getUint32(at, true) | view.getUint32(at + 4, true)) !== 0;
+    const isSet = (view.getUint32(at, true) | view.getUint32(at + 4, true)) !== 0;
+    if (this.checks === CHECK_SET || this.checks === CHECK_ALL) {
       const isGood = isSet ? this.isWhole(view, bytes, at, at + frameBytes) : this.checks === CHECK_SET;
       if (!isGood) return corrupt(frame, 'checksum');
     }
@@ -108,7 +109,9 @@ export class FrameRules implements RecordFinder {
     frame.headersEnd = at + frameBytes;
     frame.frameEnd = frame.headersEnd;
     frame.next = frame.headersEnd;
-    return FRAME_OK;
+    this.offsetAfter = offset + 1;
+    if (this.checks !== CHECK_SEAMS || !isSet || followsOn(this, view, at, end, frame)) return FRAME_OK;
+    return this.isWhole(view, bytes, at, frame.next) ? FRAME_OK : judgeChanged(this, view, at, end, left, frame);
   }
 
   sizeAt(view: DataView, at: number): number {
@@ -139,9 +142,10 @@ export class FrameRules implements RecordFinder {
 }
 
 /** Which checksums the options ask for. */
-export function checksOf({ verifyChecksums, isGapless }: ReaderOptions): ChecksumRule {
+export function checksOf({ verifyChecksums, isGapless, isReply }: ReaderOptions): ChecksumRule {
   if (isGapless === true) return CHECK_ALL;
-  return verifyChecksums ? CHECK_SET : CHECK_NONE;
+  if (verifyChecksums) return CHECK_SET;
+  return isReply === true ? CHECK_NONE : CHECK_SEAMS;
 }
 
 function corrupt(frame: Frame, fault: FrameFault): FrameStatus {

@@ -116,6 +116,9 @@ export function isIggyPolled({ bytes, length }: SegmentHead): boolean {
     strongest(view, bytes, PREFIX_BYTES, length - PREFIX_BYTES).evidence,
     long.layout === 'batches' ? long.evidence : NONE,
   );
+  // A crash may have left a piece as long as a prefix. It has no count, or no plausible offset.
+  if (behind === CERTAIN && (view.getUint32(12, true) === 0 || view.getUint32(8, true) >= OFFSET_HIGH_MAX))
+    return false;
   return behind >= LIKELY && behind > strongest(view, bytes, 0, length).evidence;
 }
 

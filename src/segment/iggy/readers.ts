@@ -24,8 +24,9 @@ export function createIggyReader(layout: IggyLayout, options: ReaderOptions): Fr
 /** Makes a reader of a poll reply whose body has this layout. */
 export function createIggyPolledReader(
   { layout, prefixBytes }: IggyPolledLayout,
-  options: ReaderOptions,
+  given: ReaderOptions,
 ): FrameReader | BatchReader {
+  const options = { ...given, isReply: true };
   switch (layout) {
     case 'frames':
       return iggyPolledReader(options);

@@ -85,6 +85,7 @@ const STATUS_MEMBERS = {
     deleted: Uint53,
     left_out: LeftOutSchema,
     ...UNVALIDATED_MEMBER,
+    torn_bytes: Type.Optional(Uint53),
   }),
   share_read: Type.Optional(Type.Number({ minimum: 0, maximum: 1, description: 'By offsets, over all replies.' })),
   reached_timestamp: Type.Optional(Type.Number({ description: 'The time that the search has come to.' })),
