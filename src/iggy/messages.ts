@@ -53,7 +53,7 @@ export class Fields {
 
   /** Steps over `count` bytes, and returns where they start. */
   skip(count: number): number {
-    if (count > this.bytes.length - this.at) this.fail(`${count} more bytes are missing`);
+    if (count > this.bytes.length - this.at) this.fail(`a field of ${count} bytes is cut off`);
     return (this.at += count) - count;
   }
 
@@ -147,7 +147,12 @@ export function topicsOf(stream: string): Command<{ topic: string; partitions: n
     code: 301,
     what: `the topics of stream ${stream}`,
     body: identifiers(stream),
-    read: (fields, protocol) => fields.list(() => readTopic(fields, protocol)),
+    read(fields, protocol) {
+      // Only 0.9 puts their count before them.
+      const count = protocol === '0.9' ? fields.u32() : undefined;
+      const topics = fields.list(() => readTopic(fields, protocol));
+      return (count ?? topics.length) === topics.length ? topics : fields.fail(`there aren't ${count} topics`);
+    },
   };
 }
 

@@ -14,8 +14,17 @@ import { type IggyVersion, type NewRecord, StoredPartition } from './stored-part
 
 export const IGGY_VERSIONS: readonly IggyVersion[] = ['0.8', '0.9'];
 
-export const CODES = { ping: 1, stats: 10, cluster: 12, login: 38, token: 44, poll: 100 } as const;
-const LISTS = { streams: 201, topic: 300, topics: 301 } as const;
+export const CODES = {
+  ping: 1,
+  stats: 10,
+  cluster: 12,
+  login: 38,
+  token: 44,
+  poll: 100,
+  streams: 201,
+  topic: 300,
+  topics: 301,
+} as const;
 const STATUS = { invalid: 3, noLogin: 40, forbidden: 41, password: 42, token: 53, noTopic: 2010, noPartition: 3007 };
 const PROTOCOL = 11 << 10;
 
@@ -28,6 +37,8 @@ export interface StandInOptions {
   readonly nodes?: number;
   /** The version that it claims to have. */
   readonly release?: string;
+  /** True if it hangs up on a request for its nodes that has a body, as servers before 0.8 do. */
+  readonly isEarly?: boolean;
   /** The only protocol that a stand-in for 0.9 accepts, packed. */
   readonly protocol?: number;
 }
@@ -52,7 +63,7 @@ export class IggyStandIn {
   readonly requests: IggyRequest[] = [];
   /** Runs before each answer. It may change the logs, or return another answer. */
   onRequest: ((request: IggyRequest) => Answer | undefined | void) | undefined;
-  /** May change the bytes of a reply, with its header. If they get fewer, the connection is closed after them. */
+  /** May return other bytes for a reply and its header. The connection is closed after those. */
   onReply: ((reply: Buffer, request: IggyRequest) => Buffer) | undefined;
   readonly #options: StandInOptions;
   readonly #server: Server;
@@ -143,6 +154,7 @@ export class IggyStandIn {
       if (socket.writableEnded) return;
       const request = requestOf(this.version, message);
       this.requests.push(request);
+      if (this.#options.isEarly && request.code === CODES.cluster && request.body.length > 0) return void socket.end();
       const isLogin = request.code === CODES.login || request.code === CODES.token;
       const isAllowed = isLoggedIn || request.code === CODES.ping;
       const answer =
@@ -151,7 +163,7 @@ export class IggyStandIn {
       isLoggedIn ||= isLogin && typeof answer !== 'number';
       const reply = this.#frame(message, answer, isLogin);
       const sent = this.onReply?.(reply, request) ?? reply;
-      if (sent.length < reply.length) socket.end(sent);
+      if (sent !== reply) socket.end(sent);
       else socket.write(sent);
     };
     socket.on('data', splitMessages(this.version, 'request', onMessage));
@@ -203,13 +215,14 @@ export class IggyStandIn {
         const node = Buffer.concat([text('iggy-node'), text('127.0.0.1'), u64(this.port), Buffer.alloc(2)]);
         return Buffer.concat([text(nodes > 1 ? 'fleet' : 'single-node'), u32(nodes), ...Array(nodes).fill(node)]);
       }
-      case LISTS.streams:
+      case CODES.streams:
         return Buffer.concat([...this.#streams].map(([stream, topics], id) => this.#streamHeader(id, stream, topics)));
-      case LISTS.topics: {
+      case CODES.topics: {
         const topics = [...(this.#streams.get(fields.id()) ?? [])];
-        return Buffer.concat(topics.map(([topic, stored]) => this.#topicHeader(topic, stored)));
+        const headers = topics.map(([topic, stored]) => this.#topicHeader(topic, stored));
+        return Buffer.concat(this.version === '0.9' ? [u32(topics.length), ...headers] : headers);
       }
-      case LISTS.topic:
+      case CODES.topic:
         return this.#topic(fields.id(), fields.id());
       case CODES.poll:
         return this.#poll(fields);
