@@ -406,6 +406,23 @@ describe('the files', () => {
     expect(faults).toEqual([]);
   });
 
+  it('leave it to the sources whether a broker is Kafka or Iggy', () => {
+    const chooses = /^src\/(kafka\/|iggy\/|config\/\w+-url\.ts|open-remote-log\.ts)/;
+    const asks =
+      /\b(KafkaLog|IggyLog|IggySettings|readIggyUrl)\b|'(address|addresses)' in |\b(kafka|iggy)s\?|\b(remote|scheme)\??\.(format|name) [!=]==|startsWith\(.(kafka|iggy)s?:/;
+    expect(source.filter(({ path, text }) => !chooses.test(path) && asks.test(text)).map(({ path }) => path)).toEqual(
+      [],
+    );
+    // These measure the groups of the Kafka listener, whose offsets are in Kafka.
+    const users = source.filter(
+      ({ path, text }) => /^src\/(run|search)\//.test(path) && /from '(\.\.\/)+(kafka|iggy)\//.test(text),
+    );
+    expect(users.map(({ path }) => path).toSorted()).toEqual([
+      'src/run/groups/group-lag.ts',
+      'src/run/groups/kafka-lag.ts',
+    ]);
+  });
+
   it('hold nothing that generates code, skips a test or postpones work', () => {
     const bans: readonly { pattern: RegExp; where: readonly SourceFile[]; why: string }[] = [
       { pattern: /\beval\s*\(|\bnew Function\b/, where: product, why: 'user text never becomes code' },

@@ -4,8 +4,8 @@
  * It starts the same runtime as the service does, with the default configuration, longer slices and pages, and no metrics.
  */
 import { randomBytes } from 'node:crypto';
-import type { BrokerSettings } from '../config/broker-url.js';
 import { loadConfig } from '../config/load.js';
+import type { RemoteSettings } from '../config/remote-url.js';
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { slowEngineWarning } from '../core/engine.js';
 import type { StoreRoot } from '../core/store-root.js';
@@ -46,8 +46,8 @@ export interface CompilingEngine extends LocalEngine, Pick<Runtime, 'fetched' | 
 export interface LocalDeps {
   /** Stores by name. */
   readonly stores?: Readonly<Record<string, StoreRoot>>;
-  /** Kafka clusters by name. */
-  readonly brokers?: Readonly<Record<string, BrokerSettings>>;
+  /** By name. */
+  readonly brokers?: Readonly<Record<string, RemoteSettings>>;
   /** The writer schemas of the folder. */
   readonly schemas?: RuntimeOptions['schemas'];
   readonly registry?: RuntimeOptions['registry'];

@@ -63,6 +63,9 @@ interface UrlParts {
 
 export const BROKER_URL_FORM = 'kafka://HOST:PORT or kafkas://USER:PASSWORD@HOST:PORT?sasl=scram-sha-512';
 
+export const NOT_KAFKA =
+  'this is an Iggy server, and the Kafka listener works only with Kafka. To read Iggy, name it only in [brokers]';
+
 export const ENCODING_ADVICE = ' (percent-encode the user and the password: / is %2F, ? is %3F, and @ is %40)';
 const URL_PATTERN = /^([a-z]+):\/\/(?:([^@/?]*)@)?([^@/?]+)\/?(?:\?(.*))?$/;
 const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
@@ -78,7 +81,7 @@ const EXTENSION_PATTERN = /^(?!auth=)[A-Za-z]+=[ -~]+$/;
 
 /** Parses a cluster's URL. An error names the invalid part without quoting it. */
 export function readBrokerUrl(url: string): BrokerSettings | Fault {
-  if (/^iggys?:/.test(url)) return { fault: 'this is an Iggy URL, and the Kafka listener works only with Kafka' };
+  if (/^iggys?:/.test(url)) return { fault: NOT_KAFKA };
   const parts = splitUrl(url, 'kafka', BROKER_URL_FORM, OPTIONS);
   if ('fault' in parts) return parts;
   const { userInfo, hosts, options, tls, advice } = parts;

@@ -1,7 +1,8 @@
 /** Reads the `kafka` section: the settings of the Kafka listener (docs/contract/kafka-listener.md). */
 import { isIPv6 } from 'node:net';
 import { isLoopback } from '../core/loopback.js';
-import { type BrokerAddress, type BrokerSettings, readAddress, readBrokerUrl } from './broker-url.js';
+import { type BrokerAddress, type BrokerSettings, NOT_KAFKA, readAddress, readBrokerUrl } from './broker-url.js';
+import { type RemoteSettings, suitsListener } from './remote-url.js';
 import { shown } from './setting.js';
 import type { Settings } from './settings.js';
 
@@ -78,10 +79,11 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
 
 function readBroker(
   text: string,
-  brokers: Readonly<Record<string, BrokerSettings>>,
+  brokers: Readonly<Record<string, RemoteSettings>>,
   refuse: Refuse,
 ): BrokerSettings | undefined {
-  if (Object.hasOwn(brokers, text)) return brokers[text];
+  const named = Object.hasOwn(brokers, text) ? brokers[text] : undefined;
+  if (named !== undefined) return suitsListener(named) ? named : refuse('broker', NOT_KAFKA);
   if (!text.includes(':')) return refuse('broker', 'expected HOST:PORT, a kafka:// URL or a name from [brokers]');
   const read = readBrokerUrl(text.includes('://') ? text : `kafka://${text}`);
   return 'fault' in read ? refuse('broker', read.fault) : read;

@@ -67,7 +67,7 @@ export function configFrom(given: Given): Config {
   return frozen({ ...others, auth, schemas, ...(kafka && { kafka }) });
 }
 
-/** The clusters that requests may name as `broker`. The listener's has its stream's name, unless another has that. */
+/** The brokers that requests may name as `broker`. The listener's has its stream's name, unless another has that. */
 export function readableBrokers({ kafka, brokers }: Config): Config['brokers'] {
   return { ...(kafka && { [kafka.stream]: kafka.broker }), ...brokers };
 }

@@ -31,9 +31,10 @@ import {
   REQUEST_ARRIVAL_MS_MAX,
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
-import { FILE_OPTIONS, readBrokerUrl } from './broker-url.js';
+import { FILE_OPTIONS } from './broker-url.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { API_KEYS_MAX, readApiKeys } from './grant.js';
+import { readRemoteUrl } from './remote-url.js';
 import {
   absolutePath,
   choice,
@@ -57,7 +58,7 @@ const CATALOG_LIMIT_MAX = 1_000_000_000;
 /** Shortest continuation key in bytes: 128 bits, below which a signature could be guessed offline. */
 const CONTINUATION_KEY_BYTES_MIN = 16;
 
-/** The most stores, and the most clusters. Every worker opens each store. */
+/** The most stores, and the most brokers. Every worker opens each store. */
 const NAMED_ENTRIES_MAX = 64;
 
 export const SETTINGS = {
@@ -395,10 +396,10 @@ export const NAMED_SECTIONS = {
   brokers: {
     noun: 'broker',
     max: NAMED_ENTRIES_MAX,
-    read: (given: unknown) => readBrokerUrl(typeof given === 'string' ? given : ''),
+    read: (given: unknown) => readRemoteUrl(typeof given === 'string' ? given : ''),
     anchor: anchorBrokerUrl,
     range: 'secret',
-    doc: 'The URL of a [Kafka cluster](configuration.md#brokers) that scans may read.',
+    doc: 'The URL of a [Kafka cluster or an Iggy server](configuration.md#brokers) that scans may read.',
     example: 'main = "kafka://localhost:9092"',
   },
 } satisfies Record<string, NamedEntries<unknown>>;

@@ -26,6 +26,7 @@ export interface WantedTopic {
 }
 
 interface WantedTopics extends Pick<WantedTopic, 'grants'> {
+  readonly stream?: string | undefined;
   readonly topic?: string | undefined;
   readonly withInternal?: boolean;
 }
@@ -72,7 +73,7 @@ export class TopicPartitions {
   /** Returns the topics in the order of {@link pathOf}. Kafka's own are left out, unless they are asked for. */
   async all(
     log: LogName,
-    { topic: only, withInternal, grants }: WantedTopics,
+    { stream, topic: only, withInternal, grants }: WantedTopics,
     shard: string,
     signal: AbortSignal,
   ): Promise<FoundTopic[]> {
@@ -81,8 +82,10 @@ export class TopicPartitions {
       : this.remoteOf(log.broker)
           .topics(only, signal)
           .catch((thrown: unknown) => (signal.aborted ? refuseClientGone() : Promise.reject(thrown as Error))));
+    const showsAll = withInternal === true || ('broker' in log && this.hasStreams(log.broker));
     return found
-      .filter(({ topic }) => (only === undefined ? withInternal === true || !topic.startsWith('__') : topic === only))
+      .filter((one) => one.stream === (stream ?? one.stream))
+      .filter(({ topic }) => (only === undefined ? showsAll || !topic.startsWith('__') : topic === only))
       .toSorted((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
   }
 
@@ -97,6 +100,11 @@ export class TopicPartitions {
     if (remote.hasStreams || stream === broker) return remote;
     const detail = `Broker ${broker} has no stream ${JSON.stringify(stream)}. Set \`source.stream\` to the broker's name, "${broker}".`;
     return refuse('not_found', detail, { field: '/source/stream', given: stream });
+  }
+
+  /** False also for a broker that isn't configured. */
+  hasStreams(broker: string): boolean {
+    return this.#deps.brokers?.get(broker)?.hasStreams === true;
   }
 
   #listing(wanted: WantedTopic, shard: string): Listing {
@@ -129,6 +137,7 @@ export class TopicPartitions {
   }
 }
 
+/** No two topics have the same, even with a slash in their names. */
 export function pathOf({ stream, topic }: Omit<WantedTopic, 'log'>): string {
-  return `${stream}/${topic}`;
+  return `${stream.replaceAll(/[%/]/g, encodeURIComponent)}/${topic}`;
 }

@@ -95,7 +95,9 @@ export function openCursor(
     ...(logStart === undefined ? {} : { logStart }),
     ...(aborted === undefined ? {} : { aborted }),
   };
-  const reader = createReader(format, options, () => headOf(source));
+  // A chunk without records lacks its format's prefix too.
+  const isBare = 'broker' in segment.place && source.length === 0;
+  const reader = createReader(isBare ? SEGMENT_FORMATS[format].frameFormat : format, options, () => headOf(source));
   const mayBeTorn = index === spec.segments.length - 1 && !sealed;
   const named =
     firstOffset === undefined ? {} : { firstOffset, endsBefore, isNewest: endsBefore === undefined, lastVisible };

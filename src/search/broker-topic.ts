@@ -62,7 +62,8 @@ export class BrokerTopic {
       return { ...chunk, first: Math.min(first, offset) };
     };
     const next: BrokerLog['reading']['next'] = async ({ offset }, ending) => {
-      const chunk = kept && kept.first <= offset && offset < kept.nextOffset ? kept : await fetch(offset, ending);
+      const fits = kept && (kept.mayOverlap === true || offset === from ? kept.first <= offset : kept.first === offset);
+      const chunk = fits && offset < kept.nextOffset ? kept : await fetch(offset, ending);
       if (offset === from) this.#kept.set(key, chunk, chunk.bytes.buffer.byteLength);
       return { ...chunk, end: isNewest ? to : Math.min(to, chunk.nextOffset) };
     };

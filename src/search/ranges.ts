@@ -147,13 +147,20 @@ export async function refuseMissing(
   const name = store === undefined ? { broker: broker! } : { store };
   const all = asker.mayList?.() ? await runner.topics.all(name, {}, asker.shard, signal).catch(() => []) : [];
   const others = all.filter(({ stream }) => stream === source.stream);
-  const near = nearestWord(
-    source.topic,
-    others.map(({ topic }) => topic),
-  );
+  const isStreamMissing = broker !== undefined && all.length > 0 && others.length === 0;
+  const near = isStreamMissing
+    ? nearestWord(
+        source.stream,
+        all.map(({ stream }) => stream),
+      )
+    : nearestWord(
+        source.topic,
+        others.map(({ topic }) => topic),
+      );
+  const where = broker !== undefined && broker !== source.stream ? ` in stream ${source.stream}` : '';
   const place = store === undefined ? `Broker ${broker}` : `Store ${store}`;
-  const hint = near === undefined ? '' : ` Did you mean ${near}?`;
-  return refuse('not_found', `${place} has no topic ${source.topic}.${hint}`, { field: '/source/topic' });
+  const hint = near === undefined ? '' : ` Did you mean ${isStreamMissing ? 'the stream ' : ''}${near}?`;
+  return refuse('not_found', `${place} has no topic ${source.topic}${where}.${hint}`, { field: '/source/topic' });
 }
 
 function entryOf(partition: number, range: Range | Refusal): PartitionRange | PartitionProblem {

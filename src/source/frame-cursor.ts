@@ -164,7 +164,7 @@ export class FrameCursor {
       return;
     }
     this.#startPosition = start;
-    this.#startOrdinal = Math.max(mark.ordinal, 0);
+    this.#startOrdinal = mark.position === 0 ? 0 : Math.max(mark.ordinal, 0);
     reader.restart(this.#startOrdinal);
     this.#loaded.moveTo(start);
   }

@@ -204,7 +204,8 @@ export const ResetOffsetRequestSchema = Type.Object(
       Type.String({
         minLength: 1,
         maxLength: 255,
-        description: 'The broker to ask instead of a store. Defaults to the broker named like the stream, if any.',
+        description:
+          'The broker to ask instead of a store. Defaults to the broker named like the stream, or to an Iggy server that is the only source with streams.',
       }),
     ),
     ...OPERATION_MEMBER,

@@ -284,8 +284,8 @@ export const ScanRequestSchema = Type.Object(
         minLength: 1,
         maxLength: 255,
         description:
-          'Read the partition from this configured Kafka cluster instead of `segments`. Set `source.stream` ' +
-          'to the same name.',
+          'Read the partition from this configured Kafka cluster or Iggy server instead of `segments`. For Kafka, ' +
+          'set `source.stream` to the same name.',
       }),
     ),
     isolation: Type.Optional(

@@ -63,6 +63,7 @@ interface ResetArguments extends ServiceArguments {
   readonly partition: string;
   readonly to: string;
   readonly store?: string;
+  readonly broker?: string;
 }
 
 /** A time must include its zone, so that it means the same on every machine. */
@@ -158,8 +159,9 @@ export function register(program: Command): void {
     )
     .option(
       '--store <name>',
-      "store in which to find `latest` or a time; default: the stream's broker, or the only store",
+      "store in which to find `latest` or a time; default: the stream's broker, or the only store or Iggy server",
     )
+    .option('--broker <name>', 'broker in which to find them')
     .action((...[s, t, g, options]: [...Names, ResetArguments]) =>
       withService('group reset', options, (access) => reset(access, [s, t, g], options)),
     );
@@ -278,7 +280,7 @@ async function offsets(access: ServiceAccess, names: Names, { json }: ServiceArg
 
 async function reset({ winnow, output }: ServiceAccess, [s, t, g]: Names, options: ResetArguments): Promise<number> {
   const partition = countOf(options.partition, '--partition');
-  const topic = winnow.stream(s).topic(t, options.store === undefined ? {} : { store: options.store });
+  const topic = winnow.stream(s).topic(t, options);
   const done = await topic.consumerGroup(g).reset(partition, placeOf(options.to));
   if (options.json === true) {
     output.out(JSON.stringify(done));
@@ -381,7 +383,10 @@ function skipCommand(command: Command): void {
   command
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the record to skip; it must be the next one of the group')
-    .option('--store <name>', "store that has the partition; default: the stream's broker, or the only store")
+    .option(
+      '--store <name>',
+      "store that has the partition; default: the stream's broker, or the only store or Iggy server",
+    )
     .option('--broker <name>', 'broker that has the partition')
     .addOption(
       new Option('--isolation <level>', 'how the group reads Kafka; default: committed').choices([

@@ -6,6 +6,7 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
@@ -24,6 +25,7 @@ NEWEST is in UTC.
 Examples:
   winnow topics kafka://localhost:9092
   winnow topics kafka://localhost:9092/orders --json    each partition's offsets
+  winnow topics iggy://USER:PASSWORD@localhost:8090
   winnow topics /var/lib/kafka/data
 
 Then see what the records have, and search them:
@@ -34,7 +36,10 @@ export function register(program: Command): void {
   program
     .command('topics')
     .description('list the topics of a broker or a data folder, with their sizes')
-    .argument('<source>', 'kafka://HOST:PORT, or the data folder of Kafka, Iggy or a store')
+    .argument(
+      '<source>',
+      'kafka://HOST:PORT, iggy://USER:PASSWORD@HOST:PORT[/STREAM], or the data folder of Kafka, Iggy or a store',
+    )
     .option('--internal', "also list Kafka's own topics, whose names begin with __")
     .option('--json', 'one JSON object per topic, with its partitions')
     .addHelpText('after', HELP)
@@ -47,7 +52,10 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   const { out, error } = STANDARD_OUTPUT;
   const broker = brokerOf(source);
   if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true)
-    refuse('not_found', `${source} is no folder. For a broker, write kafka://HOST:PORT.`);
+    refuse(
+      'not_found',
+      `${source} is no folder. For a broker, write kafka://HOST:PORT or iggy://USER:PASSWORD@HOST:PORT.`,
+    );
   const [{ cliAsker, withLocalEngine }, { measureTopics }, { refuseMissing }, { timeOf }] = await Promise.all([
     import('../local-engine.js'),
     import('../../search/topics.js'),
@@ -56,19 +64,22 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   ]);
   const log = broker === undefined ? { store: 'folder' } : { broker: broker.broker };
   const deps = broker ?? { stores: { folder: { folder: resolve(source) } } };
-  const hasStream = broker === undefined && recognisedLayout(source) !== 'kafka';
+  const hasStream = schemeOf(source)?.hasStreams ?? recognisedLayout(source) !== 'kafka';
+  // A broker's names are shown as an address takes them.
+  const inPath = (name: string): string => (broker ? name.replaceAll(/[%/?@]/g, encodeURIComponent) : name);
   const rows = [['TOPIC', 'PARTITIONS', 'RECORDS', 'NEWEST']];
   const problems: string[] = [];
   await withLocalEngine(deps, async ({ runner, clock }) => {
     const [asker, { signal }] = [cliAsker(clock), new AbortController()];
-    const found = await runner.topics.all(log, { topic: broker?.topic, withInternal: internal }, asker.shard, signal);
-    if (found.length === 0 && broker?.topic !== undefined)
-      await refuseMissing(runner, { ...log, source: { stream: broker.broker, topic: broker.topic } }, asker, signal);
-    for await (const { stream, ...entry } of measureTopics(runner, log, found, asker, signal)) {
-      const name = shown(hasStream ? `${stream}/${entry.topic}` : entry.topic);
+    const { stream, topic } = broker ?? {};
+    const found = await runner.topics.all(log, { stream, topic, withInternal: internal }, asker.shard, signal);
+    if (found.length === 0 && stream !== undefined && topic !== undefined)
+      await refuseMissing(runner, { ...log, source: { stream, topic } }, asker, signal);
+    for await (const { stream: its, ...entry } of measureTopics(runner, log, found, asker, signal)) {
+      const name = shown((hasStream ? [its, entry.topic] : [entry.topic]).map(inPath).join('/'));
       const { records, problem, newest_timestamp: newest = 0 } = entry;
       const time = timeOf(BigInt(newest));
-      if (json) out(JSON.stringify({ ...(hasStream && { stream }), ...entry, newest_time: time }));
+      if (json) out(JSON.stringify({ ...(hasStream && { stream: its }), ...entry, newest_time: time }));
       const figures = records === undefined ? ['unknown', 'unknown'] : [figure(records), time ?? '-'];
       rows.push([name, figure(entry.partition_count), ...figures]);
       const ids = entry.partitions?.flatMap((one) => (one.problem === undefined ? [] : [one.partition]));
@@ -86,5 +97,5 @@ async function runTopics(source: string, { internal = false, json = false }: Top
 function noTopicsText(name: string, isFolder: boolean): string {
   return isFolder
     ? `${name} has no topics. Give the folder that has TOPIC-PARTITION/, streams/ or STREAM/TOPIC/PARTITION/ in it.`
-    : `${name} has no topics, or none that your Kafka user may describe.`;
+    : `${name} has no topics, or none that your user may see.`;
 }

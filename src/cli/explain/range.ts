@@ -23,7 +23,8 @@ export interface RangeArguments extends InputArguments, BoundsArguments {
 
 /** Adds the inputs, and the options that say which of their records are examined. */
 export function rangeOptions(command: Command, byDefault = 'standard input'): Command {
-  const inputs = 'files (their first records), folders, kafka://HOST:PORT/TOPIC[/PARTITION] (the newest records)';
+  const inputs =
+    'files (their first records), folders, kafka://HOST:PORT/TOPIC[/PARTITION] or iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION] (the newest records)';
   return prefixOption(segmentOptions(command.argument('[inputs...]', `${inputs}; default: ${byDefault}`)))
     .option('--from <offset>', 'start at this offset, in one file or partition')
     .option(

@@ -1,44 +1,66 @@
 /**
- * Parses `kafka://HOST:PORT[/TOPIC[/PARTITION]]`, which commands accept instead of a file.
+ * Parses `kafka://HOST:PORT[/TOPIC[/PARTITION]]` and `iggy://USER:PASSWORD@HOST:PORT[/STREAM[/TOPIC[/PARTITION]]]`, which
+ * commands accept instead of a file. Names may be percent-encoded.
  *
- * The part before the topic and any options after a `?` have the same syntax as `[brokers]` in the configuration.
+ * The part before the names and any options after a `?` have the same syntax as `[brokers]` in the configuration.
  */
-import { type BrokerSettings, ENCODING_ADVICE, readBrokerUrl } from '../../config/broker-url.js';
+import { ENCODING_ADVICE } from '../../config/broker-url.js';
+import { type RemoteSettings, schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 
-const PATTERN = /^(kafkas?:\/\/[^/?]+)(?:\/([^/?]+)(?:\/([0-9]{1,9}))?)?\/?(\?.*)?$/;
+const PATTERN = /^(\w+:\/\/[^/?]+)((?:\/[^/?@]+)*)\/?(\?.*)?$/;
 
 export interface BrokerArgument {
-  /** The cluster's settings, under the name `broker`. */
-  readonly brokers: Readonly<Record<string, BrokerSettings>>;
+  /** The broker's settings, under the name `broker`. */
+  readonly brokers: Readonly<Record<string, RemoteSettings>>;
   readonly broker: string;
-  /** The cluster's URL, which may hold a password. */
+  /** The broker's URL, which may hold a password. */
   readonly url: string;
-  /** The address without its password and options, for messages. */
+  /** The address without its login and options, for messages. */
   readonly name: string;
+  /** Without streams, it is the broker's name. */
+  readonly stream: string | undefined;
   readonly topic: string | undefined;
   readonly partition: number | undefined;
 }
 
-/** Returns undefined for a file name, and refuses a malformed address. `broker` is its name in the local engine. */
-export function brokerOf(argument: string, broker = 'kafka'): BrokerArgument | undefined {
-  if (!/^kafkas?:\/\//.test(argument)) return undefined;
-  const [, cluster, topic, partition, options = ''] = PATTERN.exec(argument) ?? [];
-  if (cluster === undefined || topic?.includes('@')) {
-    const advice = argument.includes('@') ? ENCODING_ADVICE : '';
-    return refuse(
-      'invalid_request',
-      `Expected kafka://HOST:PORT/TOPIC or kafka://HOST:PORT/TOPIC/PARTITION, for example kafka://localhost:9092/orders${advice}.`,
-    );
+/** Returns undefined for a file name, and refuses a malformed address. The broker is named by its scheme and `number`. */
+export function brokerOf(argument: string, number = 0): BrokerArgument | undefined {
+  const scheme = schemeOf(argument);
+  if (scheme === undefined) return undefined;
+  const broker = `${scheme.name}${number || ''}`;
+  const [, server, , options = ''] = PATTERN.exec(argument) ?? [];
+  const names = namesIn(argument, broker);
+  const [stream, topic, partition, ...more] = names ?? [];
+  if (names === undefined || more.length > 0 || !/^\d{1,9}$/.test(partition ?? '0')) {
+    const [form, example] = [scheme.form, scheme.example].map((rest) => `${scheme.name}://${rest}`);
+    const inNames = scheme.hasStreams
+      ? '. In a password or a name, write / as %2F, ? as %3F, @ as %40 and % as %25'
+      : '';
+    const advice = !scheme.hasStreams && argument.includes('@') ? ENCODING_ADVICE : inNames;
+    return refuse('invalid_request', `Expected ${form} or ${form}/PARTITION, for example ${example}${advice}.`);
   }
-  const settings = readBrokerUrl(cluster + options);
+  const settings = scheme.read(server + options);
   if ('fault' in settings) return refuse('invalid_request', `Invalid broker address: ${settings.fault}.`);
   return {
     brokers: { [broker]: settings },
     broker,
-    url: cluster + options,
+    url: server + options,
     name: argument.replaceAll(/[^/?]*@|\/?\?.*|\/$/g, ''),
+    stream,
     topic,
     partition: partition === undefined ? undefined : Number(partition),
   };
+}
+
+/** Returns the parts of an address's path, from the stream on. Undefined if it is malformed, or no address. */
+export function namesIn(address: string, broker = ''): string[] | undefined {
+  const [scheme, path] = [schemeOf(address), PATTERN.exec(address)?.[2]];
+  if (scheme === undefined || path === undefined) return undefined;
+  try {
+    return [...(scheme.hasStreams ? [] : [broker]), ...path.split('/').slice(1).map(decodeURIComponent)];
+  } catch {
+    // Invalid percent-encoding.
+    return undefined;
+  }
 }

@@ -2,7 +2,7 @@
 import { existsSync, fstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, sep } from 'node:path';
-import type { BrokerSettings } from '../../config/broker-url.js';
+import type { RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
 import type { Runner } from '../../run/runner.js';
@@ -49,7 +49,7 @@ export class InputList {
   readonly inputs: (Input | TopicInput)[] = [];
   /** What a local engine needs to read the inputs. */
   readonly stores: Record<string, StoreRoot> = {};
-  readonly brokers: Record<string, BrokerSettings> = {};
+  readonly brokers: Record<string, RemoteSettings> = {};
   /** True if the output should say which input a record is from. */
   namesInputs: boolean;
   private readonly output = fstatSync(1);
@@ -60,7 +60,7 @@ export class InputList {
     this.namesInputs = names.length > 1;
     if (statSync(tmpdir(), { throwIfNoEntry: false })) this.stores[SPOOL_STORE] = { folder: tmpdir() };
     for (const name of names.length === 0 ? ['-'] : names) {
-      const broker = brokerOf(name, `kafka${this.inputs.length || ''}`);
+      const broker = brokerOf(name, this.inputs.length);
       if (broker !== undefined) this.addBroker(broker);
       else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
       else this.attempt(name, () => this.addNamed(name));
@@ -73,7 +73,11 @@ export class InputList {
     for (const input of this.inputs) {
       const { broker, store, source } = input.kind === 'partition' ? input.place : {};
       const key = source
-        ? JSON.stringify([broker ? this.brokers[broker] : [store, source.stream], source.topic])
+        ? JSON.stringify([
+            broker ? this.brokers[broker] : store,
+            source.stream === broker || source.stream,
+            source.topic,
+          ])
         : input;
       groups.set(key, [...(groups.get(key) ?? []), input]);
     }
@@ -86,11 +90,15 @@ export class InputList {
     });
   }
 
-  private addBroker({ brokers, broker, name, topic, partition }: BrokerArgument): void {
-    if (topic === undefined)
-      refuse('invalid_request', `Name a topic, as in ${name}/TOPIC. To list them, run "winnow topics ${name}".`);
+  private addBroker({ brokers, broker, name, url, stream, topic, partition }: BrokerArgument): void {
+    if (stream === undefined || topic === undefined) {
+      const missing = stream === undefined ? 'STREAM/TOPIC' : 'TOPIC';
+      // The name lacks the login and the options.
+      const listed = !/[@?]/.test(url) ? `"winnow topics ${name}"` : 'winnow topics with the same address';
+      refuse('invalid_request', `Name a topic, as in ${name}/${missing}. To list them, run ${listed}.`);
+    }
     Object.assign(this.brokers, brokers);
-    const log = { broker, source: { stream: broker, topic } };
+    const log = { broker, source: { stream, topic } };
     if (partition === undefined) this.inputs.push({ kind: 'topic', name, log });
     else this.inputs.push({ kind: 'partition', name, place: { ...log, partition_id: partition } });
   }

@@ -1,6 +1,7 @@
-/** Tells the Kafka topic from the names of inputs, so that a filter can be checked against the topic's schema. */
+/** Tells the topic from the names of inputs, so that a filter can be checked against the topic's schema. */
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { namesIn } from './broker-argument.js';
 
 /** Returns the topic if all inputs are of the same one: addresses, folders such as `orders-0`, or segments in those. */
 export function topicOf(names: readonly string[]): string | undefined {
@@ -9,7 +10,7 @@ export function topicOf(names: readonly string[]): string | undefined {
 }
 
 function topicOfOne(name: string): string | undefined {
-  if (!existsSync(name)) return /^kafkas?:\/\/[^/]+\/([\w.-]+)(\/|$|\?)/.exec(name)?.[1];
+  if (!existsSync(name)) return namesIn(name)?.[1];
   const path = resolve(name);
   const isSegment = /^\d{20}\.log/.test(basename(path));
   if (!isSegment && !statSync(path).isDirectory()) return undefined;

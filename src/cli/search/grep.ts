@@ -21,7 +21,7 @@ Files and pipes:
   winnow grep 'level == "error"' logs/ --select ts,user.id,msg --csv
   curl -sN "$URL" | winnow grep 'level in ["warn", "error"] || msg.contains("timeout")'
 
-Kafka topics:
+Kafka and Iggy topics:
   export WINNOW_SCHEMAS_REGISTRY_URL=http://localhost:8081   # for Avro, Protobuf or JSON Schema
   winnow topics kafka://localhost:9092           # which topics there are
   winnow fields kafka://localhost:9092/orders    # which fields a topic has
@@ -29,6 +29,7 @@ Kafka topics:
   winnow grep -F cust-42 kafka://localhost:9092/orders --since 2d
   winnow grep true kafka://localhost:9092/orders --count-by status
   winnow grep true kafka://localhost:9092/orders --since now --follow
+  winnow grep true iggy://USER:PASSWORD@localhost:8090/shop/orders -m 5
 
 Expressions and paths may also name record.key, record.time, record.partition, record.offset
 and headers.NAME.
@@ -39,11 +40,11 @@ Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file or par
 export function register(program: Command): void {
   const command = program
     .command('grep')
-    .description('print the records that match an expression, from files, folders, pipes and Kafka topics')
+    .description('print the records that match an expression, from files, folders, pipes, and Kafka and Iggy topics')
     .argument('<expression>', `a condition in CEL, such as 'mode == "safe" && severity >= 2'; true selects all`)
     .argument(
       '[files...]',
-      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION]; default: standard input',
+      'JSON in any layout, text, Avro, Kafka or Iggy files (also gzip, zstd), folders, kafka://HOST:PORT/TOPIC[/PARTITION], iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC[/PARTITION]; default: standard input',
     )
     .option('-F, --fixed-strings', 'the first argument is text, to find in any value, key or header')
     .option('-i, --ignore-case', 'with -F: ignore letter case')

@@ -50,8 +50,11 @@ export interface ScanArguments extends SegmentArguments, FilterArguments, UntilA
 /** Adds the command to the program. */
 export function register(program: Command): void {
   untilOption(filterOptions(segmentOptions(program.command('scan'))))
-    .argument('[files...]', 'segment files (also gzip, zstd), folders or kafka:// addresses; default: standard input')
-    .description('print the matching records of a segment file or of kafka://HOST:PORT/TOPIC[/PARTITION]')
+    .argument(
+      '[files...]',
+      'segment files (also gzip, zstd), folders, kafka:// or iggy:// addresses; default: standard input',
+    )
+    .description('print the matching records of a segment file or of a Kafka or Iggy topic')
     .option('--filter <file>', 'filter document (JSON), - for standard input')
     .option('--json', 'one JSON object per record instead of a table')
     .option('--count', 'print only the number of records')
@@ -119,8 +122,8 @@ function isOneLog(file: string): boolean {
   return !existsSync(file) || (statSync(file).isFile() && wrappingOf(headOfFile(file)) === undefined);
 }
 
-function partitionRequest({ broker, topic, partition }: BrokerArgument): Place {
-  return { broker, source: { stream: broker, topic: topic! }, partition_id: partition! };
+function partitionRequest({ broker, stream, topic, partition }: BrokerArgument): Place {
+  return { broker, source: { stream: stream!, topic: topic! }, partition_id: partition! };
 }
 
 function fileRequest(file: string, options: ScanArguments): Place {

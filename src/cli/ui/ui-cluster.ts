@@ -1,10 +1,13 @@
 /** What `winnow ui` needs to know of a broker before it starts: that it answers, and whether it can have views. */
 import type { BrokerSettings } from '../../config/broker-url.js';
+import type { RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import { type Ask, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
-import { topicList, topicsNamed } from '../../kafka/client/questions.js';
+import { topicsNamed } from '../../kafka/client/questions.js';
+import { openRemoteLog } from '../../open-remote-log.js';
 import { BrokerFault } from '../../source/remote/retries.js';
+import type { BrokerArgument } from '../input/broker-argument.js';
 
 /** A broker that is starting gets a moment, and a wrong address is told at once. */
 const RETRY_MS_MAX = 1000;
@@ -18,18 +21,29 @@ export interface VisitedCluster extends ClusterOutline {
   readonly obstacle: string | undefined;
 }
 
-/** Refuses a broker that can't be reached or turns the login down, and a topic that it doesn't have. */
-export async function visitCluster(
+/** Refuses a broker that can't be reached or turns the login down, and a named topic that it doesn't have. */
+export async function visitBroker(
   name: string,
-  settings: BrokerSettings,
-  topics: readonly string[],
-): Promise<VisitedCluster> {
+  settings: RemoteSettings,
+  named: readonly BrokerArgument[],
+): Promise<void> {
+  const remote = openRemoteLog(name, settings);
+  try {
+    for (const { stream, topic } of named.length > 0 ? named : [{ stream: undefined, topic: undefined }]) {
+      const found = await remote.topics(topic, new AbortController().signal);
+      if (topic !== undefined && !found.some((one) => one.stream === stream && one.topic === topic))
+        refuse('not_found', `The broker has no topic ${topic}. Leave it out of the address to see all topics.`);
+    }
+  } finally {
+    await remote.close();
+  }
+}
+
+/** Asks the cluster behind the Kafka listener. */
+export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
   const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
   const ask: Ask = (question) => cluster.settled(signal, () => cluster.ask(undefined, question), RETRY_MS_MAX);
   try {
-    for (const topic of topics)
-      if ((await ask(topicList(topic))).length === 0)
-        refuse('not_found', `The broker has no topic ${topic}. Leave it out of the address to see all topics.`);
     const outline = await ask(OUTLINE);
     const withIds = await cluster.ask(undefined, topicsNamed([], METADATA_WITH_IDS)).catch((thrown: unknown) => thrown);
     const isOld = withIds instanceof BrokerFault && withIds.isFinal;

@@ -4,6 +4,8 @@ import { fstatSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { GivenValue } from '../../config/given.js';
 import { type Config, configFrom } from '../../config/load.js';
+import { schemeOf } from '../../config/remote-url.js';
+import { escapedName } from '../../core/access/grant-pattern.js';
 import { ACTIONS } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
@@ -22,6 +24,8 @@ export interface UiArguments extends InputOptions, SchemasArgument, ConfigArgume
 
 /** The sections that say what a service reads. Named inputs take their place. */
 const SOURCE_SECTIONS = ['stores', 'brokers', 'kafka', 'catalog'];
+
+const ALL_SOURCES = ['stream:*/*', 'store:*/*', 'broker:*/*'];
 
 const ORIGIN = 'winnow ui';
 const HOST = '127.0.0.1';
@@ -58,21 +62,25 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
     if (name !== 'catalog' || options.catalog === undefined) section(name).clear();
 
   const urls = [...new Set(inputs.flatMap((name) => brokerOf(name)?.url ?? []))];
-  const nameOf = (url: string | undefined): string => `kafka${urls.indexOf(url!) || ''}`;
-  const brokers = inputs.flatMap((name) => brokerOf(name, nameOf(brokerOf(name)?.url)) ?? []);
+  // The listener's broker comes first, because it is named like the listener's stream.
+  urls.sort((a, b) => Number(mayHaveListener(b)) - Number(mayHaveListener(a)));
+  const brokers = inputs.flatMap((name) => brokerOf(name, urls.indexOf(brokerOf(name)?.url ?? '')) ?? []);
   const files = inputs.filter((name) => brokerOf(name) === undefined);
-  for (const url of urls.slice(1)) set('brokers', nameOf(url), url);
-  set('kafka', 'broker', urls[0]);
+  const listened = urls.find(mayHaveListener);
+  for (const { broker, url } of brokers) if (url !== listened) set('brokers', broker, url);
+  set('kafka', 'broker', listened);
   // A configured catalog may be in use, and must not be given a listener that it was not meant for.
-  if (!hasListener && inputs.length === 0 && section('brokers').size === 1 && !hasCatalog)
-    set('kafka', 'broker', [...section('brokers').keys()][0]);
+  const [only, ...others] = [...section('brokers')].filter(([, { value }]) => mayHaveListener(String(value)));
+  if (!hasListener && inputs.length === 0 && others.length === 0 && !hasCatalog) set('kafka', 'broker', only?.[0]);
   for (const key of ['advertised_host', 'ports', 'tls_cert', 'tls_key', 'tls_ca']) section('kafka').delete(key);
   const broker = given.value('kafka', 'broker') as string | undefined;
   set('kafka', 'listen', broker ? `${HOST}:0` : '');
 
-  const topics = brokers.map((one) => `broker:${one.broker}/${encodeURIComponent(one.topic ?? '*')}`);
-  const sources = inputs.length === 0 ? ['store:*/*', 'broker:*/*'] : [`store:${FILES}/*`, ...topics];
-  const grants = ['scan', 'stream:*/*', ...sources, ...ACTIONS.map((action) => `${action}:*/*/*`)];
+  const grants = [
+    'scan',
+    ...(inputs.length === 0 ? ALL_SOURCES : grantsOn(brokers)),
+    ...ACTIONS.map((action) => `${action}:*/*/*`),
+  ];
   set('auth', 'keys', [`winnow-ui sha256:${createHash('sha256').update(secret).digest('hex')} ${grants.join(' ')}`]);
   set('continuation', 'keys', [randomBytes(32).toString('hex')]);
   set('http', 'host', HOST);
@@ -92,8 +100,24 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
     if (/^WINNOW_(BROKERS_\w+|KAFKA_BROKER)$/.test(origin)) variables.push(`${origin}=${shellWord(String(value))}`);
   const file = inputs.length === 0 ? configFileOf(options) : undefined;
   const words = ['winnow serve', ...(file ? ['--config', shellWord(file)] : [])];
-  if (urls[0] !== undefined && config.kafka?.broker.login)
-    variables.push(`WINNOW_KAFKA_BROKER=${shellWord(urls[0])} WINNOW_KAFKA_LISTEN=${LISTEN}`);
+  if (listened !== undefined && config.kafka?.broker.login)
+    variables.push(`WINNOW_KAFKA_BROKER=${shellWord(listened)} WINNOW_KAFKA_LISTEN=${LISTEN}`);
   else if (section('kafka').get('broker')?.origin === ORIGIN) words.push('--kafka', shellWord(broker!));
   return { config, files, brokers, serve: [...variables, ...words].join(' ') };
+}
+
+function mayHaveListener(url: string): boolean {
+  return schemeOf(url)?.hasStreams !== true;
+}
+
+/** Returns the grants on the files and on what the addresses name. Where a broker has streams, those narrow it down. */
+function grantsOn(brokers: readonly BrokerArgument[]): string[] {
+  const grants = brokers.flatMap(({ broker, stream, topic }) => {
+    const [head, tail] = [stream, topic].map((name) => (name === undefined ? '*' : escapedName(name)));
+    return stream === broker
+      ? [`stream:${head}/*`, `broker:${head}/${tail}`]
+      : [`stream:${head}/${tail}`, `broker:${broker}/*`];
+  });
+  const isNarrow = brokers.some(({ broker, stream }) => stream !== broker);
+  return [`stream:${isNarrow ? FILES : '*'}/*`, `store:${FILES}/*`, ...grants];
 }

@@ -21,7 +21,7 @@ import { FILES } from './file-log.js';
 import { FileTopics } from './file-topics.js';
 import { openBrowser } from './open-browser.js';
 import { privateFolder } from './private-folder.js';
-import { visitCluster, type VisitedCluster } from './ui-cluster.js';
+import { visitBroker, visitCluster, type VisitedCluster } from './ui-cluster.js';
 import { type UiArguments, type UiConfig, uiConfigOf } from './ui-config.js';
 
 /** The time in which running searches get their last frame. Somebody who pressed Ctrl-C is waiting. */
@@ -64,7 +64,7 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
     const { stores, inputs } =
       wanted.files.length === 0 ? { ...wanted.config, inputs: undefined } : filesOf(wanted, options, stopping.signal);
     const cluster = await visitAll(wanted);
-    const config = { ...wanted.config, stores, catalog: catalogOf(wanted.config, cluster) };
+    const config = { ...wanted.config, stores, catalog: catalogOf(wanted, cluster) };
     service = await started(config, cluster, { log: LOG, graceMs: GRACE_MS, inputs });
     const codec = options.codec === 'text' ? 'codec=text&' : '';
     const url = `${service.address}/console/#/${pageOf(wanted, inputs)}${codec}secret=${secret}`;
@@ -107,19 +107,28 @@ function filesOf(
 
 /** Checks every broker, and returns the listener's. */
 async function visitAll({ config, brokers }: UiConfig): Promise<VisitedCluster | undefined> {
-  const visits = Object.entries(readableBrokers(config)).map(async ([name, settings]) => {
-    const topics = brokers.flatMap(({ broker, topic }) => (broker === name && topic) || []);
-    const visited = await visitCluster(name, settings, topics);
-    return settings === config.kafka?.broker ? visited : undefined;
-  });
-  return (await Promise.all(visits)).find(Boolean);
+  const cluster = config.kafka && (await visitCluster(config.kafka.stream, config.kafka.broker));
+  const visits = Object.entries(readableBrokers(config)).map(([name, settings]) =>
+    visitBroker(
+      name,
+      settings,
+      brokers.filter(({ broker }) => broker === name),
+    ),
+  );
+  await Promise.all(visits);
+  return cluster;
 }
 
 /** A view leaves a topic on the broker, so its catalog must outlive the run. Each cluster has its own. */
-function catalogOf({ catalog, kafka }: Config, cluster: VisitedCluster | undefined): Config['catalog'] {
+function catalogOf(
+  { config: { catalog, kafka }, brokers: [first] }: UiConfig,
+  cluster: VisitedCluster | undefined,
+): Config['catalog'] {
   if (catalog.file !== '' || catalog.url !== '') return catalog;
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
-  const name = kafka ? `kafka-${encodeURIComponent(cluster?.id || addressText(kafka.broker.addresses[0]!))}` : FILES;
+  // Groups are named by stream and topic, so those of two servers must not share their offsets.
+  const other = first ? `${first.broker}-${encodeURIComponent(first.name.split('/')[2]!)}` : FILES;
+  const name = kafka ? `kafka-${encodeURIComponent(cluster?.id || addressText(kafka.broker.addresses[0]!))}` : other;
   const file = join(XDG_STATE_HOME || LOCALAPPDATA || join(homedir(), '.local', 'state'), 'winnow', `${name}.db`);
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
@@ -152,7 +161,7 @@ async function started(config: Config, cluster: VisitedCluster | undefined, opti
 /** Returns the page's path and the start of its query. */
 function pageOf({ brokers }: UiConfig, inputs: FileTopics | undefined): string {
   const topics = new Set([
-    ...brokers.map(({ broker, topic }) => topic && String(new URLSearchParams({ broker, stream: broker, topic }))),
+    ...brokers.map(({ broker, stream = '', topic }) => topic && String(new URLSearchParams({ broker, stream, topic }))),
     ...(inputs?.all() ?? []).map(({ stream, topic }) => String(new URLSearchParams({ store: FILES, stream, topic }))),
   ]);
   const [only] = topics;

@@ -11,6 +11,7 @@ Examples:
   winnow ui app.ndjson logs/
   kubectl logs -f deploy/web | winnow ui
   winnow ui kafka://localhost:9092 --schema-registry http://localhost:8081
+  winnow ui iggy://USER:PASSWORD@localhost:8090
 
 Without an input it shows a pipe on standard input, else the configured stores and brokers,
 else the current folder. The URL holds a secret. Other users of this machine can't read without it.`;
@@ -18,8 +19,8 @@ else the current folder. The URL holds a secret. Other users of this machine can
 export function register(program: Command): void {
   const command = program
     .command('ui')
-    .description('search files, pipes and Kafka topics in your browser, and make views')
-    .argument('[inputs...]', 'what winnow grep takes, or kafka://HOST:PORT for a whole cluster')
+    .description('search files, pipes and topics in your browser, and make views and groups')
+    .argument('[inputs...]', 'what winnow grep takes, or a kafka:// or iggy:// address without a topic')
     .option('--port <number>', 'port of the page, on 127.0.0.1; default: a free one')
     .option('--no-open', "only print the URL, and don't open a browser")
     .option('--catalog <place>', 'SQLite file or postgres:// URL for views and filters; default: in your state folder')

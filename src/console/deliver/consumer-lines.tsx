@@ -29,7 +29,8 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
 
   const { kafka } = me.info;
   const choices: Choice[] = [];
-  if (kafka?.address !== undefined && (!own || (own.stream === kafka.stream && place?.kind !== 'store'))) {
+  const isElsewhere = place !== undefined && (place.kind === 'store' || place.name !== place.stream);
+  if (kafka?.address !== undefined && (!own || (own.stream === kafka.stream && !isElsewhere))) {
     const topic = target.kind === 'view' ? target.name : target.topic;
     const reading = { address: kafka.address, tls: kafka.tls, topic, group: own?.group };
     const more = kafka.tls ? TLS : '';

@@ -76,8 +76,9 @@ function mayUse({ me }: Session, kind: Kind, { stream, topic }: Place, name: str
   return (kind === 'view' ? me.onView(name, topic) : me.onGroup({ stream, topic, group: name })).change;
 }
 
-function whyNoView({ me }: Session, { kind, name }: Place): string | undefined {
+function whyNoView({ me }: Session, { kind, name, stream }: Place): string | undefined {
   const { kafka, has_catalog } = me.info;
+  if (kind === 'broker' && name !== stream) return 'Views are only for Kafka topics. Make a group for this one.';
   if (kafka === undefined || !has_catalog)
     return 'Views need a Kafka broker, the listener and a catalog. Start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
   if (kind === 'broker' && name === kafka.stream) return undefined;

@@ -60,8 +60,9 @@ function NoSources(): VNode {
     );
   return me.info.name === undefined ? (
     <Empty title="The service has no broker or store yet">
-      <p>Start it with a Kafka cluster, or with a folder that holds Kafka's or Iggy's files:</p>
+      <p>Start it with a Kafka cluster, an Iggy server, or a folder that holds their files:</p>
       <Snippet text="WINNOW_BROKERS_LOCAL=kafka://localhost:9092 winnow serve" />
+      <Snippet text="WINNOW_BROKERS_LOCAL=iggy://USER:PASSWORD@localhost:8090 winnow serve" />
       <Snippet text="WINNOW_STORES_DATA=/var/lib/kafka/data winnow serve" />
       <p>To look at any file, use a command that needs no settings:</p>
       <Snippet text="winnow ui events.ndjson" />

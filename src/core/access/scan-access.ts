@@ -14,7 +14,7 @@
  */
 import { isAllowed, refuse } from '../error-codes.js';
 import { type Caller, mayDo, type Permit } from './caller.js';
-import { isGranted } from './grant-pattern.js';
+import { escapedName, isGranted } from './grant-pattern.js';
 import { isPermitted } from './permission.js';
 
 /** The group name used to check filters that have no group. No real group has an empty name. */
@@ -64,16 +64,29 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
   check();
   checkSegments(caller, segments);
   if (request.store !== undefined) checkPartition(caller, request, request.store, resources);
-  if (request.broker !== undefined && !isGranted(caller.grant.brokers, request.broker, topic)) {
+  if (request.broker !== undefined && !isBrokerGranted(caller, request.broker, source)) {
     if (request.broker === listenersBroker || !isOpened(caller, resources))
       refuse(
         'forbidden',
         'Your API key or token does not allow reading this topic from the broker. It needs the grant ' +
-          `broker:${request.broker}/${topic}.`,
+          `${brokerGrantFor(request.broker, source)}.`,
         { field: '/broker' },
       );
   }
   return (): boolean => isAllowed(check);
+}
+
+/**
+ * `broker:BROKER/TOPIC` names no stream, so it covers only the one that has the broker's name. Other streams need
+ * `*` as the topic, and then `stream:` grants choose among them.
+ */
+export function isBrokerGranted({ grant }: Caller, broker: string, { stream, topic }: WantedLog['source']): boolean {
+  const patterns = grant.brokers.filter(({ tail }) => stream === broker || tail.join('') === '');
+  return isGranted(patterns, broker, topic);
+}
+
+export function brokerGrantFor(broker: string, { stream, topic }: WantedLog['source']): string {
+  return `broker:${broker}/${stream === broker ? escapedName(topic) : '*'}`;
 }
 
 /**
@@ -99,10 +112,17 @@ export function topicAccess(
 /**
  * True if the caller may read a topic's records from Kafka, by itself or through `group`. A grant on a stream isn't
  * enough: a registry's subjects don't tell streams apart, so anybody could name another's topic under their own stream.
+ * For the same reason, a grant on a broker that `hasStreams` doesn't count.
  */
-export function mayReadTopic(caller: Caller | undefined, stream: string, topic: string, group = NO_GROUP): boolean {
+export function mayReadTopic(
+  caller: Caller | undefined,
+  { stream, topic, group = NO_GROUP }: WantedLog['source'] & { readonly group?: string | undefined },
+  hasStreams: (broker: string) => boolean,
+): boolean {
   if (caller === undefined || isOpened(caller, [{ stream, topic, group }])) return true;
-  const anyBroker = caller.grant.brokers.map(({ tail }) => ({ head: [''], tail }));
+  const anyBroker = caller.grant.brokers
+    .filter(({ head }) => !hasStreams(head.join('*')))
+    .map(({ tail }) => ({ head: [''], tail }));
   return mayDo(caller, 'source:read', { stream, topic, group }) && isGranted(anyBroker, '', topic);
 }
 

@@ -1,6 +1,7 @@
 /** Finds the log that a group reads, for the routes and gauges that need more than its stored offsets. */
 import type { Catalog, GroupKey, LogPlace, Progress } from '../../catalog/catalog.js';
 import type { Config } from '../../config/load.js';
+import { hasStreams } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { LagMeasurement, type LagOptions } from '../../run/groups/group-lag.js';
 import type { WantedPlace } from '../../run/groups/locate-offset.js';
@@ -10,7 +11,7 @@ import type { RequestTrace } from '../trace.js';
 
 /**
  * Chooses where to read the log: the place in the request, else the broker or store named like the stream, else the
- * only store.
+ * only one that has streams of its own.
  */
 export function logOf(
   { store, broker }: Pick<ResetOffsetRequest, 'store' | 'broker'>,
@@ -28,7 +29,7 @@ export function logOf(
       'invalid_request',
       Object.keys(config.stores).length === 0
         ? 'This service has no store in which to find the topic. Set "broker". A reset to an explicit offset needs neither.'
-        : 'This service has several stores. Set "store" to the one that contains the partition.',
+        : 'This service has several stores or brokers. Set "store" or "broker" to the one that contains the partition.',
       { field: '/store' },
     )
   );
@@ -36,8 +37,12 @@ export function logOf(
 
 export function defaultLogOf(stream: string, { stores, brokers }: Config): WantedPlace['log'] | undefined {
   if (Object.hasOwn(brokers, stream)) return { broker: stream };
-  const names = Object.hasOwn(stores, stream) ? [stream] : Object.keys(stores);
-  return names.length === 1 ? { store: names[0]! } : undefined;
+  if (Object.hasOwn(stores, stream)) return { store: stream };
+  const [only, ...others] = [
+    ...Object.keys(stores).map((store) => ({ store })),
+    ...Object.entries(brokers).flatMap(([broker, settings]) => (hasStreams(settings) ? { broker } : [])),
+  ];
+  return others.length === 0 ? only : undefined;
 }
 
 /**

@@ -2,7 +2,7 @@
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
-import { topicAccess } from '../../core/access/scan-access.js';
+import { brokerGrantFor, isBrokerGranted, topicAccess } from '../../core/access/scan-access.js';
 import type { GroupCall } from '../route.js';
 import { defaultLogOf } from './group-log.js';
 
@@ -16,18 +16,21 @@ export async function checkNamedLog(
 ): Promise<void> {
   const { group, trace, config, catalog, groupMonitor } = call;
   if (trace.caller === undefined || (store ?? broker) === undefined) return;
-  const path = store === undefined ? group.topic : `${group.stream}/${group.topic}/${partition_id}/`;
+  const path = `${group.stream}/${group.topic}/${partition_id}/`;
   const kind = store === undefined ? 'broker' : 'store';
   const name = store ?? broker!;
   const isNamed = (place: object): boolean => Reflect.get(place, kind) === name;
-  if (isGranted(trace.caller.grant[`${kind}s`], name, path)) return;
+  if (
+    store === undefined ? isBrokerGranted(trace.caller, name, group) : isGranted(trace.caller.grant.stores, name, path)
+  )
+    return;
   if (isAllowed(() => topicAccess(trace, { source: group, [kind]: name }, group.group))) return;
   // The request could have left this one out.
   if (isNamed(defaultLogOf(group.stream, config) ?? {})) return;
   await groupMonitor?.saved();
   const place = (await catalog().progress.of(group))?.place;
   if (typeof place === 'object' && isNamed(place)) return;
-  const grant = `${kind}:${name}/${path}${store === undefined ? '' : '*'}`;
+  const grant = store === undefined ? brokerGrantFor(name, group) : `store:${name}/${path}*`;
   refuse(
     'forbidden',
     `The group doesn't read from this ${kind}. To name it, your API key or token needs the grant ${grant}.`,

@@ -21,6 +21,7 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
     // SAFETY: the connection receives every reply into shared memory.
     bytes: bytes as Uint8Array<SharedArrayBuffer>,
     firstOffset: bytes.length === 0 ? fromOffset : batches.firstOffsetOf(0),
+    mayOverlap: true,
     nextOffset: Math.max(fromOffset, lastOffset + 1),
     logStart,
     end: isCommitted ? lastStableOffset : highWatermark,

@@ -24,6 +24,8 @@ export interface LogChunk {
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** Where the bytes begin, which may be below the offset that was asked for; `nextOffset` if there is nothing. */
   readonly firstOffset: number;
+  /** True if a scan can take it up after another chunk that already had its first records. */
+  readonly mayOverlap?: true;
   /** Where the next chunk begins; the offset that was asked for if there is nothing. */
   readonly nextOffset: number;
   /** Lowest offset that exists. */

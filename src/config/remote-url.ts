@@ -1,0 +1,37 @@
+/** The schemes of the brokers that Winnow reads over the network. */
+import { BROKER_URL_FORM, type BrokerSettings, readBrokerUrl } from './broker-url.js';
+import { type IggySettings, readIggyUrl } from './iggy-url.js';
+import type { Fault } from './setting.js';
+
+export type RemoteSettings = BrokerSettings | IggySettings;
+
+const SCHEMES = [
+  { name: 'kafka', read: readBrokerUrl, hasStreams: false, form: 'HOST:PORT/TOPIC', example: 'localhost:9092/orders' },
+  {
+    name: 'iggy',
+    read: readIggyUrl,
+    hasStreams: true,
+    form: 'USER:PASSWORD@HOST:PORT/STREAM/TOPIC',
+    example: 'USER:PASSWORD@localhost:8090/shop/orders',
+  },
+] as const;
+
+/** Returns undefined if the text is no broker's URL. */
+export function schemeOf(text: string): (typeof SCHEMES)[number] | undefined {
+  return SCHEMES.find(({ name }) => text.startsWith(`${name}://`) || text.startsWith(`${name}s://`));
+}
+
+/** An error names the invalid part without quoting it. */
+export function readRemoteUrl(url: string): RemoteSettings | Fault {
+  return schemeOf(url)?.read(url) ?? { fault: `expected ${BROKER_URL_FORM}, or iggy://USER:PASSWORD@HOST:PORT` };
+}
+
+/** True for a Kafka cluster, the only kind that the Kafka listener can stand in front of. */
+export function suitsListener(settings: RemoteSettings): settings is BrokerSettings {
+  return 'addresses' in settings;
+}
+
+/** If false, all its topics are in one stream that has the broker's name. */
+export function hasStreams(settings: RemoteSettings): boolean {
+  return !suitsListener(settings);
+}

@@ -1,0 +1,56 @@
+/** The URL of an Iggy server, in the configuration and as a command's argument. */
+import { expect, it } from 'vitest';
+import { brokerOf } from '../../src/cli/input/broker-argument.js';
+import { topicOf } from '../../src/cli/input/topic.js';
+import { configFrom, givenIn } from '../../src/config/load.js';
+import { readRemoteUrl } from '../../src/config/remote-url.js';
+import { masked } from '../../src/core/safe-text.js';
+
+const address = { host: 'h', port: 8090 };
+
+it.each([
+  ['iggy://me:p%40ss@h', { address, login: { user: 'me', password: 'p@ss' } }],
+  ['iggy://[::1]:1?token=a+b/c==', { address: { host: '::1', port: 1 }, login: { token: 'a+b/c==' } }],
+  ['iggys://h?token_file=/t&ca=/ca.pem', { address, tls: { ca: '/ca.pem' }, login: { tokenFile: '/t' } }],
+])('reads %s', (url, settings) => {
+  expect(readRemoteUrl(url)).toEqual(settings);
+});
+
+it.each([
+  ['iggy://h', 'needs one login'],
+  ['iggy://me:hush@h?token=hush', 'needs one login'],
+  ['iggy://hush@h', 'USER:PASSWORD'],
+  ['iggy://me:hush@h,i', 'one server'],
+  ['iggy://me:hu/sh@h', 'percent-encode'],
+  ['iggy://me:hush@h?ca=/ca.pem', 'iggys://'],
+  ['iggy://me:hush@h?sasl=plain', 'the options are ca, token, token_file'],
+  ['iggy://h?token_file=hush', 'absolute path'],
+  ['igy://me:hush@h', 'or iggy://'],
+])('refuses %s without repeating its secret', (url, words) => {
+  const { fault } = readRemoteUrl(url) as { fault: string };
+  expect(fault).toContain(words);
+  expect(fault).not.toMatch(/hu.?sh/);
+});
+
+it('masks the password and the token wherever a URL is quoted', () => {
+  expect(masked('iggy://me:hush@h:1/s/t iggys://h?token=hush')).toBe('iggy://me:***@h:1/s/t iggys://h?token=***');
+});
+
+it.each([{ WINNOW_KAFKA_BROKER: 'iggy://me:hush@h' }, { WINNOW_KAFKA_BROKER: 'main' }])(
+  'is no broker for the Kafka listener: %o',
+  (more) => {
+    const env = { WINNOW_BROKERS_MAIN: 'iggy://me:hush@h', WINNOW_KAFKA_LISTEN: '127.0.0.1:1', ...more };
+    expect(() => configFrom(givenIn('', env, undefined))).toThrow('kafka.broker: this is an Iggy server');
+  },
+);
+
+it('takes names with spaces and slashes, and a topic whose name is a number', () => {
+  const argument = brokerOf('iggy://h:1/a%2Fb c/7/2?token=hush')!;
+  expect(argument).toMatchObject({ broker: 'iggy', stream: 'a/b c', topic: '7', partition: 2 });
+  expect(argument.name).toBe('iggy://h:1/a%2Fb c/7/2');
+  expect(topicOf([argument.name])).toBe('7');
+});
+
+it.each(['s/t/x', 's/t/0/1', 's//t', 's/100%', 's/a@b'])('refuses the path %s', (path) => {
+  expect(() => brokerOf(`iggy://me:hush@h/${path}`)).toThrow('Expected iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC');
+});
