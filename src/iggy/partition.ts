@@ -54,8 +54,9 @@ export class IggyPartition implements RemotePartition {
       // A poll is cheaper than the list of a wide topic.
       const polled = mayExist(place) ? await server.ask(poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX)) : null;
       if (polled !== null && polled.current > 0) return void (opened.#end = polled.current + 1);
-      const { length } = (await server.partitions(place)) ?? server.refuseMissing(place);
-      if (partition < length) return;
+      const sizes = (await server.partitions(place)) ?? server.refuseMissing(place);
+      const { length } = sizes;
+      if (partition < length) return void (opened.#end = sizes[partition]!.end);
       const detail = `Topic ${stream}/${topic} of broker ${server.name} has no partition ${partition}: it has ${length}, numbered from 0.`;
       refuse('not_found', detail, { field: '/partition_id', limit: length - 1, given: partition });
     });
@@ -79,7 +80,7 @@ export class IggyPartition implements RemotePartition {
       end = Math.min(end, found.end);
     }
     this.#remember(stamps[0]);
-    return { stamps, ...(end < Infinity && { end }) };
+    return { stamps, end: Math.min(end, this.#end) };
   }
 
   async end(signal: AbortSignal): Promise<number> {

@@ -1,0 +1,74 @@
+/** Cut and changed replies give an error that names the place, or the right records. */
+import { describe, expect, it } from 'vitest';
+import { Fields } from '../../src/iggy/messages.js';
+import { poll } from '../../src/iggy/poll.js';
+import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
+import {
+  chunksOf,
+  logAt,
+  NEVER,
+  numbered,
+  payloadsOf,
+  recordsOf,
+  standInWith,
+  TOPIC,
+} from '../support/iggy/reading.js';
+import { IGGY_VERSIONS } from '../support/iggy/stand-in.js';
+import { StoredPartition } from '../support/iggy/stored-partition.js';
+import { Seeded } from '../support/random/seeded.js';
+
+function changed(bytes: Uint8Array, at: number, mask: number): Buffer {
+  const copy = Buffer.from(bytes);
+  copy[at]! ^= mask;
+  return copy;
+}
+
+describe.each(IGGY_VERSIONS)('a broken reply of Iggy %s', FUZZ_SUITE, (version) => {
+  it('gives the right records or names a byte, wherever a poll is cut or changed', () => {
+    const stored = new StoredPartition(version, 0);
+    stored.append(['a', { payload: 'b', headers: [{ key: 'k', value: { kind: 'u8', value: 7 } }] }]);
+    stored.append(numbered(3));
+    const body = stored.poll(1, 3);
+    const outcomeOf = (bytes: Uint8Array): unknown => {
+      const command = poll({ ...TOPIC, partition: 0 }, { offset: 1 }, 3, Infinity);
+      try {
+        const fields = new Fields(Buffer.from(bytes) as Fields['bytes'], bytes.length, command.what);
+        return recordsOf(command.read(fields, version)!.whole!.bytes);
+      } catch (thrown) {
+        return (thrown as Error).message;
+      }
+    };
+    const right = outcomeOf(body);
+    expect(right).toMatchObject([{ payload: 'b' }, { payload: 'r0' }, { payload: 'r1' }]);
+    for (const at of fuzzSample(body.keys(), 7)) {
+      expect(outcomeOf(body.subarray(0, at))).toMatch(/partition 0 of topic fleet\/changes from offset 1: at byte \d+/);
+      for (const mask of [1, 2, 128, 255]) {
+        const outcome = outcomeOf(changed(body, at, mask));
+        expect(outcome, `byte ${at} ^ ${mask}`).toEqual(
+          typeof outcome === 'string' ? expect.stringMatching(/at byte \d+/) : right,
+        );
+      }
+    }
+  });
+
+  it('never shortens a scan, whichever reply of a conversation it is', async () => {
+    const iggy = await standInWith({ version }, numbered(24));
+    const random = new Seeded(fuzzSeed(31));
+    for (let round = 0; round < fuzzScale(200, 2000); round += 1) {
+      let untilBroken = random.below(9);
+      iggy.onReply = (reply) => {
+        if (untilBroken-- !== 0) return reply;
+        // Most lengths and counts are near the start of the body.
+        const start = version === '0.9' && random.chance(0.5) ? Math.min(256, reply.length - 1) : 0;
+        const at = start + random.below(Math.min(reply.length - start, random.pick([24, Infinity])));
+        return random.chance(0.3) ? reply.subarray(0, at) : changed(reply, at, 1 << random.below(8));
+      };
+      const log = logAt(iggy.url());
+      const read = async (): Promise<string[]> => payloadsOf(await chunksOf(await log.open(TOPIC, 0, NEVER)));
+      const outcome = await read().catch((thrown: Error) => thrown.message);
+      await log.close();
+      const named = expect.stringMatching(/^Broker main |partition 0 of topic fleet\/changes|at byte \d+$/);
+      expect(outcome, `round ${round}`).toEqual(typeof outcome === 'string' ? named : numbered(24));
+    }
+  });
+});

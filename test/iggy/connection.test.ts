@@ -1,0 +1,77 @@
+/** How the Iggy client finds a server's protocol and logs in, and which servers it refuses. */
+import { describe, expect, it } from 'vitest';
+import { logAt, NEVER, standInWith, TOPIC } from '../support/iggy/reading.js';
+import { CODES, IGGY_VERSIONS, type StandInOptions } from '../support/iggy/stand-in.js';
+
+function finalFault(text: RegExp): object {
+  return { problem: { code: 'unavailable', retryable: false, detail: expect.stringMatching(text) } };
+}
+
+describe.each(IGGY_VERSIONS)('a connection to Iggy %s', (version) => {
+  it('logs in with a password or a token', async () => {
+    const iggy = await standInWith({ version });
+    for (const url of [iggy.url(), `iggy://127.0.0.1:${iggy.port}?token=token`])
+      expect(await logAt(url).partitionCount(TOPIC, NEVER)).toBe(2);
+  });
+
+  it('tries a wrong password once, however many ask', async () => {
+    const iggy = await standInWith({ version });
+    const log = logAt(iggy.url('', 'iggy:wrong'));
+    const asked = await Promise.allSettled([0, 1, 2].map(() => log.partitionCount(TOPIC, NEVER)));
+    expect(asked).toMatchObject(asked.map(() => ({ reason: finalFault(/^Broker main \(127.*refuses the login/) })));
+    expect(iggy.requests.filter(({ code }) => code === CODES.login)).toHaveLength(1);
+  });
+
+  it('says that a token is wrong', async () => {
+    const iggy = await standInWith({ version });
+    const asked = logAt(`iggy://127.0.0.1:${iggy.port}?token=old`).partitionCount(TOPIC, NEVER);
+    await expect(asked).rejects.toMatchObject(finalFault(/refuses the token/));
+  });
+
+  it("needs no permission for the server's statistics, and names the one that it lacks", async () => {
+    const iggy = await standInWith({ version });
+    iggy.forbidden.add(CODES.stats).add(CODES.streams);
+    const log = logAt(iggy.url());
+    await expect(log.topics(undefined, NEVER)).rejects.toMatchObject(finalFault(/its streams.*read_streams/));
+    expect(await log.partitionCount(TOPIC, NEVER)).toBe(2);
+  });
+
+  it('does not connect again once it is closed', async () => {
+    const log = logAt((await standInWith({ version })).url());
+    await log.close();
+    await expect(log.partitionCount(TOPIC, NEVER)).rejects.toMatchObject(finalFault(/disconnected by Winnow/));
+  });
+});
+
+describe('a server that Winnow does not read', () => {
+  it.each<[StandInOptions, string]>([
+    [{ version: '0.8', nodes: 2 }, 'is in a cluster of 2 nodes'],
+    [{ version: '0.9', nodes: 3 }, 'is in a cluster of 3 nodes'],
+    [{ version: '0.8', release: '0.7.0', isEarly: true }, 'is Iggy 0.7.0'],
+    [{ version: '0.9', release: '0.10.0' }, 'is Iggy 0.10.0'],
+    [{ version: '0.9', protocol: (12 << 10) + 2 }, "speaks Iggy's protocol 0.12.2"],
+  ])('is refused by name, with the way round: %j', async (options, found) => {
+    const asked = logAt((await standInWith(options)).url()).partitionCount(TOPIC, NEVER);
+    await expect(asked).rejects.toMatchObject(finalFault(new RegExp(`${found}, but .* Read its files instead`)));
+  });
+
+  it('is refused as an early one if it hangs up and keeps its version to itself', async () => {
+    const iggy = await standInWith({ version: '0.8', isEarly: true });
+    iggy.forbidden.add(CODES.stats);
+    await expect(logAt(iggy.url()).partitionCount(TOPIC, NEVER)).rejects.toMatchObject(
+      finalFault(/is Iggy before 0.8/),
+    );
+  });
+
+  it('gets no password if it does not answer as Iggy does', async () => {
+    const iggy = await standInWith({});
+    iggy.onReply = () => Buffer.from('HTTP/1.1 400 Bad Request\r\n'.padEnd(256));
+    await expect(logAt(iggy.url()).partitionCount(TOPIC, NEVER)).rejects.toMatchObject(finalFault(/its TCP port/));
+    expect(iggy.requests.map(({ code }) => code)).toEqual([CODES.ping]);
+  });
+});
+
+it('refuses a password that no request has room for, and a token file that is missing', () => {
+  expect(() => logAt(`iggy://iggy:${'é'.repeat(128)}@localhost`)).toThrow(/more than 255 bytes/);
+  expect(() => logAt('iggy://localhost?token_file=/no/such/file')).toThrow(/has no token: .*ENOENT/);
+});
