@@ -125,18 +125,30 @@ export class IggyPartition implements RemotePartition {
     throw this.#server.fault(`doesn't send the ${which} record of ${placeText(this.#place)}. See its log`);
   }
 
-  /** Finds the first record at or after a time, given the log's `last` one. Throws a `BrokerFault`. */
+  /**
+   * Finds the first record at or after a time, given the log's `last` one. Throws a `BrokerFault`.
+   *
+   * The server's answer is only a guess, because 0.8 picks any of the records that have exactly that time. If the
+   * record before it isn't older, the offsets are bisected.
+   */
   async firstSince(timeUs: number, last: RecordStamp | undefined): Promise<RecordStamp | undefined> {
     if (last === undefined || last.timestamp < timeUs) return undefined;
-    const { first } = await this.#poll({ timeUs: Math.max(0, Math.ceil(timeUs)) });
-    if (first !== undefined) return first;
-    throw this.#server.fault(`finds no record of ${placeText(this.#place)} by its time. See its log`);
+    const guess = (await this.#poll({ timeUs: Math.max(0, Math.ceil(timeUs)) })).first;
+    let found = guess !== undefined && guess.timestamp >= timeUs ? guess : last;
+    for (let low = 0, at = found.offset - 1; low < found.offset; at = low + Math.floor((found.offset - low) / 2)) {
+      const { first } = await this.#from(at, 1);
+      if (first === undefined) return undefined;
+      if (first.timestamp < timeUs) low = first.offset + 1;
+      else if (first.offset > at) return first;
+      else found = first;
+    }
+    return found;
   }
 
   /** Polls about `bytesMax`. The count follows the size of the records: it falls at once, and rises in steps. */
   async #records(offset: number, bytesMax: number, signal: AbortSignal): Promise<Found> {
     const { recordBytes } = this.#server;
-    const key = JSON.stringify([this.#place.stream, this.#place.topic]);
+    const key = JSON.stringify(this.#place);
     for (let countMax = POLL_RECORDS_MAX; ; signal.throwIfAborted()) {
       const expected = recordBytes.get(key) ?? FIRST_RECORD_BYTES;
       const count = Math.max(1, Math.min(countMax, Math.floor(bytesMax / expected)));
@@ -168,12 +180,15 @@ export class IggyPartition implements RemotePartition {
   async #poll(start: PollStart, count = 1): Promise<Found> {
     const command = poll(this.#place, start, count, count > 1 ? POLL_BYTES_MAX : BROKER_REPLY_BYTES_MAX);
     const polled = (await this.#server.ask(command)) ?? this.#refuseDeleted();
-    const reached = (polled.whole?.last ?? polled.first)?.offset ?? -1;
-    const told = Math.max(polled.current, reached) + 1;
-    // An end that has fallen would cut a scan short, so it is asked for a second time.
-    const isDoubtful = told < this.#end || (polled.current === 0 && reached < 0);
-    this.#end = isDoubtful ? Math.max((await this.#size()).end, reached + 1) : told;
-    return { ...polled, end: this.#end };
+    const { current, first, whole, size } = polled;
+    const reached = (whole?.last ?? first)?.offset ?? -1;
+    // A wrong end would cut a scan short, so one that is 0, has fallen or doesn't fit is asked for in another way.
+    const isDoubtful = current === 0 || current + 1 < this.#end || current < reached;
+    const end = (this.#end = isDoubtful ? (await this.#size()).end : current + 1);
+    if (reached < end) return { ...polled, end };
+    // A purge of 0.8 leaves the records that weren't flushed yet, and polls still return them.
+    if (first!.offset >= end) return { current, first: undefined, size, end };
+    throw this.#server.fault(`sends records from before a purge of ${placeText(this.#place)}`);
   }
 
   async #size(): Promise<PartitionSize> {

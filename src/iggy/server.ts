@@ -13,12 +13,12 @@ import { type Command, NAME_BYTES_MAX, type PartitionSize, partitionsOf } from '
 /** A connection carries one request at a time. Each one costs the server a password check, so there are few. */
 const CONNECTIONS_MAX = 4;
 
-/** The topics whose size of records is remembered. A dropped one starts with small polls again. */
-const TOPICS_KEPT = 1024;
+/** The partitions whose size of records is remembered. A dropped one starts with small polls again. */
+const PARTITIONS_KEPT = 4096;
 
 export class IggyServer extends Retries {
-  /** By topic, the bytes that a record is expected to take in a reply. */
-  readonly recordBytes = new RecentlyUsed<number>(TOPICS_KEPT, Infinity);
+  /** By partition, the bytes that a record is expected to take in a reply. */
+  readonly recordBytes = new RecentlyUsed<number>(PARTITIONS_KEPT, Infinity);
   readonly #settings: IggySettings;
   readonly #options: SocketOptions;
   readonly #connections = new Connections<IggyConnection>();

@@ -111,15 +111,24 @@ describe.each(IGGY_VERSIONS)('a partition of Iggy %s', (version) => {
     expect(payloadsOf(await chunksOf(partition))).toEqual(numbered(20));
   });
 
-  it('finds records by time, and takes no empty poll for "none"', async () => {
+  it('delivers no records that a poll still returns after a purge', async () => {
+    const { iggy, log } = await opened(numbered(3));
+    const left = encodeReply(16, 0, 0, 1, stored(iggy).poll(0, 1).subarray(16));
+    iggy.purge('fleet', 'changes');
+    iggy.onRequest = ({ code }) => (code === CODES.poll ? left : undefined);
+    expect(payloadsOf(await chunksOf(await log.open(TOPIC, 0, NEVER)))).toEqual([]);
+  });
+
+  it('finds the first of the records that share a time, and takes no empty poll for "none"', async () => {
     const { iggy, partition } = await opened([]);
     const start = 1_800_000_000_000_000;
-    for (const step of [0, 10, 20]) stored(iggy).append([{ payload: 'r', timestamp: BigInt(start + step) }]);
-    const found = await Promise.all([-start, 0, 1, 20, 21].map((step) => partition.offsetAt(start + step, NEVER)));
-    expect(found).toEqual([0, 0, 1, 2, -1]);
+    for (const step of [0, 0, 10, 10, 10, 10, 20])
+      stored(iggy).append([{ payload: 'r', timestamp: BigInt(start + step) }]);
+    const found = await Promise.all([-start, 0, 1, 10, 20, 21].map((step) => partition.offsetAt(start + step, NEVER)));
+    expect(found).toEqual([0, 0, 2, 2, 6, -1]);
     const failing = iggy.requests.length + 2;
     iggy.onRequest = () => (iggy.requests.length === failing ? stored(iggy).poll(0, 0) : undefined);
-    expect(await partition.offsetAt(start + 1, NEVER)).toBe(1);
+    expect(await partition.offsetAt(start + 1, NEVER)).toBe(2);
   });
 
   longTest('starts with a small poll, and then reads ordinary records in large ones', async () => {

@@ -4,12 +4,13 @@ The argument is a connection string. Standard input has a JSON list of steps, ea
 """
 import asyncio
 import json
+import os
 import struct
 import sys
 
 import apache_iggy as iggy
 
-KINDS = {"string": "String", "bool": "Bool", "i64": "Int64", "u8": "UnsignedInt8", "u32": "UnsignedInt32", "f64": "Float64"}
+KINDS = {"string": "String", "bool": "Bool", "i64": "Int64", "u8": "UnsignedInt8", "f64": "Float64"}
 
 
 def name(text):
@@ -54,14 +55,24 @@ class Steps:
     async def delete_stream(self, stream):
         await self.client.send_binary_request(203, b"\2" + name(stream))
 
-    async def delete_segments(self, stream, topic, partition, count):
-        await self.client.send_binary_request(503, place(stream, topic) + struct.pack("<II", partition, count))
+    async def delete_segments(self, stream, topic, partition):
+        """Deletes the oldest one."""
+        before = await self.count(stream, topic)
+        await self.client.send_binary_request(503, place(stream, topic) + struct.pack("<II", partition, 1))
+        await self.until_fewer(stream, topic, before)
 
     async def purge(self, stream, topic):
         await self.client.purge_topic(stream, topic)
-        # 0.9 empties the partitions after it has answered.
-        while (await self.client.get_topic(stream, topic)).messages_count or await self.poll(stream, topic, 0, "First", [], 1):
+        await self.until_fewer(stream, topic, 1)
+
+    async def count(self, stream, topic):
+        return (await self.client.get_topic(stream, topic)).messages_count
+
+    async def until_fewer(self, stream, topic, count):
+        """0.9 deletes records after it has answered, at its next round of a second."""
+        while await self.count(stream, topic) >= count:
             await asyncio.sleep(0.1)
+        await asyncio.sleep(1.5)
 
     async def send(self, stream, topic, partition, records):
         await self.client.send_messages(stream, topic, partition, [message(record) for record in records])
@@ -75,12 +86,8 @@ class Steps:
         return reply[1:].decode()
 
     async def poll(self, stream, topic, partition, start, values, count):
-        # Since 0.9.0, a poll names its consumer.
-        consumer = {"consumer": iggy.Consumer.Single(1)} if hasattr(iggy, "Consumer") else {}
         strategy = getattr(iggy.PollingStrategy, start)(*values)
-        records = await self.client.poll_messages(
-            stream, topic, partition_id=partition, polling_strategy=strategy, count=count, auto_commit=False, **consumer
-        )
+        records = await self.client.poll_messages(stream, topic, partition, strategy, count, False)
         return [shown(record) for record in records]
 
     async def topics(self, stream):
@@ -95,7 +102,9 @@ async def main():
     client = iggy.IggyClient.from_connection_string(sys.argv[1])
     await client.connect()
     steps = Steps(client)
-    print(json.dumps([await getattr(steps, step)(*arguments) for step, *arguments in json.load(sys.stdin)]))
+    print(json.dumps([await getattr(steps, step)(*arguments) for step, *arguments in json.load(sys.stdin)]), flush=True)
+    # The client's threads may abort an interpreter that shuts down in order.
+    os._exit(0)
 
 
 asyncio.run(main())

@@ -88,9 +88,11 @@ export class StoredPartition {
     this.end = Math.min(this.end, offset);
   }
 
-  /** The offset of the first record at or after a time, or the end. */
+  /** The offset of the first record at or after a time, or the end. 0.8 picks any with exactly that time. */
   offsetAt(timeUs: bigint): number {
-    return this.records.find(({ timestamp }) => timestamp! >= timeUs)?.offset ?? this.end;
+    const { records } = this;
+    const exact = this.#version === '0.8' ? records.findLast(({ timestamp }) => timestamp === timeUs) : undefined;
+    return (exact ?? records.find(({ timestamp }) => timestamp! >= timeUs))?.offset ?? this.end;
   }
 
   poll(from: number, countMax: number): Uint8Array {
