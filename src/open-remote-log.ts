@@ -6,7 +6,6 @@ import type { RemoteLog } from './source/remote/remote-log.js';
 
 /** Doesn't connect yet. Refuses if a file that the URL names can't be used. `onThrottle` hears of waits for a quota. */
 export function openRemoteLog(name: string, settings: RemoteSettings, onThrottle?: (ms: number) => void): RemoteLog {
-  return 'addresses' in settings
-    ? Object.assign(new KafkaLog(name, settings), { onThrottle })
-    : new IggyLog(name, settings);
+  if ('address' in settings) return new IggyLog(name, settings);
+  return Object.assign(new KafkaLog(name, settings), { onThrottle });
 }

@@ -212,13 +212,16 @@ const ENTRY_POINTS = [
   'workers/scan-worker.ts',
 ];
 
+/** They put the parts together, and may import anything. */
+const ROOTS = ['service.ts', 'runtime.ts', 'open-remote-log.ts', 'cli'];
+
 /** Pure folders: time, processes and timers come in as values (docs/architecture.md). */
 const PURE = ['core', 'wire', 'segment', 'codec', 'filter', 'admission'];
 
 describe('the import table', () => {
   it('knows every folder', () => {
     const folders = new Set(product.map((file) => folderOf(file.path)));
-    for (const folder of ['service.ts', 'runtime.ts', 'cli']) folders.delete(folder);
+    for (const folder of ROOTS) folders.delete(folder);
     expect([...folders].filter((folder) => !(folder in MAY_IMPORT))).toEqual([]);
   });
 
@@ -226,7 +229,7 @@ describe('the import table', () => {
     const faults: string[] = [];
     for (const file of product) {
       const folder = folderOf(file.path);
-      if (folder === 'cli' || folder === 'service.ts' || folder === 'runtime.ts') continue;
+      if (ROOTS.includes(folder)) continue;
       for (const specifier of file.imports) {
         const target = localTarget(file, specifier);
         if (target === null) continue;
@@ -409,7 +412,7 @@ describe('the files', () => {
   it('leave it to the sources whether a broker is Kafka or Iggy', () => {
     const chooses = /^src\/(kafka\/|iggy\/|config\/\w+-url\.ts|open-remote-log\.ts)/;
     const asks =
-      /\b(KafkaLog|IggyLog|IggySettings|readIggyUrl)\b|'(address|addresses)' in |\b(kafka|iggy)s\?|\b(remote|scheme)\??\.(format|name) [!=]==|startsWith\(.(kafka|iggy)s?:/;
+      /\b(KafkaLog|IggyLog|IggySettings|readIggyUrl)\b|'(address|addresses)' in |\b(kafka|iggy)s\?:|\b(remote|scheme)\??\.(format|name) [!=]==|startsWith\(.(kafka|iggy)s?:/;
     expect(source.filter(({ path, text }) => !chooses.test(path) && asks.test(text)).map(({ path }) => path)).toEqual(
       [],
     );

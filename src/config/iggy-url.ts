@@ -29,7 +29,7 @@ export function readIggyUrl(url: string): IggySettings | Fault {
   if (address === undefined) return { fault: `expected the HOST:PORT of one server${advice}` };
   const [token, tokenFile] = [options.get('token'), options.get('token_file')];
   if ([userInfo, token, tokenFile].filter(Boolean).length !== 1)
-    return { fault: 'Iggy needs one login: USER:PASSWORD@ before the host, ?token=TOKEN or ?token_file=FILE' };
+    return { fault: 'Iggy needs one login: USER:PASSWORD@ before the host, ?token=SECRET or ?token_file=FILE' };
   // A token is base64, in which a + is no space.
   const login = userInfo
     ? readUser(userInfo)

@@ -2,7 +2,7 @@
 import { isIPv6 } from 'node:net';
 import { isLoopback } from '../core/loopback.js';
 import { type BrokerAddress, type BrokerSettings, NOT_KAFKA, readAddress, readBrokerUrl } from './broker-url.js';
-import { type RemoteSettings, suitsListener } from './remote-url.js';
+import { hasStreams, type RemoteSettings } from './remote-url.js';
 import { shown } from './setting.js';
 import type { Settings } from './settings.js';
 
@@ -83,7 +83,7 @@ function readBroker(
   refuse: Refuse,
 ): BrokerSettings | undefined {
   const named = Object.hasOwn(brokers, text) ? brokers[text] : undefined;
-  if (named !== undefined) return suitsListener(named) ? named : refuse('broker', NOT_KAFKA);
+  if (named !== undefined) return hasStreams(named) ? refuse('broker', NOT_KAFKA) : named;
   if (!text.includes(':')) return refuse('broker', 'expected HOST:PORT, a kafka:// URL or a name from [brokers]');
   const read = readBrokerUrl(text.includes('://') ? text : `kafka://${text}`);
   return 'fault' in read ? refuse('broker', read.fault) : read;

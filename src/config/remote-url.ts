@@ -6,14 +6,8 @@ import type { Fault } from './setting.js';
 export type RemoteSettings = BrokerSettings | IggySettings;
 
 const SCHEMES = [
-  { name: 'kafka', read: readBrokerUrl, hasStreams: false, form: 'HOST:PORT/TOPIC', example: 'localhost:9092/orders' },
-  {
-    name: 'iggy',
-    read: readIggyUrl,
-    hasStreams: true,
-    form: 'USER:PASSWORD@HOST:PORT/STREAM/TOPIC',
-    example: 'USER:PASSWORD@localhost:8090/shop/orders',
-  },
+  { name: 'kafka', read: readBrokerUrl, hasStreams: false, example: 'localhost:9092/orders' },
+  { name: 'iggy', read: readIggyUrl, hasStreams: true, example: 'USER:PASSWORD@localhost/shop/orders' },
 ] as const;
 
 /** Returns undefined if the text is no broker's URL. */
@@ -26,12 +20,7 @@ export function readRemoteUrl(url: string): RemoteSettings | Fault {
   return schemeOf(url)?.read(url) ?? { fault: `expected ${BROKER_URL_FORM}, or iggy://USER:PASSWORD@HOST:PORT` };
 }
 
-/** True for a Kafka cluster, the only kind that the Kafka listener can stand in front of. */
-export function suitsListener(settings: RemoteSettings): settings is BrokerSettings {
-  return 'addresses' in settings;
-}
-
-/** If false, all its topics are in one stream that has the broker's name. */
-export function hasStreams(settings: RemoteSettings): boolean {
-  return !suitsListener(settings);
+/** If false, all its topics are in one stream that has the broker's name, as the Kafka listener needs them. */
+export function hasStreams(settings: RemoteSettings): settings is IggySettings {
+  return 'address' in settings;
 }

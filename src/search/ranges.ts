@@ -148,15 +148,8 @@ export async function refuseMissing(
   const all = asker.mayList?.() ? await runner.topics.all(name, {}, asker.shard, signal).catch(() => []) : [];
   const others = all.filter(({ stream }) => stream === source.stream);
   const isStreamMissing = broker !== undefined && all.length > 0 && others.length === 0;
-  const near = isStreamMissing
-    ? nearestWord(
-        source.stream,
-        all.map(({ stream }) => stream),
-      )
-    : nearestWord(
-        source.topic,
-        others.map(({ topic }) => topic),
-      );
+  const names = isStreamMissing ? all.map(({ stream }) => stream) : others.map(({ topic }) => topic);
+  const near = nearestWord(isStreamMissing ? source.stream : source.topic, names);
   const where = broker !== undefined && broker !== source.stream ? ` in stream ${source.stream}` : '';
   const place = store === undefined ? `Broker ${broker}` : `Store ${store}`;
   const hint = near === undefined ? '' : ` Did you mean ${isStreamMissing ? 'the stream ' : ''}${near}?`;

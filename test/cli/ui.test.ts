@@ -68,3 +68,13 @@ it('names a missing file in one line', async () => {
   const error = 'winnow ui: missing.json: no such file or directory\n';
   expect(await winnow(['ui', 'missing.json', '--no-open'], '', newFolder())).toEqual({ code: 2, out: '', error });
 });
+
+it('opens no listener for an Iggy server, and gives it to the Kafka cluster beside it', async () => {
+  const iggy = 'iggy://me:hush@127.0.0.1:1';
+  const both = await uiConfigOf([iggy, 'kafka://127.0.0.1:2'], { open: false }, 'secret');
+  expect([both.config.kafka?.broker.addresses[0]?.port, both.brokers.map(({ broker }) => broker)]).toEqual([
+    2,
+    ['iggy1', 'kafka'],
+  ]);
+  expect((await uiConfigOf([iggy], { open: false }, 'secret')).config.kafka).toBeUndefined();
+});

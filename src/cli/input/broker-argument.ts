@@ -9,6 +9,7 @@ import { type RemoteSettings, schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 
 const PATTERN = /^(\w+:\/\/[^/?]+)((?:\/[^/?@]+)*)\/?(\?.*)?$/;
+const NAME_ADVICE = '. In a password or a name, write / as %2F, ? as %3F, @ as %40 and % as %25';
 
 export interface BrokerArgument {
   /** The broker's settings, under the name `broker`. */
@@ -33,11 +34,9 @@ export function brokerOf(argument: string, number = 0): BrokerArgument | undefin
   const names = namesIn(argument, broker);
   const [stream, topic, partition, ...more] = names ?? [];
   if (names === undefined || more.length > 0 || !/^\d{1,9}$/.test(partition ?? '0')) {
-    const [form, example] = [scheme.form, scheme.example].map((rest) => `${scheme.name}://${rest}`);
-    const inNames = scheme.hasStreams
-      ? '. In a password or a name, write / as %2F, ? as %3F, @ as %40 and % as %25'
-      : '';
-    const advice = !scheme.hasStreams && argument.includes('@') ? ENCODING_ADVICE : inNames;
+    const form = `${scheme.name}://${scheme.hasStreams ? 'USER:PASSWORD@HOST:PORT/STREAM' : 'HOST:PORT'}/TOPIC`;
+    const advice = scheme.hasStreams ? NAME_ADVICE : argument.includes('@') ? ENCODING_ADVICE : '';
+    const example = `${scheme.name}://${scheme.example}`;
     return refuse('invalid_request', `Expected ${form} or ${form}/PARTITION, for example ${example}${advice}.`);
   }
   const settings = scheme.read(server + options);

@@ -25,15 +25,18 @@ export interface VisitedCluster extends ClusterOutline {
 export async function visitBroker(
   name: string,
   settings: RemoteSettings,
-  named: readonly BrokerArgument[],
+  all: readonly BrokerArgument[],
 ): Promise<void> {
-  const remote = openRemoteLog(name, settings);
+  const [remote, { signal }] = [openRemoteLog(name, settings), new AbortController()];
+  const named = all.flatMap(({ broker, stream, topic }) =>
+    broker === name && stream && topic ? { stream, topic } : [],
+  );
   try {
-    for (const { stream, topic } of named.length > 0 ? named : [{ stream: undefined, topic: undefined }]) {
-      const found = await remote.topics(topic, new AbortController().signal);
-      if (topic !== undefined && !found.some((one) => one.stream === stream && one.topic === topic))
-        refuse('not_found', `The broker has no topic ${topic}. Leave it out of the address to see all topics.`);
-    }
+    // Any topic's name shows whether the broker answers, and spares a large cluster the whole list.
+    if (named.length === 0) await remote.topics(name, signal);
+    for (const one of named)
+      if ((await remote.partitionCount(one, signal)) === 0)
+        refuse('not_found', `The broker has no topic ${one.topic}. Leave it out of the address to see all topics.`);
   } finally {
     await remote.close();
   }

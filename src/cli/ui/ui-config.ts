@@ -25,8 +25,6 @@ export interface UiArguments extends InputOptions, SchemasArgument, ConfigArgume
 /** The sections that say what a service reads. Named inputs take their place. */
 const SOURCE_SECTIONS = ['stores', 'brokers', 'kafka', 'catalog'];
 
-const ALL_SOURCES = ['stream:*/*', 'store:*/*', 'broker:*/*'];
-
 const ORIGIN = 'winnow ui';
 const HOST = '127.0.0.1';
 const PORT_MAX = 65_535;
@@ -69,18 +67,16 @@ export async function uiConfigOf(names: readonly string[], options: UiArguments,
   const listened = urls.find(mayHaveListener);
   for (const { broker, url } of brokers) if (url !== listened) set('brokers', broker, url);
   set('kafka', 'broker', listened);
+  const urlOf = (name: string): string => String(given.value('brokers', name));
   // A configured catalog may be in use, and must not be given a listener that it was not meant for.
-  const [only, ...others] = [...section('brokers')].filter(([, { value }]) => mayHaveListener(String(value)));
-  if (!hasListener && inputs.length === 0 && others.length === 0 && !hasCatalog) set('kafka', 'broker', only?.[0]);
+  const [only, ...others] = [...section('brokers').keys()].filter((name) => mayHaveListener(urlOf(name)));
+  if (!hasListener && inputs.length === 0 && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
   for (const key of ['advertised_host', 'ports', 'tls_cert', 'tls_key', 'tls_ca']) section('kafka').delete(key);
   const broker = given.value('kafka', 'broker') as string | undefined;
   set('kafka', 'listen', broker ? `${HOST}:0` : '');
 
-  const grants = [
-    'scan',
-    ...(inputs.length === 0 ? ALL_SOURCES : grantsOn(brokers)),
-    ...ACTIONS.map((action) => `${action}:*/*/*`),
-  ];
+  const sources = inputs.length === 0 ? ['stream:*/*', 'store:*/*', 'broker:*/*'] : grantsOn(brokers);
+  const grants = ['scan', ...sources, ...ACTIONS.map((action) => `${action}:*/*/*`)];
   set('auth', 'keys', [`winnow-ui sha256:${createHash('sha256').update(secret).digest('hex')} ${grants.join(' ')}`]);
   set('continuation', 'keys', [randomBytes(32).toString('hex')]);
   set('http', 'host', HOST);

@@ -108,22 +108,13 @@ function filesOf(
 /** Checks every broker, and returns the listener's. */
 async function visitAll({ config, brokers }: UiConfig): Promise<VisitedCluster | undefined> {
   const cluster = config.kafka && (await visitCluster(config.kafka.stream, config.kafka.broker));
-  const visits = Object.entries(readableBrokers(config)).map(([name, settings]) =>
-    visitBroker(
-      name,
-      settings,
-      brokers.filter(({ broker }) => broker === name),
-    ),
-  );
-  await Promise.all(visits);
+  await Promise.all(Object.entries(readableBrokers(config)).map(([name, one]) => visitBroker(name, one, brokers)));
   return cluster;
 }
 
 /** A view leaves a topic on the broker, so its catalog must outlive the run. Each cluster has its own. */
-function catalogOf(
-  { config: { catalog, kafka }, brokers: [first] }: UiConfig,
-  cluster: VisitedCluster | undefined,
-): Config['catalog'] {
+function catalogOf({ config, brokers: [first] }: UiConfig, cluster: VisitedCluster | undefined): Config['catalog'] {
+  const { catalog, kafka } = config;
   if (catalog.file !== '' || catalog.url !== '') return catalog;
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
   // Groups are named by stream and topic, so those of two servers must not share their offsets.

@@ -20,10 +20,8 @@ export async function checkNamedLog(
   const kind = store === undefined ? 'broker' : 'store';
   const name = store ?? broker!;
   const isNamed = (place: object): boolean => Reflect.get(place, kind) === name;
-  if (
-    store === undefined ? isBrokerGranted(trace.caller, name, group) : isGranted(trace.caller.grant.stores, name, path)
-  )
-    return;
+  const { caller } = trace;
+  if (store === undefined ? isBrokerGranted(caller, name, group) : isGranted(caller.grant.stores, name, path)) return;
   if (isAllowed(() => topicAccess(trace, { source: group, [kind]: name }, group.group))) return;
   // The request could have left this one out.
   if (isNamed(defaultLogOf(group.stream, config) ?? {})) return;

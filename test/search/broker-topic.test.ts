@@ -1,0 +1,38 @@
+/** When a search reads a chunk again that it has kept. */
+import { expect, it } from 'vitest';
+import { BrokerTopic } from '../../src/search/broker-topic.js';
+import { Cursor, type Window } from '../../src/search/cursor.js';
+import type { RemoteLog } from '../../src/source/remote/remote-log.js';
+
+const { signal } = new AbortController();
+
+it.each([
+  [{ mayOverlap: true }, [10, 5]],
+  [{}, [10, 5, 12]],
+])('goes on in the middle of a kept chunk only if that may overlap: %o', async (more, fetched) => {
+  const asked: number[] = [];
+  const bytes = new Uint8Array(new SharedArrayBuffer(7));
+  const read = (from: number) => {
+    asked.push(from);
+    return Promise.resolve({
+      bytes,
+      firstOffset: from,
+      nextOffset: from + 7,
+      logStart: 0,
+      end: 20,
+      aborted: [],
+      ...more,
+    });
+  };
+  const remote = { open: () => Promise.resolve({ read, stateFor: () => Promise.resolve({}) }) };
+  const topic = new BrokerTopic(remote as unknown as RemoteLog, { stream: 's', topic: 't', isCommitted: true });
+  const cursor = new Cursor(0, true);
+  const scan = async (from: number, to: number): Promise<void> => {
+    const { reading } = await topic.logOf({ cursor, from, to, offsets: to - from } as Window, signal);
+    for (let offset = from; offset < to;)
+      offset = (await reading.next({ offset, bytesMax: Infinity }, signal)).nextOffset;
+  };
+  await scan(10, 17);
+  await scan(5, 14);
+  expect(asked).toEqual(fetched);
+});
