@@ -9,6 +9,7 @@ import { Checksum } from '../harness.js';
 export interface ReplyFrame {
   readonly frame?: string;
   readonly examined?: number;
+  readonly examined_bytes?: number;
   readonly matched?: number;
   readonly offsets?: readonly number[];
   readonly records?: { readonly offsets: readonly number[]; readonly bytes: Uint8Array };

@@ -8,6 +8,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { followFleet } from '../../../examples/fleet-groups.js';
+import { Winnow } from '../../../src/client/client.js';
+import { IggyStandIn } from '../../support/iggy/stand-in.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { freePorts, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
@@ -23,6 +26,9 @@ interface Step {
 type Replacement = readonly [inPage: string, inTest: string];
 
 const KAFKA_ADDRESS = 'localhost:9092';
+const IGGY_ADDRESS = 'localhost:8090';
+/** This example runs where a page quotes it, against the page's service. */
+const FLEET_EXAMPLE = 'examples/fleet-groups.ts';
 const REGISTRY_URL = 'http://localhost:8081';
 const FILES = GUIDES.flatMap(blocksOf).filter(({ file }) => file !== undefined);
 const { bin } = JSON.parse(read('package.json')) as { bin: { winnow: string } };
@@ -30,9 +36,10 @@ const { bin } = JSON.parse(read('package.json')) as { bin: { winnow: string } };
 /** Splits a page's shell blocks at their `#>` lines. */
 function stepsOf(page: string): Step[] {
   return blocksOf(page).flatMap((block, index, blocks) => {
-    if (block.language !== 'sh' || isNpmBlock(block)) return [];
     const next = blocks[index + 1];
     const below = next?.language === 'text' ? next.text.trimEnd() : undefined;
+    if (block.source === FLEET_EXAMPLE) return [{ commands: FLEET_EXAMPLE, shown: below }];
+    if (block.language !== 'sh' || isNpmBlock(block)) return [];
     return [...block.text.matchAll(/((?:^(?!#> ).*\n)+)(?:#> (.*)\n)?/gm)].map(([, commands, shown]) => ({
       commands: commands!.replace(/^(.*)# exits with (\d)$/gm, 'status=0; $1 || status=$$?; test $$status = $2'),
       shown: shown ?? below,
@@ -65,6 +72,38 @@ async function startKafka(): Promise<Replacement[]> {
   ];
 }
 
+/** Starts a stand-in for an Iggy server, whose topic `fleet/changes` holds the records of `changes.ndjson`. */
+async function startIggy(): Promise<Replacement[]> {
+  const iggy = await IggyStandIn.start();
+  onTestFinished(() => iggy.close());
+  const payloads = FILES.find(({ file }) => file === 'changes.ndjson')!
+    .text.trimEnd()
+    .split('\n');
+  const headers = [
+    { key: 'unit', value: { kind: 'string', value: 'thruster' } },
+    { key: 'severity', value: { kind: 'u8', value: 3 } },
+  ] as const;
+  iggy.createTopic('fleet', 'changes');
+  iggy.append('fleet', 'changes', 0, [...payloads.slice(0, -1), { payload: payloads.at(-1)!, headers }]);
+  return [[IGGY_ADDRESS, `127.0.0.1:${iggy.port}`]];
+}
+
+/** Runs the example until its groups have acknowledged the whole topic, and compares what each was given. */
+async function checkFleetExample(address: string, shown: string): Promise<void> {
+  const expected = shown.split('\n');
+  const given = new Map(expected.map((line) => [line.split(' ')[0]!, [] as number[]]));
+  const done = new AbortController();
+  const running = followFleet(address, async (group, offset) => void given.get(group)!.push(offset), done.signal);
+  const topic = new Winnow({ address }).stream('fleet').topic('changes', { broker: 'iggy' });
+  const isRead = async (): Promise<boolean> => {
+    const offsets = await Promise.all([...given.keys()].map((name) => topic.consumerGroup(name).offsets()));
+    return offsets.every((stored) => stored.get(0) === 5);
+  };
+  await Promise.race([running, vi.waitUntil(isRead, 60_000)]).finally(() => done.abort());
+  await running;
+  expect([...given].map(([group, offsets]) => [group, ...offsets].join(' '))).toEqual(expected);
+}
+
 /** Starts a registry, and writes a partition's folder for each topic in test/fixtures/registry. */
 async function startRegistry(folder: string): Promise<Replacement[]> {
   const registry = await startRecordedRegistry();
@@ -85,6 +124,7 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
   const used = blocksOf(page).filter(({ language, file }) => language === 'sh' || file !== undefined);
   const kafka = used.some(({ text }) => text.includes(KAFKA_ADDRESS)) ? await (sharedKafka ??= startKafka()) : [];
   const registry = used.some(({ text }) => text.includes(REGISTRY_URL)) ? await startRegistry(folder) : [];
+  const iggy = used.some(({ text }) => text.includes(IGGY_ADDRESS)) ? await startIggy() : [];
   const [port, listenerPort, nodePort] = await freePorts(3);
   const replacements: readonly Replacement[] = [
     ['127.0.0.1:7373', `127.0.0.1:${port}`],
@@ -94,6 +134,7 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
     ['/var/lib/winnow', folder],
     ['/var/lib/iggy', join(ROOT, 'test/fixtures/iggy/iggy-0.9.0-edge.5')],
     ...kafka,
+    ...iggy,
     ...registry,
   ];
   const localize = (text: string): string => replacements.reduce((all, [from, to]) => all.replaceAll(from, to), text);
@@ -121,6 +162,10 @@ it.each(GUIDES.filter((page) => stepsOf(page).length > 0))('the commands in %s w
   let service: Terminal | undefined;
   for (const { commands, shown } of steps) {
     expect(commands, 'npx would fetch a package and run it').not.toContain('npx ');
+    if (commands === FLEET_EXAMPLE) {
+      await checkFleetExample(`http://127.0.0.1:${port}`, shown!);
+      continue;
+    }
     if (commands.includes('winnow ui')) {
       await openTerminal().runUntil(localize(commands), '/console/#/');
       continue;
