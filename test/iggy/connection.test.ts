@@ -1,5 +1,9 @@
 /** How the Iggy client finds a server's protocol and logs in, and which servers it refuses. */
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { makeIdentity } from '../support/certificates.js';
 import { logAt, NEVER, standInWith, TOPIC } from '../support/iggy/reading.js';
 import { CODES, IGGY_VERSIONS, type StandInOptions } from '../support/iggy/stand-in.js';
 
@@ -12,6 +16,16 @@ describe.each(IGGY_VERSIONS)('a connection to Iggy %s', (version) => {
     const iggy = await standInWith({ version });
     for (const url of [iggy.url(), `iggy://127.0.0.1:${iggy.port}?token=token`])
       expect(await logAt(url).partitionCount(TOPIC, NEVER)).toBe(2);
+  });
+
+  it('uses TLS, and sends nothing to a server that it does not trust', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'winnow-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const iggy = await standInWith({ version, tls: makeIdentity(folder, 'iggy') });
+    const asked = logAt(iggy.url().split('?')[0]!).partitionCount(TOPIC, NEVER);
+    await expect(asked).rejects.toMatchObject(finalFault(/isn't trusted .* Add ca=FILE/));
+    expect(iggy.requests).toEqual([]);
+    expect(await logAt(iggy.url()).partitionCount(TOPIC, NEVER)).toBe(2);
   });
 
   it('tries a wrong password once, however many ask', async () => {

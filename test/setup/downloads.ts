@@ -1,9 +1,10 @@
 /** The brokers, client libraries and tools that tests need beside `node_modules`. Every version is pinned. */
 import { CLIENTS } from '../integration/clients/clients.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
+import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
 import { cacheFolder, findOnPath, HELM_VERSION } from '../support/installed.js';
 import { fetchKafkaCommand, KAFKA_VERSIONS, kafkaFolder } from '../support/kafka/kafka-broker.js';
-import type { Download } from './download.js';
+import { type Download, pipDownload } from './download.js';
 
 export function downloads(): Download[] {
   const manifests = ['package.json', 'package-lock.json'].map((name) => `test/support/consumers/platformatic/${name}`);
@@ -15,6 +16,7 @@ export function downloads(): Download[] {
       commands: [fetchKafkaCommand(version)],
     })),
     ...new Set(CLIENTS.flatMap(({ download }) => download ?? [])),
+    ...Object.values(IGGY_CLIENTS).map((version) => pipDownload(IGGY_LIBRARY, version)),
     {
       what: '@platformatic/kafka',
       tool: 'npm',

@@ -3,6 +3,7 @@ import { onTestFinished } from 'vitest';
 import { readIggyUrl } from '../../../src/config/iggy-url.js';
 import { IggyLog } from '../../../src/iggy/iggy-log.js';
 import { createReader } from '../../../src/segment/formats.js';
+import type { HeaderInput } from '../../../src/segment/header-encode.js';
 import { startMark } from '../../../src/source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../../../src/source/cursor-status.js';
 import { FrameCursor } from '../../../src/source/frame-cursor.js';
@@ -12,7 +13,9 @@ import { LogReading } from '../../../src/source/remote/log-reading.js';
 import type { RemotePartition } from '../../../src/source/remote/remote-log.js';
 import { headOf } from '../../../src/source/segment-head.js';
 import { Window } from '../../../src/source/window.js';
+import { FIRST_BATCHES } from './fleet-records.js';
 import { IggyStandIn, type StandInOptions } from './stand-in.js';
+import type { IggyVersion } from './stored-partition.js';
 
 export const TOPIC = { stream: 'fleet', topic: 'changes' };
 export const NEVER = new AbortController().signal;
@@ -36,6 +39,30 @@ export async function standInWith(options: StandInOptions, payloads: readonly st
   onTestFinished(() => iggy.close());
   iggy.createTopic('fleet', 'changes', 2);
   iggy.append('fleet', 'changes', 0, payloads);
+  return iggy;
+}
+
+/** Starts a stand-in with `FIRST_BATCHES`. They get the ids and times that a real server's `answers` to `QUESTIONS` have. */
+export async function standInLikeRecorded(version: IggyVersion, answers: readonly unknown[]): Promise<IggyStandIn> {
+  const assigned = (answers[0] as { id: string; timestamp: number; origin_timestamp: number }[]).values();
+  const iggy = await standInWith({ version });
+  for (const batch of FIRST_BATCHES) {
+    const records = batch.map(({ payload, headers }) => {
+      const { id, timestamp, origin_timestamp: origin } = assigned.next().value!;
+      const typed = headers.map(([key, kind, value]) => ({
+        key,
+        value: { kind, value: kind === 'i64' ? BigInt(value) : value },
+      }));
+      return {
+        payload,
+        headers: typed as HeaderInput[],
+        id: BigInt(id),
+        timestamp: BigInt(timestamp),
+        originTimestamp: BigInt(origin),
+      };
+    });
+    iggy.append('fleet', 'changes', 0, records);
+  }
   return iggy;
 }
 

@@ -1,0 +1,25 @@
+/** Runs Iggy's own Python client (`makers_client.py`), in the version that fits each recorded server. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { pythonFolder } from '../installed.js';
+import type { IggyVersion } from './stored-partition.js';
+
+export const IGGY_LIBRARY = 'apache-iggy';
+
+/** The client 0.8.0 can't write headers or purge, and 0.9.0 can't create a topic on the server 0.9.0-edge.5. */
+export const IGGY_CLIENTS: Readonly<Record<IggyVersion, string>> = { '0.8': '0.8.1.dev4', '0.9': '0.9.0.dev4' };
+
+/** A method of the program's `Steps`, and its arguments. */
+export type Step = readonly [string, ...unknown[]];
+
+/** Returns the result of each step. */
+export function runMakersClient(version: IggyVersion, port: number, steps: readonly Step[]): Promise<unknown[]> {
+  const env = { ...process.env, PYTHONPATH: pythonFolder(IGGY_LIBRARY, IGGY_CLIENTS[version]) };
+  const words = [join(import.meta.dirname, 'makers_client.py'), `iggy+tcp://iggy:secret@127.0.0.1:${port}`];
+  return new Promise((resolve, reject) => {
+    const child = execFile('python3', words, { env, timeout: 100_000 }, (fault, out) =>
+      fault === null ? resolve(JSON.parse(out) as unknown[]) : reject(fault),
+    );
+    child.stdin!.end(JSON.stringify(steps));
+  });
+}
