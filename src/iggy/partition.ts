@@ -67,13 +67,14 @@ export class IggyPartition implements RemotePartition {
     stored: readonly ReaderPlace[],
     continued: readonly (string | undefined)[],
     signal: AbortSignal,
+    before: readonly number[] = [],
   ): Promise<LogState> {
     const identities = [...stored.map((place) => place.log_identity), ...continued];
     const offsets = [...stored, ...identities.flatMap((one) => stampOfIdentity(one) ?? [])].map(({ offset }) => offset);
     const stamps: RecordStamp[] = [];
     let end = Infinity;
     // From the latest down, so that a purge in between shows in the first stamp.
-    for (const offset of new Set(offsets.toSorted((a, b) => b - a))) {
+    for (const offset of new Set([...offsets, ...before].toSorted((a, b) => b - a))) {
       if (offset < 0) break;
       const found = await this.#server.settled(signal, () => this.#from(offset, 1));
       if (found.first?.offset === offset) stamps.push(found.first);

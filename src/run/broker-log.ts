@@ -1,7 +1,9 @@
 /** Opens the partition that a request wants from a broker. */
 import type { LogState, ReaderPlace } from '../core/same-log.js';
+import type { ScanSpec } from '../scan/plan/spec.js';
 import { LogReading } from '../source/remote/log-reading.js';
 import type { RemoteLog, RemoteTopic } from '../source/remote/remote-log.js';
+import { peekContinuation } from '../wire/continuation.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 export interface BrokerLog {
@@ -9,16 +11,20 @@ export interface BrokerLog {
   readonly state: LogState;
 }
 
-/** `continued` has the identities in the request's tokens. */
 export async function openBrokerLog(
   remote: RemoteLog,
   request: ScanRequest,
   stored: readonly ReaderPlace[],
-  continued: readonly (string | undefined)[],
+  { filters }: ScanSpec,
+  keys: readonly Uint8Array[],
   gone: AbortSignal,
 ): Promise<BrokerLog> {
+  const continued = filters.map(({ start }) =>
+    start.at === 'continue' ? peekContinuation(keys, start.token, request.partition_id)?.logIdentity : undefined,
+  );
+  const before = filters.flatMap(({ start }) => (start.at === 'offset' ? start.offset - 1 : []));
   const log = await remote.open(remoteTopicOf(request), request.partition_id, gone);
-  return { reading: new LogReading(log), state: await log.stateFor(stored, continued, gone) };
+  return { reading: new LogReading(log), state: await log.stateFor(stored, continued, gone, before) };
 }
 
 export function remoteTopicOf({ source, isolation }: Pick<ScanRequest, 'source' | 'isolation'>): RemoteTopic {

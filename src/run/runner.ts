@@ -36,7 +36,6 @@ import type {
   WorkerTask,
 } from '../scan/task.js';
 import type { RemoteLog } from '../source/remote/remote-log.js';
-import { peekContinuation } from '../wire/continuation.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import { notChecked } from '../wire/warnings.js';
 import { openBrokerLog } from './broker-log.js';
@@ -235,14 +234,9 @@ export class Runner {
       brokerFormat: remote?.format,
       ...(partition === undefined ? {} : { partition }),
     });
-    const continued = () =>
-      plan.spec.filters.map(({ start }) =>
-        start.at === 'continue'
-          ? peekContinuation(continuationKeys, start.token, request.partition_id)?.logIdentity
-          : undefined,
-      );
+    const stored = storedOffsets(resolved);
     const log =
-      run.log ?? (remote && (await openBrokerLog(remote, request, storedOffsets(resolved), continued(), gone)));
+      run.log ?? (remote && (await openBrokerLog(remote, request, stored, plan.spec, continuationKeys, gone)));
     const listed = span && { length: span.end, identity: span.identity };
     const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
     const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));

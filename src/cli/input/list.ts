@@ -2,7 +2,7 @@
 import { existsSync, fstatSync, readdirSync, readlinkSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, sep } from 'node:path';
-import type { RemoteSettings } from '../../config/remote-url.js';
+import { hasStreams, type RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
 import type { Runner } from '../../run/runner.js';
@@ -72,13 +72,10 @@ export class InputList {
     const groups = new Map<unknown, (Input | TopicInput)[]>();
     for (const input of this.inputs) {
       const { broker, store, source } = input.kind === 'partition' ? input.place : {};
-      const key = source
-        ? JSON.stringify([
-            broker ? this.brokers[broker] : store,
-            source.stream === broker || source.stream,
-            source.topic,
-          ])
-        : input;
+      const settings = broker === undefined ? undefined : this.brokers[broker]!;
+      // Without streams, the stream is a name that each input gives its broker anew.
+      const stream = settings === undefined || hasStreams(settings) ? source?.stream : '';
+      const key = source ? JSON.stringify([settings ?? store, stream, source.topic]) : input;
       groups.set(key, [...(groups.get(key) ?? []), input]);
     }
     return Array.from(groups.values(), (group) => {

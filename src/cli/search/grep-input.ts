@@ -229,8 +229,7 @@ export class InputGrep implements InputReader {
       }
     }
     if (status.selected > 0 || this.run.outcome.isCutShort) return;
-    // Brokers with streams have neither transactions nor views.
-    if (log.broker === log.source.stream && options.until === undefined && options.quiet !== true) {
+    if (log.broker !== undefined && options.until === undefined && options.quiet !== true) {
       const held = await search.heldBack(log, this.stop.signal);
       if (held.length > 0) await this.say(`an open transaction hides the newest records of ${partitionsText(held)}`);
       else if (counted.examined === 0 && options.since === undefined) await this.say(NO_RECORDS);
