@@ -99,15 +99,17 @@ function installedLibraries(): string[] {
   return names.filter((name) => name !== INSTALLED_FOR_TYPES);
 }
 
-/** Shared files have over a thousand exports, and this form halves each. Node finds those of an entry by their long form. */
+/** Shared files have over a thousand exports, so each gets a short form. Node finds those of an entry by their long form. */
 const SHORT_EXPORTS: Plugin = {
   name: 'short-exports',
   generateBundle(_options, files) {
     const getter =
-      /Object\.defineProperty\(exports,("[\w$]+"),\{enumerable:!0,get:function\(\)\{return ([\w$]+)\}\}\)/g;
+      /Object\.defineProperty\(exports,"([\w$]+)",\{enumerable:!0,get:function\(\)\{return ([\w$]+)\}\}\)/g;
+    const getters = new RegExp(`(?:${getter.source},)+${getter.source}`, 'g');
+    const shortened = (list: string): string =>
+      `Object.entries({${list.replaceAll(getter, '$1:()=>$2')}}).forEach(e=>exports.__defineGetter__(...e))`;
     for (const file of Object.values(files))
-      if (file.type === 'chunk' && !file.isEntry)
-        file.code = file.code.replaceAll(getter, 'exports.__defineGetter__($1,()=>$2)');
+      if (file.type === 'chunk' && !file.isEntry) file.code = file.code.replaceAll(getters, shortened);
   },
 };
 

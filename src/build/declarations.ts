@@ -13,7 +13,8 @@ const RELATIVE_IMPORT = /(?:from |import[ (])['"](\.[^'"]+)\.js['"]/g;
 
 /** Only these files keep their comments. The others describe the engine, and are there to make the types complete. */
 const SEEN_BY_USERS = /\b(client|guard|wire|build|error-codes|header-value)\b/;
-const DOC_COMMENT = /^ *\/\*\*[^]*?\*\/\n/gm;
+const DOC_COMMENT = /^ *\/\*\*(?:(?!\*\/)[^])*\*\/\n/gm;
+const PRIVATE_COMMENT = new RegExp(`${DOC_COMMENT.source}(?= *private )`, 'gm');
 
 export async function writeDeclarations(): Promise<void> {
   await promisify(execFile)(process.execPath, COMPILE, { cwd: ROOT });
@@ -24,7 +25,7 @@ export async function writeDeclarations(): Promise<void> {
     const text = readFileSync(join(COMPILED, file), 'utf8');
     const copy = join(BUNDLE, 'types', file);
     mkdirSync(dirname(copy), { recursive: true });
-    const kept = SEEN_BY_USERS.test(file) ? text : text.replaceAll(DOC_COMMENT, '');
+    const kept = text.replaceAll(SEEN_BY_USERS.test(file) ? PRIVATE_COMMENT : DOC_COMMENT, '');
     // The types of schemas nest deeply, so tabs make them much smaller.
     writeFileSync(
       copy,
