@@ -88,6 +88,17 @@ export async function rangesOf(
   };
 }
 
+/** Returns the partitions of a broker's topic in which an open transaction hides the newest records. */
+export async function heldBack(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal): Promise<number[]> {
+  if (log.broker === undefined || log.isolation === 'uncommitted') return [];
+  const ends = async (isolation: 'committed' | 'uncommitted') =>
+    (await rangesOf(runner, { ...log, isolation }, {}, asker, signal)).partitions;
+  // In this order, records that arrive meanwhile don't seem hidden.
+  const [all, visible] = [await ends('uncommitted'), await ends('committed')];
+  const isHidden = (one: (typeof all)[number], seen = one) => 'end' in one && 'end' in seen && seen.end < one.end;
+  return all.filter((one, at) => isHidden(one, visible[at])).map(({ partition }) => partition);
+}
+
 /** A view's own topic is empty, which must not pass for "no match". The catalog is asked only about an empty topic. */
 export async function unlessView(ranges: TopicRanges, topic: string, asker: Asker): Promise<TopicRanges> {
   const isEmpty = !ranges.partitions.some((range) => 'end' in range && range.end > 0);

@@ -96,7 +96,11 @@ test.each([
     'The search failed. The search is incomplete. The broker is gone.',
   ],
   [[progress({ examined: 10 }, { share_read: 1 })], 'The search was cut off.'],
-  [[], 'The search was cut off.'],
+  [[], 'The search was cut off. More records may match.'],
+  [
+    [end('end_of_range', { examined: 10 }, { held_back: [1] })],
+    '0 matches so far in 10 records. An open transaction hides the newest records of 1 partition.',
+  ],
 ])('a reply without a match that ends with %j says: %s', async (frames, text, nothing = undefined) => {
   const { service, run } = await started();
   await service.last.send(begin(0, 10), ...frames);

@@ -4,7 +4,7 @@
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import type { SearchEvent, SearchQuery } from '../../search/query.js';
-import { rangesOf } from '../../search/ranges.js';
+import { heldBack } from '../../search/ranges.js';
 import { search } from '../../search/search.js';
 import type { LeftOut, PageFrame } from '../../wire/page.js';
 import { addLeftOut } from '../faults.js';
@@ -95,14 +95,8 @@ export class Search {
     return search(this.engine.runner, { log, ...question, ...more }, cliAsker(this.engine.clock), signal);
   }
 
-  /** Returns the partitions of a broker's topic in which an open transaction hides the newest records. */
-  async heldBack(log: Log, signal: AbortSignal): Promise<number[]> {
-    const ends = async (isolation: 'committed' | 'uncommitted') =>
-      (await rangesOf(this.engine.runner, { ...log, isolation }, {}, cliAsker(this.engine.clock), signal)).partitions;
-    // In this order, records that arrive meanwhile don't seem hidden.
-    const [all, visible] = [await ends('uncommitted'), await ends('committed')];
-    const isHidden = (one: (typeof all)[number], seen = one) => 'end' in one && 'end' in seen && seen.end < one.end;
-    return all.filter((one, at) => isHidden(one, visible[at])).map(({ partition }) => partition);
+  heldBack(log: Log, signal: AbortSignal): Promise<number[]> {
+    return heldBack(this.engine.runner, log, cliAsker(this.engine.clock), signal);
   }
 
   /** Yields the first records of the range. */

@@ -55,6 +55,8 @@ export class Reading {
   error: Error | undefined;
   /** True if the whole range was read, and nothing in it was deleted first. */
   isComplete = false;
+  /** The partitions in which an open transaction hides newer records. */
+  heldBack: readonly number[] = [];
   matches = 0;
   /** The matches that had come by the last progress. Only they belong with its figures. */
   reported = 0;
@@ -152,7 +154,8 @@ export class Reading {
     }
     if (signal.aborted) return 'stopped';
     if (search?.summary === undefined) return this.error?.name === 'ConnectionError' ? 'cut off' : 'failed';
-    const { stop, is_complete, partitions } = search.summary;
+    const { stop, is_complete, partitions, held_back = [] } = search.summary;
+    this.heldBack = held_back;
     // A live search may have missed records of a partition that is back, so its trouble stays.
     for (const { partition, problem } of partitions)
       if (problem !== undefined) this.troubles.set(partition, problem.detail);

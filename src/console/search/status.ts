@@ -69,6 +69,10 @@ export function statusOfReading(reading: Reading, whyFull?: string, overlap: num
   if (reading.isComplete) {
     if (matches > 0)
       return { text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}.`, tone: 'plain' };
+    if (reading.heldBack.length > 0) {
+      const hidden = `An open transaction hides the newest records of ${counted(reading.heldBack.length, 'partition')}.`;
+      return { text: `${found} so far in ${counted(examined, 'record')}. ${hidden}`, tone: 'warn' };
+    }
     const where = (options.since ?? options.until) ? 'time range' : options.partitions ? 'part of the topic' : 'topic';
     if (examined === 0 && broken === 0) return { text: `This ${where} is empty.`, tone: 'plain', nothing: 'empty' };
     const unjudged = broken + sumOf(Object.values(reading.leftOut));
@@ -117,7 +121,8 @@ function isForgotten(error: Error | undefined): boolean {
 /** The editor marks the place of a mistake in the filter, so the lines that point at it are left out. */
 function reasonOf(error: Error): string {
   if (isForgotten(error)) return "It can't go on, because the service has restarted or another Winnow server answers.";
-  if (!isMistake(error)) return error.message;
+  // The line has said already that it was cut off.
+  if (!isMistake(error)) return error.message.replace(/^The search's reply was cut off.*?\. /, '');
   const isOverLimit = (error as ServiceError).problem.limit !== undefined;
   return error.message.split('\n')[0] + (isOverLimit ? '' : ' To find this as text, choose "Plain text".');
 }

@@ -7,11 +7,12 @@
  * - The next event is asked for only when the reader has taken what was written.
  */
 import { budgetCaps } from '../../config/load.js';
-import { Refusal, refuse } from '../../core/error-codes.js';
+import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT, PROGRESS_MS_DEFAULT } from '../../core/limits/limits.js';
 import { refuseClientGone } from '../../run/acquire.js';
 import type { RecordFrames, Written } from '../../run/record-frames.js';
 import type { SearchBegin, SearchEvent, SearchQuery } from '../../search/query.js';
+import { heldBack } from '../../search/ranges.js';
 import { search } from '../../search/search.js';
 import { problemDocument } from '../../wire/problem.js';
 import {
@@ -129,18 +130,16 @@ class SearchReply {
     }
   }
 
+  private get log(): SearchQuery['log'] {
+    const { source, store, broker, isolation, partitions } = this.request;
+    return { source, partitions, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
+  }
+
   /** Throws `forbidden` unless the caller may ask it. */
   private query(): SearchQuery {
-    const { request, budgets } = this;
+    const { request, budgets, log } = this;
     const { trace } = this.call;
-    const { source, store, broker, isolation, partitions, schemas, order, offsets, follow, limit } = request;
-    const log = {
-      source,
-      partitions,
-      ...(store && { store }),
-      ...(broker && { broker }),
-      ...(isolation && { isolation }),
-    };
+    const { schemas, order, offsets, follow, limit } = request;
     const mayScan = topicAccess(trace, log, request.group);
     // A histogram counts rejected records, so a group's grants are not enough.
     const mayPreview = request.histogram === true && request.group !== undefined ? topicAccess(trace, log) : () => true;
@@ -195,9 +194,18 @@ class SearchReply {
       case 'end': {
         const last = lastFrame(event, trace.requestId);
         if (last.frame === 'error') trace.outcome = last.problem.code;
-        return yield last;
+        const held = last.is_complete && last.totals.matched === 0 ? await this.heldBack() : [];
+        return yield { ...last, ...(held.length > 0 && { held_back: held }) };
       }
     }
+  }
+
+  /** It costs two more looks at the broker, so only a reply that may pass for "no match" asks. */
+  private async heldBack(): Promise<number[]> {
+    const { runner, trace } = this.call;
+    if ((this.request.until ?? this.request.offsets?.end) !== undefined) return [];
+    const held = await heldBack(runner(), this.log, trace, trace.gone).catch(asRefusal);
+    return held instanceof Refusal ? [] : held;
   }
 
   private async begin({ spec, policy, ranges }: SearchBegin): Promise<SearchFrame<'begin'>> {

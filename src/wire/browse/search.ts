@@ -150,6 +150,9 @@ export const SEARCH_FRAMES = [
   frame('progress', STATUS_MEMBERS),
   frame('end', {
     stop: words(['end_of_range', 'limit', 'budget', 'deadline', 'cancelled'], 'Why the reply ends.'),
+    held_back: Type.Optional(
+      Type.Array(PartitionId, { description: 'Without a match: where an open transaction hides newer records.' }),
+    ),
     ...LAST_MEMBERS,
   }),
   frame('error', { problem: ProblemSchema, ...LAST_MEMBERS }),

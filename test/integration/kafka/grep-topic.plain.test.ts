@@ -1,9 +1,10 @@
-/** `winnow grep` and `winnow scan` on all partitions of a topic on a real broker. */
+/** `winnow grep`, `winnow scan` and a search on all partitions of a topic on a real broker. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { MAIN, winnow } from '../../support/command.js';
+import { serviceWith, stopServices } from '../../support/http-service.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 
@@ -71,4 +72,21 @@ it('says so if there are no records, or an open transaction hides some', async (
     code: 1,
     error: expect.stringContaining('an open transaction hides the newest records of partition 1'),
   });
+});
+
+it('names the partitions with an open transaction to a search over HTTP that found nothing', async () => {
+  await client.createTopic('refunds', {}, 2);
+  await client.produce({ topic: 'refunds', partition: 1, transaction: 'open', records: [{ value: '{}' }] });
+  const service = await serviceWith({ WINNOW_BROKERS_MAIN: `kafka://${broker.address}` });
+  onTestFinished(stopServices);
+  const lastFrame = async (more = {}) => {
+    const source = { stream: 'main', topic: 'refunds' };
+    const body = JSON.stringify({ source, broker: 'main', dialect: 'cel', filter_text: 'false', ...more });
+    const headers = { 'content-type': 'application/json' };
+    const reply = await fetch(`${service.address}/v1/search`, { method: 'POST', headers, body });
+    return JSON.parse((await reply.text()).trim().split('\n').at(-1)!);
+  };
+  expect(await lastFrame()).toMatchObject({ frame: 'end', is_complete: true, held_back: [1] });
+  const uncommitted = await lastFrame({ isolation: 'uncommitted' });
+  expect([uncommitted.totals.examined, uncommitted.held_back]).toEqual([1, undefined]);
 });
