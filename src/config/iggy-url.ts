@@ -16,13 +16,15 @@ export interface IggySettings {
   /** A token is a personal access token. */
   readonly login:
     { readonly user: string; readonly password: string } | { readonly token: string } | { readonly tokenFile: string };
+  /** The server encrypts its records at rest. */
+  readonly isEncrypted?: true;
 }
 
 const FORM = 'iggy://USER:PASSWORD@HOST:PORT or iggys://HOST:PORT?token_file=FILE';
 const PORT = 8090;
 
 export function readIggyUrl(url: string): IggySettings | Fault {
-  const parts = splitUrl(url, 'iggy', FORM, ['ca', 'token', 'token_file']);
+  const parts = splitUrl(url, 'iggy', FORM, ['ca', 'token', 'token_file', 'encrypted']);
   if ('fault' in parts) return parts;
   const { userInfo, hosts, options, tls, advice } = parts;
   const address = hosts.includes(',') ? undefined : readAddress(hosts, 1, PORT);
@@ -30,11 +32,13 @@ export function readIggyUrl(url: string): IggySettings | Fault {
   const [token, tokenFile] = [options.get('token'), options.get('token_file')];
   if ([userInfo, token, tokenFile].filter(Boolean).length !== 1)
     return { fault: 'Iggy needs one login: USER:PASSWORD@ before the host, ?token=SECRET or ?token_file=FILE' };
+  const isEncrypted = options.has('encrypted');
+  if (isEncrypted && options.get('encrypted') !== 'true') return { fault: 'write encrypted=true, or leave it out' };
   // A token is base64, in which a + is no space.
   const login = userInfo
     ? readUser(userInfo)
     : token
       ? { token: token.replaceAll(' ', '+') }
       : { tokenFile: tokenFile! };
-  return 'fault' in login ? login : { address, ...(tls && { tls }), login };
+  return 'fault' in login ? login : { address, ...(tls && { tls }), login, ...(isEncrypted && { isEncrypted }) };
 }

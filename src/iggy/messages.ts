@@ -82,8 +82,8 @@ export class Fields {
     return items;
   }
 
-  fail(why: string): never {
-    throw new BrokerFault(`sent an invalid reply to a request for ${this.#what}: at byte ${this.at}, ${why}`);
+  fail(why: string, isFinal = false): never {
+    throw new BrokerFault(`sent an invalid reply to a request for ${this.#what}: at byte ${this.at}, ${why}`, isFinal);
   }
 }
 
@@ -161,6 +161,7 @@ export interface PartitionSize {
   readonly end: number;
   /** The records that it holds. */
   readonly count: number;
+  readonly bytes: number;
 }
 
 /** The answer is null if there is no such topic. */
@@ -176,9 +177,9 @@ export function partitionsOf({ stream, topic }: TopicName): Command<PartitionSiz
       const sizes = fields.list(() => {
         if (fields.u32() !== id++) fields.fail(`partition ${id - 1} is missing`);
         fields.skip(12);
-        const [current, , count] = [fields.u64(), fields.skip(8), fields.u64()];
+        const [current, bytes, count] = [fields.u64(), fields.u32() + fields.u32() * 2 ** 32, fields.u64()];
         // The current offset is 0 both before and after the first record.
-        return { end: current === 0 && count === 0 ? 0 : current + 1, count };
+        return { end: current === 0 && count === 0 ? 0 : current + 1, count, bytes };
       });
       return sizes.length === partitions ? sizes : fields.fail(`there are ${id} partitions, not ${partitions}`);
     },

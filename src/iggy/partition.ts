@@ -4,6 +4,8 @@
  * Invariants:
  * - All chunks come from the same log. Iggy gives a log no id, so after each poll the latest record that was read is
  *   asked for again. If it is still the same, no purge came before that poll.
+ * - A purge of 0.8 leaves the records that weren't flushed, and polls return them in place of the new ones. So while a
+ *   log is small enough to be unflushed, each read also looks for such leftovers.
  * - A poll without records proves nothing, because 0.9 answers so when it can't read its files. The end of the log is
  *   the current offset that the server tells, and records count as deleted only if the log starts after them.
  */
@@ -15,7 +17,7 @@ import type { LogState, ReaderPlace } from '../core/same-log.js';
 import type { LogChunk } from '../source/remote/log-chunk.js';
 import type { RemotePartition } from '../source/remote/remote-log.js';
 import type { PartitionSize } from './messages.js';
-import { type PartitionName, placeText, poll, type Polled, type PollStart } from './poll.js';
+import { AFTER_PURGE, type PartitionName, placeText, poll, type Polled, type PollStart } from './poll.js';
 import { type IggyServer, mayExist } from './server.js';
 
 /** The size that records are taken to have until some were read. So a first chunk of 64 KiB asks for 16. */
@@ -29,6 +31,9 @@ const POLL_RECORDS_MAX = 8192;
 
 /** A longer reply is dropped, and fewer records are asked for. A single record may take BROKER_REPLY_BYTES_MAX. */
 const POLL_BYTES_MAX = 4 * BROKER_CHUNK_BYTES;
+
+/** By default, 0.8 flushes a partition once it holds this much in memory. */
+const UNFLUSHED_MAX = { records: 1024, bytes: 1024 * 1024 };
 
 /** A poll's reply, and the offset after the log's last record. */
 type Found = Polled & { readonly end: number };
@@ -102,8 +107,10 @@ export class IggyPartition implements RemotePartition {
 
   read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
     return this.#server.settled(signal, async () => {
-      const { first, whole, end } = await this.#records(fromOffset, bytesMax, signal);
+      const found = await this.#records(fromOffset, bytesMax, signal);
+      const { first, whole, end } = found;
       await this.#checkSameLog();
+      await this.#checkLeftovers(found);
       if (fromOffset > end)
         this.#refuseChanged(`its next offset is ${end}, which is before ${fromOffset}. Start at an earlier offset`);
       this.#remember(whole?.last);
@@ -123,7 +130,8 @@ export class IggyPartition implements RemotePartition {
   async edge(which: 'first' | 'last'): Promise<Found> {
     const found = await this.#poll(which);
     if (found.first !== undefined || (await this.#size()).count === 0) return found;
-    throw this.#server.fault(`doesn't send the ${which} record of ${placeText(this.#place)}. See its log`);
+    const advice = found.protocol === '0.8' ? AFTER_PURGE : 'See its log';
+    throw this.#server.fault(`doesn't send the ${which} record of ${placeText(this.#place)}. ${advice}`);
   }
 
   /**
@@ -179,17 +187,18 @@ export class IggyPartition implements RemotePartition {
   }
 
   async #poll(start: PollStart, count = 1): Promise<Found> {
-    const command = poll(this.#place, start, count, count > 1 ? POLL_BYTES_MAX : BROKER_REPLY_BYTES_MAX);
+    const bytesMax = count > 1 ? POLL_BYTES_MAX : BROKER_REPLY_BYTES_MAX;
+    const command = poll(this.#place, start, count, bytesMax, this.#server.settings.isEncrypted);
     const polled = (await this.#server.ask(command)) ?? this.#refuseDeleted();
-    const { current, first, whole, size } = polled;
-    const reached = (whole?.last ?? first)?.offset ?? -1;
+    const { protocol, current, first, records, size } = polled;
+    const reached = first === undefined ? -1 : first.offset + records - 1;
     // A wrong end would cut a scan short, so one that is 0, has fallen or doesn't fit is asked for in another way.
     const isDoubtful = current === 0 || current + 1 < this.#end || current < reached;
     const end = (this.#end = isDoubtful ? (await this.#size()).end : current + 1);
     if (reached < end) return { ...polled, end };
-    // A purge of 0.8 leaves the records that weren't flushed yet, and polls still return them.
-    if (first!.offset >= end) return { current, first: undefined, size, end };
-    throw this.#server.fault(`sends records from before a purge of ${placeText(this.#place)}`);
+    // A purge of 0.8 has left these records.
+    if (first!.offset >= end) return { protocol, current, records: 0, first: undefined, size, end };
+    return this.#refuseChanged(`it was purged, but the server still sends the old records. ${AFTER_PURGE}`);
   }
 
   async #size(): Promise<PartitionSize> {
@@ -206,6 +215,15 @@ export class IggyPartition implements RemotePartition {
     if (offset < end && !isOther) return;
     const cause = 'It was purged or created again, or the server has lost records';
     this.#refuseChanged(`record ${offset} is ${isOther ? 'now another one' : 'gone'}. ${cause}. Start a new scan`);
+  }
+
+  /** A poll by time announces both the leftovers and the new records, so it goes past the end, which is refused. */
+  async #checkLeftovers({ protocol, first, whole, end }: Found): Promise<void> {
+    const timeUs = Math.min(this.#known?.timestamp ?? Infinity, first?.timestamp ?? Infinity);
+    if (protocol !== '0.8' || end > UNFLUSHED_MAX.records || timeUs === Infinity) return;
+    // The poll goes to the log's end, so the size of what wasn't read yet has to be known.
+    if ((whole?.last.offset ?? end) + 1 < end && (await this.#size()).bytes > UNFLUSHED_MAX.bytes) return;
+    await this.#poll({ timeUs }, UNFLUSHED_MAX.records + 1);
   }
 
   #remember(stamp: RecordStamp | undefined): void {

@@ -2,11 +2,14 @@
  * The command that reads records. Its reply is a segment in the format `iggy_polled` (`segment/iggy/polled.ts`).
  *
  * Only the records' headers are read here, to check that they follow each other and to find the last one. A worker
- * verifies their checksums.
+ * verifies their checksums. A server 0.8 that encrypts at rest sends the plain records with the checksums of the
+ * encrypted ones, so the first is verified here, to name that cause.
  */
 import type { RecordStamp } from '../core/log-identity.js';
+import { hasXxh3 } from '../segment/checksum.js';
 import { readU32 } from '../segment/little-endian.js';
 import type { TopicName } from '../source/files/listed-partition.js';
+import { BrokerFault } from '../source/remote/retries.js';
 import { type Command, type Fields, identifiers, type Protocol, u32 } from './messages.js';
 
 export interface PartitionName extends TopicName {
@@ -16,12 +19,15 @@ export interface PartitionName extends TopicName {
 export type PollStart = { readonly offset: number } | { readonly timeUs: number } | 'first' | 'last';
 
 export interface Polled {
+  readonly protocol: Protocol;
   /** The partition's highest offset. It is also 0 if the partition is empty, or if 0.9 has failed to read it. */
   readonly current: number;
   /** The size of the reply, even if that was too long to receive. */
   readonly size: number;
+  /** The records that it announces. */
+  readonly records: number;
   readonly first: RecordStamp | undefined;
-  /** Absent if there is no record, or the reply was too long. */
+  /** Absent if there is no record, if the reply was too long or goes past the end, and for a poll by time. */
   readonly whole?: { readonly bytes: Uint8Array<SharedArrayBuffer>; readonly last: RecordStamp };
 }
 
@@ -31,13 +37,24 @@ const NO_COMMIT = Buffer.of(0);
 
 /** The statuses for a stream, topic or partition that isn't there. */
 const NOT_FOUND = [20, 1009, 1010, 2010, 2011, 3007, 3008];
+/** The statuses for a wrong checksum, offset or header in the server's own files. */
+const DAMAGED = [4027, 4100, 4101];
+
+export const AFTER_PURGE =
+  "Iggy 0.8 does so after a purge of records that weren't flushed. Then create the topic again";
 
 export function placeText({ stream, topic, partition }: PartitionName): string {
   return `partition ${partition} of topic ${stream}/${topic}`;
 }
 
 /** The answer is null if there is no such partition. */
-export function poll(place: PartitionName, start: PollStart, count: number, bytesMax: number): Command<Polled | null> {
+export function poll(
+  place: PartitionName,
+  start: PollStart,
+  count: number,
+  bytesMax: number,
+  isEncrypted = false,
+): Command<Polled | null> {
   const [kind, value] =
     typeof start === 'string'
       ? [start === 'first' ? 3 : 4, 0]
@@ -56,14 +73,36 @@ export function poll(place: PartitionName, start: PollStart, count: number, byte
       const [partition, current, records] = [fields.u32(), fields.u64(), fields.u32()];
       if (records > count) fields.fail(`there are ${records} records, but ${count} were asked for`);
       if (records > 0 && partition !== place.partition) fields.fail(`it names partition ${partition}`);
-      return { current, size: fields.size, ...readRecords(fields, protocol, records) };
+      // By time, the records need not follow each other. Nor need those that 0.8 sends past its end.
+      const isWanted = (first: number): boolean =>
+        kind !== 2 && (protocol !== '0.8' || records === 1 || first + records <= current + 1);
+      return {
+        protocol,
+        current,
+        records,
+        size: fields.size,
+        ...readRecords(fields, protocol, records, isEncrypted, isWanted),
+      };
     },
-    refused: (status) => (NOT_FOUND.includes(status) ? null : undefined),
+    refused(status) {
+      if (!DAMAGED.includes(status)) return NOT_FOUND.includes(status) ? null : undefined;
+      const advice = `${AFTER_PURGE}. After a crash, read its files instead`;
+      throw new BrokerFault(`finds damage in ${placeText(place)} (Iggy's error ${status}). ${advice}`, true);
+    },
   };
 }
 
-/** The layouts are in `segment/iggy/frames.ts` for 0.8, and in `segment/iggy/batches.ts` for 0.9. */
-function readRecords(fields: Fields, protocol: Protocol, count: number): Pick<Polled, 'first' | 'whole'> {
+/**
+ * The layouts are in `segment/iggy/frames.ts` for 0.8, and in `segment/iggy/batches.ts` for 0.9. It stops at the first
+ * header unless the whole reply `isWanted`.
+ */
+function readRecords(
+  fields: Fields,
+  protocol: Protocol,
+  count: number,
+  isEncrypted: boolean,
+  isWanted: (first: number) => boolean,
+): Pick<Polled, 'first' | 'whole'> {
   const { bytes } = fields;
   const isBatched = protocol === '0.9';
   const [headerBytes, lengthsAt] = isBatched ? [48, 32] : [64, 48];
@@ -80,12 +119,22 @@ function readRecords(fields: Fields, protocol: Protocol, count: number): Pick<Po
     if (isBatched && leftInBatch === 0) leftInBatch = readU32(bytes, (batch = fields.skip(256)) + 48);
     frame = fields.skip(headerBytes);
     offset = isBatched ? numberAt(batch + 8) + readU32(bytes, frame + 24) : numberAt(frame + 24);
+    // 0 stands for no checksum.
+    if (isEncrypted && !isBatched) bytes.fill(0, frame, frame + 8);
     first ??= stamp();
     if (offset !== first.offset + index || !Number.isSafeInteger(offset + 1))
       fields.fail(`record ${first.offset + index} has the offset ${offset}`);
-    if (bytes.length < fields.size) return { first };
+    if (bytes.length < fields.size || !isWanted(first.offset)) return { first };
     fields.skip(readU32(bytes, frame + lengthsAt) + readU32(bytes, frame + lengthsAt + 4));
+    if (index === 0 && !isBatched) checkChecksum(fields, frame, offset);
   }
   if (fields.at < fields.size) fields.fail(`more follows after ${count} records`);
   return first === undefined ? { first } : { first, whole: { bytes, last: stamp() } };
+}
+
+function checkChecksum(fields: Fields, frame: number, offset: number): void {
+  const [low, high] = [readU32(fields.bytes, frame), readU32(fields.bytes, frame + 4)];
+  if ((low | high) === 0 || hasXxh3(fields.bytes, frame + 8, fields.at, high, low)) return;
+  const advice = 'If the server encrypts its records at rest, add encrypted=true to the options of the URL';
+  fields.fail(`record ${offset} ends, and its checksum is wrong. ${advice}`, true);
 }

@@ -19,7 +19,7 @@ const PARTITIONS_KEPT = 4096;
 export class IggyServer extends Retries {
   /** By partition, the bytes that a record is expected to take in a reply. */
   readonly recordBytes = new RecentlyUsed<number>(PARTITIONS_KEPT, Infinity);
-  readonly #settings: IggySettings;
+  readonly settings: IggySettings;
   readonly #options: SocketOptions;
   readonly #connections = new Connections<IggyConnection>();
   /** The unanswered commands of each connection. */
@@ -31,7 +31,7 @@ export class IggyServer extends Retries {
   /** Doesn't connect yet. Refuses if a file or the login can't be used. */
   constructor(name: string, settings: IggySettings) {
     super(name);
-    this.#settings = settings;
+    this.settings = settings;
     this.#options = { tls: settings.tls && readTlsFiles(`Broker ${name}`, settings.tls) };
     try {
       secretsOf(settings.login);
@@ -61,7 +61,7 @@ export class IggyServer extends Retries {
 
   /** Puts the server's address before `message`. */
   fault(message: string, isFinal = false): BrokerFault {
-    return new BrokerFault(`(${addressText(this.#settings.address)}) ${message}`, isFinal);
+    return new BrokerFault(`(${addressText(this.settings.address)}) ${message}`, isFinal);
   }
 
   refuseMissing({ stream, topic }: TopicName): never {
@@ -77,7 +77,7 @@ export class IggyServer extends Retries {
   async #connect(): Promise<IggyConnection> {
     if (this.#isClosed) throw new BrokerFault('was disconnected by Winnow', true);
     this.#hasLoggedIn = false;
-    const connection = await IggyConnection.open(this.#settings, this.#options);
+    const connection = await IggyConnection.open(this.settings, this.#options);
     this.#hasLoggedIn = true;
     return connection;
   }

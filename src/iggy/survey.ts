@@ -1,12 +1,13 @@
 /**
- * Asks an Iggy server where the logs of a topic begin and end. One request tells all ends. Only times, and partitions
- * that have lost old records, cost polls.
+ * Asks an Iggy server where the logs of a topic begin and end. One request tells all ends. Only times, identities
+ * and partitions that have lost old records cost polls.
  *
  * Invariant: a server that is down delays a survey once.
  */
 import { setMaxListeners } from 'node:events';
 import { asRefusal, type Refusal } from '../core/error-codes.js';
 import { SURVEY_ANSWER_MS_MAX, SURVEY_RETRY_MS_MAX } from '../core/limits/status-limits.js';
+import { identityOfStamp } from '../core/log-identity.js';
 import type { TopicName } from '../source/files/listed-partition.js';
 import type { LogSurvey, Range, TopicRanges, WantedRanges } from '../source/remote/remote-log.js';
 import { unlessAborted } from '../source/remote/retries.js';
@@ -60,8 +61,8 @@ export class IggySurvey implements LogSurvey {
 }
 
 async function rangeOf(log: IggyPartition, { end, count }: PartitionSize, wanted: WantedRanges): Promise<Range> {
-  const { sinceUs, untilUs, wantsNewest } = wanted;
-  const needsLast = end > 0 && (sinceUs ?? untilUs ?? wantsNewest) !== undefined;
+  const { sinceUs, untilUs, wantsNewest, wantsIdentity } = wanted;
+  const needsLast = end > 0 && (sinceUs ?? untilUs ?? wantsNewest ?? wantsIdentity) !== undefined;
   const last = needsLast ? (await log.edge('last')).first : undefined;
   const at = async (timeUs: number): Promise<number> =>
     Math.min(end, (await log.firstSince(timeUs, last))?.offset ?? end);
@@ -71,5 +72,6 @@ async function rangeOf(log: IggyPartition, { end, count }: PartitionSize, wanted
     start: sinceUs !== undefined ? await at(sinceUs) : count >= end ? 0 : await lowest(),
     end: untilUs === undefined ? end : await at(untilUs),
     ...(wantsNewest && last && { newestUs: BigInt(last.timestamp) }),
+    ...(wantsIdentity && last && { identity: identityOfStamp(last) }),
   };
 }

@@ -36,19 +36,20 @@ export class Partitions {
 
   /** Finds the ranges that aren't known yet. Throws what concerns the whole search. */
   async measure(): Promise<void> {
-    const { log, order, sinceUs, offsets } = this.#query;
+    const { log, order, sinceUs, untilUs, offsets } = this.#query;
     // Then a file can be read without being measured, which would take a pass, and would fail at damage.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
     const unknown = this.all.filter(({ isMeasured }) => !isMeasured).map(({ partition }) => partition);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.segments !== undefined && isFromStart) return this.#cursor(log.partitions?.[0] ?? 0).measure(0, Infinity);
-    const { identity, partitions } = await this.#ranges(unknown.length > 0 ? unknown : log.partitions, this.#query);
+    const wanted = { sinceUs, untilUs, wantsIdentity: true } as const;
+    const { identity, partitions } = await this.#ranges(unknown.length > 0 ? unknown : log.partitions, wanted);
     const problems = partitions.flatMap((range) => ('problem' in range ? [range.problem] : []));
     const general = problems.find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
     if (general !== undefined) throw new Refusal(general);
     for (const range of partitions) {
       const cursor = this.#cursor(range.partition);
-      cursor.identity = identity;
+      cursor.identity = 'identity' in range ? range.identity : identity;
       if (!('problem' in range)) {
         const end = Math.min(range.end, offsets?.end ?? Infinity);
         cursor.measure(Math.min(Math.max(range.start, offsets?.start ?? 0), end), end);

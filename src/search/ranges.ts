@@ -14,7 +14,7 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { scanPage } from '../run/scan-page.js';
 import { type Probe, refuseHidden, storedRange, UNFILTERED } from '../run/stored-range.js';
-import type { Range, TopicRanges } from '../source/remote/remote-log.js';
+import type { Range, TopicRanges, WantedRanges } from '../source/remote/remote-log.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 /** A topic in a `store` or on a `broker`, or the `segments` of one partition. Exactly one of them is given. */
@@ -40,7 +40,7 @@ export interface PartitionProblem {
 }
 
 export interface LogRanges {
-  /** Of the whole topic (`core/log-identity.ts`). Without one, each partition has its own, which its pages tell. */
+  /** Of the whole topic (`core/log-identity.ts`). Without one, each partition has its own, which its range or its pages tell. */
   readonly identity: string | undefined;
   /** Ascending. */
   readonly partitions: readonly (PartitionRange | PartitionProblem)[];
@@ -50,7 +50,7 @@ export interface LogRanges {
 export async function rangesOf(
   runner: Runner,
   log: SearchedLog,
-  times: TimeRange,
+  times: TimeRange & Pick<WantedRanges, 'wantsIdentity'>,
   asker: Asker,
   signal: AbortSignal,
 ): Promise<LogRanges> {
@@ -74,7 +74,7 @@ export async function rangesOf(
   const found = await runner.topics
     .remoteOf(broker, source.stream)
     .survey(signal)
-    .ranges(remoteTopicOf(log), { sinceUs: times.sinceUs, untilUs: times.untilUs, indexes: log.partitions })
+    .ranges(remoteTopicOf(log), { ...times, indexes: log.partitions })
     .then((ranges) => unlessView(ranges, source.topic, asker))
     .catch(asRefusal);
   if (signal.aborted) refuseClientGone();

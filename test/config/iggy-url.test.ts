@@ -12,6 +12,7 @@ it.each([
   ['iggy://me:p%40ss@h', { address, login: { user: 'me', password: 'p@ss' } }],
   ['iggy://[::1]:1?token=a+b/c==', { address: { host: '::1', port: 1 }, login: { token: 'a+b/c==' } }],
   ['iggys://h?token_file=/t&ca=/ca.pem', { address, tls: { ca: '/ca.pem' }, login: { tokenFile: '/t' } }],
+  ['iggy://h?token=t&encrypted=true', { address, login: { token: 't' }, isEncrypted: true }],
 ])('reads %s', (url, settings) => {
   expect(readRemoteUrl(url)).toEqual(settings);
 });
@@ -25,6 +26,7 @@ it.each([
   ['iggy://me:hush@h?ca=/ca.pem', 'iggys://'],
   ['iggy://me:hush@h?sasl=plain', 'the options are ca, token, token_file'],
   ['iggy://h?token_file=hush', 'absolute path'],
+  ['iggy://me:hush@h?encrypted=no', 'write encrypted=true'],
   ['igy://me:hush@h', 'or iggy://'],
 ])('refuses %s without repeating its secret', (url, words) => {
   const { fault } = readRemoteUrl(url) as { fault: string };

@@ -57,6 +57,7 @@ export interface WantedRanges {
   /** The entries of other partitions mean nothing. These may not exist. */
   readonly indexes?: readonly number[] | undefined;
   readonly wantsNewest?: true;
+  readonly wantsIdentity?: true | undefined;
 }
 
 export interface TopicRanges {
@@ -74,6 +75,8 @@ export interface Range {
   readonly end: number;
   /** The highest time of a record. Only if it was wanted, and the broker knows it. */
   readonly newestUs?: bigint;
+  /** Of the log that was measured. Only if it was wanted, and the partition's last record identifies the log. */
+  readonly identity?: string;
 }
 
 /** All its chunks come from the same log. Once that is cut, purged or created again, reads refuse `source_changed`. */

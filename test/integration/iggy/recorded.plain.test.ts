@@ -10,12 +10,13 @@ import { cel, type ConsumerGroup, Winnow, type WinnowRecord } from '../../../src
 import { serviceWith, stopServices } from '../../support/http-service.js';
 import { FIRST_BATCHES, fleetRecords, QUESTIONS, type WrittenRecord } from '../../support/iggy/fleet-records.js';
 import type { Step } from '../../support/iggy/makers-client.js';
-import { logAt, NEVER, TOPIC } from '../../support/iggy/reading.js';
+import { chunksOf, logAt, NEVER, payloadsOf, TOPIC } from '../../support/iggy/reading.js';
 import { Recording } from '../../support/iggy/recording.js';
 import { IGGY_VERSIONS } from '../../support/iggy/stand-in.js';
 
 const MIB = 1024 * 1024;
 const CHANGED = { code: 'source_changed' };
+const LEFTOVERS = /after a purge of records that weren't flushed\. Then create the topic again/;
 
 afterEach(stopServices);
 
@@ -134,5 +135,42 @@ it.each(IGGY_VERSIONS)('a group receives exactly the matches from a real Iggy %s
   // A crash, which loses records that were read.
   await iggy.restart('SIGKILL');
   await expect(newRecords(urgent)).rejects.toMatchObject(CHANGED);
+
+  // The server sends records from before a purge in place of new ones, whether it has flushed since or not.
+  const readAll = async (options = ''): Promise<number[]> => {
+    const partition = await logAt(`iggy://iggy:secret@${address}${options}`).open(TOPIC, 0, NEVER);
+    return payloadsOf(await chunksOf(partition)).map((payload) => (JSON.parse(payload) as { n: number }).n);
+  };
+  for (const count of version === '0.8' ? [18, 20, 30] : []) {
+    await iggy.run(['delete_stream', 'fleet'], ...create, send(fleetRecords(300, 20)));
+    await safe.reset(0, 'earliest');
+    expect(await newNumbers(safe)).toHaveLength(7);
+    await iggy.run(['purge', 'fleet', 'changes'], send(fleetRecords(400, count)));
+    await expect(newRecords(safe)).rejects.toMatchObject(CHANGED);
+    await expect(readAll()).rejects.toMatchObject({ ...CHANGED, message: expect.stringMatching(LEFTOVERS) });
+    await iggy.run(['flush', 'fleet', 'changes', 0]);
+    await expect(readAll()).rejects.toThrow(LEFTOVERS);
+  }
+
+  // Encryption at rest.
+  await iggy.restart('SIGKILL', {
+    IGGY_SYSTEM_ENCRYPTION_ENABLED: 'true',
+    IGGY_SYSTEM_ENCRYPTION_KEY: btoa('k'.repeat(32)),
+  });
+  await iggy.run(...create, ...FIRST_BATCHES.map(send));
+  const all = Array.from({ length: 12 }, (_, n) => n);
+  expect(await readAll('?encrypted=true')).toEqual(all);
+  if (version === '0.9') expect(await readAll()).toEqual(all);
+  else await expect(readAll()).rejects.toThrow('add encrypted=true');
+  const other = await serviceWith({ WINNOW_BROKERS_MAIN: `iggy://iggy:secret@${address}?encrypted=true` });
+  const filter = cel`headers.priority >= 8`;
+  const found = [];
+  for await (const { offset } of new Winnow({ address: other.address }).search({
+    broker: 'main',
+    source: TOPIC,
+    filter,
+  }))
+    found.push(offset);
+  expect(found).toEqual([8, 9]);
   iggy.save();
 });

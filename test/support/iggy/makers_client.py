@@ -65,6 +65,9 @@ class Steps:
         await self.client.purge_topic(stream, topic)
         await self.until_fewer(stream, topic, 1)
 
+    async def flush(self, stream, topic, partition):
+        await self.client.send_binary_request(102, place(stream, topic) + struct.pack("<IB", partition, 1))
+
     async def count(self, stream, topic):
         return (await self.client.get_topic(stream, topic)).messages_count
 

@@ -47,12 +47,17 @@ export class RealServer {
     return logs.reduce((sum, path) => sum + statSync(join(streams, path)).size, 0);
   }
 
-  async start(): Promise<void> {
+  async start(settings: Record<string, string> = {}): Promise<void> {
     const probe = createServer().listen(0, '127.0.0.1');
     await once(probe, 'listening');
     this.port = (probe.address() as AddressInfo).port;
     await once(probe.close(), 'close');
-    const env = { ...SETTINGS, ...OWN_SETTINGS[this.#version], IGGY_TCP_ADDRESS: `127.0.0.1:${this.port}` };
+    const env = {
+      ...SETTINGS,
+      ...OWN_SETTINGS[this.#version],
+      ...settings,
+      IGGY_TCP_ADDRESS: `127.0.0.1:${this.port}`,
+    };
     const child = spawn(this.#program, { cwd: this.#folder, env, stdio: ['ignore', 'pipe', 'inherit'] });
     this.#child = child;
     await new Promise<void>((resolve, reject) => {
@@ -67,6 +72,10 @@ export class RealServer {
   /** It flushes its records after SIGTERM. */
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     if (this.#child?.kill(signal)) await once(this.#child, 'exit');
+  }
+
+  clear(): void {
+    rmSync(join(this.#folder, 'local_data'), { recursive: true });
   }
 
   async remove(): Promise<void> {

@@ -69,10 +69,12 @@ export class Recording {
     return this.#scenes[(this.#scene += 1)]!.results;
   }
 
-  async restart(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+  /** With `settings` for its environment, the server starts without its data. */
+  async restart(signal: 'SIGTERM' | 'SIGKILL', settings?: Record<string, string>): Promise<void> {
     await this.real?.stop(signal);
     for (const socket of this.#sockets) socket.destroy();
-    await this.real?.start();
+    if (settings !== undefined) this.real?.clear();
+    await this.real?.start(settings);
     await this.run();
   }
 
@@ -96,10 +98,13 @@ export class Recording {
     this.#sockets.add(socket);
     let key = '';
     const onReply = (reply: Buffer): void => {
+      // A server 0.8 that stops sends an error which answers no request.
+      if (key === '') return void socket.write(reply);
       // The statistics describe the machine in four texts.
       for (let text = 0, at = 116; key === `${CODES.stats} ` && reply.length > at && text < 4; text += 1)
         reply.fill('-', at + 4, (at += 4 + reply.readUInt32LE(at)));
       this.#scenes[this.#scene]!.replies[key] = reply.toString('hex');
+      key = '';
       socket.write(reply);
     };
     const onRequest = (request: Buffer): void => {
