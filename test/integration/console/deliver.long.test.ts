@@ -111,3 +111,22 @@ it('says that only `winnow ui` serves the address of a view', async () => {
   await page.reload();
   await note.waitFor();
 });
+
+it("doesn't promise that a view stops at a broken record which can't match, and counts the unparsed", async () => {
+  const { name } = await scene.topic();
+  // The first records are all parsed, as a sample.
+  const values = [...Array<string>(2000).fill('{"level":"info"}'), '{"level":"info"', '{"level":"alarm"}'];
+  const records = values.map((value) => ({ value }));
+  await scene.official.produce({ topic: name, partition: 0, records });
+  const params = new URLSearchParams({ broker: 'kafka', stream: 'kafka', topic: name, q: 'level == "alarm"' });
+  const page = await tabs.open(`${scene.httpAddress}/console/#/search?${params}`);
+  await page.getByRole('button', { name: 'Make a view' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByText('at most 1 would stop a partition').waitFor();
+  await dialog.getByRole('button', { name: 'Make the view' }).click();
+  await dialog.getByRole('link', { name: `Open the view alarm-${name}` }).click();
+  expect(await offsetsOf(`kcat -C -b ${scene.address} -t alarm-${name}`)).toBe('2001 ');
+  await expectSoon(() => page.getByRole('group', { name: 'Left out' }).innerText()).toMatch(
+    /Another [\d,]+ of 2,002 couldn't match/,
+  );
+});
