@@ -99,7 +99,8 @@ export class IggyConnection extends ReplySocket {
 
   protected hangUpHint(): string {
     if (this.replies > 0) return '';
-    return `. Check that this is the TCP port of Iggy${this.#isPlain ? '. If it uses TLS, write iggys:// instead of iggy://' : ''}`;
+    const other = this.#isPlain ? 'uses TLS, write iggys:// instead of iggy://' : `has no TLS, ${this.tlsAdvice.plain}`;
+    return `. Check that this is the TCP port of Iggy. If it ${other}`;
   }
 
   async #findProtocol(): Promise<Protocol> {
@@ -235,5 +236,5 @@ function faultOf(status: number, what: string): BrokerFault {
       true,
     );
   const answer = status < 0 ? `ends the session (reason ${-status})` : `answers with Iggy's error ${status}`;
-  return new BrokerFault(`${answer} after a request for ${what}`);
+  return new BrokerFault(`${answer} after a request for ${what}. See its log`);
 }

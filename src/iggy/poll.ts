@@ -5,6 +5,7 @@
  * verifies their checksums. A server 0.8 that encrypts at rest sends the plain records with the checksums of the
  * encrypted ones, so the first is verified here, to name that cause.
  */
+import { OFFSET_MAX } from '../core/limits/limits.js';
 import type { RecordStamp } from '../core/log-identity.js';
 import { hasXxh3 } from '../segment/checksum.js';
 import { readU32 } from '../segment/little-endian.js';
@@ -66,7 +67,7 @@ export function poll(
   const source = [identifiers(place.stream, place.topic), Buffer.of(1), u32(place.partition)];
   return {
     code: 100,
-    what: `${placeText(place)}${kind === 1 ? ` from offset ${value}` : ''}`,
+    what: `${placeText(place)}${kind === 1 && value < OFFSET_MAX ? ` from offset ${value}` : ''}`,
     body: Buffer.concat([CONSUMER, ...source, strategy, u32(count), NO_COMMIT]),
     bytesMax,
     read(fields, protocol) {
@@ -93,8 +94,8 @@ export function poll(
 }
 
 /**
- * The layouts are in `segment/iggy/frames.ts` for 0.8, and in `segment/iggy/batches.ts` for 0.9. It stops at the first
- * header unless the whole reply `isWanted`.
+ * The layouts are in `segment/iggy/frames.ts` for 0.8, and in `segment/iggy/batches.ts` for 0.9. It stops after the
+ * first record unless the whole reply `isWanted`.
  */
 function readRecords(
   fields: Fields,
@@ -124,9 +125,10 @@ function readRecords(
     first ??= stamp();
     if (offset !== first.offset + index || !Number.isSafeInteger(offset + 1))
       fields.fail(`record ${first.offset + index} has the offset ${offset}`);
-    if (bytes.length < fields.size || !isWanted(first.offset)) return { first };
+    if (bytes.length < fields.size) return { first };
     fields.skip(readU32(bytes, frame + lengthsAt) + readU32(bytes, frame + lengthsAt + 4));
     if (index === 0 && !isBatched) checkChecksum(fields, frame, offset);
+    if (index === 0 && !isWanted(offset)) return { first };
   }
   if (fields.at < fields.size) fields.fail(`more follows after ${count} records`);
   return first === undefined ? { first } : { first, whole: { bytes, last: stamp() } };

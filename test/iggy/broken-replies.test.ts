@@ -33,7 +33,9 @@ describe.each(IGGY_VERSIONS)('a broken reply of Iggy %s', FUZZ_SUITE, (version) 
       const command = poll({ ...TOPIC, partition: 0 }, { offset: 1 }, 3, Infinity);
       try {
         const fields = new Fields(Buffer.from(bytes) as Fields['bytes'], bytes.length, command.what);
-        return recordsOf(command.read(fields, version)!.whole!.bytes);
+        const { current, whole } = command.read(fields, version)!;
+        // Records past the end that the reply tells aren't taken.
+        return whole === undefined && current < 3 ? 'the end at byte 4 is too low' : recordsOf(whole!.bytes);
       } catch (thrown) {
         return (thrown as Error).message;
       }
@@ -49,6 +51,16 @@ describe.each(IGGY_VERSIONS)('a broken reply of Iggy %s', FUZZ_SUITE, (version) 
         );
       }
     }
+  });
+
+  it('gives the right records if a poll tells too low an end', async () => {
+    const iggy = await standInWith({ version }, numbered(5));
+    const partition = await logAt(iggy.url()).open(TOPIC, 0, NEVER);
+    iggy.onRequest = () => {
+      iggy.onRequest = undefined;
+      return changed(iggy.partition('fleet', 'changes').poll(0, 5), 4, 5);
+    };
+    expect(payloadsOf(await chunksOf(partition))).toEqual(numbered(5));
   });
 
   it('never shortens a scan, whichever reply of a conversation it is', async () => {

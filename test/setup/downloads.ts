@@ -16,7 +16,9 @@ export function downloads(): Download[] {
       commands: [fetchKafkaCommand(version)],
     })),
     ...new Set(CLIENTS.flatMap(({ download }) => download ?? [])),
-    ...Object.values(IGGY_CLIENTS).map((version) => pipDownload(IGGY_LIBRARY, version)),
+    ...Object.values(IGGY_CLIENTS)
+      .flat()
+      .map((version) => pipDownload(IGGY_LIBRARY, version)),
     {
       what: '@platformatic/kafka',
       tool: 'npm',

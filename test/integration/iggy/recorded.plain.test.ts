@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { cel, type ConsumerGroup, Winnow, type WinnowRecord } from '../../../src/client/client.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
-import { FIRST_BATCHES, fleetRecords, QUESTIONS, type WrittenRecord } from '../../support/iggy/fleet-records.js';
+import { FIRST_BATCHES, fleetRecords, type WrittenRecord } from '../../support/iggy/fleet-records.js';
 import type { Step } from '../../support/iggy/makers-client.js';
 import { chunksOf, logAt, NEVER, payloadsOf, TOPIC } from '../../support/iggy/reading.js';
 import { Recording } from '../../support/iggy/recording.js';
@@ -60,7 +60,7 @@ it.each(IGGY_VERSIONS)('a group receives exactly the matches from a real Iggy %s
     ...create,
     ...FIRST_BATCHES.map(send),
   );
-  const [written] = (await iggy.run(...QUESTIONS)) as [{ id: string; timestamp: number }[]];
+  const [written] = (await iggy.ask()) as [{ id: string; timestamp: number }[]];
   expect(iggy.real?.flushedBytes ?? 0).toBe(0);
 
   // Logins.

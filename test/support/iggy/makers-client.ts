@@ -1,4 +1,4 @@
-/** Runs Iggy's own Python client (`makers_client.py`), in the version that fits each recorded server. */
+/** Runs Iggy's own Python client (`makers_client.py`), in the versions that fit each recorded server. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { pythonFolder } from '../installed.js';
@@ -6,15 +6,21 @@ import type { IggyVersion } from './stored-partition.js';
 
 export const IGGY_LIBRARY = 'apache-iggy';
 
-/** The client 0.8.0 can't write headers or purge, and 0.9.0 can't create a topic on the server 0.9.0-edge.5. */
-export const IGGY_CLIENTS: Readonly<Record<IggyVersion, string>> = { '0.8': '0.8.1.dev4', '0.9': '0.9.0.dev4' };
+/**
+ * Both read, but only the first writes. The release 0.8.0 can't write headers or purge, and 0.9.0 can't create a topic
+ * on the server 0.9.0-edge.5.
+ */
+export const IGGY_CLIENTS: Readonly<Record<IggyVersion, readonly [writer: string, released: string]>> = {
+  '0.8': ['0.8.1.dev4', '0.8.0'],
+  '0.9': ['0.9.0.dev4', '0.9.0'],
+};
 
 /** A method of the program's `Steps`, and its arguments. */
 export type Step = readonly [string, ...unknown[]];
 
 /** Returns the result of each step. */
-export function runMakersClient(version: IggyVersion, port: number, steps: readonly Step[]): Promise<unknown[]> {
-  const env = { ...process.env, PYTHONPATH: pythonFolder(IGGY_LIBRARY, IGGY_CLIENTS[version]) };
+export function runMakersClient(client: string, port: number, steps: readonly Step[]): Promise<unknown[]> {
+  const env = { ...process.env, PYTHONPATH: pythonFolder(IGGY_LIBRARY, client) };
   const words = [join(import.meta.dirname, 'makers_client.py'), `iggy+tcp://iggy:secret@127.0.0.1:${port}`];
   return new Promise((resolve, reject) => {
     const child = execFile('python3', words, { env, timeout: 100_000 }, (fault, out) =>

@@ -12,6 +12,9 @@ import apache_iggy as iggy
 
 KINDS = {"string": "String", "bool": "Bool", "i64": "Int64", "u8": "UnsignedInt8", "f64": "Float64"}
 
+# The release 0.8.0 shows no headers, origin times, lists of topics or partitions.
+IS_BASIC = not hasattr(iggy, "HeaderKey")
+
 
 def name(text):
     return bytes([len(text.encode())]) + text.encode()
@@ -30,12 +33,12 @@ def message(record):
 
 
 def shown(record):
-    headers = record.user_headers() or {}
+    headers = {} if IS_BASIC else record.user_headers() or {}
     return {
         "offset": record.offset(),
         "id": str(record.id()),
         "timestamp": record.timestamp(),
-        "origin_timestamp": record.origin_timestamp(),
+        "origin_timestamp": None if IS_BASIC else record.origin_timestamp(),
         "checksum": str(record.checksum()),
         "payload": record.payload().decode(),
         "headers": sorted(f"{key!r} {value!r}" for key, value in headers.items()),
@@ -90,14 +93,22 @@ class Steps:
 
     async def poll(self, stream, topic, partition, start, values, count):
         strategy = getattr(iggy.PollingStrategy, start)(*values)
-        records = await self.client.poll_messages(stream, topic, partition, strategy, count, False)
+        # The release 0.9.0 takes a consumer.
+        who = {"consumer": iggy.Consumer.Single(0)} if hasattr(iggy, "Consumer") else {}
+        records = await self.client.poll_messages(
+            stream, topic, partition_id=partition, polling_strategy=strategy, count=count, auto_commit=False, **who
+        )
         return [shown(record) for record in records]
 
     async def topics(self, stream):
+        if IS_BASIC:
+            return None
         return [[one.name, one.partitions_count, one.messages_count] for one in await self.client.get_topics(stream)]
 
     async def partitions(self, stream, topic):
         found = await self.client.get_topic(stream, topic)
+        if IS_BASIC:
+            return found and [found.name, found.partitions_count, found.messages_count]
         return found and [[one.id, one.current_offset, one.messages_count] for one in found.partitions]
 
 

@@ -9,6 +9,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import { QUESTIONS } from './fleet-records.js';
 import { HEADER_BYTES, requestOf, splitMessages } from './framing.js';
 import { IGGY_CLIENTS, runMakersClient, type Step } from './makers-client.js';
 import { RealServer } from './real-server.js';
@@ -26,6 +27,8 @@ interface Recorded {
   readonly server: string;
   readonly client: string;
   readonly scenes: Scene[];
+  /** By version of the makers' client, what it read from the server for `QUESTIONS`. */
+  readonly answers: Record<string, unknown[]>;
 }
 
 function pathOf(version: IggyVersion): string {
@@ -45,6 +48,7 @@ export class Recording {
   readonly unknown: string[] = [];
   readonly #version: IggyVersion;
   readonly #scenes: Scene[];
+  readonly #answers: Recorded['answers'] = {};
   #scene = -1;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((socket) => this.#serve(socket));
@@ -65,8 +69,18 @@ export class Recording {
   /** Has the makers' client run some steps, and returns their results. */
   async run(...steps: Step[]): Promise<unknown[]> {
     if (this.real)
-      this.#scenes.push({ results: await runMakersClient(this.#version, this.real.port, steps), replies: {} });
+      this.#scenes.push({
+        results: await runMakersClient(IGGY_CLIENTS[this.#version][0], this.real.port, steps),
+        replies: {},
+      });
     return this.#scenes[(this.#scene += 1)]!.results;
+  }
+
+  /** Has each of the makers' clients ask `QUESTIONS`, and returns the answers that the writer got. */
+  async ask(): Promise<unknown[]> {
+    for (const client of this.real ? IGGY_CLIENTS[this.#version] : [])
+      this.#answers[client] = await runMakersClient(client, this.real!.port, QUESTIONS);
+    return this.run(...QUESTIONS);
   }
 
   /** With `settings` for its environment, the server starts without its data. */
@@ -81,7 +95,12 @@ export class Recording {
   /** Writes the fixture, if this is a recording. */
   save(): void {
     if (this.real === undefined) return;
-    const recorded: Recorded = { server: this.real.release, client: IGGY_CLIENTS[this.#version], scenes: this.#scenes };
+    const recorded: Recorded = {
+      server: this.real.release,
+      client: IGGY_CLIENTS[this.#version][0],
+      scenes: this.#scenes,
+      answers: this.#answers,
+    };
     const params = { [constants.BROTLI_PARAM_QUALITY]: 5 };
     writeFileSync(pathOf(this.#version), brotliCompressSync(JSON.stringify(recorded), { params }));
   }
