@@ -57,7 +57,7 @@ export class Winnow {
   /** Yields the topics of a source that this caller may read, by name. `offsets: false` leaves out the figures. */
   async *topics(
     source: string | Source,
-    options: { topic?: string; offsets?: boolean; internal?: boolean } = {},
+    options: { stream?: string; topic?: string; offsets?: boolean; internal?: boolean } = {},
   ): AsyncGenerator<TopicEntry> {
     const named = typeof source === 'string' ? { source } : { source: source.name, kind: source.kind };
     let after: string | undefined;

@@ -30,7 +30,7 @@ export function readIggyUrl(url: string): IggySettings | Fault {
   const address = hosts.includes(',') ? undefined : readAddress(hosts, 1, PORT);
   if (address === undefined) return { fault: `expected the HOST:PORT of one server${advice}` };
   const [token, tokenFile] = [options.get('token'), options.get('token_file')];
-  if ([userInfo, token, tokenFile].filter(Boolean).length !== 1)
+  if ([userInfo, token, tokenFile].filter(Boolean).length !== 1 || userInfo?.includes(':') === false)
     return { fault: 'Iggy needs one login: USER:PASSWORD@ before the host, ?token=SECRET or ?token_file=FILE' };
   const isEncrypted = options.has('encrypted');
   if (isEncrypted && options.get('encrypted') !== 'true') return { fault: 'write encrypted=true, or leave it out' };

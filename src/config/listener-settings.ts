@@ -38,6 +38,8 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
     (/:\d+$/.test(kafka.listen) ? readAddress(kafka.listen, 0) : undefined) ??
     refuse('listen', `expected HOST:PORT, such as 127.0.0.1:9192, given ${shown(kafka.listen)}`);
   const broker = readBroker(kafka.broker, brokers, refuse);
+  if (Object.hasOwn(brokers, kafka.stream) && hasStreams(brokers[kafka.stream]!))
+    refuse('stream', `${shown(kafka.stream)} is also the name of an Iggy server in [brokers], so rename one of them`);
   const compression =
     (['keep', 'none'] as const).find((one) => one === kafka.compression) ??
     refuse('compression', `expected keep or none, given ${shown(kafka.compression)}`);

@@ -22,7 +22,9 @@ const PASSWORD = [
 /** `USER:PASSWORD@HOST:PORT`, without a scheme. */
 const BARE = String.raw`\b(\w{1,64}:)[^\s/"\\]{1,128}(?=@[\w.-]{1,255}:\d)`;
 const OPTION = String.raw`[?&]\w{0,32}(?:password|secret|token)=(?!(?:PASSWORD|SECRET)\b)`;
-const SECRETS = new RegExp(String.raw`(${USER})(?:${PASSWORD})|(${OPTION})[^\s&"'\\]+|${BARE}`, 'g');
+/** Iggy's own clients take `iggy+tcp://TOKEN@HOST`. */
+const TOKEN = String.raw`(\biggy[\w+]{0,8}://)[\w+/=-]{1,512}(?=@)`;
+const SECRETS = new RegExp(String.raw`(${USER})(?:${PASSWORD})|(${OPTION})[^\s&"'\\]+|${BARE}|${TOKEN}`, 'g');
 
 /** Writes unsafe characters as `\u` escapes, except for those in `kept`. */
 export function escaped(text: string, kept = ''): string {
@@ -35,7 +37,7 @@ export function escapeOf(character: string): string {
 
 /** Puts `***` in place of the password of each URL. */
 export function masked(text: string): string {
-  return text.replace(SECRETS, '$1$2$3***');
+  return text.replace(SECRETS, '$1$2$3$4***');
 }
 
 /** Escapes and masks compact JSON. Each string is masked on its own, so that no match can span two. */

@@ -80,7 +80,7 @@ export class TopicPartitions {
     const found = await ('store' in log
       ? (this.#askWorker({ kind: 'topic', store: log.store, grants }, shard) as Promise<FoundTopic[]>)
       : this.remoteOf(log.broker)
-          .topics(only, signal)
+          .topics(only, signal, stream)
           .catch((thrown: unknown) => (signal.aborted ? refuseClientGone() : Promise.reject(thrown as Error))));
     const showsAll = withInternal === true || ('broker' in log && this.hasStreams(log.broker));
     return found

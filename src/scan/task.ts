@@ -99,6 +99,8 @@ export interface FilterProgress {
   filled_by?: 'count' | 'reply_bytes';
   fault?: PageFault;
   frontier?: number;
+  /** Of the last page that had any. */
+  torn_bytes?: number;
   totals: FilterTotals;
   next_scan_offset?: number;
   safe_ack_offset?: number;

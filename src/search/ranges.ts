@@ -161,7 +161,7 @@ export async function refuseMissing(
   const isStreamMissing = broker !== undefined && all.length > 0 && others.length === 0;
   const names = isStreamMissing ? all.map(({ stream }) => stream) : others.map(({ topic }) => topic);
   const near = nearestWord(isStreamMissing ? source.stream : source.topic, names);
-  const where = broker !== undefined && broker !== source.stream ? ` in stream ${source.stream}` : '';
+  const where = broker !== undefined && runner.topics.hasStreams(broker) ? ` in stream ${source.stream}` : '';
   const place = store === undefined ? `Broker ${broker}` : `Store ${store}`;
   const hint = near === undefined ? '' : ` Did you mean ${isStreamMissing ? 'the stream ' : ''}${near}?`;
   return refuse('not_found', `${place} has no topic ${source.topic}${where}.${hint}`, { field: '/source/topic' });

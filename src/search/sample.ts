@@ -63,6 +63,7 @@ export class Sample<Answer extends RangeRead> {
   private lastPart: Part | undefined;
   private examined = 0;
   private bytes = 0;
+  private tornBytes = 0;
   private spentMs = 0;
   private deadlineMsMax = DEADLINE_MS_MAX;
   /** Set once a budget has left records unread. */
@@ -164,6 +165,7 @@ export class Sample<Answer extends RangeRead> {
     // Only one partition that is read forwards has a next offset.
     const goesOn = origins.size === 0 || (origins.size === 1 && lastPart !== undefined && lastPart.end === undefined);
     const answer = { ...(goesOn ? last : unordered), budgets, examined, examined_bytes: this.bytes } as Answer;
+    if (this.tornBytes > 0) Object.assign(answer, { torn_bytes: this.tornBytes });
     if (!isOver && cutBy !== undefined) Object.assign(answer, { stop: 'budget', budget: cutBy });
     if (origins.size === 0) return answer;
     const sample = {
@@ -219,6 +221,7 @@ export class Sample<Answer extends RangeRead> {
     this.lastPart = part;
     this.examined += answer.examined;
     this.bytes += answer.examined_bytes;
+    this.tornBytes += answer.torn_bytes ?? 0;
     this.cutBy ??= answer.budget;
     if (answer.examined > 0) this.examinedIn.add(part.origin);
     return answer;

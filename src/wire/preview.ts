@@ -119,6 +119,7 @@ export const PROGRESS_MEMBERS = {
   ),
   examined: Uint53,
   examined_bytes: Uint53,
+  torn_bytes: Type.Optional(Uint53),
   stop: words(STOP_NAMES, 'Why reading stopped.'),
   budget: Type.Optional(words(['examined', 'examined_bytes'], 'Which budget ran out, if `stop` is `budget`.')),
   fault: Type.Optional(PageFaultSchema),

@@ -46,6 +46,16 @@ it.each([{ WINNOW_KAFKA_BROKER: 'iggy://me:hush@h' }, { WINNOW_KAFKA_BROKER: 'ma
   },
 );
 
+it("can't have the name of the listener's stream", () => {
+  const listener = { WINNOW_KAFKA_LISTEN: '127.0.0.1:1', WINNOW_KAFKA_BROKER: 'h:9092' };
+  const env = { ...listener, WINNOW_BROKERS_KAFKA: 'iggy://me:hush@h' };
+  expect(() => configFrom(givenIn('', env, undefined))).toThrow(/kafka\.stream: .* name of an Iggy server/);
+});
+
+it("says where a token goes if it stands before the host, as Iggy's clients have it", () => {
+  expect(() => brokerOf('iggy://hush@h/s/t')).toThrow('?token=SECRET');
+});
+
 it('takes names with spaces and slashes, and a topic whose name is a number', () => {
   const argument = brokerOf('iggy://h:1/a%2Fb c/7/2?token=hush')!;
   expect(argument).toMatchObject({ broker: 'iggy', stream: 'a/b c', topic: '7', partition: 2 });

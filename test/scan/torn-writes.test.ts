@@ -160,7 +160,8 @@ longTest('commands show only the whole records of such a file, and name the skip
   const scan = await run('scan', 'crashed.log', '--where', 'n >= 0', '--count');
   expect(scan).toMatchObject({ code: 0, out: '3\n', error: note });
   const preview = await run('preview', 'crashed.log', '--where', 'n >= 0', '--json');
-  expect(JSON.parse(preview.out)).toMatchObject({ examined: 3, matched: 3 });
+  expect(JSON.parse(preview.out)).toMatchObject({ examined: 3, matched: 3, torn_bytes: 100 });
+  expect((await run('fields', 'crashed.log', 'crashed.log')).out).toContain('skipped 200 bytes of unfinished writes');
   const inspect = await run('inspect', 'crashed.log', '--json');
   expect(JSON.parse(inspect.out)).toMatchObject({ frames: 3, skipped_bytes: 100 });
 });

@@ -89,7 +89,8 @@ async function runTopics(source: string, { internal = false, json = false }: Top
   });
   if (rows.length === 1) error(`winnow topics: ${noTopicsText(broker?.name ?? source, broker === undefined)}`);
   else if (!json) for (const line of aligned(rows, [0, 3])) out(line);
-  if (rows.length > 1 && !json) error('RECORDS counts offsets. Compaction and transactions leave fewer records.');
+  if (rows.length > 1 && !json && !(broker && hasStream))
+    error('RECORDS counts offsets. Compaction and transactions leave fewer records.');
   for (const problem of problems) error(`winnow topics: ${problem}`);
   return problems.length === 0 ? 0 : EXIT_TROUBLE;
 }

@@ -4,7 +4,7 @@ import { refuse } from '../../core/error-codes.js';
 import { PREVIEW_EXAMINED_MAX } from '../../core/limits/service-limits.js';
 import type { DiffPart, Origin, RangeRead } from '../../wire/preview.js';
 import { countOf } from '../command-output.js';
-import { schemaText } from '../faults.js';
+import { schemaText, tornText } from '../faults.js';
 import { type InputArguments, prefixOption, segmentOptions } from '../input/segment-argument.js';
 import { figure, shown } from '../terminal-text.js';
 
@@ -63,7 +63,8 @@ export function rangeLine(reply: RangeRead, unit = 'partition'): string {
   };
   const mib = (reply.examined_bytes / (1024 * 1024)).toFixed(1);
   const goOn = next === undefined ? '' : `; next offset ${next}`;
-  const end = `${reasons[stop] ?? `up to a stop (${stop})`}, ${mib} MiB${goOn}`;
+  const torn = reply.torn_bytes === undefined ? '' : `; ${tornText(reply.torn_bytes)}`;
+  const end = `${reasons[stop] ?? `up to a stop (${stop})`}, ${mib} MiB${goOn}${torn}`;
   if (sample === undefined) return end;
   const all = `${figure(sample.partitions)} ${unit}${sample.partitions === 1 ? '' : 's'}`;
   const part = unit === 'partition' && next === undefined ? 'the newest records of' : 'a sample from';

@@ -44,7 +44,7 @@ const NO_WAY_BACK =
   '--newest needs a Kafka or Iggy log, and this input can only be read from its start. ' +
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
-const NO_RECORDS = "there are no records. If this is a view, give the address of Winnow's Kafka listener.";
+const IF_VIEW = " If this is a view, give the address of Winnow's Kafka listener.";
 
 const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
 
@@ -231,11 +231,15 @@ export class InputGrep implements InputReader {
     if (status.selected > 0 || this.run.outcome.isCutShort) return;
     if (log.broker !== undefined && options.until === undefined && options.quiet !== true) {
       const held = await search.heldBack(log, this.stop.signal);
+      const advice = search.engine.runner.topics.hasStreams(log.broker) ? '' : IF_VIEW;
       if (held.length > 0) await this.say(`an open transaction hides the newest records of ${partitionsText(held)}`);
-      else if (counted.examined === 0 && options.since === undefined) await this.say(NO_RECORDS);
+      else if (counted.examined === 0 && options.since === undefined) await this.say(`there are no records.${advice}`);
     }
     if (sample.isFull) return;
-    for await (const found of search.sample(log, this.stop.signal)) sample.add(found);
+    for await (const found of search.sample(log, this.stop.signal)) {
+      sample.add(found);
+      if (sample.isFull) break;
+    }
   }
 
   private async take(records: Iterable<Found>): Promise<void> {

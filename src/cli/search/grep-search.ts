@@ -9,7 +9,7 @@ import { search } from '../../search/search.js';
 import type { LeftOut, PageFrame } from '../../wire/page.js';
 import { addLeftOut } from '../faults.js';
 import { filterOf } from '../filter-options.js';
-import { SAMPLE_BYTES_MAX, SAMPLE_RECORDS_MAX } from '../input/limits.js';
+import { SAMPLE_RECORDS_MAX } from '../input/limits.js';
 import type { LineChunk } from '../input/lines.js';
 import { cliAsker, type LocalEngine } from '../local-engine.js';
 import type { Question } from './grep-question.js';
@@ -99,10 +99,10 @@ export class Search {
     return heldBack(this.engine.runner, log, cliAsker(this.engine.clock), signal);
   }
 
-  /** Yields the first records of the range. */
+  /** Yields the first records of the range. A budget could run out before the merge has seen every partition. */
   async *sample(log: Log, signal: AbortSignal): AsyncGenerator<Found, void, void> {
-    const budgets = { examined: SAMPLE_RECORDS_MAX, bytes: SAMPLE_BYTES_MAX };
-    for await (const event of this.log(log, { filter: EVERY_RECORD, isInverted: false, budgets }, signal))
+    const question = { filter: EVERY_RECORD, isInverted: false, limit: SAMPLE_RECORDS_MAX };
+    for await (const event of this.log(log, question, signal))
       if (event.kind === 'records') yield* event.records.map((record) => foundOf(record, undefined));
   }
 }

@@ -21,22 +21,28 @@ export interface VisitedCluster extends ClusterOutline {
   readonly obstacle: string | undefined;
 }
 
-/** Refuses a broker that can't be reached or turns the login down, and a named topic that it doesn't have. */
+/** Refuses a broker that can't be reached or turns the login down, and a named stream or topic that it doesn't have. */
 export async function visitBroker(
   name: string,
   settings: RemoteSettings,
   all: readonly BrokerArgument[],
 ): Promise<void> {
   const [remote, { signal }] = [openRemoteLog(name, settings), new AbortController()];
-  const named = all.flatMap(({ broker, stream, topic }) =>
-    broker === name && stream && topic ? { stream, topic } : [],
-  );
+  const named = all.filter(({ broker }) => broker === name);
+  const isWhole = named.length === 0 || named.some(({ topic }) => topic === undefined);
   try {
     // Any topic's name shows whether the broker answers, and spares a large cluster the whole list.
-    if (named.length === 0) await remote.topics(name, signal);
-    for (const one of named)
-      if ((await remote.partitionCount(one, signal)) === 0)
-        refuse('not_found', `The broker has no topic ${one.topic}. Leave it out of the address to see all topics.`);
+    const listed = isWhole ? await remote.topics(remote.hasStreams ? undefined : name, signal) : [];
+    for (const { stream, topic } of named) {
+      if (stream === undefined) continue;
+      const isThere =
+        topic === undefined
+          ? !remote.hasStreams || listed.some((one) => one.stream === stream)
+          : (await remote.partitionCount({ stream, topic }, signal)) > 0;
+      const what = topic === undefined ? `in stream ${stream}` : remote.hasStreams ? `${stream}/${topic}` : topic;
+      if (!isThere)
+        refuse('not_found', `The broker has no topic ${what}. Leave it out of the address to see all topics.`);
+    }
   } finally {
     await remote.close();
   }

@@ -108,12 +108,12 @@ function mayHaveListener(url: string): boolean {
 
 /** Returns the grants on the files and on what the addresses name. Where a broker has streams, those narrow it down. */
 function grantsOn(brokers: readonly BrokerArgument[]): string[] {
-  const grants = brokers.flatMap(({ broker, stream, topic }) => {
+  const grants = brokers.flatMap(({ broker, url, stream, topic }) => {
     const [head, tail] = [stream, topic].map((name) => (name === undefined ? '*' : escapedName(name)));
-    return stream === broker
+    return mayHaveListener(url)
       ? [`stream:${head}/*`, `broker:${head}/${tail}`]
       : [`stream:${head}/${tail}`, `broker:${broker}/*`];
   });
-  const isNarrow = brokers.some(({ broker, stream }) => stream !== broker);
+  const isNarrow = brokers.some(({ url }) => !mayHaveListener(url));
   return [`stream:${isNarrow ? FILES : '*'}/*`, `store:${FILES}/*`, ...grants];
 }

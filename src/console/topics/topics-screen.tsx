@@ -136,7 +136,7 @@ function TopicRow({ source, entry, name }: { source: Source; entry: TopicEntry; 
   }, []);
   const { value, error } = useLoad(async () => {
     if (!wasSeen) return undefined;
-    const found = (await listOf(winnow.topics(source, { topic }))).find((one) => one.stream === stream);
+    const [found] = await listOf(winnow.topics(source, { stream, topic }));
     if (found === undefined) throw new Error('The topic is gone.');
     return { ...found, isView: found.problem !== undefined && (await isViewAt(winnow, place)) };
   }, [wasSeen]);

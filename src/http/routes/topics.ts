@@ -110,12 +110,12 @@ function sourcesOf(config: Config, caller: Caller | undefined): Source[] {
 }
 
 async function topicPage({ config, trace, clock, runner }: Call, query: Query<string>): Promise<TopicList> {
-  const { source, kind, topic, after = '', offsets, internal } = checked(TopicQuerySchema, query);
+  const { source, kind, stream, topic, after = '', offsets, internal } = checked(TopicQuerySchema, query);
   const found =
     sourcesOf(config, trace.caller).find((one) => one.name === source && one.kind === (kind ?? one.kind)) ??
     refuse('not_found', `There is no source ${JSON.stringify(source)} that you may read. GET /v1/sources lists them.`);
   const log = found.kind === 'broker' ? { broker: source } : { store: source };
-  const asked = { topic, withInternal: internal === 'true', grants: trace.rights?.stores };
+  const asked = { stream, topic, withInternal: internal === 'true', grants: trace.rights?.stores };
   const all = await runner().topics.all(log, asked, trace.shard, trace.gone);
   const left = all.filter(
     (one) => pathOf(one) > after && isAllowed(() => topicAccess(trace, { ...log, source: one, partitions: one.ids })),

@@ -31,6 +31,8 @@ import { knownRanges, type KnownRanges } from './known-ranges.js';
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
 const SHARD = 'group-status';
 
+const NO_PARTITION = 'The topic has no such partition. If it was deleted, reset the group to earliest there.';
+
 export interface LagOptions {
   readonly runner: Runner;
   readonly clock: Clock;
@@ -209,7 +211,7 @@ export class LagMeasurement {
     const reached = new Map([...offsets].map(([id, { offset }]) => [id, offset + 1]));
     const { log, partitions } = await rangesOf(remoteTopicOf({ ...place, source: { stream, topic } }), reached);
     const rangeOf: Ranged['rangeOf'] = ({ partition_id }) => {
-      const range = partitions[partition_id] ?? refuse('not_found', 'The topic has no such partition.');
+      const range = partitions[partition_id] ?? refuse('not_found', NO_PARTITION);
       if (range instanceof Refusal) throw range;
       return range;
     };

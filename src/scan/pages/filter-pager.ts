@@ -268,12 +268,13 @@ export class FilterPager {
     const continuation = continuationOf(spec, table, index, entry.binding, context.signingKey);
     const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, index);
     const skipped = table.pageSkipped(index);
-    Object.assign(change, offsets, { continuation });
+    const torn = tornBytes === 0 ? {} : { torn_bytes: tornBytes };
+    Object.assign(change, offsets, torn, { continuation });
     this.isChanged = true;
     const counts = table.pageCounts(index);
     const bytes = encodePage(context, entry, context.frameFormat, this.page!, counts, {
       ...rest,
-      ...(tornBytes === 0 ? {} : { torn_bytes: tornBytes }),
+      ...torn,
       ...(budget === undefined || budget === 'pages' ? {} : { budget }),
       ...offsets,
       ...identityMembers(logIdentity),

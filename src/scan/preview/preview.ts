@@ -124,12 +124,13 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
 
 /** Returns how far a finished pass got, as members of a `preview` or `diff` reply. */
 export function progressMembers({ budgets }: ScanSpec, state: ScanState): RangeRead {
-  const { totals, stop, budget, fault, next_scan_offset: nextScanOffset } = progressOf(state);
+  const { totals, stop, budget, fault, next_scan_offset: nextScanOffset, torn_bytes } = progressOf(state);
   const { max_examined, max_examined_bytes, deadline_ms } = budgets;
   return {
     budgets: { max_examined, max_examined_bytes, deadline_ms },
     examined: totals.examined,
     examined_bytes: totals.examined_bytes,
+    ...(torn_bytes === undefined ? {} : { torn_bytes }),
     stop: stop!,
     ...(budget === undefined || budget === 'pages' ? {} : { budget }),
     ...(fault === undefined ? {} : { fault }),

@@ -19,8 +19,8 @@ export interface RemoteLog {
   readonly hasStreams: boolean;
   /** When the latest wait for a quota ends, on the process clock. */
   readonly throttledUntilMs: number;
-  /** Lists the topics in any order. `only` is a topic's name, which may save work: others may still be listed. */
-  topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]>;
+  /** Lists the topics in any order. `only` is a topic's name. It and `stream` may save work: others may still be listed. */
+  topics(only: string | undefined, signal: AbortSignal, stream?: string): Promise<FoundTopic[]>;
   /** A topic that isn't there yet has none. */
   partitionCount(topic: TopicName, signal: AbortSignal): Promise<number>;
   survey(signal: AbortSignal): LogSurvey;

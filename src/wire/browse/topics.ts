@@ -13,6 +13,7 @@ export type SourceList = Type.Static<typeof SourceListSchema>;
 export const TOPIC_QUERY = {
   source: Type.String({ maxLength: 255, description: 'A name from `GET /v1/sources`.', example: 'data' }),
   kind: Type.Optional(words(['broker', 'store'], 'Needed only for a store that has the name of a broker.')),
+  stream: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Only the topics of this stream.' })),
   topic: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Only the topic of this name.' })),
   offsets: Type.Optional(words(['true', 'false'], '`false` leaves out all figures, which is much quicker.')),
   internal: Type.Optional(words(['true', 'false'], "`true` also lists Kafka's own topics.")),

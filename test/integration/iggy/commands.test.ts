@@ -74,6 +74,16 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     }
   });
 
+  it('grep says that a topic is empty, and nothing about views', async () => {
+    const { code, error } = await winnow(['grep', 'true', iggy.url('other/__own')]);
+    expect([code, error]).toEqual([1, expect.stringMatching(/: there are no records\.\n$/)]);
+  });
+
+  it('ui does not start with a misspelt stream', async () => {
+    const ui = new UiProcess([iggy.url('others'), '--no-open']);
+    expect([await ui.ended, ui.error]).toEqual([2, expect.stringContaining('has no topic in stream others')]);
+  });
+
   it('ui opens the named topic, shows no other, and keeps groups without a listener', async () => {
     const ui = new UiProcess([iggy.url(PATH), '--no-open']);
     onTestFinished(async () => void (await ui.stop()));
@@ -105,6 +115,35 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     const ui = new UiProcess([iggy.url('', 'iggy:hush'), '--no-open']);
     expect([await ui.ended, ui.error]).toEqual([2, expect.stringContaining('password')]);
   });
+});
+
+async function serverWith(partitions: number, ...streams: string[]): Promise<IggyStandIn> {
+  const iggy = await IggyStandIn.start();
+  onTestFinished(() => iggy.close());
+  for (const stream of streams) iggy.createTopic(stream, 'orders', partitions);
+  return iggy;
+}
+
+it('grep names a misspelt field although each partition alone would fill its sample', async () => {
+  const iggy = await serverWith(3, 'shop');
+  for (const partition of [0, 1, 2]) iggy.append('shop', 'orders', partition, Array(1000).fill('{"mode":"safe"}'));
+  const { code, error } = await winnow(['grep', 'mdoe == "safe"', iggy.url('shop/orders')]);
+  expect([code, error]).toEqual([1, expect.stringContaining('did you mean `mode`?')]);
+});
+
+it('a stream that has the name of the broker is a stream like any other', async () => {
+  const iggy = await serverWith(1, 'iggy', 'shop');
+  expect((await winnow(['grep', 'true', iggy.url('iggy/order')])).error).toContain('no topic order in stream iggy');
+  const ui = new UiProcess([iggy.url('iggy'), '--no-open']);
+  onTestFinished(async () => void (await ui.stop()));
+  const streams = [];
+  for await (const { stream } of (await ui.ready()).winnow.topics('iggy')) streams.push(stream);
+  expect(streams).toEqual(['iggy']);
+});
+
+it("grep answers the address of Iggy's own clients with its schemes, and hides the token", async () => {
+  const { code, error } = await winnow(['grep', 'true', 'iggy+tcp://hu/sh+=@127.0.0.1:1/shop/orders']);
+  expect([code, error]).toEqual([2, expect.stringMatching(/iggy\+tcp:\/\/\*\*\*@.*iggy:\/\/ or iggys:\/\//)]);
 });
 
 it('config check takes a server without showing its login, but not for the listener', async () => {

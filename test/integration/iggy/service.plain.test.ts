@@ -150,6 +150,17 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     await expect.poll(() => statusOf(topic), { timeout: 60_000 }).toMatchObject({ lag: 0 });
   });
 
+  it('a group has its lag again once it is reset on a deleted partition, as its status advises', async () => {
+    const topic = newTopic(4, 2);
+    const group = await newGroup(topic);
+    await group.reset(1, 'latest');
+    iggy.deleteTopic(STREAM, topic);
+    iggy.createTopic(STREAM, topic, 1);
+    expect((await statusOf(topic)).problem?.detail).toContain('reset the group to earliest');
+    await group.reset(1, 'earliest');
+    expect(await statusOf(topic)).toMatchObject({ lag: 0 });
+  });
+
   it('a group is reset and skips without naming the only server', async () => {
     const topic = newTopic(5);
     const [group, unplaced] = [await newGroup(topic), as().stream(STREAM).topic(topic).consumerGroup('g')];
