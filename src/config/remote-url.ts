@@ -10,9 +10,9 @@ const SCHEMES = [
   { name: 'iggy', read: readIggyUrl, hasStreams: true, example: 'USER:PASSWORD@localhost/shop/orders' },
 ] as const;
 
-/** Returns undefined if the text is no broker's URL. */
+/** Returns undefined if the text is no broker's URL. `iggy+tcp://` counts, so that it isn't taken for a file's name. */
 export function schemeOf(text: string): (typeof SCHEMES)[number] | undefined {
-  return SCHEMES.find(({ name }) => text.startsWith(`${name}://`) || text.startsWith(`${name}s://`));
+  return SCHEMES.find(({ name }) => new RegExp(`^${name}(s|\\+[a-z]+)?://`).test(text));
 }
 
 /** An error names the invalid part without quoting it. */

@@ -43,7 +43,7 @@ const VERSIONS = 'Iggy 0.8 and 0.9';
 export class IggyConnection extends ReplySocket {
   protected headerBytes: number = HEADER_BYTES['0.8'];
   protected readonly tlsAdvice = {
-    trust: "Add ca=FILE with its issuer's certificate to the URL",
+    trust: "Add ca=FILE with its issuer's certificate to the URL. Iggy needs its own cert_file and key_file for that",
     identify: "Winnow can't show one to Iggy, so use an address that needs none",
     plain: 'write iggy:// instead of iggys://',
   };

@@ -6,7 +6,7 @@ import type { RemoteLog } from '../source/remote/remote-log.js';
 import { unlessAborted } from '../source/remote/retries.js';
 import { type Command, type PartitionSize, STREAMS, topicsOf } from './messages.js';
 import { IggyPartition } from './partition.js';
-import { IggyServer } from './server.js';
+import { IggyServer, isName } from './server.js';
 import { IggySurvey } from './survey.js';
 
 /** A poll can't wait for records, so the server is asked for a topic's ends this often while anybody waits. */
@@ -18,11 +18,11 @@ export class IggyLog extends IggyServer implements RemoteLog {
   /** By topic, the next look at its ends, which all who wait for it share. Null after a failure. */
   readonly #looks = new Map<string, Promise<PartitionSize[] | null>>();
 
-  async topics(_only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
+  async topics(_only: string | undefined, signal: AbortSignal, onlyStream?: string): Promise<FoundTopic[]> {
     const ask = <Answer>(command: Command<Answer>): Promise<Answer> =>
       this.settled(signal, () => this.ask(command), SURVEY_RETRY_MS_MAX);
     const found: FoundTopic[] = [];
-    for (const stream of await ask(STREAMS)) {
+    for (const stream of onlyStream === undefined ? await ask(STREAMS) : [onlyStream].filter(isName)) {
       for (const { topic, partitions } of await ask(topicsOf(stream)))
         found.push({ stream, topic, ids: [...Array(partitions).keys()] });
     }

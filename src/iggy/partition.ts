@@ -18,7 +18,7 @@ import type { LogChunk } from '../source/remote/log-chunk.js';
 import type { RemotePartition } from '../source/remote/remote-log.js';
 import type { PartitionSize } from './messages.js';
 import { AFTER_PURGE, type PartitionName, placeText, poll, type Polled, type PollStart } from './poll.js';
-import { type IggyServer, mayExist } from './server.js';
+import { type IggyServer, isName } from './server.js';
 
 /** The size that records are taken to have until some were read. So a first chunk of 64 KiB asks for 16. */
 const FIRST_RECORD_BYTES = 4096;
@@ -57,7 +57,8 @@ export class IggyPartition implements RemotePartition {
     const opened = new IggyPartition(server, place);
     await server.settled(signal, async () => {
       // A poll is cheaper than the list of a wide topic.
-      const polled = mayExist(place) ? await server.ask(poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX)) : null;
+      const mayExist = isName(stream) && isName(topic);
+      const polled = mayExist ? await server.ask(poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX)) : null;
       if (polled !== null && polled.current > 0) return void (opened.#end = polled.current + 1);
       const sizes = (await server.partitions(place)) ?? server.refuseMissing(place);
       const { length } = sizes;

@@ -56,7 +56,7 @@ export class IggyServer extends Retries {
 
   /** Null if there is no such topic. Throws a {@link BrokerFault}. */
   async partitions(topic: TopicName): Promise<PartitionSize[] | null> {
-    return mayExist(topic) ? this.ask(partitionsOf(topic)) : null;
+    return [topic.stream, topic.topic].every(isName) ? this.ask(partitionsOf(topic)) : null;
   }
 
   /** Puts the server's address before `message`. */
@@ -84,6 +84,6 @@ export class IggyServer extends Retries {
 }
 
 /** False if a name doesn't fit into a request. */
-export function mayExist({ stream, topic }: TopicName): boolean {
-  return [stream, topic].every((name) => name !== '' && Buffer.byteLength(name) <= NAME_BYTES_MAX);
+export function isName(name: string): boolean {
+  return name !== '' && Buffer.byteLength(name) <= NAME_BYTES_MAX;
 }

@@ -15,6 +15,16 @@ describe.each(IGGY_VERSIONS)('the topics of Iggy %s', (version) => {
     ]);
   });
 
+  it('of one stream are listed without the list of streams', async () => {
+    const iggy = await standInWith({ version });
+    iggy.forbidden.add(CODES.streams);
+    const log = logAt(iggy.url());
+    const lists = await Promise.all(
+      ['fleet', 'other', 'é'.repeat(128)].map((one) => log.topics(undefined, NEVER, one)),
+    );
+    expect(lists).toEqual([[{ ...TOPIC, ids: [0, 1] }], [], []]);
+  });
+
   it('have ranges that follow times and deleted records', async () => {
     const iggy = await standInWith({ version });
     for (let step = 0; step < 6; step += 1)

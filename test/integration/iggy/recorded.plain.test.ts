@@ -69,6 +69,7 @@ it.each(IGGY_VERSIONS)('a group receives exactly the matches from a real Iggy %s
   await expect(logAt(`iggy://${address}?token=wrong`).topics(undefined, NEVER)).rejects.toThrow('refuses the token');
   const log = logAt(`iggy://${address}?token=${encodeURIComponent(token as string)}`);
   expect(await log.topics(undefined, NEVER)).toEqual([{ ...TOPIC, ids: [0, 1] }]);
+  expect(await log.topics(undefined, NEVER, 'other')).toEqual([]);
   await expect(log.open(TOPIC, 2, NEVER)).rejects.toMatchObject({ code: 'not_found' });
   await expect(log.open({ ...TOPIC, topic: 'other' }, 0, NEVER)).rejects.toMatchObject({ code: 'not_found' });
 
