@@ -15,7 +15,7 @@ import type { ScanPage } from './page.js';
 import { integer, type ReaderBuilder, refuseOption, type Start } from './reader-builder.js';
 import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
-import { type PartitionErrorHandler, StuckPartitions, warnOfPartition } from './stuck-partitions.js';
+import { type PartitionErrorHandler, StuckPartitions, warningFor } from './stuck-partitions.js';
 import type { Timer } from './timer.js';
 
 /** When handled records are stored as done. All but `disabled` also store when the consumer is closed. */
@@ -118,7 +118,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
       partitions,
       batchLength = BATCH_LENGTH_DEFAULT,
       maxExamined = options.batchLength,
-      onPartitionError = partitions === undefined ? warnOfPartition : undefined,
+      onPartitionError = partitions === undefined ? warningFor(reading.group) : undefined,
       commit = Commit.polling,
       start = { kind: 'next' },
     } = options;

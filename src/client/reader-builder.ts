@@ -25,7 +25,8 @@ const UNACKED_PAGES_DEFAULT = 1024;
 
 export class ReaderBuilder {
   private readonly connection: Connection;
-  private readonly group: GroupAddress;
+  /** @internal */
+  readonly group: GroupAddress;
   private readonly partitions = new Set<number>();
   private plan: Omit<ReaderPlan, 'partitions'> = {
     start: 'next',

@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../core/clock.js';
 import type { WinnowError } from './errors.js';
+import type { GroupAddress } from './group-address.js';
 import type { PartitionReading } from './partition-reading.js';
 
 export type PartitionErrorHandler = (error: WinnowError, partitionId: number) => Promise<void> | void;
@@ -13,8 +14,10 @@ export type PartitionErrorHandler = (error: WinnowError, partitionId: number) =>
 const DEFERRED_MS_MAX = 30_000;
 
 /** The default of members. If they threw, the partition would move on and end one member after another. */
-export function warnOfPartition(error: WinnowError, partitionId: number): void {
-  console.warn(`winnow: Partition ${partitionId} is stuck, and the others go on. ${error.message}`);
+export function warningFor({ stream, topic, group }: GroupAddress): PartitionErrorHandler {
+  const name = `${stream}/${topic}/${group}`;
+  return ({ message }, partitionId) =>
+    console.warn(`winnow: Partition ${partitionId} is stuck in group ${name}, and any others go on. ${message}`);
 }
 
 export class StuckPartitions {

@@ -12,7 +12,7 @@
  */
 import { isAbsolute } from 'node:path';
 import { isLoopback } from '../core/loopback.js';
-import type { Fault } from './setting.js';
+import { absolutePath, type Fault } from './setting.js';
 
 export const SASL_MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer'] as const;
 
@@ -72,7 +72,7 @@ const ADDRESS_PATTERN = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::([0-9]{1,5}))?$/;
 const PORT = 9092;
 const TLS_FILES = ['ca', 'cert', 'key'];
 /** The options that name a file. */
-export const FILE_OPTIONS: readonly string[] = [...TLS_FILES, 'token_file'];
+const FILE_OPTIONS: readonly string[] = [...TLS_FILES, 'token_file'];
 const FORM_OPTIONS = ['scope', 'audience'];
 const TOKEN_OPTIONS = ['token_url', 'token_file', ...FORM_OPTIONS, 'extensions'];
 const OPTIONS = ['sasl', ...TLS_FILES, ...TOKEN_OPTIONS];
@@ -183,4 +183,13 @@ export function readUser(userInfo: string): { user: string; password: string } |
     // Don't pass the error on, because it could reveal the password.
     return { fault: 'the user or password contains an invalid % escape: write a literal % as %25' };
   }
+}
+
+/** Returns the URL with the files that it names relative to `folder` made absolute. */
+export function anchorBrokerUrl(url: string, folder: string): string {
+  const [address, query] = url.split(/\?(.*)/s);
+  if (query === undefined) return url;
+  const options = new URLSearchParams(query);
+  for (const name of FILE_OPTIONS) if (options.has(name)) options.set(name, absolutePath(options.get(name)!, folder));
+  return `${address}?${options.toString()}`;
 }

@@ -31,12 +31,11 @@ import {
   REQUEST_ARRIVAL_MS_MAX,
 } from '../core/limits/service-limits.js';
 import { readAllowedHosts } from './allowed-hosts.js';
-import { FILE_OPTIONS } from './broker-url.js';
+import { anchorBrokerUrl } from './broker-url.js';
 import { type GrantPattern, readPattern } from '../core/access/grant-pattern.js';
 import { API_KEYS_MAX, readApiKeys } from './grant.js';
 import { readRemoteUrl } from './remote-url.js';
 import {
-  absolutePath,
   choice,
   duration,
   type Fault,
@@ -418,14 +417,6 @@ export type Settings = {
     Record<string, ValueOf<(typeof NAMED_SECTIONS)[Section]>>
   >;
 };
-
-function anchorBrokerUrl(url: string, folder: string): string {
-  const [address, query] = url.split(/\?(.*)/s);
-  if (query === undefined) return url;
-  const options = new URLSearchParams(query);
-  for (const name of FILE_OPTIONS) if (options.has(name)) options.set(name, absolutePath(options.get(name)!, folder));
-  return `${address}?${options.toString()}`;
-}
 
 function readContinuationKeys(keys: readonly string[]): readonly Uint8Array[] | Fault {
   const short = keys.findIndex((key) => Buffer.byteLength(key) < CONTINUATION_KEY_BYTES_MIN);

@@ -82,7 +82,7 @@ export function knownLag({ lag: whole, partitions }: Omit<ViewReader, 'group'>):
   return lags.length === 0 || lags.includes(NaN) ? whole : lags.reduce((sum, lag) => sum + lag);
 }
 
-/** For a group whose offsets are in Kafka, such as `100; no commit yet on partition 4`. */
+/** For example `unknown: …`, or where offsets are in Kafka, `100; no commit yet on partition 4`. */
 export function lagText(reader: Omit<ViewReader, 'group'>): string {
   const lag = knownLag(reader);
   const ids = reader.partitions.flatMap(({ partition_id, problem }) => (problem ? partition_id : []));
@@ -135,6 +135,9 @@ export function statusMembers(status: Figures, subject: Subject): Member[] {
       ['stuck', `partition ${id} at ${offset}: ${faultText(fault)}`],
       ...groupAdvice([fault], skip, subject).map(adviceMember),
     );
+    if (fault.reason !== 'source_changed' || subject.kind !== 'group') continue;
+    const reset = commandText('winnow group reset', subject.names, `--partition ${id} --to earliest`);
+    members.push(adviceMember(`To read the log again from its start: ${reset}`));
   }
   return members;
 }

@@ -152,7 +152,7 @@ export function register(program: Command): void {
     );
   command('reset', "move a group's offset in a partition, forwards or backwards")
     .addHelpText('after', OFFSETS_HELP)
-    .requiredOption('--partition <id>', 'the partition')
+    .requiredOption('--partition <id>', 'the partition, or "all"')
     .requiredOption(
       '--to <place>',
       'earliest, latest, the offset to read next, or a time such as 2026-01-31T08:00:00Z to read from',
@@ -202,7 +202,7 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
       : groupLines(group, [
           ['validate', validate],
           ['offsets', status?.offsets_in_kafka && 'in Kafka: it reads through the listener'],
-          ['lag', status?.offsets_in_kafka ? lagText(status) : status?.lag],
+          ['lag', status && (status.offsets_in_kafka || status.lag === undefined) ? lagText(status) : status?.lag],
           ...(status ? [...statusMembers(status, groupSubject(group)), ...membershipLines(status)] : []),
         ]);
   for (const line of lines) access.output.out(line);
@@ -278,24 +278,33 @@ async function offsets(access: ServiceAccess, names: Names, { json }: ServiceArg
   return EXIT_DONE;
 }
 
-async function reset({ winnow, output }: ServiceAccess, [s, t, g]: Names, options: ResetArguments): Promise<number> {
-  const partition = countOf(options.partition, '--partition');
-  const topic = winnow.stream(s).topic(t, options);
-  const done = await topic.consumerGroup(g).reset(partition, placeOf(options.to));
-  if (options.json === true) {
-    output.out(JSON.stringify(done));
-    return EXIT_DONE;
+async function reset(access: ServiceAccess, names: Names, options: ResetArguments): Promise<number> {
+  const { winnow, output } = access;
+  const [stream, topic, group] = names;
+  const to = placeOf(options.to);
+  const isAll = options.partition === 'all';
+  for (const partition of isAll ? await partitionsOf(access, names) : [countOf(options.partition, '--partition')]) {
+    const done = await winnow.stream(stream).topic(topic, options).consumerGroup(group).reset(partition, to);
+    const { stored_before: before, stored_offset: now, stuck_cleared, kafka_unmoved } = done.reset;
+    const nextRecord = now === undefined ? 'the first record that is retained' : `offset ${now + 1}`;
+    const earlier = before === undefined ? 'nothing was stored' : `it was done up to ${before}`;
+    if (options.json === true) output.out(JSON.stringify(done));
+    else if (stuck_cleared === true)
+      output.out(`partition ${partition} is no longer marked as stuck; its offset in Kafka has not moved`);
+    else {
+      output.out(`partition ${partition} goes on at ${nextRecord}; ${earlier}`);
+      if (kafka_unmoved === true) output.error(KAFKA_UNMOVED);
+    }
   }
-  const { stored_before: before, stored_offset: now, stuck_cleared, kafka_unmoved } = done.reset;
-  if (stuck_cleared === true) {
-    output.out(`partition ${partition} is no longer marked as stuck; its offset in Kafka has not moved`);
-    return EXIT_DONE;
-  }
-  const nextRecord = now === undefined ? 'the first record that is retained' : `offset ${now + 1}`;
-  const earlier = before === undefined ? 'nothing was stored' : `it was done up to ${before}`;
-  output.out(`partition ${partition} goes on at ${nextRecord}; ${earlier}`);
-  if (kafka_unmoved === true) output.error(KAFKA_UNMOVED);
   return EXIT_DONE;
+}
+
+/** A status that measured no partition may list only those with an offset, which would pass for all. */
+async function partitionsOf(access: ServiceAccess, names: Names): Promise<number[]> {
+  const { partitions = [], problem } = (await statusOf(access, names)) ?? {};
+  if (partitions.some(({ end_offset }) => end_offset !== undefined)) return partitions.map((one) => one.partition_id);
+  const cause = problem?.detail ?? "The group doesn't exist, or your key lacks source:read on it.";
+  return refuse('unavailable', `The group's partitions can't be listed, so give --partition ID. ${cause}`);
 }
 
 function placeOf(text: string): ResetTo {

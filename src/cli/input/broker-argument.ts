@@ -4,7 +4,7 @@
  *
  * The part before the names and any options after a `?` have the same syntax as `[brokers]` in the configuration.
  */
-import { ENCODING_ADVICE } from '../../config/broker-url.js';
+import { anchorBrokerUrl, ENCODING_ADVICE } from '../../config/broker-url.js';
 import { type RemoteSettings, schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 
@@ -39,12 +39,13 @@ export function brokerOf(argument: string, number = 0): BrokerArgument | undefin
     const example = `${scheme.name}://${scheme.example}`;
     return refuse('invalid_request', `Expected ${form} or ${form}/PARTITION, for example ${example}${advice}.`);
   }
-  const settings = scheme.read(server + options);
+  const url = anchorBrokerUrl(server + options, process.cwd());
+  const settings = scheme.read(url);
   if ('fault' in settings) return refuse('invalid_request', `Invalid broker address: ${settings.fault}.`);
   return {
     brokers: { [broker]: settings },
     broker,
-    url: server + options,
+    url,
     name: argument.replaceAll(/[^/?]*@|\/?\?.*|\/$/g, ''),
     stream,
     topic,

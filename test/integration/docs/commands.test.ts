@@ -99,9 +99,19 @@ async function checkFleetExample(address: string, shown: string): Promise<void> 
     const offsets = await Promise.all([...given.keys()].map((name) => topic.consumerGroup(name).offsets()));
     return offsets.every((stored) => stored.get(0) === 5);
   };
-  await Promise.race([running, vi.waitUntil(isRead, 60_000)]).finally(() => done.abort());
+  const lines = (): string[] => [...given].map(([group, offsets]) => [group, ...offsets].join(' '));
+  try {
+    await Promise.race([running, vi.waitUntil(isRead, 60_000)]);
+    expect(lines()).toEqual(expected);
+    // It goes on after a reset.
+    given.set('heavy-cargo', []);
+    await topic.consumerGroup('heavy-cargo').reset(0, 'earliest');
+    await Promise.race([running, vi.waitUntil(isRead, 60_000)]);
+  } finally {
+    done.abort();
+  }
   await running;
-  expect([...given].map(([group, offsets]) => [group, ...offsets].join(' '))).toEqual(expected);
+  expect(lines()).toEqual(expected);
 }
 
 /** Starts a registry, and writes a partition's folder for each topic in test/fixtures/registry. */
