@@ -36,6 +36,7 @@ it.each([
 
 it('masks the password and the token wherever a URL is quoted', () => {
   expect(masked('iggy://me:hush@h:1/s/t iggys://h?token=hush')).toBe('iggy://me:***@h:1/s/t iggys://h?token=***');
+  expect(masked('iggy+tcp://hu/sh+=@h:1')).toBe('iggy+tcp://***@h:1');
 });
 
 it.each([{ WINNOW_KAFKA_BROKER: 'iggy://me:hush@h' }, { WINNOW_KAFKA_BROKER: 'main' }])(

@@ -110,11 +110,6 @@ export class InputList {
 
   private addNamed(name: string): void {
     if (/^https?:\/\//.test(name)) refuse('invalid_request', 'This is a web address. Pipe it in with curl -sN.');
-    if (/^[\w+]+:\/\//.test(name) && !existsSync(name))
-      refuse(
-        'not_found',
-        "There is no such file. A broker's address starts with kafka://, kafkas://, iggy:// or iggys://.",
-      );
     if (/^[\w.-]+:\d+(\/|$)/.test(name) && !existsSync(name))
       refuse('not_found', `There is no such file. For a broker, write kafka://${name}`);
     const stats = statSync(name);

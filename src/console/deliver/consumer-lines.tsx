@@ -29,7 +29,7 @@ export function ConsumerLines({ target, place }: { target: Target; place?: Place
 
   const { kafka } = me.info;
   const choices: Choice[] = [];
-  const isElsewhere = place !== undefined && (place.kind === 'store' || place.name !== place.stream);
+  const isElsewhere = place !== undefined && (place.kind === 'store' || place.name !== kafka?.stream);
   if (kafka?.address !== undefined && (!own || (own.stream === kafka.stream && !isElsewhere))) {
     const topic = target.kind === 'view' ? target.name : target.topic;
     const reading = { address: kafka.address, tls: kafka.tls, topic, group: own?.group };

@@ -80,7 +80,7 @@ function whyNoView({ me }: Session, { kind, name, stream }: Place): string | und
   const { kafka, has_catalog } = me.info;
   if (kind === 'broker' && name !== stream) return 'Views are only for Kafka topics. Make a group for this one.';
   if (kafka === undefined || !has_catalog)
-    return 'Views need a Kafka broker, the listener and a catalog. Start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
+    return 'Views are only for Kafka topics, and need the listener and a catalog. Start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
   if (kind === 'broker' && name === kafka.stream) return undefined;
   return `A view needs a topic on the listener's broker. Choose one from the source ${kafka.stream}.`;
 }

@@ -124,7 +124,9 @@ function TopicSearch({ place, params }: { place: Place; params: Params }): VNode
           <h1 class="cut" title={place.topic}>
             {place.topic}
           </h1>
-          <span class="muted cut grow">{place.name}</span>
+          <span class="muted cut grow">
+            {place.stream === place.name ? place.name : `in ${place.stream} on ${place.name}`}
+          </span>
           <SavedPicker onPick={(picked) => submit(draft, picked)} />
           {run && <TakeAway question={run.question} columns={columns} />}
           {!isMistake((run?.live ?? run?.past)?.error) && <DeliverActions place={place} filter={filter} />}

@@ -107,7 +107,12 @@ function SourceTopics({ source, sought }: { source: Source; sought: string }): V
               </thead>
               <tbody>
                 {fitting.slice(0, rows).map((entry) => (
-                  <TopicRow key={nameOf(entry)} source={source} entry={entry} name={nameOf(entry)} />
+                  <TopicRow
+                    key={JSON.stringify([entry.stream, entry.topic])}
+                    source={source}
+                    entry={entry}
+                    name={nameOf(entry)}
+                  />
                 ))}
               </tbody>
             </table>

@@ -1,4 +1,4 @@
-/** From the list of an Iggy server's topics to a search, a new group and its lag. */
+/** From the list of an Iggy server's topics to a search and a new group. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { IggyStandIn } from '../../support/iggy/stand-in.js';
 import { expectSoon, Stage } from './stage.js';
@@ -22,6 +22,7 @@ it('tells two topics of one name apart, searches one, and gives the filter to a 
   await expectSoon(() => cellsOf('us shop/orders').nth(1).innerText()).toBe('3');
   await page.getByRole('link', { name: 'us shop/orders' }).click();
   await page.getByText('rice').first().waitFor();
+  await page.getByText('in us shop on main').waitFor();
 
   await page.goto(`${page.url()}&${new URLSearchParams({ q: 'item == "corn"' })}`);
   await page.getByRole('button', { name: 'Give to a group' }).click();

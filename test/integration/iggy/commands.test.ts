@@ -142,11 +142,6 @@ it('a stream that has the name of the broker is a stream like any other', async 
   expect(streams).toEqual(['iggy']);
 });
 
-it("grep answers the address of Iggy's own clients with its schemes, and hides the token", async () => {
-  const { code, error } = await winnow(['grep', 'true', 'iggy+tcp://hu/sh+=@127.0.0.1:1/shop/orders']);
-  expect([code, error]).toEqual([2, expect.stringMatching(/iggy\+tcp:\/\/\*\*\*@.*iggy:\/\/ or iggys:\/\//)]);
-});
-
 it('config check takes a server without showing its login, but not for the listener', async () => {
   const file = join(newFolder(), 'winnow.toml');
   writeUnder(join(file, '..'), 'winnow.toml', '[brokers]\nmain = "iggy://127.0.0.1:1?token=hush"\n');
