@@ -184,6 +184,18 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     expect(await nextOffsets(group)).toEqual(upTo(count));
   });
 
+  it.each(['latest', 2] as const)(
+    'a group that was reset to %s is told of a purge before its first read',
+    async (to) => {
+      const topic = newTopic(3);
+      const group = await newGroup(topic);
+      await group.reset(0, to);
+      iggy.purge(STREAM, topic);
+      write(topic, upTo(20).slice(10));
+      await expect(nextOffsets(group)).rejects.toMatchObject({ code: 'source_changed' });
+    },
+  );
+
   it('a group goes on after a restart, and counts what retention took', async () => {
     const topic = newTopic(2);
     const group = await newGroup(topic);
