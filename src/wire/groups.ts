@@ -205,7 +205,7 @@ export const ResetOffsetRequestSchema = Type.Object(
         minLength: 1,
         maxLength: 255,
         description:
-          'The broker to ask instead of a store. Defaults to the broker named like the stream, or to an Iggy server that is the only source with streams.',
+          'The broker to ask instead of a store. Defaults to the Iggy server that the group last read, the broker named like the stream, or an Iggy server that is the only source with streams.',
       }),
     ),
     ...OPERATION_MEMBER,

@@ -16,7 +16,7 @@ import { route, type GroupCall, type Resource } from '../route.js';
 import { applyChange, change, whoOf } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
-import { logOf } from './group-log.js';
+import { logOf, namedOrLast } from './group-log.js';
 import { onlyInKafka, refuseMove, refuseMoveOnView, unmovedMembers } from './kafka-offsets.js';
 import { checkNamedLog } from './named-log.js';
 
@@ -143,9 +143,10 @@ export const OFFSETS: Resource = {
       body: wire.SkipRequestSchema,
       examples: [{ partition_id: 0, offset: 1 }],
       reply: STORED_REPLY,
-      handle: async ({ body: { partition_id, offset, isolation = 'committed', ...named }, ...call }) => {
+      handle: async ({ body: { partition_id, offset, isolation = 'committed', ...given }, ...call }) => {
         const { group, trace, catalog, groupMonitor, runner, config, log } = call;
-        await checkNamedLog(call, { ...named, partition_id });
+        await checkNamedLog(call, { ...given, partition_id });
+        const named = await namedOrLast(call, given);
         await groupMonitor?.saved();
         const isNew = await catalog().progress.skipInListener(group, { partition_id, offset }, permitOf(call));
         const skipStored = () =>
@@ -190,7 +191,8 @@ async function resetOffset(
     if (kafkas !== undefined && !isUnsticking) refuseMove(call, partition_id, to);
     if (to === 'earliest') return null;
     try {
-      const place = { group, partitionId: partition_id, log: logOf(named, group.stream, config), to };
+      const log = logOf(await namedOrLast(call, named), group.stream, config);
+      const place = { group, partitionId: partition_id, log, to };
       return await locateOffset(runner(), place, trace, trace.gone);
     } catch (thrown) {
       // An explicit offset doesn't need the log, which may be damaged or only ever sent inline. The next read will

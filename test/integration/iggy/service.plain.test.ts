@@ -1,6 +1,6 @@
 /** A service with an Iggy server in `[brokers]`: scans, searches, groups and grants, against a stand-in for each version. */
 import { createHash } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { cel, type ConsumerGroup, type SearchOptions, type Start, Winnow } from '../../../src/client/client.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
@@ -218,4 +218,25 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     });
     expect([(await as('one').me()).maySearch(log), (await as('byTopic').me()).maySearch(log)]).toEqual([true, false]);
   });
+});
+
+it('a skip and a reset go to the server that the group has read, although another has the name of its stream', async () => {
+  const [read, other] = await Promise.all([IggyStandIn.start(), IggyStandIn.start()]);
+  const { catalog, remove } = await newCatalog();
+  onTestFinished(async () => {
+    await stopServices();
+    await Promise.all([read.close(), other.close(), remove()]);
+  });
+  for (const server of [read, other]) server.createTopic('shop', 'orders');
+  read.append('shop', 'orders', 0, ['{}', '{}', '{}', '{}']);
+  const brokers = { WINNOW_BROKERS_MAIN: read.url(), WINNOW_BROKERS_SHOP: other.url() };
+  const stream = new Winnow({ address: (await serviceWith(brokers, { catalog })).address }).stream('shop');
+  const group = stream.topic('orders', { broker: 'main' }).consumerGroup('g');
+  await group.create();
+  await using reader = group.reader().partition(0).build();
+  await reader.tryNextPage();
+  const unplaced = stream.topic('orders').consumerGroup('g');
+  expect(await unplaced.skip(0, 0)).toBe(0);
+  await unplaced.reset(0, 'latest');
+  expect(await group.offsets()).toEqual(new Map([[0, 3]]));
 });
