@@ -7,10 +7,9 @@ import { LagMeasurement, type LagOptions } from '../../run/groups/group-lag.js';
 import type { WantedPlace } from '../../run/groups/locate-offset.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
 import type { AppOptions } from '../app-options.js';
-import type { GroupCall } from '../route.js';
 import type { RequestTrace } from '../trace.js';
 
-type Named = Pick<ResetOffsetRequest, 'store' | 'broker'>;
+export type Named = Pick<ResetOffsetRequest, 'store' | 'broker'>;
 
 /**
  * Chooses where to read the log: the place in the request, else the broker or store named like the stream, else the
@@ -32,15 +31,6 @@ export function logOf({ store, broker }: Named, stream: string, config: Config):
       { field: '/store' },
     )
   );
-}
-
-/** A stream's name doesn't tell which server has it. So a reset or skip that names none means the one last read from. */
-export async function namedOrLast({ group, catalog, groupMonitor, runner }: GroupCall, named: Named): Promise<Named> {
-  if ((named.store ?? named.broker) !== undefined) return named;
-  await groupMonitor?.saved();
-  const place = (await catalog().progress.of(group))?.place;
-  const broker = typeof place === 'object' && 'broker' in place ? place.broker : undefined;
-  return broker !== undefined && runner().topics.hasStreams(broker) ? { broker } : named;
 }
 
 export function defaultLogOf(stream: string, { stores, brokers }: Config): WantedPlace['log'] | undefined {

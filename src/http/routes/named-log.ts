@@ -1,10 +1,10 @@
-/** Checks the store or broker that a reset, skip or heartbeat names (docs/contract/catalog.md §5). */
+/** Checks the store or broker that a reset, skip or heartbeat names, or finds it (docs/contract/catalog.md §5). */
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { isAllowed, refuse } from '../../core/error-codes.js';
 import type { ResetOffsetRequest } from '../../wire/groups.js';
 import { brokerGrantFor, isBrokerGranted, topicAccess } from '../../core/access/scan-access.js';
 import type { GroupCall } from '../route.js';
-import { defaultLogOf } from './group-log.js';
+import { defaultLogOf, type Named } from './group-log.js';
 
 /**
  * Throws `forbidden` if a request about offsets names a log that is neither the group's own nor granted to the caller.
@@ -36,4 +36,13 @@ export async function checkNamedLog(
       field: `/${kind}`,
     },
   );
+}
+
+/** A stream's name doesn't tell which server has it. So a reset or skip that names none means the one last read from. */
+export async function namedOrLast({ group, catalog, groupMonitor, runner }: GroupCall, named: Named): Promise<Named> {
+  if ((named.store ?? named.broker) !== undefined) return named;
+  await groupMonitor?.saved();
+  const place = (await catalog().progress.of(group))?.place;
+  const broker = typeof place === 'object' && 'broker' in place ? place.broker : undefined;
+  return broker !== undefined && runner().topics.hasStreams(broker) ? { broker } : named;
 }

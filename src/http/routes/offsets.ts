@@ -16,9 +16,9 @@ import { route, type GroupCall, type Resource } from '../route.js';
 import { applyChange, change, whoOf } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
-import { logOf, namedOrLast } from './group-log.js';
+import { logOf } from './group-log.js';
 import { onlyInKafka, refuseMove, refuseMoveOnView, unmovedMembers } from './kafka-offsets.js';
-import { checkNamedLog } from './named-log.js';
+import { checkNamedLog, namedOrLast } from './named-log.js';
 
 const STORED_REPLY = {
   description: 'The offset that is stored now.',
