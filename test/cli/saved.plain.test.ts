@@ -301,6 +301,7 @@ describe('winnow group', () => {
       'partition 0 goes on at the first record that is retained; it was done up to 6\n',
     );
     expect(await objects([...reset, '5'])).toMatchObject([{ group: 'moved', reset: { stored_offset: 4 } }]);
+    expect(await done([...reset, '2023-11-14T22:13:21.000677Z'])).toContain('goes on at offset 7');
     expect(await refused([...reset, 'yesterday'])).toContain('--to takes earliest, latest, an offset or a time');
     expect(await refused([...reset, '2023-11-14T22:13:21'])).toContain('2023-11-14T22:13:21');
     expect(await refused([...reset, 'latest', '--store', 'nowhere'])).toMatch(/nowhere|store/);

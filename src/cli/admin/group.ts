@@ -67,7 +67,7 @@ interface ResetArguments extends ServiceArguments {
 }
 
 /** A time must include its zone, so that it means the same on every machine. */
-const TIME_PATTERN = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,3})?)?(Z|[+-]\d{2}:\d{2})$/i;
+const TIME_PATTERN = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,9})?)?(Z|[+-]\d{2}:\d{2})$/i;
 
 const OFFSETS_HELP =
   '\nA group that reads through the Kafka listener has its offsets in Kafka.\nWinnow shows those, and kafka-consumer-groups moves them.';
