@@ -159,7 +159,7 @@ export function register(program: Command): void {
     )
     .option(
       '--store <name>',
-      "store in which to find `latest` or a time; default: the stream's broker, or the only store or Iggy server",
+      "store in which to find `latest` or a time; default: the stream's broker, the group's last Iggy server, or the only source",
     )
     .option('--broker <name>', 'broker in which to find them')
     .action((...[s, t, g, options]: [...Names, ResetArguments]) =>
@@ -394,7 +394,7 @@ function skipCommand(command: Command): void {
     .requiredOption('--offset <offset>', 'the record to skip; it must be the next one of the group')
     .option(
       '--store <name>',
-      "store that has the partition; default: the stream's broker, or the only store or Iggy server",
+      "store that has the partition; default: the stream's broker, the group's last Iggy server, or the only source",
     )
     .option('--broker <name>', 'broker that has the partition')
     .addOption(
