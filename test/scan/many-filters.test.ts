@@ -117,7 +117,7 @@ function own({ frontier: _frontier, torn_bytes: _torn, request_id: _id, ...page 
 }
 
 function numbers(result: ScanResult, filter: number): object {
-  const { frontier: _frontier, ...progress } = result.filters[filter]!;
+  const { frontier: _frontier, torn_bytes: _torn, ...progress } = result.filters[filter]!;
   return progress;
 }
 
