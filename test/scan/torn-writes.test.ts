@@ -165,3 +165,15 @@ longTest('commands show only the whole records of such a file, and name the skip
   const inspect = await run('inspect', 'crashed.log', '--json');
   expect(JSON.parse(inspect.out)).toMatchObject({ frames: 3, skipped_bytes: 100 });
 });
+
+it("counts no torn bytes for a blank line, although the worker's last scan had some", () => {
+  const whole = encodeIggySegment([record(0, RESTARTED), record(1, RESTARTED)]);
+  const piece = encodeIggySegment([record(0, TIME, 'lost'.repeat(9))]).subarray(0, 100);
+  for (const runner of RUNNERS) {
+    const tornOf = (segment: object) =>
+      scanned([runner], requestOf([segment], { filters: [EVERY] })).pages.map((page) => page.torn_bytes);
+    expect(tornOf({ format: 'iggy', bytes: join([piece, whole]) })).toEqual([100]);
+    const lines = Buffer.from(`{"n":1}\n${'\n'.repeat(2 ** 18)}{"n":2}\n`);
+    expect(tornOf({ format: 'ndjson', bytes: lines })).toEqual([undefined]);
+  }
+});

@@ -148,6 +148,7 @@ function hasByteOrderMark(bytes: Uint8Array, at: number, end: number): boolean {
 
 function skipped(frame: Frame, next: number): FrameStatus {
   frame.next = next;
+  frame.tornBytes = 0;
   return FRAME_SKIPPED;
 }
 
