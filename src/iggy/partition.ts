@@ -218,7 +218,7 @@ export class IggyPartition implements RemotePartition {
     this.#refuseChanged(`record ${offset} is ${isOther ? 'now another one' : 'gone'}. ${cause}. Start a new scan`);
   }
 
-  /** A poll by time announces both the leftovers and the new records, so it goes past the end, which is refused. */
+  /** Refuses if 0.8 has kept records through a purge. A poll by time then announces more records than the log has. */
   async #checkLeftovers({ protocol, first, whole, end }: Found): Promise<void> {
     const timeUs = Math.min(this.#known?.timestamp ?? Infinity, first?.timestamp ?? Infinity);
     if (protocol !== '0.8' || end > UNFLUSHED_MAX.records || timeUs === Infinity) return;

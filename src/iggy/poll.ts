@@ -74,7 +74,7 @@ export function poll(
       const [partition, current, records] = [fields.u32(), fields.u64(), fields.u32()];
       if (records > count) fields.fail(`there are ${records} records, but ${count} were asked for`);
       if (records > 0 && partition !== place.partition) fields.fail(`it names partition ${partition}`);
-      // By time, the records need not follow each other. Nor need those that 0.8 sends past its end.
+      // Only the first record is read of a poll by time, or of one that 0.8 sends past its end. Both may have gaps.
       const isWanted = (first: number): boolean =>
         kind !== 2 && (protocol !== '0.8' || records === 1 || first + records <= current + 1);
       return {

@@ -299,7 +299,7 @@ async function reset(access: ServiceAccess, names: Names, options: ResetArgument
   return EXIT_DONE;
 }
 
-/** A status that measured no partition may list only those with an offset, which would pass for all. */
+/** Lists the topic's partitions. While the log can't be read, the status may lack some, so this refuses. */
 async function partitionsOf(access: ServiceAccess, names: Names): Promise<number[]> {
   const { partitions = [], problem } = (await statusOf(access, names)) ?? {};
   if (partitions.some(({ end_offset }) => end_offset !== undefined)) return partitions.map((one) => one.partition_id);

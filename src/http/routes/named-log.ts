@@ -38,7 +38,7 @@ export async function checkNamedLog(
   );
 }
 
-/** A stream's name doesn't tell which server has it. So a reset or skip that names none means the one last read from. */
+/** A reset or skip that names no log uses the Iggy server that the group last read. Two may have the same stream. */
 export async function namedOrLast({ group, catalog, groupMonitor, runner }: GroupCall, named: Named): Promise<Named> {
   if ((named.store ?? named.broker) !== undefined) return named;
   await groupMonitor?.saved();
