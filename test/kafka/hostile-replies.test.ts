@@ -53,6 +53,15 @@ describe('a connection', () => {
     await expect(opened).rejects.toThrow("doesn't answer within 1 ms");
   });
 
+  it('names a port without TLS as a cause of silence in the handshake', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const address = await serverOf(new Uint8Array(0));
+    server!.on('connection', (socket) => socket.once('data', () => vi.runAllTimers()));
+    const opened = BrokerConnection.open(address, { ...NO_LOGIN, tls: {} });
+    await expect(opened).rejects.toThrow(/doesn't answer within \d+ ms\. If it has no TLS, write kafka:/);
+  });
+
   it.each([
     ['a length beyond all bounds', new RawWriter().int32(0x7fff_ffff).finish(), /2147483647 bytes/],
     ['a negative length', new RawWriter().int32(-5).finish(), /-5 bytes/],

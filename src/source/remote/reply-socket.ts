@@ -45,6 +45,7 @@ export abstract class ReplySocket {
   private readonly answerMsMax: number;
   private readonly waiting: Waiting[] = [];
   private isReplaced = false;
+  private isInHandshake = false;
   private fault: BrokerFault | undefined;
   private header: Buffer | undefined;
   private body: Reply['body'] | undefined;
@@ -57,6 +58,8 @@ export abstract class ReplySocket {
     const servername = isIP(host) === 0 ? { servername: host } : {};
     this.socket = tls === undefined ? connectTcp({ host, port }) : connectTls({ ...tls, host, port, ...servername });
     this.socket.setNoDelay(true);
+    this.socket.on('connect', () => (this.isInHandshake = tls !== undefined));
+    this.socket.on('secureConnect', () => (this.isInHandshake = false));
     this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
     this.socket.on('error', (error: NodeJS.ErrnoException) => this.end(this.faultOf(error)));
     this.socket.on('close', () => this.end(this.faultOf()));
@@ -85,8 +88,7 @@ export abstract class ReplySocket {
 
   /** Runs the first exchanges, such as the login. Closes the connection if they fail or take too long. */
   protected async greet(exchanges: () => Promise<void>): Promise<this> {
-    const late = new BrokerFault(`doesn't answer within ${BROKER_CONNECT_MS_MAX} ms`);
-    const timer = setTimeout(() => this.end(late), BROKER_CONNECT_MS_MAX);
+    const timer = setTimeout(() => this.endLate(BROKER_CONNECT_MS_MAX), BROKER_CONNECT_MS_MAX);
     try {
       await exchanges();
       return this;
@@ -106,7 +108,7 @@ export abstract class ReplySocket {
       const onLate = (): void => {
         const leftMs = this.mutedUntilMs + answerMsMax - PROCESS_CLOCK.nowMs();
         if (leftMs > 0) asked.timer = setTimeout(onLate, leftMs);
-        else this.end(new BrokerFault(`doesn't answer within ${answerMsMax} ms`));
+        else this.endLate(answerMsMax);
       };
       const asked: Waiting = { timer: setTimeout(onLate, answerMsMax), resolve, reject };
       this.waiting.push(asked);
@@ -127,6 +129,12 @@ export abstract class ReplySocket {
       reject(fault);
     }
     return fault;
+  }
+
+  /** A port without TLS may take the start of a handshake for a long request, and wait for the rest. */
+  private endLate(waitedMs: number): void {
+    const hint = this.isInHandshake ? `. If it has no TLS, ${this.tlsAdvice.plain}` : '';
+    this.end(new BrokerFault(`doesn't answer within ${waitedMs} ms${hint}`));
   }
 
   private receive(chunk: Buffer): void {
