@@ -1,7 +1,7 @@
 /**
  * `winnow topics` lists the topics of a broker or a store's folder.
  *
- * Exit codes: 0 success, 2 the source or one of its partitions can't be read.
+ * Exit codes: 0 success, 2 the source or one of its partitions can't be read, or the address names no topic that exists.
  */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -73,8 +73,14 @@ async function runTopics(source: string, { internal = false, json = false }: Top
     const [asker, { signal }] = [cliAsker(clock), new AbortController()];
     const { stream, topic } = broker ?? {};
     const found = await runner.topics.all(log, { stream, topic, withInternal: internal }, asker.shard, signal);
-    if (found.length === 0 && stream !== undefined && topic !== undefined)
-      await refuseMissing(runner, { ...log, source: { stream, topic } }, asker, signal);
+    if (found.length === 0 && stream !== undefined) {
+      if (topic !== undefined) await refuseMissing(runner, { ...log, source: { stream, topic } }, asker, signal);
+      if (hasStream)
+        refuse(
+          'not_found',
+          `The broker has no topic in stream ${stream}. Leave it out of the address to see all topics.`,
+        );
+    }
     for await (const { stream: its, ...entry } of measureTopics(runner, log, found, asker, signal)) {
       const name = shown((hasStream ? [its, entry.topic] : [entry.topic]).map(inPath).join('/'));
       const { records, problem, newest_timestamp: newest = 0 } = entry;

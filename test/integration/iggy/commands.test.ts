@@ -50,6 +50,11 @@ describe.each(IGGY_VERSIONS)('on Iggy %s', (version) => {
     expect(JSON.parse(only.out)).toMatchObject({ stream: STREAM, topic: TOPIC, records: 6 });
   });
 
+  it('topics fails for a misspelt stream', async () => {
+    const { code, error } = await winnow(['topics', iggy.url('others')]);
+    expect([code, error]).toEqual([2, expect.stringContaining('has no topic in stream others')]);
+  });
+
   it('fields, preview and diff sample all partitions', async () => {
     const json = async (...words: string[]) => JSON.parse((await winnow([...words, '--json'])).out);
     expect(await json('fields', iggy.url(PATH))).toMatchObject({ fields: [{ path: 'n', records: 6 }] });
