@@ -76,13 +76,12 @@ function mayUse({ me }: Session, kind: Kind, { stream, topic }: Place, name: str
   return (kind === 'view' ? me.onView(name, topic) : me.onGroup({ stream, topic, group: name })).change;
 }
 
-function whyNoView({ me }: Session, { kind, name, stream }: Place): string | undefined {
+function whyNoView({ me }: Session, { kind, name }: Place): string | undefined {
   const { kafka, has_catalog } = me.info;
-  if (kind === 'broker' && name !== stream) return 'Views are only for Kafka topics. Make a group for this one.';
   if (kafka === undefined || !has_catalog)
-    return 'Views are only for Kafka topics, and need the listener and a catalog. Start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
+    return 'Views are only for Kafka topics, so make a group for any other. They need the listener and a catalog: winnow serve --kafka HOST:PORT --catalog catalog.db';
   if (kind === 'broker' && name === kafka.stream) return undefined;
-  return `A view needs a topic on the listener's broker. Choose one from the source ${kafka.stream}.`;
+  return `A view needs a topic on the listener's broker. Choose one from the source ${kafka.stream}, or make a group for this one.`;
 }
 
 function DeliverDialog({ kind, place, filter: searched, onClose }: Props & { kind: Kind; onClose: () => void }): VNode {
