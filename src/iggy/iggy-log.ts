@@ -15,6 +15,7 @@ const WAIT_STEP_MS = 100;
 export class IggyLog extends IggyServer implements RemoteLog {
   readonly format = 'iggy_polled';
   readonly hasStreams = true;
+  readonly hasTransactions = false;
   /** By topic, the next look at its ends, which all who wait for it share. Null after a failure. */
   readonly #looks = new Map<string, Promise<PartitionSize[] | null>>();
 

@@ -88,15 +88,21 @@ export async function rangesOf(
   };
 }
 
-/** Returns the partitions of a broker's topic in which an open transaction hides the newest records. */
-export async function heldBack(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal): Promise<number[]> {
-  if (log.broker === undefined || log.isolation === 'uncommitted') return [];
-  const ends = async (isolation: 'committed' | 'uncommitted') =>
-    (await rangesOf(runner, { ...log, isolation }, {}, asker, signal)).partitions;
+/** The partitions in which an open transaction hides the newest records. Null if the broker didn't tell it for all. */
+export type HeldBack = number[] | null;
+
+export async function heldBack(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal): Promise<HeldBack> {
+  const { broker, isolation } = log;
+  if (broker === undefined || isolation === 'uncommitted' || !runner.topics.remoteOf(broker).hasTransactions) return [];
+  const measure = async (as: 'committed' | 'uncommitted'): Promise<readonly PartitionRange[] | undefined> => {
+    const found = await rangesOf(runner, { ...log, isolation: as }, {}, asker, signal).catch(asRefusal);
+    return 'partitions' in found && found.partitions.every((one) => 'end' in one) ? found.partitions : undefined;
+  };
   // In this order, records that arrive meanwhile don't seem hidden.
-  const [all, visible] = [await ends('uncommitted'), await ends('committed')];
-  const isHidden = (one: (typeof all)[number], seen = one) => 'end' in one && 'end' in seen && seen.end < one.end;
-  return all.filter((one, at) => isHidden(one, visible[at])).map(({ partition }) => partition);
+  const all = await measure('uncommitted');
+  const visible = all && (await measure('committed'));
+  if (all === undefined || visible === undefined) return null;
+  return all.filter(({ end }, at) => (visible[at]?.end ?? end) < end).map(({ partition }) => partition);
 }
 
 /** A view's own topic is empty, which must not pass for "no match". The catalog is asked only about an empty topic. */

@@ -101,6 +101,7 @@ test.each([
     [end('end_of_range', { examined: 10 }, { held_back: [1] })],
     '0 matches so far in 10 records. An open transaction hides the newest records of 1 partition.',
   ],
+  [[end('end_of_range', { examined: 10 }, { held_back: null })], "The broker didn't tell whether an open transaction"],
 ])('a reply without a match that ends with %j says: %s', async (frames, text, nothing = undefined) => {
   const { service, run } = await started();
   await service.last.send(begin(0, 10), ...frames);
@@ -164,6 +165,14 @@ test('a search that is cut off before its first continuation starts again, with 
   await settled(run.resume());
   await service.last.send(begin(0, 3), ...records(2, 1, 0), end('end_of_range', { examined: 3 }));
   expect(offsetsOf(run)).toEqual([2, 1, 0]);
+});
+
+test('the bytes of unfinished writes add up over the replies', async () => {
+  const { service, run } = await started();
+  await service.last.send(begin(0, 2), end('budget', { examined: 1, torn_bytes: 30 }));
+  await settled(run.resume());
+  await service.last.send(begin(0, 2), end('end_of_range', { examined: 1, torn_bytes: 12 }));
+  expect(gapsOf([run.past])).toEqual(['42 bytes of unfinished writes']);
 });
 
 test('an unreadable partition is named until a continuation reads it', async () => {

@@ -4,7 +4,7 @@
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import type { SearchEvent, SearchQuery } from '../../search/query.js';
-import { heldBack } from '../../search/ranges.js';
+import { type HeldBack, heldBack } from '../../search/ranges.js';
 import { search } from '../../search/search.js';
 import type { LeftOut, PageFrame } from '../../wire/page.js';
 import { addLeftOut } from '../faults.js';
@@ -95,7 +95,7 @@ export class Search {
     return search(this.engine.runner, { log, ...question, ...more }, cliAsker(this.engine.clock), signal);
   }
 
-  heldBack(log: Log, signal: AbortSignal): Promise<number[]> {
+  heldBack(log: Log, signal: AbortSignal): Promise<HeldBack> {
     return heldBack(this.engine.runner, log, cliAsker(this.engine.clock), signal);
   }
 

@@ -3,7 +3,7 @@ import './deliver.css';
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { Select } from '../parts/controls.js';
-import { counted, countText, reasonsText, shareText, sumOf } from '../parts/format.js';
+import { counted, countText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
 import { membersOf, type Place } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
@@ -11,7 +11,7 @@ import type { Load } from '../parts/use-load.js';
 import { forSample, type Policy, policyOf } from './definition.js';
 
 export type Preview = Awaited<ReturnType<SavedFilters['preview']>>;
-type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample'>;
+type Read = Pick<Preview, 'examined' | 'stop' | 'fault' | 'sample' | 'torn_bytes'>;
 
 export const EMPTY_SAMPLE = 'The sample has no record to try the filter on.';
 
@@ -40,13 +40,14 @@ export function sampleText({ examined, sample }: Read): string {
 }
 
 /** Says where a sample has less than it should. */
-export function gapsOf({ stop, fault, sample }: Read): (string | false | undefined)[] {
+export function gapsOf({ stop, fault, sample, torn_bytes: torn }: Read): (string | false | undefined)[] {
   const at = `${sample?.stopped_in?.partition ?? 0}:${fault?.offset ?? '?'}`;
   const [problem, ...more] = sample?.problems ?? [];
   return [
     fault && `The sample ends early, because record ${at} stops the filter (${fault.detail ?? fault.reason}).`,
     stop === 'deadline' && 'The sample ends early, because its time ran out.',
     problem && `The sample lacks ${counted(1 + more.length, 'partition')}: ${problem.detail}`,
+    torn !== undefined && tornText(torn),
   ];
 }
 

@@ -24,6 +24,11 @@ export function reasonsText(counts: Readonly<Record<string, number>>): string {
   return texts.join(', ');
 }
 
+/** Describes the `torn_bytes` of a sample. */
+export function tornText(bytes: number): string {
+  return `The sample skips ${counted(bytes, 'byte')} of unfinished writes, which are no records.`;
+}
+
 export function bytesText(bytes: number | undefined): string {
   if (bytes === undefined) return UNAVAILABLE;
   const step = Math.floor(Math.log10(Math.max(bytes, 1)) / 3);

@@ -55,8 +55,8 @@ export class Reading {
   error: Error | undefined;
   /** True if the whole range was read, and nothing in it was deleted first. */
   isComplete = false;
-  /** The partitions in which an open transaction hides newer records. */
-  heldBack: readonly number[] = [];
+  /** The partitions in which an open transaction hides newer records. Null if the broker didn't tell. */
+  heldBack: readonly number[] | null = [];
   matches = 0;
   /** The matches that had come by the last progress. Only they belong with its figures. */
   reported = 0;
@@ -64,6 +64,7 @@ export class Reading {
   unvalidated = 0;
   broken = 0;
   deleted = 0;
+  tornBytes = 0;
   leftOut: Readonly<Record<string, number>> = {};
   /** The first of the broken records and deleted offsets. */
   readonly places: SearchProblem[] = [];
@@ -108,7 +109,7 @@ export class Reading {
   }
 
   async #reply(limit: number | undefined, signal: AbortSignal): Promise<Phase> {
-    const { examined, unvalidated, leftOut, times, progress: last } = this;
+    const { examined, unvalidated, tornBytes, leftOut, times, progress: last } = this;
     let search: Search | undefined;
     const early: (SearchRecord | SearchProblem)[] = [];
     const take = (found: SearchRecord | SearchProblem): void => {
@@ -125,6 +126,7 @@ export class Reading {
       this.partitions = search!.partitions;
       this.examined = examined + totals.examined;
       this.unvalidated = unvalidated + (totals.unvalidated ?? 0);
+      this.tornBytes = tornBytes + (totals.torn_bytes ?? 0);
       const sums = Object.entries(totals.left_out).map(([reason, count]) => [reason, count + (leftOut[reason] ?? 0)]);
       this.leftOut = { ...leftOut, ...Object.fromEntries(sums) };
       this.times = sumOfTimes([times, progress.histogram]);

@@ -57,6 +57,9 @@ export function Gaps({ readings, isOpen = false }: { readings: readonly Reading[
             service only counts them. "Explain" shows those of a sample.
           </li>
         )}
+        {readings.some(({ tornBytes }) => tornBytes > 0) && (
+          <li>Unfinished writes are no records. A crash left them in the files, or they are still being written.</li>
+        )}
         {places.map(({ deleted, reason, detail, problem, ...place }) => {
           const record = recordText(place);
           if (deleted !== undefined) return <li>{`${record} ${counted(deleted, 'offset')} from here on: deleted`}</li>;

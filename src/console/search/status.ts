@@ -63,14 +63,16 @@ function overlapOf(past: Reading, live: Reading): number {
 
 /** `whyFull` replaces the usual reason for an early end. `overlap` records don't count as read. */
 export function statusOfReading(reading: Reading, whyFull?: string, overlap: number = 0): Status {
-  const { phase, matches, broken, error, progress, options } = reading;
+  const { phase, matches, broken, error, progress, options, heldBack } = reading;
   const examined = Math.max(reading.examined - overlap, matches + broken);
   const found = counted(reading.reported, 'match', 'matches');
   if (reading.isComplete) {
     if (matches > 0)
       return { text: `${found} in ${examined > 1 ? 'all ' : ''}${counted(examined, 'record')}.`, tone: 'plain' };
-    if (reading.heldBack.length > 0) {
-      const hidden = `An open transaction hides the newest records of ${counted(reading.heldBack.length, 'partition')}.`;
+    if (heldBack?.length !== 0) {
+      const hidden = heldBack
+        ? `An open transaction hides the newest records of ${counted(heldBack.length, 'partition')}.`
+        : "The broker didn't tell whether an open transaction hides newer ones.";
       return { text: `${found} so far in ${counted(examined, 'record')}. ${hidden}`, tone: 'warn' };
     }
     const where = (options.since ?? options.until) ? 'time range' : options.partitions ? 'part of the topic' : 'topic';
@@ -145,6 +147,7 @@ export function gapsOf(readings: readonly Reading[]): string[] {
     [sum(({ broken }) => broken), 'broken record', ''],
     ...[...reasons].map((why) => [sum(({ leftOut }) => leftOut[why] ?? 0), 'record', ` left out (${why})`] as const),
     [sum(({ deleted }) => deleted), 'offset', ' deleted unread'],
+    [sum(({ tornBytes }) => tornBytes), 'byte', ' of unfinished writes'],
     [troubled.size, 'unreadable partition', ''],
     [Number(hasOtherTrouble), 'problem', ' with decoding'],
   ];

@@ -7,12 +7,12 @@
  * - The next event is asked for only when the reader has taken what was written.
  */
 import { budgetCaps } from '../../config/load.js';
-import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import { Refusal, refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT, PROGRESS_MS_DEFAULT } from '../../core/limits/limits.js';
 import { refuseClientGone } from '../../run/acquire.js';
 import type { RecordFrames, Written } from '../../run/record-frames.js';
 import type { SearchBegin, SearchEvent, SearchQuery } from '../../search/query.js';
-import { heldBack } from '../../search/ranges.js';
+import { type HeldBack, heldBack } from '../../search/ranges.js';
 import { search } from '../../search/search.js';
 import { problemDocument } from '../../wire/problem.js';
 import {
@@ -195,17 +195,16 @@ class SearchReply {
         const last = lastFrame(event, trace.requestId);
         if (last.frame === 'error') trace.outcome = last.problem.code;
         const held = last.is_complete && last.totals.matched === 0 ? await this.heldBack() : [];
-        return yield { ...last, ...(held.length > 0 && { held_back: held }) };
+        return yield { ...last, ...(held?.length !== 0 && { held_back: held }) };
       }
     }
   }
 
   /** It costs two more looks at the broker, so only a reply that may pass for "no match" asks. */
-  private async heldBack(): Promise<number[]> {
+  private async heldBack(): Promise<HeldBack> {
     const { runner, trace } = this.call;
     if ((this.request.until ?? this.request.offsets?.end) !== undefined) return [];
-    const held = await heldBack(runner(), this.log, trace, trace.gone).catch(asRefusal);
-    return held instanceof Refusal ? [] : held;
+    return heldBack(runner(), this.log, trace, trace.gone);
   }
 
   private async begin({ spec, policy, ranges }: SearchBegin): Promise<SearchFrame<'begin'>> {

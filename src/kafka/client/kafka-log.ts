@@ -13,6 +13,7 @@ import { Survey } from './survey.js';
 export class KafkaLog extends Cluster implements RemoteLog {
   readonly format = 'kafka';
   readonly hasStreams = false;
+  readonly hasTransactions = true;
   readonly #arrivals = new Arrivals(this);
 
   async topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {

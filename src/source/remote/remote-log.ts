@@ -17,6 +17,8 @@ export interface RemoteLog {
   readonly format: SegmentFormatName;
   /** If false, all topics are in one stream that has the broker's name, and callers have checked that. */
   readonly hasStreams: boolean;
+  /** If false, {@link RemoteTopic.isCommitted} changes nothing. */
+  readonly hasTransactions: boolean;
   /** When the latest wait for a quota ends, on the process clock. */
   readonly throttledUntilMs: number;
   /** Lists the topics in any order. `only` is a topic's name. It and `stream` may save work: others may still be listed. */

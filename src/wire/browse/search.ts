@@ -151,7 +151,9 @@ export const SEARCH_FRAMES = [
   frame('end', {
     stop: words(['end_of_range', 'limit', 'budget', 'deadline', 'cancelled'], 'Why the reply ends.'),
     held_back: Type.Optional(
-      Type.Array(PartitionId, { description: 'Without a match: where an open transaction hides newer records.' }),
+      Type.Union([Type.Array(PartitionId), Type.Null()], {
+        description: "Without a match: where an open transaction hides newer records. Null if the broker didn't tell.",
+      }),
     ),
     ...LAST_MEMBERS,
   }),
