@@ -232,9 +232,8 @@ export class InputGrep implements InputReader {
     if (log.broker !== undefined && options.until === undefined && options.quiet !== true) {
       const held = await search.heldBack(log, this.stop.signal);
       const advice = search.engine.runner.topics.hasStreams(log.broker) ? '' : IF_VIEW;
-      if (held === null) await this.say("the broker didn't tell whether an open transaction hides newer records");
-      else if (held.length > 0)
-        await this.say(`an open transaction hides the newest records of ${partitionsText(held)}`);
+      if (held === null) refuse('unavailable', "The broker didn't say whether an open transaction hides records.");
+      if (held.length > 0) await this.say(`an open transaction hides the newest records of ${partitionsText(held)}`);
       else if (counted.examined === 0 && options.since === undefined) await this.say(`there are no records.${advice}`);
     }
     if (sample.isFull) return;
