@@ -88,7 +88,7 @@ export async function rangesOf(
   };
 }
 
-/** The partitions in which an open transaction hides the newest records. Null if the broker didn't tell it for all. */
+/** The partitions in which an open transaction hides the newest records. Null if any of them couldn't be checked. */
 export type HeldBack = number[] | null;
 
 export async function heldBack(runner: Runner, log: SearchedLog, asker: Asker, signal: AbortSignal): Promise<HeldBack> {

@@ -10,7 +10,7 @@ import { schemeOf } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import { recognisedLayout } from '../../source/files/store-layout.js';
 import { EXIT_TROUBLE, guarded, STANDARD_OUTPUT } from '../command-output.js';
-import { brokerOf } from '../input/broker-argument.js';
+import { brokerOf, refuseNoTopic } from '../input/broker-argument.js';
 import { aligned, figure, partitionsText, shown } from '../terminal-text.js';
 
 interface TopicsArguments {
@@ -75,11 +75,7 @@ async function runTopics(source: string, { internal = false, json = false }: Top
     const found = await runner.topics.all(log, { stream, topic, withInternal: internal }, asker.shard, signal);
     if (found.length === 0 && stream !== undefined) {
       if (topic !== undefined) await refuseMissing(runner, { ...log, source: { stream, topic } }, asker, signal);
-      if (hasStream)
-        refuse(
-          'not_found',
-          `The broker has no topic in stream ${stream}. Leave it out of the address to see all topics.`,
-        );
+      if (hasStream) refuseNoTopic(`in stream ${stream}`);
     }
     for await (const { stream: its, ...entry } of measureTopics(runner, log, found, asker, signal)) {
       const name = shown((hasStream ? [its, entry.topic] : [entry.topic]).map(inPath).join('/'));

@@ -64,3 +64,8 @@ export function namesIn(address: string, broker = ''): string[] | undefined {
     return undefined;
   }
 }
+
+/** `what` is a topic's name, or such as "in stream shop". */
+export function refuseNoTopic(what: string): never {
+  return refuse('not_found', `The broker has no topic ${what}. Leave it out of the address to see all topics.`);
+}

@@ -1,13 +1,12 @@
 /** What `winnow ui` needs to know of a broker before it starts: that it answers, and whether it can have views. */
 import type { BrokerSettings } from '../../config/broker-url.js';
 import type { RemoteSettings } from '../../config/remote-url.js';
-import { refuse } from '../../core/error-codes.js';
 import { Cluster } from '../../kafka/client/cluster.js';
 import { type Ask, type ClusterOutline, METADATA_WITH_IDS, OUTLINE } from '../../kafka/client/questions.js';
 import { topicsNamed } from '../../kafka/client/questions.js';
 import { openRemoteLog } from '../../open-remote-log.js';
 import { BrokerFault } from '../../source/remote/retries.js';
-import type { BrokerArgument } from '../input/broker-argument.js';
+import { type BrokerArgument, refuseNoTopic } from '../input/broker-argument.js';
 
 /** A broker that is starting gets a moment, and a wrong address is told at once. */
 const RETRY_MS_MAX = 1000;
@@ -40,8 +39,7 @@ export async function visitBroker(
           ? !remote.hasStreams || listed.some((one) => one.stream === stream)
           : (await remote.partitionCount({ stream, topic }, signal)) > 0;
       const what = topic === undefined ? `in stream ${stream}` : remote.hasStreams ? `${stream}/${topic}` : topic;
-      if (!isThere)
-        refuse('not_found', `The broker has no topic ${what}. Leave it out of the address to see all topics.`);
+      if (!isThere) refuseNoTopic(what);
     }
   } finally {
     await remote.close();

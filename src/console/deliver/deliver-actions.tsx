@@ -79,7 +79,7 @@ function mayUse({ me }: Session, kind: Kind, { stream, topic }: Place, name: str
 function whyNoView({ me }: Session, { kind, name }: Place): string | undefined {
   const { kafka, has_catalog } = me.info;
   if (kafka === undefined || !has_catalog)
-    return 'Views are only for Kafka topics, so make a group for any other. They need the listener and a catalog: winnow serve --kafka HOST:PORT --catalog catalog.db';
+    return 'Views are only for Kafka topics. For any other topic, make a group. A view needs the listener and a catalog, so start Winnow with: winnow serve --kafka HOST:PORT --catalog catalog.db';
   if (kind === 'broker' && name === kafka.stream) return undefined;
   return `A view needs a topic on the listener's broker. Choose one from the source ${kafka.stream}, or make a group for this one.`;
 }

@@ -26,7 +26,7 @@ export function reasonsText(counts: Readonly<Record<string, number>>): string {
 
 /** Describes the `torn_bytes` of a sample. */
 export function tornText(bytes: number): string {
-  return `The sample skips ${counted(bytes, 'byte')} of unfinished writes, which are no records.`;
+  return `The sample skips ${counted(bytes, 'byte')} of unfinished writes, which are not records.`;
 }
 
 export function bytesText(bytes: number | undefined): string {

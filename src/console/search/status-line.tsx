@@ -58,7 +58,7 @@ export function Gaps({ readings, isOpen = false }: { readings: readonly Reading[
           </li>
         )}
         {readings.some(({ tornBytes }) => tornBytes > 0) && (
-          <li>Unfinished writes are no records. A crash left them in the files, or they are still being written.</li>
+          <li>Unfinished writes are not records. A crash left them in the files, or they are still being written.</li>
         )}
         {places.map(({ deleted, reason, detail, problem, ...place }) => {
           const record = recordText(place);
