@@ -102,8 +102,10 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     if (!options.runner().stopped.aborted) connections.linger(request.raw);
     const problem = problemOfError(error);
     if (problem !== undefined) return replyWithProblem(request, reply, problem);
-    const { requestId, route } = request.trace;
-    options.log.error({ request_id: requestId, route, fault: faultPlace(error) }, 'internal fault');
+    const { requestId, route, gone } = request.trace;
+    // A wait ends with this error when the client disconnects.
+    const isGivenUp = gone.aborted && error instanceof Error && error.name === 'AbortError';
+    if (!isGivenUp) options.log.error({ request_id: requestId, route, fault: faultPlace(error) }, 'internal fault');
     return replyWithProblem(request, reply, INTERNAL_ERROR);
   });
   // Handles missing files under /docs. They match a wildcard route, so the `is404` check above misses them.

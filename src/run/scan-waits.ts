@@ -11,6 +11,7 @@ import { refuse } from '../core/error-codes.js';
 import type { Clock } from '../core/clock.js';
 import type { EndFrame } from '../wire/frames.js';
 import { WAIT_MS_MAX } from '../wire/scan-request.js';
+import { abortedBy } from './abort.js';
 import { refuseClientGone } from './acquire.js';
 import { remoteTopicOf } from './broker-log.js';
 import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
@@ -54,9 +55,8 @@ export class ScanWaits {
     try {
       checkWait(request);
       if (waitMs === 0 || this.#waitingBytes > WAITING_BYTES_MAX) return slot;
-      const over = new AbortController();
-      const timer = setTimeout(() => over.abort(), waitMs);
-      const ending = AbortSignal.any([over.signal, gone, runner.stopped]);
+      const over = abortedBy([gone, runner.stopped], waitMs);
+      const ending = over.signal;
       try {
         while (!ending.aborted) {
           const end = await idleEnd(runner, { ...run, slot }, gone);
@@ -71,7 +71,7 @@ export class ScanWaits {
           slot = (await runner.admit(slot.shard, clock.nowMs(), gone)) ?? refuseClientGone();
         }
       } finally {
-        clearTimeout(timer);
+        over.abort();
       }
       return slot;
     } catch (thrown) {

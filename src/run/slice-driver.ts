@@ -33,6 +33,7 @@ import {
 import type { ChunkWanted, LogChunk } from '../source/remote/log-chunk.js';
 import type { LogReading } from '../source/remote/log-reading.js';
 import { packed } from '../wire/msgpack.js';
+import { abortedBy } from './abort.js';
 import { compileMsOf } from './compile-time.js';
 import { acquire } from './acquire.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
@@ -179,12 +180,14 @@ export async function nextChunk(
   leftMs: number,
   stop: AbortSignal,
 ): Promise<LogChunk | undefined> {
-  const ending = AbortSignal.any([stop, AbortSignal.timeout(Math.max(0, Math.ceil(leftMs)))]);
+  const ending = abortedBy([stop], Math.max(0, Math.ceil(leftMs)));
   try {
-    return await log.next(wanted, ending);
+    return await log.next(wanted, ending.signal);
   } catch (thrown) {
-    if (thrown instanceof Refusal || !ending.aborted) throw thrown;
+    if (thrown instanceof Refusal || !ending.signal.aborted) throw thrown;
     return undefined;
+  } finally {
+    ending.abort();
   }
 }
 

@@ -10,6 +10,7 @@
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
+import { abortedBy } from '../run/abort.js';
 import { refuseClientGone } from '../run/acquire.js';
 import type { Explained } from '../run/explain-run.js';
 import type { Asker, PreparedScan, RunRequest, ScanSlot } from '../run/run-request.js';
@@ -131,15 +132,14 @@ export class Sample<Answer extends RangeRead> {
     const startedAtMs = PROCESS_CLOCK.nowMs();
     const deadlineAtMs = startedAtMs + this.deadlineMs - this.spentMs;
     const slot = (await runner.admit(asker.shard, startedAtMs, gone)) ?? refuseClientGone();
-    const done = new AbortController();
-    const stop = AbortSignal.any([gone, runner.stopped, done.signal]);
+    const done = abortedBy([gone, runner.stopped]);
     const ahead: Promise<PreparedScan>[] = [];
     const reads: PartRead[] = [];
     try {
       for (const [index, part] of parts.entries()) {
         if (this.isOver || this.recordsLeft === 0) break;
         for (const next of parts.slice(index + ahead.length, index + (part.place.broker ? PARTS_AHEAD : 1))) {
-          ahead.push(this.open(next, slot, deadlineAtMs, stop));
+          ahead.push(this.open(next, slot, deadlineAtMs, done.signal));
           // Its failure is met when its turn comes.
           ahead.at(-1)!.catch(() => undefined);
         }

@@ -7,9 +7,9 @@
  * - Whatever the budgets and the deadline, a search moves before it stops. Failing at a partition is no move, or a
  *   continuation might never get to the others.
  */
-import { setMaxListeners } from 'node:events';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
+import { abortedBy } from '../run/abort.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { REVOKED } from '../run/slice-driver.js';
@@ -39,11 +39,7 @@ export async function* search(
   const earlier = given.continuation === undefined ? undefined : readPlace(keys, given, given.continuation);
   const { sinceUs, untilUs } = earlier ?? given;
   const query = { ...given, sinceUs, untilUs };
-  const stop = new AbortController();
-  const cancel = (): void => stop.abort();
-  setMaxListeners(0, stop.signal);
-  for (const cause of [signal, runner.stopped]) cause.addEventListener('abort', cancel);
-  if (signal.aborted) cancel();
+  const stop = abortedBy([signal, runner.stopped]);
   try {
     const scans = new WindowScans(runner, query, asker);
     const partitions = new Partitions(runner, query, asker, stop.signal, earlier?.cursors ?? []);
@@ -51,6 +47,9 @@ export async function* search(
       const checked = await scans.check(earlier?.scanToken, stop.signal).catch(pointAtContinuation);
       await partitions.measure();
       return checked;
+    }).catch((thrown: unknown) => {
+      if (runner.stopped.aborted) refuse('unavailable', 'The service is shutting down.');
+      throw thrown;
     });
     yield { kind: 'begin', ...begin, ranges: partitions.all.map((cursor) => cursor.report()) };
     yield* new Search({
@@ -64,7 +63,7 @@ export async function* search(
       continuation: () => writePlace(keys, query, { sinceUs, untilUs, scanToken: token, cursors: partitions.all }),
     }).events();
   } finally {
-    for (const cause of [signal, runner.stopped]) cause.removeEventListener('abort', cancel);
+    stop.abort();
   }
 }
 

@@ -1,0 +1,20 @@
+/**
+ * Joins abort signals and a time limit. Don't use `AbortSignal.any` for that: on Node 20 it leaks on a signal that lives
+ * long, and the garbage collector may take an `AbortSignal.timeout` from it, which then never fires.
+ */
+import { setMaxListeners } from 'node:events';
+
+/** Aborts as soon as one of the `causes` does, or after `msMax`. Abort it when the work is done, to let go of them. */
+export function abortedBy(causes: readonly AbortSignal[], msMax?: number): AbortController {
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  const abort = (): void => controller.abort();
+  const timer = msMax === undefined ? undefined : setTimeout(abort, msMax);
+  for (const cause of causes) cause.addEventListener('abort', abort);
+  controller.signal.addEventListener('abort', () => {
+    clearTimeout(timer);
+    for (const cause of causes) cause.removeEventListener('abort', abort);
+  });
+  if (causes.some(({ aborted }) => aborted)) abort();
+  return controller;
+}
