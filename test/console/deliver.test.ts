@@ -1,8 +1,9 @@
-/** The lines that the console gives a consumer. */
+/** The lines that the console gives a consumer, and what it says of a sample. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { searchParamsOf } from '../../src/console/deliver/definition.js';
 import { kcatLine, propertyLines } from '../../src/console/deliver/lines.js';
+import { gapsOf } from '../../src/console/deliver/sample.js';
 
 const READING = { address: 'winnow.example:9192', tls: true, topic: '-orders', group: ` it's $é\\\n` };
 
@@ -25,4 +26,10 @@ it('keeps each name one argument of kcat', () => {
 it('escapes a name for a Java properties file', () => {
   expect(propertyLines(READING).split('\n')).toContain(String.raw`group.id=\u0020it's $\u00e9\u005c\u000a`);
   expect(propertyLines(READING)).toContain('security.protocol=SSL');
+});
+
+it('tells of the unfinished writes that a sample has skipped', () => {
+  const gaps = (more: object) => gapsOf({ examined: 1, stop: 'end_of_visible', ...more }).filter(Boolean);
+  expect(gaps({})).toEqual([]);
+  expect(gaps({ torn_bytes: 42 })).toEqual(['The sample skips 42 bytes of unfinished writes, which are not records.']);
 });
