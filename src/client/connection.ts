@@ -21,7 +21,7 @@ export interface WinnowOptions {
   readonly token?: string;
   /** The unit of isolation that this client's scans count toward; default `default`. */
   readonly shard?: string;
-  /** Called for every failed attempt that will be retried. */
+  /** Called for every failed attempt that will be retried. Without it, a reader that keeps failing warns. */
   readonly onRetry?: (error: WinnowError) => void;
   /** Called when a reader or consumer misses offsets because the broker has already deleted them. */
   readonly onSkipped?: (skipped: SkippedOffsets) => void;
@@ -48,6 +48,10 @@ export interface Ask {
 const ATTEMPTS_MAX = 6;
 const BACK_OFF_MS = 200;
 const BACK_OFF_MS_MAX = 5_000;
+
+/** A short outage stays out of the log, and a long one doesn't flood it. */
+const FAILURES_TO_WARN = 3;
+const WARNING_PAUSE_MS = 60_000;
 /** No step of the service takes more than seconds, and a streamed scan sends a frame every second. */
 const SILENCE_MS_MAX = 30_000;
 
@@ -63,6 +67,7 @@ export class Connection {
   private readonly origin: string;
   private readonly headers: Readonly<Record<string, string>>;
   private readonly options: WinnowOptions;
+  private quietUntilMs = -Infinity;
 
   constructor(options: WinnowOptions) {
     const { address, token, shard, timer = SYSTEM_TIMER } = options;
@@ -116,9 +121,12 @@ export class Connection {
     }
   }
 
-  /** Reports to `onRetry` that a failed call will be retried. */
-  noteRetry(error: WinnowError): void {
-    this.options.onRetry?.(error);
+  /** Reports that a failed call will be retried. A caller that never gives up passes its `failures` in a row. */
+  noteRetry(error: WinnowError, failures: number = 0): void {
+    if (this.options.onRetry !== undefined) return this.options.onRetry(error);
+    if (failures < FAILURES_TO_WARN || this.timer.nowMs() < this.quietUntilMs) return;
+    this.quietUntilMs = this.timer.nowMs() + WARNING_PAUSE_MS;
+    console.warn(`winnow: Reading fails, and the client keeps trying. ${error.message}`);
   }
 
   noteSkipped(skipped: SkippedOffsets): void {

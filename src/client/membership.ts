@@ -100,8 +100,8 @@ export class Membership {
         waitMs = assignment.heartbeat_ms;
       } catch (error) {
         if (!isRetryable(error)) throw error;
-        this.connection.noteRetry(error);
         waitMs = this.hasLease ? this.leaseMs / HEARTBEATS_PER_LEASE : backOffMs(++failures, error);
+        this.connection.noteRetry(error, failures);
       }
       await timer.sleep(waitMs, this.waking.signal);
     }
@@ -121,7 +121,9 @@ export class Membership {
       this.reader.open(partitionId, 'next', this.member);
     }
     if (partition_count === 0 && this.partitionCount !== 0) {
-      console.warn(`winnow: Topic ${this.group.stream}/${this.group.topic} has no partitions yet. Waiting for one.`);
+      console.warn(
+        `winnow: Topic ${this.group.stream}/${this.group.topic} doesn't exist or has no partitions. Waiting.`,
+      );
     }
     this.partitionCount = partition_count;
   }

@@ -129,7 +129,7 @@ export class PartitionReading {
       }
       this.trouble = error;
       this.rest(backOffMs(++this.failures, error));
-      this.connection.noteRetry(error);
+      this.connection.noteRetry(error, this.failures);
       return undefined;
     }
   }

@@ -18,7 +18,7 @@ import { readSecretFile } from '../config/secret-file.js';
 import { VERSION } from '../core/version.js';
 import { type Reply, ReplySocket, type SocketOptions } from '../source/remote/reply-socket.js';
 import { BrokerFault } from '../source/remote/retries.js';
-import { type Command, Fields, name, NAME_BYTES_MAX, NODE_COUNT, type Protocol } from './messages.js';
+import { type Command, Fields, name, NAME_BYTES_MAX, NODE_COUNT, type Protocol, STREAMS } from './messages.js';
 import { FORBIDDEN, PING, RELEASE, u32 } from './messages.js';
 
 const HEADER_BYTES = { '0.8': 8, '0.9': 256 } as const;
@@ -230,11 +230,10 @@ function unread(found: string, kinds: string): BrokerFault {
 }
 
 function faultOf(status: number, what: string): BrokerFault {
-  if (status === FORBIDDEN)
-    return new BrokerFault(
-      `refuses a request for ${what}. Give Winnow's user the global permission read_streams`,
-      true,
-    );
+  if (status === FORBIDDEN) {
+    const needed = what === STREAMS.what ? 'the global permission read_streams' : 'read_stream on that stream';
+    return new BrokerFault(`refuses a request for ${what}. Give Winnow's user ${needed}`, true);
+  }
   const answer = status < 0 ? `ends the session (reason ${-status})` : `answers with Iggy's error ${status}`;
   return new BrokerFault(`${answer} after a request for ${what}. See its log`);
 }

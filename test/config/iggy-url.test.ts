@@ -23,6 +23,7 @@ it.each([
   ['iggy://hush@h', 'USER:PASSWORD'],
   ['iggy://me:hush@h,i', 'one server'],
   ['iggy://me:hu/sh@h', 'percent-encode'],
+  ['iggy://me:hush@h/fleet', 'without a path'],
   ['iggy://me:hush@h?ca=/ca.pem', 'iggys://'],
   ['iggy://me:hush@h?sasl=plain', 'the options are ca, token, token_file'],
   ['iggy://h?token_file=hush', 'absolute path'],

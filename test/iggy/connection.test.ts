@@ -48,6 +48,8 @@ describe.each(IGGY_VERSIONS)('a connection to Iggy %s', (version) => {
     const log = logAt(iggy.url());
     await expect(log.topics(undefined, NEVER)).rejects.toMatchObject(finalFault(/its streams.*read_streams/));
     expect(await log.partitionCount(TOPIC, NEVER)).toBe(2);
+    iggy.forbidden.add(CODES.topic);
+    await expect(log.partitionCount(TOPIC, NEVER)).rejects.toMatchObject(finalFault(/read_stream on that stream/));
   });
 
   it('does not connect again once it is closed', async () => {
