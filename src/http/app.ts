@@ -13,6 +13,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import swagger from '@fastify/swagger';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, type RouteOptions } from 'fastify';
 import { Refusal, refuse, type Problem } from '../core/error-codes.js';
+import { refuseShutdown } from '../run/acquire.js';
 import { Guard, isGuarded } from './auth/access.js';
 import { refuseForeignPage } from './auth/browsers.js';
 import type { AppOptions } from './app-options.js';
@@ -93,8 +94,7 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     if (request.is404) refuseUnknown(routes, request, reply);
     if (options.runner().stopped.aborted) {
       reply.header('connection', 'close');
-      if (request.routeOptions.config?.route?.isOperation !== true)
-        refuse('unavailable', 'The service is shutting down.');
+      if (request.routeOptions.config?.route?.isOperation !== true) refuseShutdown();
     }
     await guard.admit(request, reply);
   });

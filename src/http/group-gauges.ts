@@ -81,7 +81,7 @@ export class GroupGauges {
       this.#staleAtMs = clock.nowMs() + (clock.nowMs() - startedAtMs) * (SCRAPE_REST_FACTOR + 1) + SCRAPE_OVERDUE_MS;
     } catch (thrown) {
       this.#staleAtMs = -Infinity;
-      if (!(thrown instanceof Refusal)) log.error({ fault: faultPlace(thrown) }, 'internal fault');
+      if (!(thrown instanceof Refusal) && !stopped.aborted) log.error({ fault: faultPlace(thrown) }, 'internal fault');
     } finally {
       this.#dueAtMs = clock.nowMs() + (clock.nowMs() - startedAtMs) * SCRAPE_REST_FACTOR;
     }

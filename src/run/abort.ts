@@ -3,6 +3,7 @@
  * long, and the garbage collector may take an `AbortSignal.timeout` from it, which then never fires.
  */
 import { setMaxListeners } from 'node:events';
+import { refuseClientGone, refuseShutdown } from './acquire.js';
 
 /** Aborts as soon as one of the `causes` does, or after `msMax`. Abort it when the work is done, to let go of them. */
 export function abortedBy(causes: readonly AbortSignal[], msMax?: number): AbortController {
@@ -17,4 +18,22 @@ export function abortedBy(causes: readonly AbortSignal[], msMax?: number): Abort
   });
   if (causes.some(({ aborted }) => aborted)) abort();
   return controller;
+}
+
+/** Runs `work`, and ends it with a refusal if the client is `gone` or the service has `stopped`. */
+export async function whileWanted<Result>(
+  gone: AbortSignal,
+  stopped: AbortSignal,
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const ending = abortedBy([gone, stopped]);
+  try {
+    return await work(ending.signal);
+  } catch (thrown) {
+    if (stopped.aborted) refuseShutdown();
+    if (gone.aborted) refuseClientGone();
+    throw thrown;
+  } finally {
+    ending.abort();
+  }
 }

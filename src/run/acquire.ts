@@ -79,3 +79,7 @@ export function refusePermit(refusal: SemaphoreRefusal): never {
 export function refuseClientGone(): never {
   refuse('unavailable', 'The client disconnected before the request was answered.');
 }
+
+export function refuseShutdown(): never {
+  refuse('unavailable', 'The service is shutting down.');
+}

@@ -17,14 +17,14 @@ export async function openBrokerLog(
   stored: readonly ReaderPlace[],
   { filters }: ScanSpec,
   keys: readonly Uint8Array[],
-  gone: AbortSignal,
+  signal: AbortSignal,
 ): Promise<BrokerLog> {
   const continued = filters.map(({ start }) =>
     start.at === 'continue' ? peekContinuation(keys, start.token, request.partition_id)?.logIdentity : undefined,
   );
   const before = filters.flatMap(({ start }) => (start.at === 'offset' ? start.offset - 1 : []));
-  const log = await remote.open(remoteTopicOf(request), request.partition_id, gone);
-  return { reading: new LogReading(log), state: await log.stateFor(stored, continued, gone, before) };
+  const log = await remote.open(remoteTopicOf(request), request.partition_id, signal);
+  return { reading: new LogReading(log), state: await log.stateFor(stored, continued, signal, before) };
 }
 
 export function remoteTopicOf({ source, isolation }: Pick<ScanRequest, 'source' | 'isolation'>): RemoteTopic {

@@ -43,6 +43,7 @@ import { taskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
 import { type InputTopics, type ListedInput, type WantedPartition, withSchemas } from './input-topics.js';
+import { whileWanted } from './abort.js';
 import { type PermitRequest, acquire, refusePermit, refuseClientGone } from './acquire.js';
 import type { ScanSlot, RunRequest, Asker, PreparedScan, UnadmittedRequest } from './run-request.js';
 import { type ListedPartition, PartitionList } from './partition-list.js';
@@ -235,8 +236,8 @@ export class Runner {
       ...(partition === undefined ? {} : { partition }),
     });
     const stored = storedOffsets(resolved);
-    const log =
-      run.log ?? (remote && (await openBrokerLog(remote, request, stored, plan.spec, continuationKeys, gone)));
+    const open = remote && openBrokerLog.bind(null, remote, request, stored, plan.spec, continuationKeys);
+    const log = run.log ?? (open && (await whileWanted(gone, this.stopped, open)));
     const listed = span && { length: span.end, identity: span.identity };
     const part = listed && { startsAt: span.start, listed, numbersLines: span.numbersLines };
     const segments = plan.spec.segments.map((segment) => (part ? { ...segment, ...part } : segment));

@@ -11,7 +11,7 @@ import { topicName } from '../scan/plan/plan-partition.js';
 import type { TopicTask } from '../scan/task.js';
 import type { FoundTopic } from '../source/files/listed-partition.js';
 import type { RemoteLog } from '../source/remote/remote-log.js';
-import { refuseClientGone } from './acquire.js';
+import { whileWanted } from './abort.js';
 import type { InputTopics } from './input-topics.js';
 
 export type { FoundTopic };
@@ -79,9 +79,7 @@ export class TopicPartitions {
   ): Promise<FoundTopic[]> {
     const found = await ('store' in log
       ? (this.#askWorker({ kind: 'topic', store: log.store, grants }, shard) as Promise<FoundTopic[]>)
-      : this.remoteOf(log.broker)
-          .topics(only, signal, stream)
-          .catch((thrown: unknown) => (signal.aborted ? refuseClientGone() : Promise.reject(thrown as Error))));
+      : whileWanted(signal, this.#stopped, (ending) => this.remoteOf(log.broker).topics(only, ending, stream)));
     const showsAll = withInternal === true || ('broker' in log && this.hasStreams(log.broker));
     return found
       .filter((one) => one.stream === (stream ?? one.stream))

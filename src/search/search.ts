@@ -10,6 +10,7 @@
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
 import { abortedBy } from '../run/abort.js';
+import { refuseShutdown } from '../run/acquire.js';
 import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { REVOKED } from '../run/slice-driver.js';
@@ -48,7 +49,7 @@ export async function* search(
       await partitions.measure();
       return checked;
     }).catch((thrown: unknown) => {
-      if (runner.stopped.aborted) refuse('unavailable', 'The service is shutting down.');
+      if (runner.stopped.aborted) refuseShutdown();
       throw thrown;
     });
     yield { kind: 'begin', ...begin, ranges: partitions.all.map((cursor) => cursor.report()) };

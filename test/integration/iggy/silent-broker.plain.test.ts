@@ -48,11 +48,11 @@ describe.each(['iggy://iggy:secret@', 'kafka://'])('with a silent broker at %s',
     expect(errors()).toEqual([]);
   });
 
-  it('a search that has not begun learns of a shutdown', async () => {
+  it.each(REQUESTS)('a shutdown answers %s before it closes the connection (%#)', async (path, body) => {
     const { service, send, errors } = await started();
-    const reply = replyTo(await send('/v1/search', { ...LOG, ...FILTER }));
+    const reply = replyTo(await send(path, body));
     void service.close();
-    expect(JSON.parse((await reply).text)).toMatchObject({ status: 503, detail: 'The service is shutting down.' });
+    expect(JSON.parse((await reply).text)).toMatchObject({ status: 503, code: 'unavailable' });
     expect(errors()).toEqual([]);
   });
 });
