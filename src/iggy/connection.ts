@@ -40,6 +40,9 @@ const START_BYTES = 16 + 256 + 48;
 
 const VERSIONS = 'Iggy 0.8 and 0.9';
 
+/** A command wasn't sent, because Winnow had closed the connection in the middle of a long reply to another. */
+export class Unsent extends Error {}
+
 export class IggyConnection extends ReplySocket {
   protected headerBytes: number = HEADER_BYTES['0.8'];
   protected readonly tlsAdvice = {
@@ -53,6 +56,7 @@ export class IggyConnection extends ReplySocket {
   readonly #client = randomFillSync(Buffer.alloc(16));
   readonly #session = Buffer.alloc(8);
   #bytesMax: number | undefined;
+  #hasDroppedReply = false;
   #turn: Promise<unknown> = Promise.resolve();
 
   private constructor(address: BrokerAddress, options: SocketOptions) {
@@ -78,7 +82,7 @@ export class IggyConnection extends ReplySocket {
     }
   }
 
-  /** Sends a command once the earlier ones are answered. Throws a {@link BrokerFault}. */
+  /** Sends a command once the earlier ones are answered. Throws a {@link BrokerFault} or {@link Unsent}. */
   ask<Answer>(command: Command<Answer>): Promise<Answer> {
     const asked = this.#turn.then(() => this.#askNow(command));
     this.#turn = asked.then(
@@ -154,11 +158,13 @@ export class IggyConnection extends ReplySocket {
   }
 
   async #askNow<Answer>({ code, what, body, bytesMax, read, refused }: Command<Answer>): Promise<Answer> {
+    if (this.#hasDroppedReply) throw new Unsent();
     this.#bytesMax = bytesMax;
     const reply = await this.#send(OPERATION.read, code, body);
     const [status, size] = [this.#statusOf(reply), this.#sizeOf(reply.header)];
     // The rest of a long reply isn't waited for.
-    if (reply.body.length < size) this.close();
+    this.#hasDroppedReply = reply.body.length < size;
+    if (this.#hasDroppedReply) this.close();
     const answer = status === 0 ? undefined : refused?.(status);
     if (answer !== undefined) return answer;
     try {

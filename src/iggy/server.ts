@@ -7,7 +7,7 @@ import { RecentlyUsed } from '../core/recently-used.js';
 import type { TopicName } from '../source/files/listed-partition.js';
 import { Connections, type SocketOptions } from '../source/remote/reply-socket.js';
 import { BrokerFault, Retries } from '../source/remote/retries.js';
-import { IggyConnection, secretsOf } from './connection.js';
+import { IggyConnection, secretsOf, Unsent } from './connection.js';
 import { type Command, NAME_BYTES_MAX, type PartitionSize, partitionsOf } from './messages.js';
 
 /** A connection carries one request at a time. Each one costs the server a password check, so there are few. */
@@ -48,10 +48,13 @@ export class IggyServer extends Retries {
       const connection = await this.#connections.get(`${line}`, () => this.#connect());
       return await connection.ask(command);
     } catch (thrown) {
-      throw thrown instanceof BrokerFault ? this.fault(thrown.message, thrown.isFinal) : thrown;
+      if (thrown instanceof BrokerFault) throw this.fault(thrown.message, thrown.isFinal);
+      if (!(thrown instanceof Unsent)) throw thrown;
     } finally {
       this.#loads[line]! -= 1;
     }
+    // The server isn't at fault, so this doesn't count as a retry.
+    return this.ask(command);
   }
 
   /** Null if there is no such topic. Throws a {@link BrokerFault}. */

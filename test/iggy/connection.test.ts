@@ -2,9 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { poll } from '../../src/iggy/poll.js';
+import { Connections } from '../../src/source/remote/reply-socket.js';
 import { makeIdentity } from '../support/certificates.js';
-import { logAt, NEVER, standInWith, TOPIC } from '../support/iggy/reading.js';
+import { logAt, NEVER, numbered, standInWith, TOPIC } from '../support/iggy/reading.js';
 import { CODES, IGGY_VERSIONS, type StandInOptions } from '../support/iggy/stand-in.js';
 
 function finalFault(text: RegExp): object {
@@ -52,6 +54,15 @@ describe.each(IGGY_VERSIONS)('a connection to Iggy %s', (version) => {
     await expect(log.partitionCount(TOPIC, NEVER)).rejects.toMatchObject(finalFault(/read_stream on that stream/));
   });
 
+  it('sends the commands that wait behind a dropped reply on a new connection', async () => {
+    const log = logAt((await standInWith({ version }, numbered(4, 'x'.repeat(4096)))).url());
+    const place = { ...TOPIC, partition: 0 };
+    const polls = [0, 1, 2].map((offset) => log.ask(poll(place, { offset }, 2, 4096)));
+    const answers = await Promise.all(polls);
+    expect(answers.map(({ first }) => first.offset)).toEqual([0, 1, 2]);
+    expect(answers.filter(({ whole }) => whole !== undefined)).toEqual([]);
+  });
+
   it('does not connect again once it is closed', async () => {
     const log = logAt((await standInWith({ version })).url());
     await log.close();
@@ -90,4 +101,14 @@ describe('a server that Winnow does not read', () => {
 it('refuses a password that no request has room for, and a token file that is missing', () => {
   expect(() => logAt(`iggy://iggy:${'é'.repeat(128)}@localhost`)).toThrow(/more than 255 bytes/);
   expect(() => logAt('iggy://localhost?token_file=/no/such/file')).toThrow(/has no token: .*ENOENT/);
+});
+
+it('closes without waiting for a login, and closes that connection when it is ready', async () => {
+  const [connections, close] = [new Connections(), vi.fn()];
+  let logIn;
+  const opened = connections.get('0', () => new Promise((resolve) => (logIn = resolve)));
+  await connections.close();
+  logIn({ close });
+  await opened;
+  expect(close).toHaveBeenCalledOnce();
 });

@@ -202,7 +202,8 @@ export class Connections<Connection extends ReplySocket> {
     }
   }
 
+  /** One that is still logging in is closed afterwards. Waiting for that could outlast a shutdown's time. */
   async close(): Promise<void> {
-    for (const one of await Promise.allSettled(this.all.values())) if (one.status === 'fulfilled') one.value.close();
+    for (const opened of this.all.values()) opened.then((connection) => connection.close()).catch(() => undefined);
   }
 }
