@@ -155,8 +155,9 @@ export class Membership {
   private async send<T>(route: 'heartbeat' | 'leave', body: object): Promise<T> {
     this.path ??= await groupPath(this.connection, this.group);
     const path = `${this.path}/members/${route}`;
-    // Give up on a silent connection while the lease still has time for another attempt.
-    const silenceMs = this.leaseMs / 2;
+    // Give up on a silent connection while the lease still has time for another attempt. A member without partitions
+    // waits longer, because the service then asks the broker, and needs 5 s to tell that it is silent.
+    const silenceMs = route === 'heartbeat' && this.held.size === 0 ? this.leaseMs : this.leaseMs / 2;
     return this.connection.ask<T>({ method: 'POST', path, body: { member: this.member, ...body }, silenceMs });
   }
 }
