@@ -48,7 +48,6 @@ export interface Ask {
 const ATTEMPTS_MAX = 6;
 const BACK_OFF_MS = 200;
 const BACK_OFF_MS_MAX = 5_000;
-
 /** A short outage stays out of the log, and a long one doesn't flood it. */
 const FAILURES_TO_WARN = 3;
 const WARNING_PAUSE_MS = 60_000;

@@ -5,7 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { refuseClientGone, refuseShutdown } from './acquire.js';
 
-/** Aborts as soon as one of the `causes` does, or after `msMax`. Abort it when the work is done, to let go of them. */
+/** Aborts as soon as one of the `causes` does, or after `msMax`. Abort it afterwards, to remove its listeners. */
 export function abortedBy(causes: readonly AbortSignal[], msMax?: number): AbortController {
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);

@@ -65,7 +65,7 @@ export function namesIn(address: string, broker = ''): string[] | undefined {
   }
 }
 
-/** `what` is a topic's name, or such as "in stream shop". */
+/** `what` ends the sentence: "orders" for a topic, or "in stream shop". */
 export function refuseNoTopic(what: string): never {
   return refuse('not_found', `The broker has no topic ${what}. Leave it out of the address to see all topics.`);
 }

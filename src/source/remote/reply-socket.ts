@@ -202,7 +202,7 @@ export class Connections<Connection extends ReplySocket> {
     }
   }
 
-  /** One that is still logging in is closed afterwards. Waiting for that could outlast a shutdown's time. */
+  /** Doesn't wait for logins, which can take longer than a shutdown may. Those connections are closed later. */
   async close(): Promise<void> {
     for (const opened of this.all.values()) opened.then((connection) => connection.close()).catch(() => undefined);
   }
