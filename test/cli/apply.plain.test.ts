@@ -77,33 +77,34 @@ let broker: AdminBroker;
 let service: TestService;
 let winnow: Winnow;
 let catalog: Catalog;
-const removals: (() => Promise<void>)[] = [];
+let removeCatalog: (() => Promise<void>) | undefined;
 
-/** Starting a service takes longer than a test, so one service gets a new catalog and new topics for each. */
+async function stop(): Promise<void> {
+  await stopServices();
+  await removeCatalog?.();
+}
+
+/** A new catalog needs a new service, because a service's caches rely on a position that never goes back. */
 async function startOver(): Promise<void> {
-  const made = await newCatalog();
-  catalog = made.catalog;
-  removals.push(made.remove);
+  await stop();
   for (const name of broker.topics.keys()) if (name !== 'orders') broker.topics.delete(name);
+  ({ catalog, remove: removeCatalog } = await newCatalog());
+  service = await serviceWith({ ...broker.env, WINNOW_AUTH_KEYS: KEYS.join(',') }, { catalog });
+  winnow = new Winnow({ address: service.address, token: 'ops' });
 }
 
 beforeAll(async () => {
   broker = await AdminBroker.start();
   broker.add('orders');
   await startOver();
-  const current = new Proxy(catalog, {
-    get: (_, name: keyof Catalog) => (name === 'progress' ? catalog[name] : catalog[name].bind(catalog)),
-  });
-  service = await serviceWith({ ...broker.env, WINNOW_AUTH_KEYS: KEYS.join(',') }, { catalog: current });
-  winnow = new Winnow({ address: service.address, token: 'ops' });
 });
+// Starting a service takes longer than most tests, so they share one until its catalog has changed.
 beforeEach(async () => {
-  await startOver();
+  if ((await catalog.position()) > 0) await startOver();
   service.lines.length = 0;
 });
 afterAll(async () => {
-  await stopServices();
-  for (const remove of removals) await remove();
+  await stop();
   broker.stop();
   removeFolders();
 });
