@@ -110,6 +110,16 @@ describe('over HTTP', () => {
       );
   });
 
+  // This comes before the test with a view. Once there is one, the service asks the broker every few seconds.
+  it("names alone cost one request, and Kafka's own topics come only on request", async () => {
+    broker.asked.length = 0;
+    const names = async (internal: boolean) =>
+      (await listed('all', 'kafka', { offsets: false, internal })).map(({ topic }) => topic);
+    expect(await names(false)).toEqual(['orders', 'refunds']);
+    expect(await names(true)).toEqual(['__transaction_state', 'orders', 'refunds']);
+    expect(broker.asked.filter((name) => name !== 'ApiVersions')).toEqual(['Metadata', 'Metadata']);
+  });
+
   it("a view's empty topic does not pass for one without matches", async () => {
     await as('operator')
       .view('large')
@@ -128,15 +138,6 @@ describe('over HTTP', () => {
       expect((await ask(service, { path, body: JSON.stringify(request), headers })).text).toContain(advice);
     const [entry] = await listed('all', 'kafka', { topic: 'large' });
     expect([entry!.records, entry!.problem?.detail]).toEqual([undefined, expect.stringContaining(advice)]);
-  });
-
-  it("names alone cost one request, and Kafka's own topics come only on request", async () => {
-    broker.asked.length = 0;
-    const names = async (internal: boolean) =>
-      (await listed('all', 'kafka', { offsets: false, internal })).map(({ topic }) => topic);
-    expect(await names(false)).toEqual(['orders', 'refunds']);
-    expect(await names(true)).toEqual(['__transaction_state', 'orders', 'refunds']);
-    expect(broker.asked.filter((name) => name !== 'ApiVersions')).toEqual(['Metadata', 'Metadata']);
   });
 
   it('a long list comes in pages, with each topic once', async () => {

@@ -66,10 +66,12 @@ beforeEach(() => {
   broker.add(base, { replicas: 2 });
   view = winnow.view(name);
 });
-afterEach(() => {
+afterEach(async () => {
   broker.denied.clear();
   broker.behind.clear();
   broker.onRequest = () => {};
+  // A status mends what it can, such as a topic that is too small. Otherwise the service does that during a later test.
+  await view.status().catch(({ code }: ServiceError) => expect(code).toBe('not_found'));
 });
 
 /** Returns the refusal of a call, and checks that neither the topics nor the views have changed. */

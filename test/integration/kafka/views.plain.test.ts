@@ -161,6 +161,8 @@ it('an ordinary empty topic is closed and grown, but is open again if the catalo
 it('a topic whose records were all deleted is not adopted', async () => {
   await createTopic('free-used', 1);
   await write('free-used');
+  // KafkaJS deletes records only in a topic that its cached metadata has. This call loads it.
+  expect(await admin.fetchTopicOffsets('free-used')).toMatchObject([{ high: '1' }]);
   await admin.deleteTopicRecords({ topic: 'free-used', partitions: [{ partition: 0, offset: '-1' }] });
   await expect(one.view('free-used').create('orders', EU)).rejects.toThrow('has held records');
 });
