@@ -156,7 +156,7 @@ export class Membership {
     this.path ??= await groupPath(this.connection, this.group);
     const path = `${this.path}/members/${route}`;
     // Give up on a silent connection while the lease still has time for another attempt. A member without partitions
-    // waits longer, because the service then asks the broker, and needs 5 s to tell that it is silent.
+    // waits longer: the service asks the broker before it answers, and gives up on a silent one only after 5 s.
     const silenceMs = route === 'heartbeat' && this.held.size === 0 ? this.leaseMs : this.leaseMs / 2;
     return this.connection.ask<T>({ method: 'POST', path, body: { member: this.member, ...body }, silenceMs });
   }

@@ -102,6 +102,7 @@ export function splitUrl(url: string, scheme: string, form: string, known: reado
   const [, given, userInfo, hosts, query = ''] = URL_PATTERN.exec(url) ?? [];
   // A reserved character in a password ends it early, which leaves its @ in a later part.
   const advice = (hosts === undefined ? url : query).includes('@') ? ENCODING_ADVICE : '';
+  // A path, as in iggy://me:secret@host/fleet. If an @ follows, the slash is more likely part of the password.
   if (/^[a-z]+:\/\/[^/?]+\/[^@?]+(\?[^@]*)?$/.test(url)) return { fault: `expected ${form}, without a path` };
   if (hosts === undefined || (given !== scheme && given !== `${scheme}s`))
     return { fault: `expected ${form}${advice}` };

@@ -70,7 +70,7 @@ afterEach(async () => {
   broker.denied.clear();
   broker.behind.clear();
   broker.onRequest = () => {};
-  // A status mends what it can, such as a topic that is too small. Otherwise the service does that during a later test.
+  // Asking for the status makes the service grow a topic that is too small now, and not during a later test.
   await view.status().catch(({ code }: ServiceError) => expect(code).toBe('not_found'));
 });
 
