@@ -7,7 +7,6 @@ import type { Command } from 'commander';
 import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import { commandText } from '../../core/shell-word.js';
 import type { ViewObject, ViewStatus } from '../../wire/views.js';
 import { countOf } from '../command-output.js';
 import { filterOptions } from '../filter-options.js';
@@ -24,6 +23,7 @@ import {
   unless,
   withService,
 } from './service-command.js';
+import { type DeleteArguments, deleteOptions, deleteView } from './view-delete.js';
 import { definitionLines, isServed, VIEW_HEADINGS, viewLines, viewRow } from './view-status.js';
 
 const EXAMPLES = `
@@ -37,11 +37,10 @@ Examples:
   winnow view skip eu-orders --partition 0 --offset 41`;
 
 /** The options of all these commands. Each has only those that it declares. */
-interface ViewArguments extends ServiceArguments, ChoiceArguments {
+interface ViewArguments extends ServiceArguments, ChoiceArguments, DeleteArguments {
   readonly topic: string;
   readonly partition: string;
   readonly offset: string;
-  readonly deleteTopic?: boolean;
 }
 
 interface ViewCall extends ServiceAccess {
@@ -110,10 +109,7 @@ export function register(program: Command): void {
   command('skip', 'drop the one record at which a view is stuck, for all its consumers', skip)
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the record to skip');
-  command('delete', 'delete a view; its consumers wait', remove).option(
-    '--delete-topic',
-    "also delete its empty topic, and with it the groups' offsets",
-  );
+  deleteOptions(command('delete', 'delete a view; its consumers wait', deleteView));
 }
 
 function list(options: ServiceArguments): Promise<void> {
@@ -175,11 +171,4 @@ async function skip({ view, options }: ViewCall): Promise<Result> {
   const [partition_id, offset] = [countOf(options.partition, '--partition'), countOf(options.offset, '--offset')];
   await view.skip(partition_id, offset);
   return [{ partition_id, offset }, [`partition ${partition_id} goes on at offset ${offset + 1}`]];
-}
-
-async function remove({ view, name, options: { deleteTopic = false } }: ViewCall): Promise<Result> {
-  const deleted = await view.delete({ deleteTopic });
-  if (deleteTopic) return [deleted, [`View ${name} is deleted. Its empty topic and the groups' offsets are gone.`]];
-  const stays = `View ${name} is deleted. Its empty topic stays on the broker, because it holds the groups' offsets.`;
-  return [deleted, [stays, `To remove that too: ${commandText('winnow view delete', [name], '--delete-topic')}`]];
 }
