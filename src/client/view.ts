@@ -2,7 +2,7 @@
  * A view: a name that Kafka clients read like a topic, and that stands for a topic and a filter
  * (docs/contract/views.md). Constructing this object doesn't call the service.
  */
-import type { ViewObject, ViewStatus } from '../wire/views.js';
+import type { ViewCheck, ViewObject, ViewStatus } from '../wire/views.js';
 import { change, type ChangeOptions, definitionBody, type FilterDefinition, type Warned } from './change.js';
 import type { Connection } from './connection.js';
 
@@ -23,6 +23,14 @@ export class View {
   constructor(connection: Connection, name: string) {
     this.connection = connection;
     this.path = `/v1/views/${encodeURIComponent(name)}`;
+  }
+
+  /**
+   * Throws what {@link create} would throw about this name and `topic`, and changes nothing. It warns `topic_exists` if
+   * the view would take over a topic that accepts writes.
+   */
+  check(topic: string): Promise<ViewCheck> {
+    return this.connection.askAgain({ method: 'POST', path: `${this.path}/check`, body: { topic } });
   }
 
   /** Creates the view of `topic`, and its empty topic on the broker. The same definition again changes nothing. */

@@ -8,9 +8,10 @@
 import type { ViewObject, ViewTopics } from '../catalog/views/view.js';
 import { refuse } from '../core/error-codes.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
+import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { NO_UUID } from '../kafka/protocol/fields.js';
-import { type TopicAdmin, type TopicSize, type Verdict, WRITE_LIMIT } from './topic-admin.js';
+import type { TopicAdmin, TopicSize, Verdict } from './topic-admin.js';
 
 export interface Saving<Saved> {
   /** `isClosed` is true if the topic existed, and accepted writes until now. */
@@ -25,6 +26,7 @@ interface Provided {
   readonly undo?: () => Promise<Verdict>;
 }
 
+const LOCK = `${WRITE_LIMIT}=${WRITE_LOCK}`;
 const OTHER_NAME = 'Choose another name for the view.';
 
 /** Provides the empty topic `name` for the base `topic`, and saves the view. Both names must be valid. */
@@ -54,12 +56,22 @@ export async function provideTopic<Saved>(
   return saved;
 }
 
-/** Refuses what {@link provideTopic} would, as far as that shows without changing the broker. */
-export async function checkProvidable(admin: TopicAdmin, name: string, topic: string): Promise<ViewTopics> {
+/**
+ * Refuses what {@link provideTopic} would, as far as that shows without changing the broker. `isTakeOver` is true if it
+ * would stop the writes to a topic that accepts them. `living` is the view of that name, unless it is missing or deleted.
+ */
+export async function checkProvidable(
+  admin: TopicAdmin,
+  name: string,
+  topic: string,
+  living?: ViewTopics,
+): Promise<ViewTopics & { readonly isTakeOver: boolean }> {
   const [outline, found] = await admin.topics([topic, name]);
   const base = usableBase(topic, outline);
-  if (exists(name, found)) await checkEmpty(admin, name, OTHER_NAME);
-  return { topic, base_id: base.id, topic_id: found!.id };
+  const topics = { topic, base_id: base.id, topic_id: found!.id };
+  if (!exists(name, found) || found.id === living?.topic_id) return { ...topics, isTakeOver: false };
+  const { limit } = await checkAdoptable(admin, { name, partitions: base.leaders.length });
+  return { ...topics, isTakeOver: !isWriteLock(limit) };
 }
 
 function usableBase(topic: string, base: TopicOutline | undefined): TopicOutline {
@@ -78,13 +90,23 @@ async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Pro
   // Kafka takes `orders_eu` and `orders.eu` for one name.
   if (verdict.error === KAFKA_ERRORS.invalidTopic)
     refuse('conflict', `${declined('create', name, verdict)} ${OTHER_NAME}`);
-  const options = `--create --partitions ${partitions} --replication-factor ${replicas} --config ${WRITE_LIMIT}=0`;
+  const options = `--create --partitions ${partitions} --replication-factor ${replicas} --config ${LOCK}`;
   check(verdict, 'create', name, `Create it yourself, and then try again. ${admin.advice('topics', name, options)}`);
   return { id, undo: () => admin.delete(name, id) };
 }
 
 /** Takes over a topic that an administrator made, that a consumer created by asking for it, or that a view left. */
 async function adopt(admin: TopicAdmin, size: TopicSize): Promise<Provided> {
+  const { name } = size;
+  const { id, limit } = await checkAdoptable(admin, size);
+  if (isWriteLock(limit)) return { id };
+  const advice = admin.advice('configs', name, `--alter --add-config ${LOCK}`);
+  check(await admin.setWriteLimit(name, WRITE_LOCK), 'stop writes to', name, advice);
+  return { id, undo: () => admin.setWriteLimit(name, limit) };
+}
+
+/** Returns the topic's id and its own limit. */
+async function checkAdoptable(admin: TopicAdmin, size: TopicSize): Promise<{ id: string; limit: string | null }> {
   const { name, partitions } = size;
   const [found] = await admin.topics([name]);
   await checkEmpty(admin, name, OTHER_NAME);
@@ -100,10 +122,7 @@ async function adopt(admin: TopicAdmin, size: TopicSize): Promise<Provided> {
     check((await admin.grow([size], true)).get(name), 'grow', name, growAdvice(admin, size));
   const { limit, ...described } = await admin.writeLimit(name);
   check(described, 'read the settings of', name, 'Allow it the operation DescribeConfigs on that topic.');
-  if (limit === '0') return { id };
-  const advice = admin.advice('configs', name, `--alter --add-config ${WRITE_LIMIT}=0`);
-  check(await admin.setWriteLimit(name, '0'), 'stop writes to', name, advice);
-  return { id, undo: () => admin.setWriteLimit(name, limit) };
+  return { id, limit };
 }
 
 /** Refuses unless the view's topic is gone or can be deleted. */

@@ -3,12 +3,14 @@
  * in `empty-topic.ts`. Every method refuses with `unavailable` if the cluster can't be reached.
  */
 import { setMaxListeners } from 'node:events';
-import { addressText, type BrokerAddress, type BrokerSettings } from '../config/broker-url.js';
+import { addressText, type BrokerSettings } from '../config/broker-url.js';
 import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Cluster } from '../kafka/client/cluster.js';
-import { LIST_OFFSETS, LOG_END, METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
+import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
 import type { Question, TopicOutline } from '../kafka/client/questions.js';
+import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
+import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/view-topics.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { BrokerFault } from '../source/remote/retries.js';
@@ -17,17 +19,13 @@ import { BrokerFault } from '../source/remote/retries.js';
 const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
 const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
 const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
-const DESCRIBE = speak(admin.DESCRIBE_CONFIGS, 4, 4);
 const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
 
 /** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
 
-/** With the value 0, a broker refuses every write. */
-export const WRITE_LIMIT = 'max.message.bytes';
-
-// Kafka's numbers for a type of resource, the source of a setting, two changes to one, and the bit of an ACL operation.
-const [TOPIC, SET_ON_TOPIC, SET, UNSET, MAY_DELETE] = [2, 1, 0, 1, 1 << 6];
+// Kafka's numbers for two changes to a setting, and the bit of an ACL operation.
+const [SET, UNSET, MAY_DELETE] = [0, 1, 1 << 6];
 
 /** How the broker answered for one topic. */
 export interface Verdict {
@@ -68,7 +66,7 @@ export class TopicAdmin {
   }
 
   async create(size: TopicSize, replicas: number): Promise<Verdict & { readonly id: string }> {
-    const topics = [{ ...size, replicas, settings: [{ name: WRITE_LIMIT, value: '0' }] }];
+    const topics = [{ ...size, replicas, settings: [{ name: WRITE_LIMIT, value: WRITE_LOCK }] }];
     return (await this.#change(CREATE.question({ topics, timeoutMs }, ({ results }) => results)))[0]!;
   }
 
@@ -94,17 +92,16 @@ export class TopicAdmin {
     return verdict!;
   }
 
-  /** `limit` is null if the topic has none of its own. */
-  writeLimit(name: string): Promise<Verdict & { readonly limit: string | null }> {
-    return this.#ask(writeLimitOf(name));
+  async writeLimit(name: string): Promise<WriteLimit> {
+    return (await this.#ask(writeLimitsOf([name])))[0]!;
   }
 
   async setWriteLimit(name: string, value: string | null): Promise<Verdict> {
     const resources = [
-      { type: TOPIC, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
+      { type: TOPIC_RESOURCE, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
     ];
     const [verdict] = await this.#change(ALTER.question({ resources }, ({ results }) => results));
-    if (!verdict!.error) await this.#spread(writeLimitOf(name), ({ limit }) => limit === value);
+    if (!verdict!.error) await this.#spread(writeLimitsOf([name]), ([one]) => one!.limit === value);
     return verdict!;
   }
 
@@ -114,18 +111,7 @@ export class TopicAdmin {
     if (names.length === 0) return written;
     await this.#until(async () => {
       const open = names.filter((name) => !written.has(name));
-      const topics = await this.#cluster.ask(undefined, topicsNamed(open, METADATA_WITH_IDS));
-      const leaders = new Set(topics.flatMap((topic) => topic.leaders).filter((leader) => leader !== undefined));
-      const replies = await answersOf(
-        [...leaders].map((leader) => this.#cluster.ask(leader, endsAt(leader, open, topics))),
-      );
-      const ends = new Map(open.map((name): [string, number[]] => [name, []]));
-      for (const { name, partitions } of replies.flat())
-        for (const { error, offset } of partitions) if (!error) ends.get(name)?.push(offset);
-      for (const [at, name] of open.entries()) {
-        if (ends.get(name)!.some((end) => end > 0)) written.set(name, true);
-        else if (!topics[at]!.error && ends.get(name)!.length === topics[at]!.leaders.length) written.set(name, false);
-      }
+      for (const [name, isWritten] of await writtenTopics(this.#cluster, open)) written.set(name, isWritten);
       return open.every((name) => written.has(name));
     });
     return written;
@@ -174,27 +160,4 @@ export class TopicAdmin {
       throw thrown;
     }
   }
-}
-
-function writeLimitOf(name: string): Question<Verdict & { readonly limit: string | null }> {
-  return DESCRIBE.question({ resources: [{ type: TOPIC, name, keys: [WRITE_LIMIT] }] }, ({ results: [result] }) => {
-    if (result === undefined) throw new BrokerFault("doesn't describe the topic");
-    return { ...result, limit: result.settings.find(({ source }) => source === SET_ON_TOPIC)?.value ?? null };
-  });
-}
-
-/** Asks for the ends of the partitions that one broker leads. */
-function endsAt(leader: BrokerAddress, names: readonly string[], outlines: readonly TopicOutline[]) {
-  const topics = names.map((name, at) => ({
-    name,
-    partitions: outlines[at]!.leaders.flatMap((one, index) =>
-      one === leader ? [{ index, timeMs: BigInt(LOG_END) }] : [],
-    ),
-  }));
-  return LIST_OFFSETS.question({ topics }, (reply) => reply.topics);
-}
-
-/** Leaves out the brokers that fail. */
-async function answersOf<Answer>(asked: readonly Promise<Answer>[]): Promise<Answer[]> {
-  return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
 }

@@ -4,6 +4,7 @@ import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalo
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
+import { WarningsSchema } from './warnings.js';
 
 const { filter_id, revision } = ConfigureGroupRequestSchema.properties;
 
@@ -19,7 +20,15 @@ export const PutViewRequestSchema = Type.Object(
 );
 
 export const CheckViewRequestSchema = Type.Object({ topic: Type.String() }, { ...CLOSED, $id: 'CheckViewRequest' });
-export const CheckViewReplySchema = Type.Object({ stream: Type.String() }, { $id: 'CheckViewReply' });
+export const CheckViewReplySchema = Type.Object(
+  {
+    stream: Type.String(),
+    warnings: Type.Optional(
+      Type.Array(WarningsSchema.items, { description: '`topic_exists` if the view would take over a topic.' }),
+    ),
+  },
+  { $id: 'CheckViewReply' },
+);
 
 export const ChangeViewRequestSchema = Type.Object(
   { paused: Type.Boolean({ description: 'A paused view delivers nothing.' }), ...OPERATION_MEMBER },
@@ -71,6 +80,7 @@ export const ViewListSchema = Type.Object(
 );
 
 export type PutViewRequest = Type.Static<typeof PutViewRequestSchema>;
+export type ViewCheck = Type.Static<typeof CheckViewReplySchema>;
 export type ViewProblem = Type.Static<typeof ViewProblemSchema>;
 export type ViewStatus = Type.Static<typeof ViewStatusSchema>;
 export type ViewList = Type.Static<typeof ViewListSchema>;

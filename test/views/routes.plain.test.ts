@@ -95,7 +95,7 @@ describe('creating a view', () => {
   it("makes a topic with the base's partitions and replicas that refuses writes", async () => {
     const created = await view.create(base, EU);
     const { id, ...topic } = broker.topics.get(name)!;
-    expect(topic).toEqual({ partitions: 3, replicas: 2, limit: '0', end: 0 });
+    expect(topic).toEqual({ partitions: 3, replicas: 2, limit: '1', end: 0 });
     expect(created).toMatchObject({
       name,
       topic: base,
@@ -212,8 +212,30 @@ describe('a topic that has the name already', () => {
   it('is closed and grown, with a warning, if a consumer has created it', async () => {
     broker.add(name, { partitions: 1 });
     const { warnings } = await view.create(base, cel`level > 5 && level < 3`);
-    expect(broker.topics.get(name)).toMatchObject({ partitions: 3, limit: '0' });
+    expect(broker.topics.get(name)).toMatchObject({ partitions: 3, limit: '1' });
     expect(warnings!.map(({ reason }) => reason === 'topic_closed')).toEqual([true, false]);
+  });
+
+  it.each([
+    [null, true],
+    ['61', true],
+    ['60', false],
+    ['1', false],
+    ['0', false],
+  ])('with the limit %s is taken over: %s, and a check says so first', async (limit, isTakenOver) => {
+    broker.add(name, { limit });
+    const warning = { pointer: '', reason: 'topic_exists', hint: expect.stringContaining(`A topic ${name} exists`) };
+    expect(await view.check(base)).toEqual({ stream: 'kafka', ...(isTakenOver && { warnings: [warning] }) });
+    expect(broker.topics.get(name)).toMatchObject({ limit });
+    await view.create(base, EU);
+    expect(broker.topics.get(name)).toMatchObject({ limit: isTakenOver ? '1' : limit });
+  });
+
+  it("is no reason for a check to warn if it is missing or the view's own", async () => {
+    expect(await view.check(base)).toEqual({ stream: 'kafka' });
+    await view.create(base, EU);
+    broker.denied.add('DescribeConfigs');
+    expect(await view.check(base)).toEqual({ stream: 'kafka' });
   });
 
   it('is left alone if it has held a record', async () => {
@@ -232,11 +254,12 @@ describe('a topic that has the name already', () => {
 
   it('is refused if it has more partitions than the base', async () => {
     broker.add(name, { partitions: 4 });
-    expect(await refusal(() => view.create(base, EU))).toEqual(saying('conflict', command('topics', '--delete')));
+    for (const call of [() => view.check(base), () => view.create(base, EU)])
+      expect(await refusal(call)).toEqual(saying('conflict', command('topics', '--delete')));
   });
 
   it.each([
-    ['IncrementalAlterConfigs', {}, () => command('configs', '--alter --add-config max.message.bytes=0')],
+    ['IncrementalAlterConfigs', {}, () => command('configs', '--alter --add-config max.message.bytes=1')],
     ['CreatePartitions', { partitions: 1 }, () => command('topics', '--alter --partitions 3')],
     ['DescribeConfigs', { limit: '0' }, () => 'operation DescribeConfigs'],
     ['Metadata', {}, () => 'operation Describe on'],

@@ -107,10 +107,15 @@ export const VIEWS: Resource = {
         checkView({ ...view, topic });
         permit(call, PLAN, topic);
         await checkNames(call, topic);
-        const topics = await checkProvidable(kafkaOf(call).admin, view.name, topic);
         const stored = await storedView(call);
+        const living = stored?.state === 'deleted' ? undefined : stored;
+        const topics = await checkProvidable(kafkaOf(call).admin, view.name, topic, living);
         if (stored !== undefined) checkSameTopics(stored, topics);
-        return { stream: view.stream };
+        const hint =
+          `A topic ${view.name} exists already, without records. The view would take it over, and its producers ` +
+          'could no longer write. Choose another name, unless nobody writes to that topic.';
+        const warnings = [{ pointer: '', reason: 'topic_exists', hint }];
+        return { stream: view.stream, ...(topics.isTakeOver && { warnings }) };
       },
     }),
     route({

@@ -28,6 +28,8 @@ type Answer = (body: Buffer, version: number, node: number) => Uint8Array;
 const [NO_TOPIC, INVALID_TOPIC, FORBIDDEN, EXISTS, ENOUGH_PARTITIONS, NOT_CONTROLLER, NO_ID] = [
   3, 17, 29, 36, 37, 41, 100,
 ];
+/** Redpanda's answer to `max.message.bytes=0`. */
+const INVALID_SETTING = 40;
 
 export class AdminBroker {
   readonly topics = new Map<string, MockTopic>();
@@ -122,6 +124,7 @@ export class AdminBroker {
     this.on(admin.DESCRIBE_CONFIGS, ({ resources }) => ({
       results: resources.map(({ name }) => {
         if (this.denied.has('DescribeConfigs')) return { name, error: FORBIDDEN };
+        if (!this.topics.has(name)) return { name, error: NO_TOPIC };
         const { limit } = this.topics.get(name)!;
         return {
           name,
@@ -160,6 +163,7 @@ export class AdminBroker {
         const twin = [...this.topics.keys()].find((other) => other.replaceAll('.', '_') === name.replaceAll('.', '_'));
         if (twin !== undefined) return { name, error: INVALID_TOPIC, errorMessage: `Collides with ${twin}` };
         const limit = settings.find((setting) => setting.name === 'max.message.bytes')?.value ?? null;
+        if (limit === '0') return { name, error: INVALID_SETTING };
         this.add(name, { partitions, replicas, limit, ...(this.nextId && { id: this.nextId }) });
         this.nextId = undefined;
         return { name, id: this.topics.get(name)!.id };
@@ -184,7 +188,7 @@ export class AdminBroker {
     }));
     this.on(admin.ALTER_CONFIGS, ({ resources }, node) => ({
       results: resources.map(({ name, settings: [setting] }) => {
-        const error = refusal('IncrementalAlterConfigs', node);
+        const error = refusal('IncrementalAlterConfigs', node) || (setting!.value === '0' ? INVALID_SETTING : 0);
         if (!error) this.alter(name, { limit: setting!.operation === 0 ? setting!.value : null });
         return { name, error };
       }),
