@@ -18,6 +18,8 @@ export interface MockTopic {
   readonly replicas: number;
   /** Its own `max.message.bytes`. */
   readonly limit: string | null;
+  /** Its `cleanup.policy`. */
+  readonly cleanup?: string;
   /** The end offset of its last partition. The others are empty. */
   readonly end: number;
 }
@@ -28,6 +30,7 @@ type Answer = (body: Buffer, version: number, node: number) => Uint8Array;
 const [NO_TOPIC, INVALID_TOPIC, FORBIDDEN, EXISTS, ENOUGH_PARTITIONS, NOT_CONTROLLER, NO_ID] = [
   3, 17, 29, 36, 37, 41, 100,
 ];
+const OUT_OF_RANGE = 1;
 /** Redpanda's answer to `max.message.bytes=0`. */
 const INVALID_SETTING = 40;
 
@@ -121,15 +124,28 @@ export class AdminBroker {
         }),
       })),
     }));
+    this.on(messages.FETCH, ({ topics }) => ({
+      topics: topics.map(({ name, id, partitions }) => ({
+        name,
+        id,
+        partitions: partitions.map(({ index, offset }) => {
+          const topic = this.topics.get(name) ?? [...this.topics.values()].find((one) => one.id === id)!;
+          const end = BigInt(index === topic.partitions - 1 ? topic.end : 0);
+          const bounds = { highWatermark: end, lastStableOffset: end, logStart: end };
+          return offset === end ? { index, ...bounds } : { index, error: OUT_OF_RANGE };
+        }),
+      })),
+    }));
     this.on(admin.DESCRIBE_CONFIGS, ({ resources }) => ({
-      results: resources.map(({ name }) => {
+      results: resources.map(({ name, keys }) => {
         if (this.denied.has('DescribeConfigs')) return { name, error: FORBIDDEN };
         if (!this.topics.has(name)) return { name, error: NO_TOPIC };
-        const { limit } = this.topics.get(name)!;
-        return {
-          name,
-          settings: [{ name: 'max.message.bytes', value: limit ?? '1048588', source: limit === null ? 5 : 1 }],
-        };
+        const { limit, cleanup = 'delete' } = this.topics.get(name)!;
+        const settings = [
+          { name: 'cleanup.policy', value: cleanup, source: 1 },
+          { name: 'max.message.bytes', value: limit ?? '1048588', source: limit === null ? 5 : 1 },
+        ];
+        return { name, settings: settings.filter((one) => keys?.includes(one.name) ?? true) };
       }),
     }));
   }
