@@ -45,6 +45,8 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   readonly columns?: ColumnSetup | undefined;
   /** Called with each stretch of time for which a broker's quota makes Winnow wait. */
   readonly onThrottle?: (ms: number) => void;
+  /** Gets what only a mistake in Winnow can throw while fetches are filtered. */
+  readonly onFetchFault?: (fault: unknown) => void;
   /** Starts the pool that runs tasks. It may run `warmUp`, a tiny scan, to find out early that a worker is broken. */
   startPool(options: Pick<PoolOptions, 'workers' | 'setup' | 'killAfterMs'>, warmUp: WorkerTask): Promise<Pool>;
 }
@@ -67,8 +69,8 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
  * compile. Threads started from here on can't generate code from strings.
  */
 export async function startRuntime<Pool extends TaskPool>(options: RuntimeOptions<Pool>): Promise<Runtime<Pool>> {
-  const { config, workers, modules, schemas, continuationKeys, columns, startPool, onThrottle, ...runnerOptions } =
-    options;
+  const { config, workers, modules, schemas, continuationKeys, columns, startPool, ...others } = options;
+  const { onThrottle, onFetchFault, ...runnerOptions } = others;
   const brokers = new Map(
     Object.entries(config.brokers).map(([name, one]) => [name, openRemoteLog(name, one, onThrottle)]),
   );
@@ -125,5 +127,6 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
     scansPerShard: config.admission.scans_per_shard,
     continuationKeys,
   });
-  return { runner, fetchFilter: new FetchFilter(deps), admission, pool, registry, fetched, schemaOptions, close };
+  const fetchFilter = new FetchFilter({ ...deps, onFault: onFetchFault });
+  return { runner, fetchFilter, admission, pool, registry, fetched, schemaOptions, close };
 }

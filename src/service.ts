@@ -171,6 +171,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
     registry: config.schemas.registry,
     continuationKeys: continuationKeys(config, log),
     onThrottle: (ms) => metrics.recordThrottle(ms),
+    onFetchFault: (fault) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
     metrics,
     columns: cache.setup,
     inputs: options.inputs,

@@ -319,8 +319,8 @@ class FilterChecks {
     const check = this.#checks.get(checkKeyOf(common));
     if (check === undefined || clock.nowMs() < check.dueAtMs) return check?.problem;
     check.dueAtMs = Infinity;
-    const filtered = (await fetchFilter.filter([check.request], gone))[0]!;
-    check.dueAtMs = clock.nowMs() + PAUSE_MS;
+    const tried = fetchFilter.filter([check.request], gone).finally(() => (check.dueAtMs = clock.nowMs() + PAUSE_MS));
+    const filtered = (await tried)[0]!;
     const { partition, from } = check.request;
     stops?.noteWait(partition, 'problem' in filtered ? problemWait(partition, from, filtered.problem) : undefined);
     if ('problem' in filtered) return filtered.problem;

@@ -7,6 +7,7 @@
  * - The partitions of a fetch travel in one task, and take turns to come first in it.
  * - No worker and no turn is held while a run waits for the schema registry.
  * - A request gets a worker's problem only after it has failed in a task of its own.
+ * - Whatever throws, a turn releases its passes. And a run waits for another's pass only until its own time is up.
  */
 import { FairSemaphore, type Permit } from '../../admission/fair-semaphore.js';
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../core/error-codes.js';
@@ -19,10 +20,11 @@ import {
   FETCH_FILTER_TURNS_MAX,
   FETCH_FILTERS_MAX,
   FETCH_TASK_BYTES,
+  SCHEMA_WAIT_MS,
 } from '../../core/limits/fetch-filter-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { CONTROL_CELLS, type WorkerReply } from '../../scan/task.js';
-import type { FetchTaskReply } from '../../scan/fetch/fetch-task.js';
+import type { FetchPassReply, FetchTaskReply } from '../../scan/fetch/fetch-task.js';
 import { acquire, refusePermit, refuseClientGone } from '../../run/acquire.js';
 import type { RunnerOptions } from '../../run/runner.js';
 import { PlannedFilters } from './planned-filters.js';
@@ -31,7 +33,13 @@ import { FilterRun } from './filter-run.js';
 import { SchemaQuestions } from './schema-questions.js';
 import { type LedPass, SharedPasses } from './shared-passes.js';
 
-export type FetchFilterOptions = Pick<RunnerOptions, 'pool' | 'admission' | 'clock' | 'bounds' | 'caps' | 'fetched'>;
+export interface FetchFilterOptions extends Pick<
+  RunnerOptions,
+  'pool' | 'admission' | 'clock' | 'bounds' | 'caps' | 'fetched'
+> {
+  /** Gets what only a mistake in Winnow can throw. */
+  readonly onFault?: ((fault: unknown) => void) | undefined;
+}
 
 const SHARD = 'kafka listener';
 const ANY = Number.MAX_SAFE_INTEGER / 2;
@@ -72,7 +80,7 @@ export class FetchFilter implements FiltersFetches {
         const filter = this.filters.find(request.entry) ?? (await this.filters.plan(request.entry, endsAtMs, gone));
         begun.push(new FilterRun(request, filter));
       } catch (thrown) {
-        begun.push({ problem: problemOf(thrown) });
+        begun.push({ problem: this.problemOf(thrown) });
       }
     }
     const open = new Set(begun.filter((run) => run instanceof FilterRun));
@@ -80,7 +88,8 @@ export class FetchFilter implements FiltersFetches {
     try {
       await this.drive(open, endsAtMs, gone);
     } catch (thrown) {
-      for (const run of open) run.fail(problemOf(thrown));
+      const problem = this.problemOf(thrown);
+      for (const run of open) run.fail(problem);
     }
     return begun.map((run) => (run instanceof FilterRun ? this.resultOf(run) : run));
   }
@@ -97,7 +106,7 @@ export class FetchFilter implements FiltersFetches {
     while (open.size > 0) {
       const { leaders, awaited } = this.sort(open, endsAtMs);
       if (leaders.length === 0) {
-        await awaited;
+        await this.waitFor(awaited, endsAtMs);
         continue;
       }
       const permits: Permit[] = [];
@@ -110,6 +119,15 @@ export class FetchFilter implements FiltersFetches {
         for (const permit of permits) permit.release(clock.nowMs());
       }
     }
+  }
+
+  /** Waits at most until the fetch is late. After that its runs wait for no pass, but may still wait for the registry. */
+  private async waitFor(awaited: Promise<void> | undefined, endsAtMs: number): Promise<void> {
+    if (awaited === undefined) return;
+    const leftMs = endsAtMs - this.options.clock.nowMs();
+    let timer: NodeJS.Timeout | undefined;
+    const isLate = new Promise((resolve) => (timer = setTimeout(resolve, leftMs > 0 ? leftMs : SCHEMA_WAIT_MS)));
+    await Promise.race([awaited, isLate]).finally(() => clearTimeout(timer));
   }
 
   /** Removes the runs that are done. Returns those that need a pass, and something that another run waits for. */
@@ -135,36 +153,56 @@ export class FetchFilter implements FiltersFetches {
     if (leaders.length === 0) return;
     let announce!: () => void;
     const ended = new Promise<void>((resolve) => (announce = resolve));
-    // A run that follows an earlier pass of this task needs none of its own, as with two views of one base.
-    const passes = forOneTask(leaders).flatMap((run, index) =>
-      index > 0 && this.sharing.follow(run) !== undefined ? [] : [this.sharing.lead(run, ended)],
-    );
-    const reply = await this.runTask(passes);
-    // Those who wait go on only after this function has returned.
-    announce();
-    for (const [index, pass] of passes.entries()) {
-      const { leader, filters } = pass;
-      const answer = 'ok' in reply ? reply.ok.passes[index] : reply;
-      this.sharing.finish(pass, answer);
-      if (answer === undefined) continue;
-      if (!('problem' in answer)) {
-        leader.take(answer.results[0]!, answer.end, pass.followers.size > 0);
-        const wanted = answer.end?.wanted;
-        if (wanted !== undefined) {
-          // Only a worker that knows of a registry wants schemas.
-          const met = leader.met ?? this.options.fetched!.metIn(leader.request.topic);
-          leader.asking = this.questions.ask(leader, wanted, met).then((question) => leader.takeAnswer(question));
-        }
-      } else if (filters.length > 1 || ('problem' in reply && passes.length > 1)) {
-        leader.isAlone = true;
-      } else {
-        if ('ok' in reply) leader.filter.hasFailed = true;
-        else this.losses.note(leader, answer.problem, this.options.clock.nowMs());
-        leader.fail(answer.problem);
+    const passes: LedPass[] = [];
+    try {
+      for (const run of forOneTask(leaders)) {
+        // A run that follows an earlier pass of this task needs none of its own, as with two views of one base.
+        const isFollowing = passes.length > 0 && this.sharing.follow(run) !== undefined;
+        if (!isFollowing && run.end === null) passes.push(this.sharing.lead(run, ended));
       }
-      open.delete(leader);
-      open.add(leader);
+      const reply = await this.runTask(passes);
+      for (const [index, pass] of passes.entries()) {
+        const answer = 'ok' in reply ? reply.ok.passes[index] : reply;
+        // The turn was over before this pass.
+        if (answer === undefined) continue;
+        this.sharing.finish(pass, answer);
+        if ('problem' in answer) this.takeProblem(pass, answer.problem, 'ok' in reply ? undefined : passes.length);
+        else this.takeResult(pass, answer);
+        open.delete(pass.leader);
+        open.add(pass.leader);
+      }
+    } finally {
+      for (const pass of passes) this.sharing.release(pass);
+      announce();
     }
+  }
+
+  private takeResult({ leader, followers }: LedPass, { results, end }: FetchPassReply): void {
+    leader.take(results[0]!, end, followers.size > 0);
+    if (end?.wanted === undefined) return;
+    // Only a worker that knows of a registry wants schemas.
+    const met = leader.met ?? this.options.fetched!.metIn(leader.request.topic);
+    leader.asking = this.questions
+      .ask(leader, end.wanted, met)
+      .then((question) => leader.takeAnswer(question))
+      .catch((thrown: unknown) => leader.fail(this.problemOf(thrown)));
+  }
+
+  /** If the whole task has failed, `passesLost` is the number of its passes. */
+  private takeProblem({ leader, filters }: LedPass, problem: Problem, passesLost: number | undefined): void {
+    if (filters.length > 1 || (passesLost ?? 0) > 1) {
+      leader.isAlone = true;
+      return;
+    }
+    if (passesLost === undefined) leader.filter.hasFailed = true;
+    else this.losses.note(leader, problem, this.options.clock.nowMs());
+    leader.fail(problem);
+  }
+
+  private problemOf(thrown: unknown): Problem {
+    if (thrown instanceof Refusal) return thrown.problem;
+    this.options.onFault?.(thrown);
+    return INTERNAL_FAULT;
   }
 
   private async runTask(passes: readonly LedPass[]): Promise<WorkerReply<FetchTaskReply>> {
@@ -202,10 +240,6 @@ function forOneTask(runs: readonly FilterRun[]): readonly FilterRun[] {
     bytes += run.bytesLeft;
   }
   return taken;
-}
-
-function problemOf(thrown: unknown): Problem {
-  return thrown instanceof Refusal ? thrown.problem : INTERNAL_FAULT;
 }
 
 interface Loss {

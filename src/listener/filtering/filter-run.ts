@@ -172,6 +172,7 @@ export class FilterRun {
   /** Ends the run. What was judged before is still returned, and the next fetch meets the problem again. */
   fail(problem: Problem): void {
     this.end = {};
+    this.asking = undefined;
     if (!this.hasMoved) this.problem = problem;
   }
 

@@ -89,11 +89,9 @@ export class SharedPasses {
     if (run.request.acquired !== undefined) return undefined;
     const partition = this.partitionOf(run);
     const id = readerOf(run);
-    for (const pass of partition.kept) {
-      const result = run.end === null ? resultAt(pass, run.filter, run.next) : undefined;
-      if (result !== undefined) run.takeShared(result, pass.from, pass.judged);
+    takeKept(run, partition.kept);
+    for (const pass of partition.kept)
       if (run.next > pass.judged.lastOffset && pass.followers.delete(id) && pass.followers.size === 0) this.drop(pass);
-    }
     const { readers, running } = partition;
     readers.delete(id);
     if (run.end?.fault === undefined)
@@ -104,7 +102,7 @@ export class SharedPasses {
     return undefined;
   }
 
-  /** Plans the run's next pass. The caller must call `finish` before `ended` resolves. */
+  /** Plans the next pass of a run that hasn't ended. The caller must call `release` before `ended` resolves. */
   lead(leader: FilterRun, ended: Promise<void>): LedPass {
     const partition = this.partitionOf(leader);
     const nowMs = this.clock.nowMs();
@@ -127,11 +125,14 @@ export class SharedPasses {
     return pass;
   }
 
-  /** Ends a pass, before its leader takes the result. `reply` is undefined if the turn didn't get to it. */
-  finish(pass: LedPass, reply: FetchPassReply | { readonly problem: unknown } | undefined): void {
-    const { leader, filters, partition } = pass;
-    partition.running.delete(pass);
-    if (reply === undefined) return;
+  /** From now on, no run waits for the pass. */
+  release(pass: LedPass): void {
+    pass.partition.running.delete(pass);
+  }
+
+  /** Takes a worker's answer to a pass, before its leader takes it. */
+  finish(pass: LedPass, reply: FetchPassReply | { readonly problem: unknown }): void {
+    const { leader, filters } = pass;
     const sharedProgram = this.sharedProgramOf(leader);
     if ('problem' in reply) {
       if (filters.length > 1) sharedProgram.pause(this.clock.nowMs());
@@ -174,6 +175,18 @@ export class SharedPasses {
     const key = `${request.keepsCodec} ${request.partition} ${request.stream} ${request.topic}`;
     return found(this.partitions, key, () => ({ readers: new Map(), running: new Set(), kept: new Set() }));
   }
+}
+
+/** Passes are kept in the order in which they ended. So a later one can lead the run to the start of an earlier one. */
+function takeKept(run: FilterRun, kept: ReadonlySet<KeptPass>): void {
+  let from: number;
+  do {
+    from = run.next;
+    for (const pass of kept) {
+      const result = run.end === null ? resultAt(pass, run.filter, run.next) : undefined;
+      if (result !== undefined) run.takeShared(result, pass.from, pass.judged);
+    }
+  } while (run.end === null && run.next > from);
 }
 
 /** Returns the readers that will probably ask for the leader's batches, and that no other pass serves. */

@@ -1,6 +1,6 @@
 /** The fetch filter's replies at their edges, its turns, and what groups do and don't share. */
 import { gzipSync } from 'node:zlib';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { refuse } from '../../../src/core/error-codes.js';
 import {
   SHARED_BYTES_MAX,
@@ -8,6 +8,7 @@ import {
   FETCH_FILTER_MS_MAX,
   FETCH_FILTER_REST_MS_MIN,
 } from '../../../src/core/limits/fetch-filter-limits.js';
+import { FilterRun } from '../../../src/listener/filtering/filter-run.js';
 import { FetchedSchemas } from '../../../src/run/fetched-schemas.js';
 import { acquire } from '../../../src/run/acquire.js';
 import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
@@ -331,5 +332,58 @@ describe('sharing', () => {
     }
     expect(stage.fetchFilter.keptBytes).toBeGreaterThan(SHARED_BYTES_MAX / 2);
     expect(stage.fetchFilter.keptBytes).toBeLessThanOrEqual(SHARED_BYTES_MAX);
+  });
+});
+
+describe('a follower', () => {
+  const log = [1, 2, 3].map((offset) => batch(offset, '1'));
+
+  test('takes results that were kept in falling order of offsets, and leaves no pass unfinished', async () => {
+    const { stage, groups, read } = await atTheEnd('n == 1', 'n > 0');
+    for (const entry of groups) await stage.filter({ entry, partition: 1, records: batch(0, '0') });
+    for (const from of [3, 2, 1]) await read(0, from, [log[from - 1]!], { partition: 1 });
+    const asked = { entry: groups[1]!, from: 1, records: Buffer.concat(log) };
+    const both = await stage.filterAll(asked, { ...asked, partition: 1 });
+    for (const one of both) expect(await offsetsIn(recordsOf(one))).toEqual([1, 2, 3]);
+    expect(await read(0, 1, log)).toEqual([1, 2, 3]);
+    expect(stage.faults).toEqual([]);
+  });
+
+  test.each(['job', 'take'] as const)("gets its records although its leader's %s throws", async (method) => {
+    const { stage, groups, read } = await atTheEnd('n == 1', 'n > 0');
+    for (const entry of groups) await stage.filter({ entry, partition: 1, records: batch(0, '0') });
+    const mistake = new Error('a mistake');
+    const original = FilterRun.prototype[method] as (...given: unknown[]) => never;
+    // Planning fails at the task's second pass, and taking at its first. So another pass is open each time.
+    const failsIn = method === 'job' ? 1 : 0;
+    const spy = vi.spyOn(FilterRun.prototype, method).mockImplementation(function (this: FilterRun, ...given) {
+      if (this.request.entry === groups[0] && this.request.partition === failsIn) throw mistake;
+      return original.apply(this, given);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const asked = { entry: groups[0]!, from: 1, records: Buffer.concat(log) };
+    const [led, ...followed] = await Promise.all([
+      stage.filterAll(asked, { ...asked, partition: 1 }),
+      read(1, 1, log),
+      read(1, 1, log, { partition: 1 }),
+    ]);
+    expect(led[failsIn]).toMatchObject({ problem: { code: 'backend' } });
+    expect(followed.flat()).toEqual([1, 2, 3, 1, 2, 3]);
+    expect(stage.faults).toEqual([mistake]);
+  });
+
+  test("runs a pass of its own once its time is up, if the leader's worker never answers", async () => {
+    const { stage, read, passes } = await atTheEnd('n == 1', 'n > 0');
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    stage.silentTasks = 1;
+    void read(0, 1, log);
+    await new Promise(setImmediate);
+    const following = read(1, 1, log);
+    await new Promise(setImmediate);
+    expect(passes()).toEqual([2]);
+    stage.clock.ms += FETCH_FILTER_MS_MAX;
+    vi.advanceTimersByTime(FETCH_FILTER_MS_MAX);
+    expect(await following).toEqual([1, 2, 3]);
   });
 });

@@ -80,6 +80,10 @@ export class FilterStage {
   readonly tasks: FetchTask[] = [];
   /** Called before each task. If it returns true, the worker is lost. */
   onTask: (task: FetchTask) => boolean | void = () => false;
+  /** So many of the next tasks never get an answer. */
+  silentTasks = 0;
+  /** What a mistake in Winnow has thrown. */
+  readonly faults: unknown[] = [];
   private readonly runners: readonly SliceRunner[];
   private groups = 0;
 
@@ -96,6 +100,7 @@ export class FilterStage {
       bounds: WIDE_BOUNDS,
       caps: CAPS,
       fetched,
+      onFault: (fault) => this.faults.push(fault),
       ...options,
     });
   }
@@ -120,6 +125,7 @@ export class FilterStage {
 
   private async run(task: FetchTask): Promise<WorkerReply<unknown>> {
     const runner = this.runners[this.tasks.push(task) % 2]!;
+    if (this.silentTasks > 0) return new Promise(() => (this.silentTasks -= 1));
     await new Promise(setImmediate);
     return this.onTask(task) === true ? { problem: LOST } : { ok: runFetchTask(runner, task) };
   }
