@@ -42,6 +42,7 @@ const WITHHELD_REASONS = [
   'schema_pending',
   'stuck',
   'overloaded',
+  'stalled',
   'view_paused',
   'view_deleted',
   'base_replaced',

@@ -38,7 +38,9 @@ const PartitionWaitSchema = Type.Object({
 const SHARED_MEMBERS = {
   lag: Figure('The retained offsets that the group has not acknowledged.'),
   estimated_matches_left: Figure('How many of them the group will receive, judged by its next records.'),
-  stuck: Type.Boolean({ description: 'True while the group has not passed a fault.' }),
+  stuck: Type.Boolean({
+    description: 'True while the group has not passed a fault, or is kept waiting at one offset.',
+  }),
   last_fault: Type.Optional(GroupFaultSchema),
   problem: Type.Optional(LagProblemSchema),
 } as const;

@@ -15,7 +15,10 @@ export const WARNING_REPEAT_MS = 60_000;
 /** How often a group that isn't stuck here is checked for a fault that another replica noted and it has passed. */
 export const STOPS_AGE_MS_MAX = 60_000;
 
-/** How long a view's reader counts as waiting at a fault. One that is still there tries again about once a second. */
+/** How often a fetch is reported while its records are neither filtered nor refused. A sound one takes at most 2 s. */
+export const STALL_REPORT_MS = 5000;
+
+/** How long a view's reader counts as waiting at a record. One that is still there tries again about once a second. */
 export const VIEW_STOP_HELD_MS = 10_000;
 
 /** The groups whose stops and counts are kept in memory: those of a full catalog. */

@@ -43,6 +43,9 @@ export const FAULT_FACTS_KEPT = 4096;
 /** A partition no longer counts as waiting if nobody has asked for it in this time. Clients ask about once a second. */
 export const WAIT_AGE_MS_MAX = 30_000;
 
+/** A partition is stuck once a reader has waited at one offset for this long. A busy worker or registry takes less. */
+export const WAIT_STUCK_MS = 10_000;
+
 /** The share of records that are left out is a moving average over about this many. A few odd records don't move it. */
 export const LEFT_OUT_RECENT_RECORDS = 1000;
 

@@ -7,9 +7,16 @@
  * - Records come only from a selection.
  * - A partition that can't be served is paused: it is left out of requests for a while. Otherwise the broker would
  *   answer at once with the same records, and the client would spin.
+ * - Records that stay here for long are reported, whatever holds them up.
  */
 import type { Problem } from '../../core/error-codes.js';
-import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../core/limits/fetch-limits.js';
+import {
+  FILTERED_BYTES_MAX,
+  PAUSE_MS,
+  PAUSE_NAME_CHARS_KEPT,
+  PAUSES_KEPT,
+  STALL_REPORT_MS,
+} from '../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FetchedBatches } from '../../kafka/client/fetched-batches.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
@@ -57,6 +64,10 @@ export interface Chunk extends Wanted {
 type Served = Map<AskedPartition, FetchedPartition>;
 type Selected = readonly [Chunk, Selection];
 
+const STALL_DETAIL =
+  'The broker has sent the records, but they are not filtered yet. The workers may be overloaded, or kafka.buffer_max ' +
+  'used up. If neither is so, restart the service and report this.';
+
 export class FetchServing {
   readonly #options: FilteringOptions;
   readonly #selections: Selections;
@@ -99,7 +110,9 @@ export class FetchServing {
         served.set(asked, { ...served.get(asked)!, highWatermark: asked.offset, lastStableOffset: asked.offset });
       }
     }
-    await this.#fill(fetching, selected, served);
+    if (selected.length === 0) return served;
+    const watch = setInterval(() => this.#reportStall(fetching, selected), STALL_REPORT_MS).unref();
+    await this.#fill(fetching, selected, served).finally(() => clearInterval(watch));
     return served;
   }
 
@@ -180,21 +193,30 @@ export class FetchServing {
     const { stops } = selection;
     if (markerFor(call, request) === null) stretches.note(chunk.asked, request, selection, filtered);
     this.#options.metrics.fetches.recordFiltered(stops?.reader.group, index, filtered);
-    stops?.noteServed(index, filtered);
-    stops?.noteProgress(index, filtered.lastOffset, Number(chunk.sent.offset));
+    const from = Number(chunk.sent.offset);
+    const wait = filtered.unanswered && schemaWait(index, filtered.question!, filtered.unanswered);
+    stops?.noteServed(index, from, filtered, wait);
+    stops?.noteProgress(index, filtered.lastOffset, from);
     if (stops === undefined) this.#warnings.leftOut(call, reader, topic, filtered.counts.leftOut);
     const stop = stopOf(filtered);
     if (stop !== undefined) {
       stops?.noteStop(index, stop);
       this.#warnings.stuck(call, reader, topic, index, stop);
-    } else if (filtered.unanswered !== undefined) {
-      const wait = schemaWait(index, filtered.question!, filtered.unanswered);
-      stops?.noteWait(index, wait);
+    } else if (wait !== undefined) {
       this.#warnings.schemaPending(call, reader, topic, wait);
     } else {
       return;
     }
     this.pause(fetching, chunk, filtered.lastOffset + 1);
+  }
+
+  #reportStall({ call }: Fetching, selected: readonly Selected[]): void {
+    if (call.gone.aborted) return;
+    for (const [{ route, sent }, selection] of selected) {
+      const wait = { partition_id: sent.index, offset: Number(sent.offset), reason: 'stalled', detail: STALL_DETAIL };
+      if (selection.is === 'filtered') selection.stops?.noteWait(sent.index, wait);
+      this.#warnings.stalled(call, route.reader, route.topic, wait);
+    }
   }
 
   #withhold(fetching: Fetching, chunk: Chunk, problem: Problem, selection?: Filtered): void {

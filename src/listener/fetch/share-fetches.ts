@@ -233,7 +233,7 @@ export class ShareFetches {
       if (question !== undefined && faults === 0) stops?.noteQuestion(partition, question);
       if (filtered.fault === undefined || faults === SHARE_FAULTS_MAX) {
         metrics.fetches.recordFiltered(stops?.reader.group, partition, filtered);
-        stops?.noteServed(partition, filtered);
+        stops?.noteServed(partition, from, filtered);
         if (unanswered !== undefined) this.#wait(reading, selection, partition, question!, unanswered);
         return { ...fetched, records: filtered.records, acquired: within(acquired, from, filtered.lastOffset) };
       }

@@ -80,14 +80,16 @@ export class GroupStops {
     return this.#met.has(partition);
   }
 
-  /** Counts what a client has got. */
-  noteServed(partition: number, { counts }: FilteredRecords): void {
-    this.#options.groupMonitor.tallies.count(this.reader, counts);
-    this.noteWait(partition, undefined);
+  /** Counts what a client has got of the records that begin at `from`. `wait` says why it gets no more. */
+  noteServed(partition: number, from: number, { counts, lastOffset }: FilteredRecords, wait?: PartitionWait): void {
+    const { tallies } = this.#options.groupMonitor;
+    tallies.count(this.reader, counts);
+    tallies.noteWait(this.reader, partition, wait, { from, next: lastOffset + 1 });
   }
 
   noteWait(partition: number, wait: PartitionWait | undefined): void {
-    this.#options.groupMonitor.tallies.noteWait(this.reader, partition, wait);
+    const span = wait && { from: wait.offset, next: wait.offset };
+    this.#options.groupMonitor.tallies.noteWait(this.reader, partition, wait, span);
   }
 
   noteQuestion(partition: number, question: SchemaQuestion): void {

@@ -62,6 +62,11 @@ export class Warnings {
     );
   }
 
+  stalled(call: FetchCall, reader: KnownReader, topic: string, { partition_id, offset, detail }: PartitionWait): void {
+    const more = { partition_id, offset, detail };
+    this.#report(call, 'stalled', { ...nameOf(reader), topic }, 'a Kafka client waits long for fetched records', more);
+  }
+
   /** For a client without a group. A group's records are logged with its tally. */
   leftOut(call: FetchCall, reader: KnownReader, topic: string, left_out: Readonly<LeftOut>): void {
     if (Object.keys(left_out).length === 0) return;

@@ -5,8 +5,8 @@
  * Invariant: a tally belongs to one policy of a group, so a filter that was mended starts without the old one's counts.
  */
 import type { GroupKey, GroupObject, MetFault, NotedReader } from '../../catalog/catalog.js';
-import type { Clock } from '../../core/clock.js';
-import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
+import { type Clock, WALL_CLOCK } from '../../core/clock.js';
+import { LISTENER_GROUPS_KEPT, VIEW_STOP_HELD_MS } from '../../core/limits/fetch-limits.js';
 import {
   FAULT_FACTS_KEPT,
   LEFT_OUT_RECENT_RECORDS,
@@ -14,10 +14,11 @@ import {
   LEFT_OUT_SHARE_HIGH,
   LEFT_OUT_SHARE_LOW,
   WAIT_AGE_MS_MAX,
+  WAIT_STUCK_MS,
 } from '../../core/limits/status-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { brokenOf, groupAdvice, leftOutText, type NamedFault } from '../../core/record/fault-advice.js';
-import { kindOf, namesOf } from '../../core/view-key.js';
+import { isViewKey, kindOf, namesOf } from '../../core/view-key.js';
 import type { GroupFault, GroupStatus, PartitionWait, ViewFigures } from '../../wire/group-status.js';
 import type { LeftOut } from '../../wire/page.js';
 
@@ -28,6 +29,20 @@ export interface ReadCounts {
   readonly examined: number;
   readonly unvalidated?: number;
   readonly leftOut?: Readonly<LeftOut> | undefined;
+}
+
+/** The offsets at which one reader has just been: where its fetch began, and where its next one will. */
+export interface ReadSpan {
+  readonly from: number;
+  readonly next: number;
+}
+
+/** A wait, and when a reader was first and last seen in it. */
+interface SeenWait {
+  readonly wait: PartitionWait;
+  readonly sinceMs: number;
+  readonly sinceUnixMs: number;
+  readonly seenAtMs: number;
 }
 
 class Tally {
@@ -41,7 +56,7 @@ class Tally {
   isAlarmed = false;
   logDueAtMs = -Infinity;
   /** By partition. */
-  readonly waits = new Map<number, { readonly wait: PartitionWait; readonly seenAtMs: number }>();
+  readonly waits = new Map<number, SeenWait>();
 
   /** From 0 to 1. The records that weren't validated are taken to be like those that were. */
   get share(): number {
@@ -110,11 +125,22 @@ export class GroupTallies {
     );
   }
 
-  /** Notes why a partition waits. Without `wait`, it no longer does. */
-  noteWait(reader: NotedReader, partition: number, wait?: PartitionWait): void {
+  /**
+   * Notes why a partition waits. Without `wait`, it no longer does. A view has many readers, so what one of them meets
+   * in its `span` says nothing about another that still waits elsewhere.
+   */
+  noteWait(reader: NotedReader, partition: number, wait?: PartitionWait, span?: ReadSpan): void {
     const { waits } = this.#tallyOf(reader);
-    if (wait === undefined) waits.delete(partition);
-    else waits.set(partition, { wait, seenAtMs: this.#clock.nowMs() });
+    const before = waits.get(partition);
+    if (before === undefined && wait === undefined) return;
+    const nowMs = this.#clock.nowMs();
+    const ageMs = nowMs - (before?.seenAtMs ?? -Infinity);
+    const isElsewhere = before && span && (before.wait.offset < span.from || before.wait.offset > span.next);
+    if (isElsewhere && isViewKey(reader.group) && ageMs < VIEW_STOP_HELD_MS) return;
+    if (wait === undefined) return void waits.delete(partition);
+    const goesOn = before?.wait.offset === wait.offset && ageMs < WAIT_AGE_MS_MAX;
+    const { sinceMs, sinceUnixMs } = goesOn ? before : { sinceMs: nowMs, sinceUnixMs: WALL_CLOCK.unixMs() };
+    waits.set(partition, { wait, sinceMs, sinceUnixMs, seenAtMs: nowMs });
   }
 
   noteFault(group: GroupKey, fault: MetFault & NamedFault): void {
@@ -140,15 +166,16 @@ export class GroupTallies {
       one.last_fault === undefined ? one : { ...one, last_fault: this.withFacts(group, one.last_fault) };
     const tally = this.#tallies.get(keyOf(group, group.identity.group_id, group.policy_generation)) ?? new Tally();
     const { examined, unvalidated, leftOut, share, waits } = tally;
-    const sinceMs = this.#clock.nowMs() - WAIT_AGE_MS_MAX;
-    const waiting = [...waits.values()].flatMap(({ wait, seenAtMs }) => (seenAtMs > sinceMs ? [wait] : []));
+    const recent = [...waits.values()]
+      .filter(({ seenAtMs }) => this.#clock.nowMs() - seenAtMs < WAIT_AGE_MS_MAX)
+      .toSorted((a, b) => a.wait.partition_id - b.wait.partition_id);
+    const waiting = recent.map(({ wait }) => wait);
     return {
-      ...explained(status),
-      partitions: status.partitions.map(explained),
+      ...withStalls({ ...explained(status), partitions: status.partitions.map(explained) }, recent),
       ...(Object.keys(leftOut).length === 0 ? {} : { examined, left_out: { ...leftOut } }),
       ...(unvalidated > 0 && { examined, unvalidated }),
       ...(share < LEFT_OUT_SHARE_HIGH ? {} : { mostly_left_out: true }),
-      ...(waiting.length === 0 ? {} : { waiting: waiting.toSorted((a, b) => a.partition_id - b.partition_id) }),
+      ...(waiting.length === 0 ? {} : { waiting }),
     };
   }
 
@@ -158,6 +185,27 @@ export class GroupTallies {
     if (tally === undefined) this.#tallies.set(key, (tally = new Tally()), 0);
     return tally;
   }
+}
+
+/** Shows each long wait as the fault `stalled`, unless its partition is stuck already. */
+function withStalls<Status extends GroupStatus | ViewFigures>(status: Status, waits: readonly SeenWait[]): Status {
+  const partitions = new Map(status.partitions.map((one) => [one.partition_id, one]));
+  let first: GroupFault | undefined;
+  for (const { wait, sinceMs, sinceUnixMs, seenAtMs } of waits) {
+    const { partition_id, offset } = wait;
+    if (seenAtMs - sinceMs < WAIT_STUCK_MS || partitions.get(partition_id)?.stuck) continue;
+    const detail = `A reader has waited here for ${Math.floor((seenAtMs - sinceMs) / 1000)} s. ${wait.detail}`;
+    const last_fault = { partition_id, offset, reason: 'stalled', at_micros: sinceUnixMs * 1000, detail };
+    partitions.set(partition_id, { ...partitions.get(partition_id), partition_id, stuck: true, last_fault });
+    first ??= last_fault;
+  }
+  if (first === undefined) return status;
+  return {
+    ...status,
+    stuck: true,
+    last_fault: status.stuck ? status.last_fault : first,
+    partitions: [...partitions.values()].toSorted((a, b) => a.partition_id - b.partition_id),
+  };
 }
 
 function keyOf({ stream, topic, group }: GroupKey, ...more: unknown[]): string {

@@ -1,0 +1,96 @@
+/** A view whose readers wait although there are records shows as stuck (docs/contract/kafka-fetches.md). */
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { STALL_REPORT_MS } from '../../../src/core/limits/fetch-limits.js';
+import { WAIT_AGE_MS_MAX, WAIT_STUCK_MS } from '../../../src/core/limits/status-limits.js';
+import { viewKey } from '../../../src/core/view-key.js';
+import { GroupFigures } from '../../../src/metrics/group-figures.js';
+import type { ViewFigures } from '../../../src/wire/group-status.js';
+import { GROUP } from '../../support/catalog/catalog-scene.js';
+import { FakeRegistry, FilterStage } from '../../support/kafka/fetch-filter-stage.js';
+import { FetchStage } from './stage.js';
+import { type Consumer, JAVA, ViewStage } from './view-stage.js';
+
+async function open(patterns: string[], registry?: FakeRegistry) {
+  const stage = await FetchStage.open(undefined, '', new FilterStage({}, registry));
+  const views = ViewStage.before(stage, patterns);
+  await views.putView('ones', 'n == 1');
+  await views.learn();
+  const status = async (): Promise<ViewFigures> => {
+    const { group } = (await stage.scene.catalog.progress.of(viewKey(GROUP.stream, 'ones')))!;
+    return stage.monitor.tallies.completed<ViewFigures>({ stuck: false, partitions: [], groups: [] }, group);
+  };
+  /** Each reader tries once a second. */
+  const pollFor = async (ms: number, ...readers: Consumer[]) => {
+    for (let second = 0; second < ms / 1000; second++) {
+      for (const reader of readers) await reader.poll();
+      stage.endPauses();
+    }
+  };
+  return { stage, views, status, pollFor };
+}
+
+function downRegistry(): FakeRegistry {
+  const registry = new FakeRegistry();
+  registry.ids.add(7);
+  registry.isDown = true;
+  return registry;
+}
+
+describe('a view', () => {
+  it('is stuck while a fetch of its records gets no answer, in its status, metrics and log', async () => {
+    const { stage, views, status } = await open(['x']);
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    stage.filtering.silentTasks = 1;
+    void views.consumer(JAVA, { ones: 0 }).poll();
+    while (stage.filtering.tasks.length === 0) await new Promise(setImmediate);
+    for (let ms = 0; ms <= WAIT_STUCK_MS; ms += STALL_REPORT_MS) {
+      expect((await status()).stuck).toBe(false);
+      stage.passTime(STALL_REPORT_MS);
+      vi.advanceTimersByTime(STALL_REPORT_MS);
+    }
+    const last_fault = { partition_id: 0, offset: 0, reason: 'stalled' };
+    expect(await status()).toMatchObject({ stuck: true, last_fault, partitions: [{ stuck: true, last_fault }] });
+    const figures = new GroupFigures();
+    figures.addView({ stream: 's', name: 'ones', state: 'active' }, await status());
+    expect(figures.series().views).toContainEqual([{ state: 'stuck' }, 1]);
+    expect(figures.series().group_stuck_offset).toMatchObject([[{ view: 'ones', reason: 'stalled' }, 0]]);
+    expect(await stage.counted('kafka_withheld_total')).toEqual({ stalled: 3 });
+    expect(stage.warnings).toMatchObject([{ view: 'ones', partition_id: 0, offset: 0 }]);
+  });
+
+  it('is stuck while one reader waits for a schema and another is served, until the first goes on', async () => {
+    const registry = downRegistry();
+    const { views, status, pollFor } = await open(['x7', 'x'], registry);
+    views.batchesMax = 1;
+    const [behind, ahead] = [views.consumer(JAVA, { ones: 0 }), views.consumer(JAVA, { ones: 2 })];
+    await pollFor(2000, behind, ahead);
+    expect(await status()).toMatchObject({ stuck: false, waiting: [{ offset: 1, reason: 'schema_pending' }] });
+    for (let second = 0; second < WAIT_STUCK_MS / 1000; second++) {
+      views.log().write('x');
+      await pollFor(1000, behind, ahead);
+    }
+    const detail = expect.stringContaining('The schema registry is down.');
+    expect(await status()).toMatchObject({ stuck: true, last_fault: { offset: 1, reason: 'stalled', detail } });
+    registry.isDown = false;
+    await pollFor(2000, behind);
+    expect(behind.got['ones']).toContain(1);
+    expect(await status()).toEqual({ stuck: false, partitions: [], groups: [] });
+  });
+
+  it('is stuck while its filter loses every worker, and no longer once its readers have left', async () => {
+    const { stage, views, status, pollFor } = await open(['x']);
+    stage.filtering.onTask = () => true;
+    await pollFor(WAIT_STUCK_MS + 1000, views.consumer(JAVA, { ones: 0 }));
+    expect((await status()).stuck).toBe(true);
+    stage.passTime(WAIT_AGE_MS_MAX);
+    expect((await status()).stuck).toBe(false);
+  });
+
+  it('is not stuck because a reader waited once and left', async () => {
+    const { stage, views, status } = await open(['7'], downRegistry());
+    await views.consumer(JAVA, { ones: 0 }).poll();
+    stage.passTime(2 * WAIT_STUCK_MS);
+    expect(await status()).toMatchObject({ stuck: false, waiting: [{ offset: 0 }] });
+  });
+});
