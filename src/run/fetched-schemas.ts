@@ -12,7 +12,8 @@ import { SCHEMAS_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../core/limits/limits.j
 import { REGISTRY_FETCHES_PER_CALLER } from '../core/limits/registry-limits.js';
 import type { SchemaRegistry } from '../registry/schema-registry.js';
 import { namedSchemaIds } from '../scan/plan/plan-filter.js';
-import type { FilterTextSpec, SchemaSpec } from '../scan/plan/spec.js';
+import { distrustsSchemas, isSameSchema } from '../scan/plan/plan-schemas.js';
+import type { FilterTextSpec, ScanSpec, SchemaSpec } from '../scan/plan/spec.js';
 import type { RegistrySchema, SchemaAnswers, SchemaName } from '../scan/task.js';
 import { answersCompileMs } from './compile-time.js';
 
@@ -72,6 +73,27 @@ export class FetchedSchemas {
       checkTotal(bytes, SCHEMAS_BYTES_MAX, 'bytes of schemas');
     }
     return schemas;
+  }
+
+  /**
+   * Like {@link complete}, for a scan. If its `schemas` can't be trusted, the registry's take their place. Only those stay
+   * that a filter lists and the registry lacks, because the saved filter has their hashes.
+   */
+  async completeScan(
+    spec: ScanSpec,
+    more: readonly FilterTextSpec[],
+    patience: Patience,
+  ): Promise<readonly SchemaSpec[]> {
+    const filters = [...spec.filters, ...more];
+    if (spec.schemas.length === 0 || !distrustsSchemas(spec)) return this.complete(spec.schemas, filters, patience);
+    const listed = new Set(filters.flatMap(namedSchemaIds));
+    const own: SchemaSpec[] = [];
+    for (const schema of spec.schemas.filter(({ id }) => listed.has(id) && !this.inFolder.has(id))) {
+      // The registry's copy of the same text also tells which fields are encrypted.
+      const registered = await this.inTime(this.registry.lookUp(schema.id), patience);
+      if (!isSameSchema(schema, registered)) own.push(schema);
+    }
+    return this.complete(own, filters, patience);
   }
 
   /** Starts an empty set of answers for the tasks that read one topic or input, which `asker` names. */

@@ -24,9 +24,14 @@ import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import type { OpenedSegment } from './task.js';
 
 /** Records a segment's length, identity and format. Throws `unsupported` if the format isn't given or recognised. */
-export function identifySegment(source: SegmentSource, segment: SegmentSpec, index: number): OpenedSegment {
+export function identifySegment(source: SegmentSource, spec: ScanSpec, index: number): OpenedSegment {
   const { length, identity } = source;
-  const format = segment.format ?? recogniseFormat(headOf(source));
+  const segment = spec.segments[index]!;
+  const isNamedFile = 'path' in segment.place && segment.isListed !== true && length > 0;
+  const format =
+    segment.format !== undefined && isNamedFile && spec.isRestricted === true
+      ? confirmedFormat(source, segment.format, index)
+      : (segment.format ?? recogniseFormat(headOf(source)));
   if (format !== undefined) {
     if (segment.format !== undefined || length > 0) checkHidingMembers(segment, format, index);
     return { length, identity, format };
@@ -34,6 +39,20 @@ export function identifySegment(source: SegmentSource, segment: SegmentSpec, ind
   return refuse('unsupported', `Segment ${index} is not a log: ${describeUnknown(headOf(source))}`, {
     field: `/segments/${index}`,
   });
+}
+
+/**
+ * Returns the format that the file really has. Read as lines, a Kafka file would give "records" that span those of
+ * several tenants, and a group's filter might select them.
+ */
+function confirmedFormat(source: SegmentSource, named: SegmentFormatName, index: number): SegmentFormatName {
+  const found = recogniseFormat(headOf(source));
+  if (found !== undefined && SEGMENT_FORMATS[found].frameFormat === SEGMENT_FORMATS[named].frameFormat) return found;
+  return refuse(
+    'forbidden',
+    `Segment ${index} doesn't look like ${named}. Your API key or token may only read through the group's filter, so it can't choose another format. Remove \`format\`.`,
+    { field: `/segments/${index}/format` },
+  );
 }
 
 /** Refuses `log_start` and `aborted` for a format whose reader would ignore them. */

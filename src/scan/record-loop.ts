@@ -67,10 +67,12 @@ export class RecordLoop {
 
   /**
    * Call it before the cursor opens a segment. Chunks get no hints, because the next request fetches different ones.
+   * Neither do a restricted caller's own bytes: it could have any position signed, and then start there in a stored file.
    */
   begin(segment: number, source: SegmentSource, isChunk: boolean): void {
     this.segment = segment;
-    this.place.segment = isChunk ? NONE : segment;
+    const { isRestricted = false, segments } = this.deps.context.spec;
+    this.place.segment = isChunk || (isRestricted && 'inline' in segments[segment]!.place) ? NONE : segment;
     this.isFile = source.resident === null;
     this.setReadAhead();
   }

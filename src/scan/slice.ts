@@ -31,6 +31,7 @@ import { noCounters, addTo } from './counters.js';
 import { faultFacts } from './fault-detail.js';
 import { continuationOf, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
+import { checkRestricted } from './compile/restricted-scan.js';
 import { needsProof, proofOf, provenMark } from './hint-proof.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
@@ -308,8 +309,11 @@ export class SliceRunner {
     const seeksLast = starts.some(({ start }) => start.at === 'last');
     const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);
     const opened = scan.spec.segments.map((segment, index) =>
-      isBelow(segment, lowest) ? null : sources.look(index, null, (source) => identifySegment(source, segment, index)),
+      isBelow(segment, lowest)
+        ? null
+        : sources.look(index, null, (source) => identifySegment(source, scan.spec, index)),
     );
+    if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
     checkTimestamps(scan.spec, starts, opened);
     const placed =
       seeksLast || isInChunks(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);

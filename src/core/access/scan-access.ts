@@ -76,6 +76,11 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
   return (): boolean => isAllowed(check);
 }
 
+/** True if the caller couldn't run this scan with a filter of its own. It must then get no more than its groups select. */
+export function isRestricted(asking: Asking, request: WantedScan): boolean {
+  return !isAllowed(() => scanAccess(asking, { ...request, filters: [{}] }));
+}
+
 /**
  * `broker:BROKER/TOPIC` names no stream, so it covers only the one that has the broker's name. Other streams need
  * `*` as the topic, and then `stream:` grants choose among them.

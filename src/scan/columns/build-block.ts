@@ -26,7 +26,7 @@ export function buildBlock(
   source: SegmentSource,
   { segment, block }: BlockTask,
 ): BlockReply {
-  const opened = identifySegment(source, scan.spec.segments[segment]!, segment);
+  const opened = identifySegment(source, scan.spec, segment);
   const keyed = columns.keyed(scan.spec, segment, source, opened);
   const plan = scan.columns.plan();
   if (keyed === undefined || plan === null || (block ?? keyed).segmentKey !== keyed.segmentKey) return {};

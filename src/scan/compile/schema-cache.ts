@@ -66,6 +66,8 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
   find(id: number): CachedSchema | undefined;
   /** The ids of the request whose schemas come from a schema registry. */
   readonly fetched: ReadonlySet<number>;
+  /** The ids of the request whose schemas only the caller vouches for: neither the folder nor a registry has them. */
+  readonly brought: readonly number[];
   /** Equal, in any worker, for requests whose own schemas and folder are the same. */
   readonly localKey: string;
   /** Equal for requests of one worker that see the same schemas. */
@@ -145,6 +147,7 @@ export class SchemaCache {
     return {
       options: this.options,
       fetched,
+      brought: local.filter((id) => !this.registered.has(id)),
       find: (id) => own.get(id) ?? this.find(id),
       named: (name) => byName.get(name) ?? this.named(name),
       isUnasked: (name) => this.isUnasked(name),

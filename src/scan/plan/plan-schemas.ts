@@ -2,11 +2,11 @@
  * Checks the shape and size of the writer schemas in a request's `schemas` (docs/contract/scan-protocol.md §1). They
  * are compiled later in a worker, which also has the registry's schemas.
  */
-import type { SchemaSource } from '../../codec/schema-source.js';
+import { type RegistrySchema, schemaHash, type SchemaSource } from '../../codec/schema-source.js';
 import { refuse } from '../../core/error-codes.js';
 import { MESSAGE_TYPE_BYTES_MAX, SCHEMA_BYTES_MAX, SCHEMAS_BYTES_MAX } from '../../core/limits/limits.js';
 import type { SchemaInput } from '../../wire/scan-request.js';
-import type { SchemaSpec } from './spec.js';
+import type { ScanSpec, SchemaSpec } from './spec.js';
 
 /** Plans the schemas at `/schemas`. Throws a `Refusal` that points at the wrong member. */
 export function planSchemas(inputs: readonly SchemaInput[] = []): readonly SchemaSpec[] {
@@ -35,6 +35,15 @@ export function planSchemas(inputs: readonly SchemaInput[] = []): readonly Schem
     }
     return { id, source, bytes: length };
   });
+}
+
+/** True if a restricted caller reads records that it didn't send itself. Its `schemas` could then widen a filter. */
+export function distrustsSchemas({ isRestricted, segments }: ScanSpec): boolean {
+  return isRestricted === true && (segments.length === 0 || segments.some(({ place }) => !('inline' in place)));
+}
+
+export function isSameSchema({ source }: SchemaSpec, other: RegistrySchema | undefined): boolean {
+  return source !== null && other?.source?.kind === source.kind && schemaHash(other.source) === schemaHash(source);
 }
 
 type SourceInput = SchemaInput['source'];

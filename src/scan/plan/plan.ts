@@ -55,6 +55,8 @@ export interface PlanInput {
   readonly partition?: ListedPartition | Pick<ScanSpec, 'segments' | 'log'>;
   /** The format of the log, if the request names a broker. */
   readonly brokerFormat?: SegmentSpec['format'];
+  /** True if the caller may read these records only through its groups. */
+  readonly isRestricted?: boolean | undefined;
 }
 
 export interface ScanPlan {
@@ -104,6 +106,7 @@ export function planScan(input: PlanInput): ScanPlan {
       flushes: input.framed && input.wantsWholePages !== true,
       largeRecords: request.large_records ?? false,
       diagnostic: request.diagnostic ?? false,
+      ...(input.isRestricted === true && { isRestricted: true }),
       budgets,
     },
     inline,

@@ -131,6 +131,8 @@ export interface ScanSpec {
   /** True if pages may be sent before they are full (`flushed`). Streams do so unless asked for whole pages. */
   readonly flushes: boolean;
   readonly diagnostic: boolean;
+  /** True if the caller may read these records only through its groups (`scan/compile/restricted-scan.ts`). */
+  readonly isRestricted?: boolean;
   /** True if the reply has warnings (`scan/compile/scan-warnings.ts`). */
   readonly warns?: boolean;
   /** True if one record may exceed `max_reply_bytes`. */
