@@ -9,6 +9,7 @@ import type { ServerResponse } from 'node:http';
 import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
 import { type Caller, mayDo, permit, type Permit } from '../core/access/caller.js';
+import { isRestricted } from '../core/access/scan-access.js';
 import type { Config } from '../config/load.js';
 import type { Clock, WallClock } from '../core/clock.js';
 import type { Problem } from '../core/error-codes.js';
@@ -96,7 +97,11 @@ export class RequestTrace implements RequestAtWork {
   isCalledBy(caller: Caller, now: () => Caller | undefined): void {
     this.caller = caller;
     this.callerNow = now;
-    this.rights = { stores: caller.grant.stores, consumes: (group) => mayDo(caller, 'offset:store', group) };
+    this.rights = {
+      stores: caller.grant.stores,
+      consumes: (group) => mayDo(caller, 'offset:store', group),
+      isRestricted: (scan) => isRestricted({ ...this, caller: now() ?? caller }, scan),
+    };
   }
 
   get replyState(): 'not_begun' | 'sending' | 'sent' {

@@ -24,6 +24,8 @@ export interface Rights {
   readonly stores: StoreGrants;
   /** True if the caller may store the group's offsets. Anybody else's reads leave no mark on the group. */
   readonly consumes: (group: GroupKey) => boolean;
+  /** True if the caller may read the records of this scan only through its groups. */
+  readonly isRestricted: (scan: ScanRequest) => boolean;
 }
 
 export interface RunRequest {

@@ -233,6 +233,7 @@ export class Runner {
       wantsWholePages: run.wantsWholePages ?? false,
       resolved,
       brokerFormat: remote?.format,
+      isRestricted: rights?.isRestricted(request),
       ...(partition === undefined ? {} : { partition }),
     });
     const stored = storedOffsets(resolved);
@@ -379,7 +380,7 @@ export class Runner {
     const limited = rights && plan.spec.segments.map((one) => (one.isListed ? one : { ...one, grants: rights.stores }));
     const spec = limited ? { ...plan.spec, segments: limited } : plan.spec;
     const patience = { deadlineAtMs, signals: [gone, this.stopped] };
-    const schemas = await this.options.fetched?.complete(spec.schemas, [...spec.filters, ...more], patience);
+    const schemas = await this.options.fetched?.completeScan(spec, more, patience);
     const bytes = plan.inline.reduce((sum, view) => sum + view.byteLength, 0);
     const inlinePermit = await this.reserveInline(bytes, shard, deadlineAtMs, gone);
     this.scans += 1;
