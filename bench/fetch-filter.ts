@@ -4,6 +4,7 @@
  */
 import { compressFrameSync } from 'lz4-napi';
 import { loadConfig } from '../src/config/load.js';
+import type { Compression } from '../src/scan/fetch/fetch-task.js';
 import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { ScanPool } from '../src/pool/scan-pool.js';
 import { NO_METRICS } from '../src/run/run-metrics.js';
@@ -74,7 +75,7 @@ async function groupOf({ runner }: Runtime, id: number): Promise<ResolvedEntry> 
 function sharingCase({ fetchFilter }: Runtime, groups: readonly ResolvedEntry[], shape: Shape): Case {
   const fetches = fetchesOf(shape);
   const perFetch = shape.batches * shape.records;
-  const side = (name: string, readers: number, isShared: boolean, keepsCodec = false): Side => ({
+  const side = (name: string, readers: number, isShared: boolean, compression: Compression = 'auto'): Side => ({
     name,
     isAside: readers < GROUPS,
     now: ownNanoseconds,
@@ -91,7 +92,7 @@ function sharingCase({ fetchFilter }: Runtime, groups: readonly ResolvedEntry[],
             records,
             from: index * perFetch,
             bytesMax: 2 ** 20,
-            keepsCodec,
+            compression,
           };
           const filtered = (await fetchFilter.filter([request], STAYS))[0]!;
           if ('problem' in filtered) throw new Error(filtered.problem.detail);
@@ -111,7 +112,7 @@ function sharingCase({ fetchFilter }: Runtime, groups: readonly ResolvedEntry[],
       side('one partition', GROUPS, true),
       side('a partition each', GROUPS, false),
       side('one group', 1, false),
-      side('one group, codec kept', 1, false, true),
+      side('one group, codec kept', 1, false, 'keep'),
     ],
   };
 }

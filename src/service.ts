@@ -232,7 +232,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions): Promis
   try {
     if (config.kafka !== undefined) {
       const { fetchFilter } = runtime;
-      kafka = await openKafka(config.kafka, log, {
+      kafka = await openKafka(config.kafka, { cluster: kafkaSide!.cluster, stopped: stopping.signal }, log, {
         policies: policies!,
         groupMonitor: groupMonitor!,
         fetchFilter,
@@ -279,21 +279,28 @@ function brokerSideOf(
 /** Loads the listener's code only for a service that uses it. */
 async function openKafka(
   settings: ListenerSettings,
+  broker: { readonly cluster: Cluster; readonly stopped: AbortSignal },
   log: Log,
   filtering: Omit<FilteringOptions, 'settings' | 'clock' | 'log'>,
 ): Promise<KafkaListener> {
   const { KafkaListener } = await import('./listener/kafka-listener.js');
   const { createFetchHandler } = await import('./listener/fetch/handler.js');
+  const { LostViews } = await import('./listener/views/lost-views.js');
   if (settings.isOpen) {
     log.warn({ host: settings.listen.host }, 'anyone who can reach the Kafka listener can reach the broker behind it');
   }
-  return KafkaListener.open({
-    settings,
+  const shared = {
     clock: PROCESS_CLOCK,
+    warn: (fields: object, message: string) => log.warn(fields, message),
+    onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
+  };
+  const onWithheld = (): void => filtering.metrics.fetches.recordWithheld('view_lost');
+  return KafkaListener.open({
+    ...shared,
+    settings,
+    lostViews: new LostViews({ ...shared, ...broker, onWithheld }),
     topics: filtering.policies,
     handleFetch: createFetchHandler({ ...filtering, settings, clock: PROCESS_CLOCK, log }),
-    warn: (fields, message) => log.warn(fields, message),
-    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
   });
 }
 

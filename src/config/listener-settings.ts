@@ -21,7 +21,7 @@ export interface ListenerSettings extends Omit<
   readonly ports: ReadonlyMap<number, number>;
   /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
   readonly clients: ReadonlyMap<string, string | null>;
-  readonly compression: 'keep' | 'none';
+  readonly compression: 'auto' | 'keep' | 'none';
   /** Paths of PEM files. With `ca`, clients need a certificate that it issued. */
   readonly tls?: { readonly cert: string; readonly key: string; readonly ca?: string };
   /** True if anyone on the network reaches the broker through the listener. */
@@ -41,8 +41,8 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
   if (Object.hasOwn(brokers, kafka.stream) && hasStreams(brokers[kafka.stream]!))
     refuse('stream', `${shown(kafka.stream)} is also the name of an Iggy server in [brokers], so rename one of them`);
   const compression =
-    (['keep', 'none'] as const).find((one) => one === kafka.compression) ??
-    refuse('compression', `expected keep or none, given ${shown(kafka.compression)}`);
+    (['auto', 'keep', 'none'] as const).find((one) => one === kafka.compression) ??
+    refuse('compression', `expected auto, keep or none, given ${shown(kafka.compression)}`);
   const tls = readTls(kafka.tls_cert, kafka.tls_key, kafka.tls_ca, refuse);
   const ports = readPorts(kafka.ports, refuse);
   const clients = readClients(kafka.clients, refuse);

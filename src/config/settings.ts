@@ -245,11 +245,11 @@ export const SETTINGS = {
     }),
     ready_needs_broker: flag(false, { doc: "Makes `/readyz` fail while `kafka.broker` doesn't answer." }),
     require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
-    compression: text('none', {
-      range: '`keep`, `none`',
+    compression: text('auto', {
+      range: '`auto`, `keep`, `none`',
       doc:
-        '`keep` compresses a filtered batch as the producer did. `none` sends it uncompressed, which takes less ' +
-        'CPU.',
+        '`auto` compresses filtered batches only where they would take more bytes than the stored ones. `keep` ' +
+        'always compresses them as the producer did. `none` never does, which takes the least CPU.',
     }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'Its PEM key.' }),

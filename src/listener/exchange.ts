@@ -41,6 +41,8 @@ export interface FetchCall {
   learnTopics(ids: readonly string[]): Promise<void>;
   /** True if the base is gone, or its name is now another topic's. Ask after a fetch by name, whose reply stays valid. */
   isBaseReplaced(view: Base): Promise<boolean>;
+  /** Returns those of the topics that are views which the catalog has lost, and reports that the client waits for them. */
+  lostViews(names: readonly string[]): Promise<ReadonlySet<string>>;
   /**
    * Waits until `kafka.buffer_max` has room for filtered batches, and returns how many bytes they may have, which for a
    * Fetch can be less than was asked for. The room is held until the reply is sent, and a second call returns the same room. The

@@ -17,6 +17,7 @@ import { Readers } from './readers.js';
 import { Relay, type RelayContext } from './relay.js';
 import { TopicIds } from './topic-ids.js';
 import { dialerOf, type Greet, greeterOf } from './transport.js';
+import type { FindsLostViews } from './views/lost-views.js';
 import { type TopicSource, ViewRequests } from './views/view-requests.js';
 
 export interface ListenerOptions {
@@ -25,6 +26,7 @@ export interface ListenerOptions {
   readonly handleFetch: FetchHandler;
   /** Without it, no topic is a view. */
   readonly topics?: TopicSource;
+  readonly lostViews: FindsLostViews;
   warn(fields: object, message: string): void;
   /** Gets what only a mistake in Winnow can throw. */
   onFault(fault: unknown): void;
@@ -61,6 +63,7 @@ export class KafkaListener {
       replies: new MessageMemory(settings.buffer_max, BROKER_REPLY_BYTES_MAX),
       filtered: new MessageMemory(settings.buffer_max, 0),
       topicIds,
+      lostViews: options.lostViews,
       views: options.topics && new ViewRequests(options.topics, settings.stream),
       onViewTrouble: (reason, fields) => this.warn('a request for a view was refused', reason, fields),
       readers: new Readers(settings, clock),

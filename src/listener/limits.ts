@@ -57,6 +57,18 @@ export const SPARE_PART = 1 / 8;
 /** How long Metadata waits for the catalog before it uses the last known views, in ms. A sound catalog takes about 1. */
 export const VIEWS_CONFIRM_MS_MAX = 500;
 
+/** For the question whether a topic is a view that the catalog has lost. All are in ms. */
+export const LOST_VIEW_LIMITS = {
+  /** How long an answer holds. Readers of an empty topic then cost one small request in that time. */
+  trustedMs: 5_000,
+  /** The same for a refusal, because the broker writes each to its audit log. */
+  deniedTrustedMs: 60_000,
+  /** How long an answer that can move a position waits. It covers a new connection, and is below all clients' timeouts. */
+  longWaitMs: 3_000,
+  /** How long any other waits, and all of them while the login keeps failing. A sound broker takes a few ms. */
+  shortWaitMs: 500,
+} as const;
+
 /** Groups kept for a connection, and for the closed connections of a client. Two already make it unclear. */
 export const GROUPS_KEPT_MAX = 2;
 

@@ -35,6 +35,7 @@ import { forAnyBroker, type Request, softwareNamed, userNamed } from './request.
 import type { AskTopics, TopicIds } from './topic-ids.js';
 import type { Dial } from './transport.js';
 import type { ViewCall } from './views/bases.js';
+import type { FindsLostViews } from './views/lost-views.js';
 import { CORRECTIONS, type ViewRequests } from './views/view-requests.js';
 
 /** What all connections share. */
@@ -48,6 +49,7 @@ export interface RelayContext {
   readonly cluster: ClusterView;
   readonly topicIds: TopicIds;
   readonly views: ViewRequests | undefined;
+  readonly lostViews: FindsLostViews;
   readonly dial: Dial;
   readonly handleFetch: FetchHandler;
   onUnreachable(): void;
@@ -200,9 +202,10 @@ export class Relay {
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
     if (this.link?.isAccepted) this.learn(request, groups);
-    const { views, cluster, topicIds, onViewTrouble } = this.context;
+    const { views, lostViews, cluster, topicIds, onViewTrouble } = this.context;
     const call: ViewCall = {
       request,
+      lostViews,
       ask: (...question) => this.askTopics(request, ...question),
       topicNamed: (id) => topicIds.nameOf(id),
       forward: (changed) => this.forward(request, changed),
@@ -219,7 +222,7 @@ export class Relay {
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', request: Request): Promise<readonly Uint8Array[]> {
-    const { settings, cluster, readers, replies, topicIds, handleFetch } = this.context;
+    const { settings, cluster, readers, replies, topicIds, lostViews, handleFetch } = this.context;
     const { version, clientId, body } = request;
     const ask: AskTopics = (...question) => this.askTopics(request, ...question);
     this.isOnlyReplyLeft = kind === 'Fetch';
@@ -234,6 +237,7 @@ export class Relay {
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
+      lostViews: (names) => lostViews.withheld(names, clientId),
       // A share group loses a delivery of each acquired record that doesn't fit.
       room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
       spare: (bytes) => (this.spare = replies.expect(bytes)),

@@ -45,6 +45,7 @@ const WITHHELD_REASONS = [
   'stalled',
   'view_paused',
   'view_deleted',
+  'view_lost',
   'base_replaced',
   'view_in_share_group',
 ] as const;

@@ -1,6 +1,6 @@
 /** Kafka's messages that create, grow, configure and delete topics. `messages.ts` explains the conventions. */
 import { api, OUTCOME } from './declare.js';
-import { boolean, int8, int16, int32, list, string, struct, uuid } from './fields.js';
+import { boolean, int8, int16, int32, lazy, list, string, struct, uuid } from './fields.js';
 
 const SETTING = { name: string(), value: string('0+', null) };
 const RESOURCE = { type: int8(), name: string() };
@@ -46,19 +46,30 @@ export const DELETE_TOPICS = api('DeleteTopics', {
   },
 });
 
+/** Version 0 has a flag for defaults in the place of `source`. */
 const DESCRIBED_SETTING = struct({
   ...DESCRIBED,
-  synonyms: list(struct({ ...SETTING, source: int8() })),
+  synonyms: list(struct({ ...SETTING, source: int8() }), '1+'),
   type: int8('3+'),
   documentation: string('3+', null),
 });
+const WANTED_SETTINGS = {
+  resources: list(struct({ ...RESOURCE, keys: list(string(), '0+', null) })),
+  wantsSynonyms: boolean('1+'),
+  wantsDocumentation: boolean('3+'),
+};
 export const DESCRIBE_CONFIGS = api('DescribeConfigs', {
-  request: {
-    resources: list(struct({ ...RESOURCE, keys: list(string(), '0+', null) })),
-    wantsSynonyms: boolean(),
-    wantsDocumentation: boolean('3+'),
-  },
+  request: WANTED_SETTINGS,
   reply: { throttleMs: int32(), results: list(struct({ ...OUTCOME, ...RESOURCE, settings: list(DESCRIBED_SETTING) })) },
+});
+
+/** The same for the listener. A tool may ask for thousands of topics, whose settings are too many for one list. */
+export const DESCRIBE_MANY_CONFIGS = api('DescribeConfigs', {
+  request: WANTED_SETTINGS,
+  reply: {
+    throttleMs: int32(),
+    results: list(struct({ ...OUTCOME, ...RESOURCE, settings: lazy(list(DESCRIBED_SETTING)) })),
+  },
 });
 
 const ALTERED_SETTING = struct({ name: string(), operation: int8(), value: string('0+', null) });

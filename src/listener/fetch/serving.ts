@@ -29,6 +29,8 @@ import { problemWait, schemaWait, stopOf } from '../filtering/group-stops.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import type { Filtered, Selection, Selections } from '../filtering/selections.js';
 import type { Warnings } from '../filtering/warnings.js';
+import { mayMislead } from '../views/lost-views.js';
+import { compressionFor } from './compression.js';
 import type { FetchSizes } from './fetch-sizes.js';
 import type { AskedPartition, FetchedPartition, FetchRequest } from './messages.js';
 import type { PartitionTurns } from './partition-turns.js';
@@ -87,7 +89,7 @@ export class FetchServing {
     if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
     const chunks: Chunk[] = [];
-    for (const chunk of await this.#withoutReplaced(fetching, answered)) {
+    for (const chunk of await this.#withoutLost(fetching, await this.#withoutReplaced(fetching, answered))) {
       const { asked, fetched } = chunk;
       const hasFailed = fetched.error !== KAFKA_ERRORS.none;
       if (hasFailed) stretches.forget(asked);
@@ -147,15 +149,28 @@ export class FetchServing {
     return chunks.filter(({ route }) => !replaced.get(route));
   }
 
+  /** Withholds the empty topics of views that the catalog doesn't have. */
+  async #withoutLost(fetching: Fetching, chunks: Chunk[]): Promise<Chunk[]> {
+    const doubted = chunks.filter(
+      ({ route, fetched }) => route.reader.is !== 'view' && !fetching.filled.has(route.source) && mayMislead(fetched),
+    );
+    if (doubted.length === 0) return chunks;
+    const lost = await fetching.call.lostViews([...new Set(doubted.map(({ route }) => route.topic))]);
+    const withheld = new Set(doubted.filter(({ route }) => lost.has(route.topic)));
+    for (const chunk of withheld) this.pause(fetching, chunk);
+    return chunks.filter((chunk) => !withheld.has(chunk));
+  }
+
   async #fill(fetching: Fetching, selected: readonly Selected[], served: Served): Promise<void> {
     const { call, request, turns, sizes } = fetching;
-    const { fetchFilter, metrics, clock } = this.#options;
+    const { fetchFilter, metrics, clock, settings } = this.#options;
+    const compression = compressionFor(call, settings);
     const weights = selected.reduce((sum, [chunk]) => sum + weightOf(chunk), 0);
     const room = await roomFor(fetching, selected);
     const shareOf = (chunk: Chunk): number =>
       Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
     const filterRequests = selected.flatMap(([chunk, selection]) =>
-      selection.is === 'filtered' ? [filterRequestOf(fetching, chunk, selection, shareOf(chunk))] : [],
+      selection.is === 'filtered' ? [filterRequestOf(fetching, chunk, selection, shareOf(chunk), compression)] : [],
     );
     const startedAtMs = clock.nowMs();
     const results = (filterRequests.length === 0 ? [] : await fetchFilter.filter(filterRequests, call.gone)).values();
@@ -258,6 +273,7 @@ function filterRequestOf(
   { asked, sent, fetched }: Chunk,
   { common, stops }: Filtered,
   bytesMax: number,
+  compression: FetchFilterRequest['compression'],
 ): FetchFilterRequest {
   return {
     partition: asked.index,
@@ -267,6 +283,7 @@ function filterRequestOf(
     aborted: request.isCommitted ? fetched.aborted : undefined,
     skips: stops?.skipsIn(asked.index),
     bytesMax,
+    compression,
     marker: markerFor(call, request),
     // PERF: last, because V8 takes 2 µs for each new member that follows a leading spread.
     ...common,

@@ -30,6 +30,7 @@ import type { SchemaQuestion } from '../filtering/schema-question.js';
 import type { FilteringOptions } from '../filtering/options.js';
 import type { Filtered, KnownReader, Selection, Selections } from '../filtering/selections.js';
 import { advertise } from '../replies.js';
+import { compressionFor } from './compression.js';
 import { keyOf, readShareReply, readShareRequest, writeShareReply, writeShareRequest } from './messages.js';
 import type { AcquiredPartition, AcquiredRange, Answered, PartitionName, ShareRequest } from './messages.js';
 import { viewWithId } from './routes.js';
@@ -212,14 +213,15 @@ export class ShareFetches {
     bytesMax: number,
   ): Promise<AcquiredPartition> {
     const { call, reader } = reading;
-    const { fetchFilter, metrics } = this.#options;
+    const { fetchFilter, metrics, settings } = this.#options;
+    const terms = { ...selection.common, bytesMax, compression: compressionFor(call, settings) };
     const { index: partition, records } = fetched;
     const { stops } = selection;
     let acquired = fetched.acquired.toSorted((a, b) => a.first - b.first);
     for (let faults = 0; acquired.length > 0; faults++) {
       const from = acquired[0]!.first;
       const skips = stops?.skipsIn(partition);
-      const request: FetchFilterRequest = { ...selection.common, partition, records, from, acquired, skips, bytesMax };
+      const request: FetchFilterRequest = { ...terms, partition, records, from, acquired, skips };
       const filtered = (await fetchFilter.filter([request], call.gone))[0]!;
       if ('problem' in filtered) {
         if (!call.gone.aborted) this.#checks.keep(request, filtered.problem);

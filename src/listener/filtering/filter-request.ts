@@ -2,7 +2,7 @@
 import type { AbortedFrom, Marker } from '../../kafka/client/fetched-batches.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
-import type { OffsetRange, FetchPassEnd } from '../../scan/fetch/fetch-task.js';
+import type { Compression, OffsetRange, FetchPassEnd } from '../../scan/fetch/fetch-task.js';
 import type { LeftOut } from '../../wire/page.js';
 import type { SchemaQuestion } from './schema-question.js';
 
@@ -24,8 +24,7 @@ export interface FetchFilterRequest {
   readonly skips?: readonly number[] | undefined;
   /** The result is no larger, unless its first batch is: that holds only one record then, or is the control batch. */
   readonly bytesMax: number;
-  /** If false, the batches of the result aren't compressed. */
-  readonly keepsCodec: boolean;
+  readonly compression: Compression;
   /** The control batch that follows rejected records, if any. The default is `commit`. */
   readonly marker?: Marker | null;
 }

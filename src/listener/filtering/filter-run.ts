@@ -100,7 +100,7 @@ export class FilterRun {
 
   /** Returns the job for the batches that are left. */
   job({ scanKey, spec }: FetchProgram, filters: readonly number[]): FetchJob {
-    const { partition, acquired, keepsCodec } = this.request;
+    const { partition, acquired, compression } = this.request;
     const { bytes, aborted } = this.batches;
     const { next: from, skips, room } = this;
     const records = bytes.subarray(this.at);
@@ -119,7 +119,7 @@ export class FilterRun {
       skips,
       room,
       isFirst,
-      keepsCodec,
+      compression,
     };
   }
 

@@ -28,7 +28,7 @@ export interface Reading {
 export interface Filtered {
   readonly is: 'filtered';
   /** What the requests for all partitions of the topic share. */
-  readonly common: Pick<FetchFilterRequest, 'stream' | 'topic' | 'entry' | 'keepsCodec'>;
+  readonly common: Pick<FetchFilterRequest, 'stream' | 'topic' | 'entry'>;
   /** Absent for a client without a group. */
   readonly stops?: GroupStops;
 }
@@ -77,17 +77,16 @@ export class Selections {
 
   async #lookUp({ reader, topic }: Reading, isFetched: boolean, confirmed: Confirmation): Promise<Selection> {
     const {
-      settings: { stream, compression, require_filter },
+      settings: { stream, require_filter },
       policies,
       groupMonitor,
     } = this.#options;
-    const keepsCodec = compression === 'keep';
     const named = async (filter: string | null): Promise<Selection> =>
       filter === null
         ? { is: 'everything' }
         : {
             is: 'filtered',
-            common: { stream, topic, keepsCodec, entry: await policies.ofFilterNamed(filter, confirmed) },
+            common: { stream, topic, entry: await policies.ofFilterNamed(filter, confirmed) },
           };
     if (reader.is === 'named') return named(reader.filter);
     const group = reader.is === 'view' ? viewKey(stream, reader.view.name) : { stream, topic, group: reader.group };
@@ -106,7 +105,7 @@ export class Selections {
     const stops = this.#stops.get(key) ?? new GroupStops(noted, this.#options);
     this.#stops.set(key, stops, 0);
     await stops.refresh();
-    return { is: 'filtered', common: { stream, topic, keepsCodec, entry }, stops };
+    return { is: 'filtered', common: { stream, topic, entry }, stops };
   }
 }
 

@@ -172,7 +172,7 @@ export class SharedPasses {
   }
 
   private partitionOf({ request }: FilterRun): Partition {
-    const key = `${request.keepsCodec} ${request.partition} ${request.stream} ${request.topic}`;
+    const key = `${request.compression} ${request.partition} ${request.stream} ${request.topic}`;
     return found(this.partitions, key, () => ({ readers: new Map(), running: new Set(), kept: new Set() }));
   }
 }

@@ -14,7 +14,8 @@ import type { KnownReader } from './selections.js';
 const NOT_SERVED = {
   group_unknown:
     'a Kafka client waits until its group is known: if it has none, let it read a view (winnow view create), or add ' +
-    'its client id or a pattern to kafka.clients',
+    'its client id or a pattern to kafka.clients. If it has one, all its connections must reach one replica from one ' +
+    'address, so a balancer or NAT must keep that address (in Kubernetes, externalTrafficPolicy: Local)',
   group_unclear: 'one Kafka client id is in several groups: give each program its own client.id, or a view',
   topic_unknown: 'a Kafka client fetches a topic whose id is not known yet',
   view_paused: 'a Kafka client waits for a paused view: winnow view resume lets it go on',

@@ -4,11 +4,13 @@ import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { METADATA_IDS_FROM } from '../../kafka/protocol/messages.js';
 import type { Request } from '../request.js';
 import type { AskTopics, Topic } from '../topic-ids.js';
+import type { FindsLostViews } from './lost-views.js';
 
 /** A client's request, and its connection to the broker. */
 export interface ViewCall {
   readonly request: Request;
   readonly ask: AskTopics;
+  readonly lostViews: FindsLostViews;
   topicNamed(id: string): string | undefined;
   /** Sends another body under the request's header. The reply before it is then no longer valid. */
   forward(body: Uint8Array): Promise<Buffer>;

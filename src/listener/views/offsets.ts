@@ -1,9 +1,18 @@
-/** Answers ListOffsets and OffsetForLeaderEpoch for views from their bases. */
+/** Answers ListOffsets and OffsetForLeaderEpoch for views from their bases, and holds back those of lost views. */
 import { isDeepStrictEqual } from 'node:util';
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../kafka/protocol/messages.js';
 import { findBases, TRY_AGAIN, type ViewCall } from './bases.js';
+import { mayMislead } from './lost-views.js';
+
+/** A partition in the reply to either request. Version 0 of ListOffsets has a list. */
+interface Answer {
+  readonly error: number;
+  readonly offset?: number;
+  readonly offsets?: readonly bigint[];
+  readonly endOffset?: bigint;
+}
 
 /**
  * `body` is the broker's answer to the request as it came. Returns undefined if that names no view. Without `catalog`
@@ -15,7 +24,8 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
   const messages = (name === 'ListOffsets' ? LIST_OFFSETS : OFFSET_FOR_LEADER_EPOCH) as typeof LIST_OFFSETS;
   const reply = messages.reply.read(Buffer.from(body), version);
   const views = reply.topics.flatMap((topic) => catalog?.viewNamed(topic.name) ?? []);
-  if (catalog !== undefined && views.length === 0) return undefined;
+  const doubted = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map(({ name }) => name);
+  if (catalog !== undefined && views.length === 0 && doubted.length === 0) return undefined;
   const request = messages.request.read(call.request.body, version);
   const wanted = request.topics.flatMap((topic) => {
     const view = catalog?.viewNamed(topic.name);
@@ -42,8 +52,10 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
   }
   // This comes last, so that no answer can be from a topic that has replaced the base.
   const bases = await findBases(call, views);
+  const others = catalog === undefined ? [] : doubted.filter((name) => !bases.has(name));
+  const lost = await call.lostViews.withheld(others, call.request.clientId);
   const topics = reply.topics.map((topic) => {
-    const base = catalog === undefined ? { error: TRY_AGAIN } : bases.get(topic.name);
+    const base = catalog === undefined || lost.has(topic.name) ? { error: TRY_AGAIN } : bases.get(topic.name);
     if (base === undefined) return topic;
     const answerTo = ({ index }: { index: number }): object =>
       base.error === KAFKA_ERRORS.none
@@ -52,6 +64,13 @@ export async function askBases(call: ViewCall, body: Buffer, catalog?: KafkaTopi
     return { ...topic, partitions: topic.partitions.map(answerTo) };
   });
   return messages.reply.write({ ...reply, topics }, version);
+}
+
+/** True unless the answers show that the topic has held a record, or that the client can't use it. */
+function mayBeEmpty(answers: readonly Answer[]): boolean {
+  const isFilled = ({ offset = 0, offsets = [], endOffset = 0n }: Answer): boolean =>
+    offset > 0 || endOffset > 0n || offsets.some((one) => one > 0n);
+  return answers.some(mayMislead) && !answers.some(isFilled);
 }
 
 function keyOf(topic: string, { index }: { readonly index: number }): string {

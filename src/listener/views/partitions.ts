@@ -2,10 +2,14 @@
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
 import { DESCRIBE_TOPIC_PARTITIONS, METADATA, METADATA_IDS_FROM } from '../../kafka/protocol/messages.js';
+import type { Topic } from '../topic-ids.js';
 import { findBases, type ViewCall } from './bases.js';
 
 /** Metadata doesn't tell which replicas could lead next, and Java can't read a null here. */
 const NONE_ELIGIBLE = { eligible: [], lastEligible: [] };
+
+/** Metadata has leader epochs from this version on. */
+const EPOCHS_FROM = 7;
 
 /** Returns undefined if the reply names no view. */
 export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopics): Promise<Uint8Array | undefined> {
@@ -14,12 +18,16 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
   const messages = (name === 'Metadata' ? METADATA : DESCRIBE_TOPIC_PARTITIONS) as typeof METADATA;
   const reply = messages.reply.read(body, version);
   const views = reply.topics.flatMap((one) => (one.error === KAFKA_ERRORS.none && catalog.viewNamed(one.name!)) || []);
-  if (views.length === 0) return undefined;
+  if (views.length === 0 && (name !== 'Metadata' || version < EPOCHS_FROM)) return undefined;
   // The client's own request can't name the base: it may create topics, and only later versions show ids.
   const bases = await findBases(call, views, version >= METADATA_IDS_FROM ? reply.topics : []);
   const isListing = !messages.request.read(call.request.body, version).topics?.length;
+  const others = reply.topics.flatMap((one) => (one.error || one.isInternal || bases.has(one.name!) ? [] : one.name!));
+  const lost = isListing ? call.lostViews.known(others) : await call.lostViews.among(others);
+  if (bases.size === 0 && lost.size === 0) return undefined;
   const topics = reply.topics.flatMap((topic) => {
     const base = bases.get(topic.name!);
+    if (lost.has(topic.name!)) return withoutEpochs(topic);
     if (base === undefined) return topic;
     // Some clients fail a whole listing for one error, so a broker lists only topics that the client can use.
     if (base.error !== KAFKA_ERRORS.none) return isListing ? [] : { ...topic, ...withPartitions([], base.error) };
@@ -29,6 +37,12 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
     return { ...topic, ...withPartitions(shared, KAFKA_ERRORS.none) };
   });
   return messages.reply.write({ ...reply, topics }, version);
+}
+
+/** Java keeps the highest epoch that it has seen. Once the view is back, it would ignore a base with a lower one. */
+function withoutEpochs(topic: Topic) {
+  const partitions = topic.partitions.decode().map((one) => ({ ...one, leaderEpoch: -1 }));
+  return { ...topic, ...withPartitions(partitions, topic.error) };
 }
 
 function withPartitions<One>(partitions: readonly One[], error: number) {

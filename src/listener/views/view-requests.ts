@@ -6,7 +6,7 @@
  * - The catalog is asked only after a broker has answered on the connection, so never before a login.
  * - Offsets are given only once the catalog has confirmed which topics are views. All else goes on with the last known.
  */
-import type { KafkaTopics } from '../../catalog/views/views.js';
+import { indexTopics, type KafkaTopics } from '../../catalog/views/views.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { ApiName } from '../../kafka/protocol/apis.js';
 import type { Policies } from '../../run/groups/policies.js';
@@ -14,6 +14,7 @@ import { VIEWS_CONFIRM_MS_MAX } from '../limits.js';
 import { findBases, type ViewCall } from './bases.js';
 import { askBases } from './offsets.js';
 import { showBases } from './partitions.js';
+import { showSettings } from './settings.js';
 import { type Refused, refuseAfter, refuseProduce, refuseTransaction, viewsWritten } from './refusals.js';
 
 export type TopicSource = Pick<Policies, 'kafkaTopics' | 'lastKafkaTopics'>;
@@ -29,9 +30,13 @@ export const CORRECTIONS = new Map<ApiName, typeof showBases>([
   ['DescribeTopicPartitions', showBases],
   ['ListOffsets', askBases],
   ['OffsetForLeaderEpoch', askBases],
+  ['DescribeConfigs', showSettings],
   ['DeleteRecords', refuseAfter],
   ['DescribeProducers', refuseAfter],
 ]);
+
+/** Stands in for a catalog that has never answered. Its views then count as lost ones. */
+const NO_VIEWS = indexTopics({ views: [], filtered: new Set() });
 
 export class ViewRequests {
   private readonly source: TopicSource;
@@ -59,8 +64,9 @@ export class ViewRequests {
     const correct = CORRECTIONS.get(call.request.name);
     if (correct === undefined) return undefined;
     const catalog = await (correct === askBases ? this.confirmed() : this.recent());
-    if (catalog === undefined) return correct === askBases ? askBases(call, reply) : undefined;
-    return catalog.views.length === 0 ? undefined : correct(call, reply, catalog);
+    return catalog === undefined && correct === askBases
+      ? askBases(call, reply)
+      : correct(call, reply, catalog ?? NO_VIEWS);
   }
 
   /** Undefined if the catalog can't answer. It reports that itself. */

@@ -26,7 +26,7 @@ export interface FetchPlace {
   unvalidated: number;
 }
 
-type Terms = Pick<FetchJob, 'from' | 'skips' | 'room' | 'isFirst' | 'keepsCodec'>;
+type Terms = Pick<FetchJob, 'from' | 'skips' | 'room' | 'isFirst' | 'compression'>;
 
 export class FetchOutput {
   /** Null while the filter runs. */
@@ -52,7 +52,7 @@ export class FetchOutput {
     this.filter = filter;
     this.place = place;
     this.terms = terms;
-    this.batches = new FilteredBatches(place.fetched, terms.keepsCodec);
+    this.batches = new FilteredBatches(place.fetched, terms.compression);
     this.lastOffset = terms.from - 1;
   }
 
@@ -84,7 +84,7 @@ export class FetchOutput {
   step(lastOffset: number, examined: number = this.place.examined): void {
     if (this.end !== null || lastOffset <= this.lastOffset) return;
     const fetchedAt = this.place.cursor.framePosition;
-    this.batches.close(fetchedAt);
+    this.batches.close(fetchedAt, this.lastOffset + 1, lastOffset);
     this.steps.push(fetchedAt, lastOffset, this.batches.length, this.lastKept);
     this.steps.push(examined - this.examinedBefore, this.matched, this.unevaluated, this.dropped, this.leftOut.length);
     this.steps.push(this.place.unvalidated - this.unvalidatedBefore);

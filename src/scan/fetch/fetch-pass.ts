@@ -85,7 +85,7 @@ class FetchPass implements FetchPlace {
     control: SliceControl,
     isOverdue: () => boolean,
   ) {
-    const { records, filters, from, keepsCodec } = job;
+    const { records, filters, from, compression } = job;
     this.cursor = cursor;
     this.fetched = new DataView(records.buffer, records.byteOffset, records.length);
     this.job = job;
@@ -95,7 +95,7 @@ class FetchPass implements FetchPlace {
     this.program.partition = job.partition;
     this.control = control;
     this.isOverdue = isOverdue;
-    const follower = { from, keepsCodec, skips: [], room: SHARED_PASS_BYTES_MAX / filters.length, isFirst: false };
+    const follower = { from, compression, skips: [], room: SHARED_PASS_BYTES_MAX / filters.length, isFirst: false };
     for (let filter = 0; filter < scan.program.count; filter += 1) scan.program.setActive(filter, false);
     this.outputs = filters.map((filter, index) => {
       scan.program.setActive(filter, true);

@@ -5,8 +5,9 @@ import type { SchemaAnswers, SchemaName } from '../../codec/schema-source.js';
 import type { Problem } from '../../core/error-codes.js';
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
+import type { Compression } from '../../segment/kafka/filtered-batches.js';
 
-export type { SchemaName };
+export type { Compression, SchemaName };
 
 /** `last` is included. */
 export interface OffsetRange {
@@ -34,7 +35,7 @@ export interface FetchJob {
   readonly room: number;
   /** True if the leader's first record is kept even if it doesn't fit. */
   readonly isFirst: boolean;
-  readonly keepsCodec: boolean;
+  readonly compression: Compression;
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   BATCH_CRC_AT,
   CODEC_BITS,
   CONTROL_BIT,
+  LAST_OFFSET_DELTA_AT,
   LEADER_EPOCH_AT,
   LENGTH_AT,
   LENGTH_COUNTS_FROM,
@@ -29,7 +30,17 @@ import {
   TRANSACTIONAL_BIT,
   writeLong,
 } from './layout.js';
-import { packRecords } from './pack.js';
+import { GZIP, type Packed, packRecords, packWithin } from './pack.js';
+
+/**
+ * | value       | a batch whose records were stored compressed is                                             |
+ * |-------------|---------------------------------------------------------------------------------------------|
+ * | `none`      | plain                                                                                       |
+ * | `keep`      | in the same codec                                                                           |
+ * | `auto`      | plain as long as the batches so far are smaller than the stored ones that they stand for    |
+ * | `auto_gzip` | the same, for a client that may lack every other codec than gzip                            |
+ */
+export type Compression = 'none' | 'keep' | 'auto' | 'auto_gzip';
 
 const NO_BATCH = -1;
 const NOTHING = new Uint8Array(0);
@@ -39,15 +50,17 @@ export class FilteredBatches {
   /** The bytes written so far. The open batch isn't compressed yet. */
   length = 0;
   readonly #fetched: DataView;
-  readonly #keepsCodec: boolean;
+  readonly #compression: Compression;
   readonly #writer = new BatchWriter();
   #bytes = NOTHING;
   #view = NO_VIEW;
   #batchAt = NO_BATCH;
+  /** The fetched bytes that are judged so far, with or without a match. */
+  #storedBytes = 0;
 
-  constructor(fetched: DataView, keepsCodec: boolean) {
+  constructor(fetched: DataView, compression: Compression) {
     this.#fetched = fetched;
-    this.#keepsCodec = keepsCodec;
+    this.#compression = compression;
   }
 
   /** Returns the most that `length` can be after a plain frame of this size was added. */
@@ -70,15 +83,20 @@ export class FilteredBatches {
     this.length = this.#writer.add(this.#bytes, this.length, this.#batchAt, frames, start, end);
   }
 
-  /** Closes the open batch, if there is one. Its records came from the fetched batch at `fetchedAt`. */
-  close(fetchedAt: number): void {
+  /** Closes the open batch, if there is one. The offsets `first` to `last` of the fetched batch at `fetchedAt` are judged. */
+  close(fetchedAt: number, first: number, last: number): void {
+    this.#storedBytes += storedBytesOf(this.#fetched, fetchedAt, first, last);
     const at = this.#batchAt;
     if (at === NO_BATCH) return;
     this.#batchAt = NO_BATCH;
     const attributes = attributesOf(this.#fetched, fetchedAt);
-    const codec = this.#keepsCodec ? this.#pack(attributes & CODEC_BITS, at + RECORDS_AT) : 0;
+    const packed = this.#packed(attributes & CODEC_BITS, at, fetchedAt);
+    if (packed !== undefined) {
+      this.#bytes.set(packed.bytes, at + RECORDS_AT);
+      this.length = at + RECORDS_AT + packed.bytes.length;
+    }
     this.#view.setInt32(at + LEADER_EPOCH_AT, leaderEpochOf(this.#fetched, fetchedAt));
-    this.#view.setInt16(at + BATCH_ATTRIBUTES_AT, (attributes & LOG_APPEND_TIME_BIT) | codec);
+    this.#view.setInt16(at + BATCH_ATTRIBUTES_AT, (attributes & LOG_APPEND_TIME_BIT) | (packed?.codec ?? 0));
     seal(this.#bytes, this.#view, at, this.length);
   }
 
@@ -87,14 +105,35 @@ export class FilteredBatches {
     return this.#bytes.slice(0, this.length);
   }
 
-  /** Compresses the records from `start` on if that pays, and returns the codec that they then have. */
-  #pack(codec: number, start: number): number {
-    if (codec === 0 || this.length - start < PACKED_BYTES_MIN) return 0;
-    const packed = packRecords(codec, this.#bytes.subarray(start, this.length));
-    if (packed === undefined) return 0;
-    this.#bytes.set(packed, start);
-    this.length = start + packed.length;
-    return codec;
+  /** Returns the records of the last batch, which is at `at`, if they are to be compressed. `codec` is the stored one. */
+  #packed(codec: number, at: number, fetchedAt: number): Packed | undefined {
+    if (codec === 0 || this.#compression === 'none') return undefined;
+    const start = at + RECORDS_AT;
+    if (this.#compression === 'keep') {
+      const isWorthIt = this.length - start >= PACKED_BYTES_MIN;
+      const bytes = isWorthIt ? packRecords(codec, this.#bytes.subarray(start, this.length)) : undefined;
+      return bytes && { codec, bytes };
+    }
+    // A marker may follow.
+    const endMax = this.#storedBytes - PROGRESS_BATCH_BYTES;
+    if (this.length <= endMax) return undefined;
+    const wanted = this.#compression === 'auto' ? codec : GZIP;
+    const stored = wanted === codec ? this.#storedRecords(at, fetchedAt) : undefined;
+    if (stored === undefined) return packWithin(wanted, this.#bytes.subarray(start, this.length), endMax - start);
+    return start + stored.length < this.length ? { codec, bytes: stored } : undefined;
+  }
+
+  /** Returns the fetched batch's records as they are stored, if the batch at `at` has them all and counts as it does. */
+  #storedRecords(at: number, fetchedAt: number): Uint8Array | undefined {
+    const [fetched, view] = [this.#fetched, this.#view];
+    const isSame =
+      isBatch(fetched, fetchedAt) &&
+      fetched.getInt32(fetchedAt + RECORD_COUNT_AT) === view.getInt32(at + RECORD_COUNT_AT) &&
+      readLong(fetched, fetchedAt) === readLong(view, at) &&
+      readLong(fetched, fetchedAt + BASE_TIMESTAMP_AT) === readLong(view, at + BASE_TIMESTAMP_AT);
+    if (!isSame) return undefined;
+    const start = fetched.byteOffset + fetchedAt + RECORDS_AT;
+    return new Uint8Array(fetched.buffer, start, sizeOf(fetched, fetchedAt) - RECORDS_AT);
   }
 
   #reserve(length: number): void {
@@ -141,6 +180,21 @@ export function progressBatch(marker: Marker, offset: number, fetched: DataView,
 function seal(bytes: Uint8Array, view: DataView, at: number, end: number): void {
   view.setInt32(at + LENGTH_AT, end - at - LENGTH_COUNTS_FROM);
   view.setUint32(at + BATCH_CRC_AT, crc32cOf(bytes, at + BATCH_ATTRIBUTES_AT, end));
+}
+
+function sizeOf(fetched: DataView, at: number): number {
+  return LENGTH_COUNTS_FROM + fetched.getInt32(at + LENGTH_AT);
+}
+
+/**
+ * Returns the share of a fetched batch that its offsets `first` to `last` stand for. A message of magic 0 or 1 names only
+ * its last offset, so all of it counts there.
+ */
+function storedBytesOf(fetched: DataView, at: number, first: number, last: number): number {
+  const base = readLong(fetched, at);
+  const count = isBatch(fetched, at) ? fetched.getInt32(at + LAST_OFFSET_DELTA_AT) + 1 : 1;
+  const covered = Math.min(last + 1, base + count) - Math.max(first, base);
+  return covered > 0 ? (sizeOf(fetched, at) * covered) / count : 0;
 }
 
 function isBatch(fetched: DataView, at: number): boolean {

@@ -1,7 +1,13 @@
-/** Compresses the records of a batch. Each codec runs at its fastest level, because a consumer is waiting. */
+/** Compresses the records of a batch. A consumer is waiting, so each codec runs at its fastest level if that will do. */
 import { gzipSync } from 'node:zlib';
 import { nativeLibrary } from '../native-library.js';
 import { packZstd } from './zstd.js';
+
+export const GZIP = 1;
+const ZSTD = 4;
+
+/** Producers' defaults are 6 for gzip and 3 for zstd. Higher levels gain little, and take several times as long. */
+const TIGHT_LEVEL = 6;
 
 type Pack = (records: Uint8Array) => Uint8Array | undefined;
 
@@ -13,7 +19,7 @@ const PACK: readonly (Pack | undefined)[] = [
   (records) => gzipSync(records, { level: 1 }),
   (records) => snappy().compressSync?.(records),
   (records) => lz4().compressFrameSync?.(Buffer.from(records.buffer, records.byteOffset, records.length)),
-  packZstd,
+  (records) => packZstd(records, 1),
 ];
 
 /**
@@ -23,4 +29,22 @@ const PACK: readonly (Pack | undefined)[] = [
 export function packRecords(codec: number, records: Uint8Array): Uint8Array | undefined {
   const packed = PACK[codec]?.(records);
   return packed !== undefined && packed.length < records.length ? packed : undefined;
+}
+
+/** Records in a codec, by its number. */
+export interface Packed {
+  readonly codec: number;
+  readonly bytes: Uint8Array;
+}
+
+/**
+ * Like {@link packRecords}, but takes more time if the result has over `bytesMax` bytes. It may still have then. Snappy and
+ * LZ4 have no tighter level, so gzip stands in for them.
+ */
+export function packWithin(codec: number, records: Uint8Array, bytesMax: number): Packed | undefined {
+  const fast = packRecords(codec, records);
+  if (fast !== undefined && fast.length <= bytesMax) return { codec, bytes: fast };
+  const bytes = codec === ZSTD ? packZstd(records, TIGHT_LEVEL) : gzipSync(records, { level: TIGHT_LEVEL });
+  if (bytes === undefined || bytes.length >= records.length) return undefined;
+  return { codec: codec === ZSTD ? ZSTD : GZIP, bytes };
 }

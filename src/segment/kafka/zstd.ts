@@ -68,13 +68,13 @@ class Zstd {
     return '';
   }
 
-  pack(bytes: Uint8Array): Uint8Array | undefined {
+  pack(bytes: Uint8Array, level: number): Uint8Array | undefined {
     const module = this.#module;
     const input = this.#reserve(this.#input, bytes.length);
     const output = this.#reserve(this.#output, bytes.length);
     if (input === 0 || output === 0) return undefined;
     module.HEAPU8.set(bytes, input);
-    const length = module['_ZSTD_compress'](output, bytes.length, input, bytes.length, 1);
+    const length = module['_ZSTD_compress'](output, bytes.length, input, bytes.length, level);
     return length < 0 ? undefined : module.HEAPU8.subarray(output, output + length);
   }
 
@@ -108,8 +108,8 @@ export function unpackZstd(
 }
 
 /** Returns one frame, which is valid until the next call, or undefined if it would be larger than `bytes`. */
-export function packZstd(bytes: Uint8Array): Uint8Array | undefined {
-  return (zstd ??= new Zstd()).pack(bytes);
+export function packZstd(bytes: Uint8Array, level: number): Uint8Array | undefined {
+  return (zstd ??= new Zstd()).pack(bytes, level);
 }
 
 /** Starts a new instance with its own memory. */

@@ -60,7 +60,7 @@ it.each([1, 2, 3, 4])('reads a filtered batch with codec %i, and the marker afte
     const value = 'orbit'.repeat(repeats);
     const pack = (bytes: Uint8Array) => packRecords(codec, bytes)!;
     const records = kafkaBatch({ records: [{ value: '' }, { value }, { value: '' }], codec: [codec, pack] });
-    const filtered = await stage.filter({ entry, records, keepsCodec: true });
+    const filtered = await stage.filter({ entry, records, compression: 'keep' });
     expect(filtered.records[22]).toBe(codec);
     expect(await readByKafka(filtered.records)).toMatchObject([
       { offset: 1, value: btoa(value) },

@@ -74,11 +74,15 @@ export class FetchStage {
   roomBytes = Infinity;
   spareBytes = Infinity;
   isBaseReplaced = false;
+  /** The topics that are views of another catalog, and all for which that was asked. */
+  readonly lostViews = new Set<string>();
+  readonly doubted: string[] = [];
   whileBrokerWaits: () => unknown = () => undefined;
   /** Added to each partition of the broker's reply. */
   more: Message = {};
   /** Applies from the next `restart` on. */
   require_filter = false;
+  compression: 'auto' | 'keep' | 'none' = 'none';
   policies!: Policies;
   readonly #gone = new AbortController().signal;
   readonly #clock = { ms: 0, nowMs: () => this.#clock.ms as number };
@@ -117,7 +121,7 @@ export class FetchStage {
     this.policies = new Policies({ ...shared, catalog: this.scene.catalog, cache, onFault() {}, ...timeouts });
     this.#handle = createFetchHandler({
       ...shared,
-      settings: { stream: GROUP.stream, compression: 'none', require_filter: this.require_filter },
+      settings: { stream: GROUP.stream, compression: this.compression, require_filter: this.require_filter },
       policies: this.policies,
       groupMonitor: this.monitor,
       fetchFilter: this.filtering.fetchFilter,
@@ -212,6 +216,10 @@ export class FetchStage {
       topicNamed: () => this.topicName,
       learnTopics: async () => undefined,
       isBaseReplaced: async () => this.isBaseReplaced,
+      lostViews: async (names) => {
+        this.doubted.push(...names);
+        return new Set(names.filter((name) => this.lostViews.has(name)));
+      },
       room: async (bytes) => Math.min(bytes, this.roomBytes),
       spare: (bytes) => Math.min(bytes, this.spareBytes),
       advertised: async (nodeId) => ({ host: 'listener', port: 9193 + nodeId }),

@@ -100,7 +100,7 @@ describe('a reply', () => {
       const changed = random.pick(batches);
       changed[random.below(changed.length)] = random.pick([0, 1, 0x7f, 0xff, random.below(256)]);
       sealBatch(changed);
-      const filtered = await stage.filter({ entry, records: Buffer.concat(batches) });
+      const filtered = await stage.filter({ entry, records: Buffer.concat(batches), compression: 'auto' });
       expect((await readBatches(filtered.records)).at(-1)?.lastOffset ?? -1).toBe(filtered.lastOffset);
     }
   });

@@ -9,6 +9,7 @@ import { compressSync } from 'snappy';
 import { expect, test } from 'vitest';
 import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { FAULT, isDataFault, reasonOf, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
+import type { Compression } from '../../../src/scan/fetch/fetch-task.js';
 import type { ResolvedEntry } from '../../../src/scan/plan/plan-resolved.js';
 import type { AbortedTransaction } from '../../../src/segment/frame.js';
 import { expectedOf, KAFKA_PARTITIONS, recordedBytes } from '../../support/kafka/kafka-fixtures.js';
@@ -27,13 +28,20 @@ interface Reading {
   readonly start: number;
   readonly aborted: readonly AbortedTransaction[];
   readonly entry: ResolvedEntry;
-  readonly keepsCodec: boolean;
+  readonly compression: Compression;
+}
+
+const COMPRESSIONS = ['auto', 'keep', 'none', 'auto_gzip'] as const;
+
+/** The codecs in which the records of a stored batch may arrive. */
+function codecsOf(compression: Compression, stored: number): number[] {
+  return stored === 0 ? [0] : { none: [0], keep: [0, stored], auto: [0, 1, stored], auto_gzip: [0, 1] }[compression];
 }
 
 const lastOf = (batch: Buffer) => Number(batch.readBigInt64BE(0)) + (batch[16] === 2 ? batch.readInt32BE(23) : 0);
 
 /** Reads to the end as a consumer would, and checks the form of each reply. It skips each record that stops it. */
-async function consume(stage: FilterStage, random: Seeded, { batches, start, aborted, entry, keepsCodec }: Reading) {
+async function consume(stage: FilterStage, random: Seeded, { batches, start, aborted, entry, compression }: Reading) {
   const seen = { records: [] as SeenRecord[], stops: [] as number[], examined: 0, matched: 0 };
   for (let from = start; from <= lastOf(batches.at(-1)!);) {
     const ahead = batches.filter((batch) => lastOf(batch) >= from);
@@ -45,7 +53,7 @@ async function consume(stage: FilterStage, random: Seeded, { batches, start, abo
       records,
       from,
       bytesMax,
-      keepsCodec,
+      compression,
       aborted: listed,
       skips: seen.stops,
     });
@@ -60,7 +68,8 @@ async function consume(stage: FilterStage, random: Seeded, { batches, start, abo
       assert.equal(batch.records.at(-1)!.offset, batch.lastOffset);
       assert.equal(batch.leaderEpoch, source[16] === 2 ? source.readInt32BE(12) : -1);
       if (batch.isControl) assert.equal(batch, got.at(-1));
-      else assert(batch.attributes === (attributes & 8) || (keepsCodec && batch.attributes === (attributes & 15)));
+      else
+        assert(codecsOf(compression, attributes & 7).some((codec) => batch.attributes === ((attributes & 8) | codec)));
       if (!batch.isControl) seen.records.push(...batch.records);
       from = batch.lastOffset + 1;
     }
@@ -97,7 +106,7 @@ test.each(KAFKA_PARTITIONS)('groups get their part of what the official consumer
       start: partition.logStart,
       aborted: isCommitted ? partition.aborted : [],
       entry: stage.group(`record.offset % ${every} == 0`),
-      keepsCodec: index > 0,
+      compression: COMPRESSIONS[index]!,
     });
     const all = expectedOf(partition, isCommitted);
     const records = all.filter(({ offset }) => offset % every === 0).map(byHeaderKey);
@@ -114,12 +123,12 @@ test.each([
 ])('the setting keeps the codec of %s, or leaves it out', async (name, codec) => {
   const stage = new FilterStage();
   const records = KAFKA_PARTITIONS.find((partition) => partition.name === name)!.segments[0]!.bytes;
-  const codecs = async (keepsCodec: boolean) => {
-    const filtered = await stage.filter({ entry: stage.group('record.offset % 5 != 0'), records, keepsCodec });
+  const codecs = async (compression: Compression) => {
+    const filtered = await stage.filter({ entry: stage.group('record.offset % 5 != 0'), records, compression });
     return new Set((await readBatches(filtered.records)).map(({ attributes }) => attributes & 7));
   };
-  expect(await codecs(true)).toContain(codec);
-  expect(await codecs(false)).toEqual(new Set([0]));
+  expect(await codecs('keep')).toContain(codec);
+  expect(await codecs('none')).toEqual(new Set([0]));
 });
 
 const CODECS = [
@@ -201,7 +210,7 @@ test('groups with random filters get what the oracle selects, whether or not the
       const log = logs[Number(random.chance(0.15))]!;
       const isCommitted = random.chance(0.5);
       const entry = stage.group({ filter_text: text });
-      const reading = { ...log, aborted: isCommitted ? log.aborted : [], entry, keepsCodec: seed % 2 === 0 };
+      const reading = { ...log, aborted: isCommitted ? log.aborted : [], entry, compression: COMPRESSIONS[seed % 4]! };
       const seen = await consume(stage, new Seeded(random.below(1e9)), reading);
       expect(seen, `seed ${seed}: ${text}`).toEqual(byOracle(text, isCommitted ? log.committed : log.all));
     });

@@ -11,6 +11,7 @@ import { type ApiName, APIS } from '../../../src/kafka/protocol/apis.js';
 import type { FetchHandler, Reader } from '../../../src/listener/exchange.js';
 import { KafkaListener } from '../../../src/listener/kafka-listener.js';
 import { readRequest, replyBody, replyHeader, type Request } from '../../../src/listener/request.js';
+import type { FindsLostViews } from '../../../src/listener/views/lost-views.js';
 import type { TopicSource } from '../../../src/listener/views/view-requests.js';
 
 export const HOST = '127.0.0.1';
@@ -171,12 +172,19 @@ export interface Stage {
   skipTime(ms: number): void;
 }
 
+const NONE_LOST: FindsLostViews = {
+  known: () => new Set(),
+  among: async () => new Set(),
+  withheld: async () => new Set(),
+};
+
 /** `settings` are keys of `[kafka]`. The test fails if the listener reports a fault of its own. */
 export async function listenTo(
   broker: MockBroker,
   settings: Record<string, string> = {},
   handler?: FetchHandler,
   topics?: TopicSource,
+  lostViews: FindsLostViews = NONE_LOST,
 ): Promise<Stage> {
   const all = Object.entries({
     listen: `${HOST}:0`,
@@ -195,6 +203,7 @@ export async function listenTo(
       return handler?.(call) ?? [await call.forward(call.body)];
     },
     ...(topics && { topics }),
+    lostViews,
     warn: (fields) => warnings.push((fields as { reason: string }).reason),
     onFault: (fault) => faults.push(fault),
   });

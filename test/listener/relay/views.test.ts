@@ -4,6 +4,7 @@ import type { ViewObject } from '../../../src/catalog/views/view.js';
 import type { KafkaTopics } from '../../../src/catalog/views/views.js';
 import { refuse } from '../../../src/core/error-codes.js';
 import { REQUEST_ITEMS_MAX } from '../../../src/core/limits/broker-limits.js';
+import { DESCRIBE_CONFIGS, DESCRIBE_MANY_CONFIGS } from '../../../src/kafka/protocol/admin-messages.js';
 import type { Messages } from '../../../src/kafka/protocol/declare.js';
 import { type Given, NO_UUID } from '../../../src/kafka/protocol/fields.js';
 import * as kafka from '../../../src/kafka/protocol/messages.js';
@@ -18,6 +19,9 @@ const idOf = (digit: number): string => String(digit).repeat(32);
 let topics: Map<string, { id: string; partitions: number; mark: number; error?: number }>;
 let views: ViewObject[];
 let catalog: { state: 'up' | 'down' | 'silent'; questions: number; last?: KafkaTopics };
+/** The topics that are views of another catalog, and all for which that was asked. */
+let lost: string[];
+let doubted: string[];
 let broker: MockBroker;
 let stage: Stage;
 let client: RawClient;
@@ -136,7 +140,15 @@ beforeEach(async () => {
     return asked.acks === 0 ? undefined : kafka.PRODUCE.reply.write({ topics: { decode } }, version);
   };
   const handler = async (call: FetchCall) => [Buffer.from(JSON.stringify(await whileFetching(call)))];
-  stage = await listenTo(broker, {}, handler, { kafkaTopics, lastKafkaTopics: () => catalog.last });
+  lost = [];
+  doubted = [];
+  const known = (names: readonly string[]) => new Set(names.filter((name) => lost.includes(name)));
+  const among = async (names: readonly string[]) => {
+    doubted.push(...names);
+    return known(names);
+  };
+  const source = { kafkaTopics, lastKafkaTopics: () => catalog.last };
+  stage = await listenTo(broker, {}, handler, source, { known, among, withheld: among });
   client = new RawClient(stage.port);
 });
 
@@ -362,5 +374,106 @@ describe('a fetch', () => {
     serve(kafka.API_VERSIONS, () => ({}));
     await ask(kafka.API_VERSIONS, 3, { software: 'librdkafka', softwareVersion: '2.16' });
     expect(await fetched(async ({ software }) => software)).toBe('librdkafka');
+  });
+});
+
+describe('a view that the catalog has lost', () => {
+  beforeEach(() => {
+    views = [];
+    lost = ['eu'];
+  });
+
+  it('gets no offset in any version, while an ordinary empty topic beside it does', async () => {
+    for (let version = 0; version <= kafka.LIST_OFFSETS.api.newest; version += 1)
+      expect(await offsets({ eu: 0, us: 0, plain: 0 }, version)).toEqual([-TRY_AGAIN, 0, 400]);
+    expect(new Set(doubted)).toEqual(new Set(['eu', 'us']));
+  });
+
+  it('gets no end of an epoch, which a consumer would take for a cut log', async () => {
+    serve(kafka.OFFSET_FOR_LEADER_EPOCH, (asked) => ({
+      topics: asked.topics.map(({ name }) => ({ name, partitions: [{ endOffset: BigInt(topics.get(name)!.mark) }] })),
+    }));
+    const asked = ['eu', 'plain'].map((name) => ({ name, partitions: [{}] }));
+    const reply = await ask(kafka.OFFSET_FOR_LEADER_EPOCH, 4, { topics: asked });
+    expect(reply.topics.map(({ partitions }) => partitions[0])).toMatchObject([
+      { error: TRY_AGAIN, endOffset: -1n },
+      { error: 0, endOffset: 400n },
+    ]);
+    expect(doubted).toEqual(['eu']);
+  });
+
+  it('gets no offset if the catalog knows only an earlier, deleted view of its name', async () => {
+    views = [{ ...viewOf('eu', 'deleted'), topic_id: idOf(8) }];
+    expect(await offsets({ eu: 0 })).toEqual([-TRY_AGAIN]);
+  });
+
+  it('keeps its partitions, but shows no leader epoch', async () => {
+    for (const asked of [[{ name: 'eu' }, { name: 'us' }], undefined]) {
+      const reply = await ask(kafka.METADATA, 12, { topics: asked });
+      const epochsOf = (name: string) =>
+        reply.topics.flatMap((one) => (one.name === name ? one.partitions.decode() : [])).map((one) => one.leaderEpoch);
+      expect([epochsOf('eu'), epochsOf('us')]).toEqual([
+        [-1, -1, -1],
+        [0, 0, 0],
+      ]);
+    }
+  });
+
+  it("isn't looked for behind an error that the client must see", async () => {
+    topics.get('eu')!.error = FORBIDDEN;
+    expect([await offsets({ eu: 0 }), doubted]).toEqual([[-FORBIDDEN], []]);
+  });
+});
+
+describe('DescribeConfigs', () => {
+  const TOPIC = 2;
+  let denied: string | undefined;
+
+  beforeEach(() => {
+    denied = undefined;
+    const own = (name: string) => [
+      { name: 'max.message.bytes', value: topics.get(name)?.mark ? '1000' : '1' },
+      { name: 'retention.ms', value: `of ${name}` },
+    ];
+    serve(DESCRIBE_CONFIGS, ({ resources }) => ({
+      results: resources.map(({ type, name, keys }) =>
+        name === denied
+          ? { type, name, error: FORBIDDEN }
+          : { type, name, settings: own(name).filter((one) => keys?.includes(one.name) ?? true) },
+      ),
+    }));
+  });
+
+  async function settings(names: string[], keys: string[] | null = null, version = 4): Promise<string[]> {
+    const resources = names.map((name) => ({ type: TOPIC, name, keys }));
+    const { results } = await ask(DESCRIBE_CONFIGS, version, { resources });
+    return results.map(({ name, error, settings: all }) => `${name}: ${error || all.map(({ value }) => value).join()}`);
+  }
+
+  it("gives a view its base's settings in every version", async () => {
+    for (let version = 0; version <= DESCRIBE_CONFIGS.api.newest; version += 1) {
+      const expected = ['eu: 1000,of orders', 'plain: 1000,of plain', 'us: 1000,of orders'];
+      expect(await settings(['eu', 'plain', 'us'], null, version)).toEqual(expected);
+    }
+    expect(await settings(['eu'], ['retention.ms'])).toEqual(['eu: of orders']);
+  });
+
+  it('leaves only the lock out if the client may not describe the base, and refuses one who may not the view', async () => {
+    denied = 'orders';
+    expect(await settings(['eu'])).toEqual(['eu: of eu']);
+    denied = 'eu';
+    expect(await settings(['eu'])).toEqual([`eu: ${FORBIDDEN}`]);
+  });
+
+  it('hides the lock of a lost view, but not of another topic', async () => {
+    [views, lost] = [[], ['eu']];
+    expect(await settings(['eu', 'us'])).toEqual(['eu: of eu', 'us: 1,of us']);
+  });
+
+  it('answers for more settings than one list may have', async () => {
+    const names = ['eu', ...Array.from({ length: REQUEST_ITEMS_MAX / 2 }, (_, at) => `topic-${at}`)];
+    const resources = names.map((name) => ({ type: TOPIC, name, keys: null }));
+    const { results } = await ask(DESCRIBE_MANY_CONFIGS, 4, { resources });
+    expect([results.length, results[0]!.settings.decode()[0]!.value]).toEqual([names.length, '1000']);
   });
 });

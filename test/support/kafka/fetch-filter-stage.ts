@@ -28,7 +28,7 @@ export const LOST = { code: 'backend', detail: 'The worker was lost.' } as const
 export type Asked = Partial<FetchFilterRequest> & Pick<FetchFilterRequest, 'entry' | 'records'>;
 
 export function requestOf(asked: Asked): FetchFilterRequest {
-  return { stream: 's', topic: 't', partition: 0, from: 0, bytesMax: 2 ** 30, keepsCodec: false, ...asked };
+  return { stream: 's', topic: 't', partition: 0, from: 0, bytesMax: 2 ** 30, compression: 'none', ...asked };
 }
 
 export function recordsOf(filtered: Filtered | undefined): FilteredRecords {

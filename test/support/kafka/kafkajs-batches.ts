@@ -11,11 +11,23 @@ const decodeBatch = require('kafkajs/src/protocol/recordBatch/v0/decoder');
 const crc32c = require('kafkajs/src/protocol/recordBatch/crc32C');
 const { Codecs } = require('kafkajs/src/protocol/message/compression');
 
+/** Java's zstd frames don't say how large their content is. */
+const UNPACKED_BYTES_MAX = 2 ** 21;
+
+/** Java writes a header of 16 bytes, and then blocks that each have their length in front. */
+function unpackSnappy(bytes: Buffer): Buffer {
+  if (bytes.toString('latin1', 1, 7) !== 'SNAPPY') return uncompressSync(bytes) as Buffer;
+  const blocks: Buffer[] = [];
+  for (let rest = bytes.subarray(16); rest.length > 0; rest = rest.subarray(4 + rest.readInt32BE()))
+    blocks.push(uncompressSync(rest.subarray(4, 4 + rest.readInt32BE())) as Buffer);
+  return Buffer.concat(blocks);
+}
+
 const zstd = new ZSTDDecoder();
 await zstd.init();
-Codecs[2] = () => ({ decompress: uncompressSync });
+Codecs[2] = () => ({ decompress: unpackSnappy });
 Codecs[3] = () => ({ decompress: decompressFrameSync });
-Codecs[4] = () => ({ decompress: (bytes: Buffer) => Buffer.from(zstd.decode(bytes)) });
+Codecs[4] = () => ({ decompress: (bytes: Buffer) => Buffer.from(zstd.decode(bytes, UNPACKED_BYTES_MAX)) });
 
 export type SeenRecord = Omit<RecordedKafkaRecord, 'committed'>;
 

@@ -193,7 +193,7 @@ export class TrialWorker {
   fetch(filters: readonly FilterEntry[], { bytes }: Segment, bounds: SliceBounds = WIDE_BOUNDS): PassResult[] {
     const batches = storedBatches(bytes);
     const scan = { scanKey: `trial-${tasks++}`, spec: specOf(filters), partition: 0, aborted: [], skips: [] };
-    const terms = { acquired: undefined, room: 2 ** 30, isFirst: true, keepsCodec: false };
+    const terms = { acquired: undefined, room: 2 ** 30, isFirst: true, compression: 'none' as const };
     const control = new SharedArrayBuffer(4 * CONTROL_CELLS);
     const results = filters.map(noResult);
     const next = filters.map(() => 0);

@@ -1,0 +1,59 @@
+/**
+ * Answers DescribeConfigs for views with their bases' settings. MirrorMaker gives those to its copy of a topic, and the
+ * empty topic's own would make that refuse every record.
+ */
+import type { KafkaTopics } from '../../catalog/views/views.js';
+import { isWriteLock, TOPIC_RESOURCE, WRITE_LIMIT } from '../../kafka/client/view-topics.js';
+import { DESCRIBE_MANY_CONFIGS } from '../../kafka/protocol/admin-messages.js';
+import { KAFKA_ERRORS } from '../../kafka/protocol/error-codes.js';
+import type { ValueOf } from '../../kafka/protocol/fields.js';
+import { findBases, type ViewCall } from './bases.js';
+
+type Described = ValueOf<typeof DESCRIBE_MANY_CONFIGS.reply>['results'][number];
+
+/** Returns undefined if the reply names no view. Where a base's settings can't be had, only the lock is left out. */
+export async function showSettings(
+  call: ViewCall,
+  body: Buffer,
+  catalog: KafkaTopics,
+): Promise<Uint8Array | undefined> {
+  const { version } = call.request;
+  const reply = DESCRIBE_MANY_CONFIGS.reply.read(Buffer.from(body), version);
+  const topics = reply.results.filter(isTopic);
+  const views = topics.flatMap(({ name }) => catalog.viewNamed(name) ?? []);
+  const bases = await findBases(call, views);
+  const others = topics.filter(({ name, settings }) => !bases.has(name) && settings.decode().some(isLock));
+  const lost = await call.lostViews.among(others.map(({ name }) => name));
+  if (bases.size === 0 && lost.size === 0) return undefined;
+  const served = views.filter(({ name }) => bases.get(name)?.error === KAFKA_ERRORS.none);
+  const ofBases = await describe(call, [...new Set(served.map(({ topic }) => topic))]);
+  const ofViews = new Map(served.map(({ name, topic }) => [name, ofBases.get(topic)]));
+  const results = reply.results.map((own) => {
+    if (!isTopic(own) || !(bases.has(own.name) || lost.has(own.name))) return own;
+    // The view's own answer has the settings that the client has asked for.
+    const wanted = new Set(own.settings.decode().map(({ name }) => name));
+    const ofBase = ofViews.get(own.name)?.settings.decode();
+    const shown = ofBase?.filter(({ name }) => wanted.has(name)) ?? own.settings.decode().filter((one) => !isLock(one));
+    return { ...own, settings: { decode: () => shown } };
+  });
+  return DESCRIBE_MANY_CONFIGS.reply.write({ ...reply, results }, version);
+}
+
+/** Returns the topics that the client may describe, by name. */
+async function describe(call: ViewCall, names: readonly string[]): Promise<ReadonlyMap<string, Described>> {
+  if (names.length === 0) return new Map();
+  const { version, body } = call.request;
+  const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: null }));
+  const request = { ...DESCRIBE_MANY_CONFIGS.request.read(body, version), resources };
+  const sent = await call.forward(DESCRIBE_MANY_CONFIGS.request.write(request, version));
+  const { results } = DESCRIBE_MANY_CONFIGS.reply.read(Buffer.from(sent), version);
+  return new Map(results.filter(isTopic).map((one) => [one.name, one]));
+}
+
+function isTopic({ type, error }: Described): boolean {
+  return type === TOPIC_RESOURCE && error === KAFKA_ERRORS.none;
+}
+
+function isLock({ name, value }: { readonly name: string; readonly value: string | null }): boolean {
+  return name === WRITE_LIMIT && isWriteLock(value);
+}
