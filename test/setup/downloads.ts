@@ -1,5 +1,5 @@
 /** The brokers, client libraries and tools that tests need beside `node_modules`. Every version is pinned. */
-import { CLIENTS } from '../integration/clients/clients.js';
+import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { PLATFORMATIC_FOLDER } from '../support/consumers/libraries.js';
 import { IGGY_CLIENTS, IGGY_LIBRARY } from '../support/iggy/makers-client.js';
 import { cacheFolder, findOnPath, HELM_VERSION } from '../support/installed.js';
@@ -15,7 +15,7 @@ export function downloads(): Download[] {
       folder: kafkaFolder(version),
       commands: [fetchKafkaCommand(version)],
     })),
-    ...new Set(CLIENTS.flatMap(({ download }) => download ?? [])),
+    ...new Set([...CLIENTS, ...MIRRORS].flatMap(({ download }) => download ?? [])),
     ...Object.values(IGGY_CLIENTS)
       .flat()
       .map((version) => pipDownload(IGGY_LIBRARY, version)),

@@ -63,3 +63,8 @@ export const CLIENTS = isFull ? [...LIGHT, ...HEAVY] : LIGHT;
 
 /** Readers that fetch without ever naming a group. */
 export const GROUPLESS = isFull ? [KCAT, FLINK] : [KCAT];
+
+/** Programs that copy a topic to another cluster. They are heavy too. */
+export const MIRRORS: readonly Client[] = isFull
+  ? [{ name: 'MirrorMaker 2', ...INSTALLS.mirror, commits: 'nothing' }]
+  : [];

@@ -1,7 +1,8 @@
 /**
  * Every client reads views with its default settings. The tests are one story on one broker: the readers start, idle,
- * meet a pause and a restart of Winnow, and stop. Each client has two readers, which share its default client id.
+ * meet a pause, a restart of Winnow and another catalog, and stop. Each client has two readers, which share its default client id.
  */
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { eventually, Scene, type Topic } from '../listener/scene.js';
@@ -105,17 +106,27 @@ async function expectCommits(client: Client): Promise<void> {
   }
 }
 
-async function fetchCount(): Promise<number> {
-  const metrics = await (await fetch(`${scene.httpAddress}/metrics`)).text();
-  return [...metrics.matchAll(/^winnow_kafka_fetches_total\S* (\d+)$/gm)].reduce(
-    (sum, [, count]) => sum + Number(count),
-    0,
-  );
+/** Clients may log an outage as an error, and it may cost them a commit, so that a match comes twice. */
+async function expectAllMatches(client: Client): Promise<void> {
+  for (const { reader, view } of readings.get(client)!) {
+    const expected = new Set(linesOf(view, matchesOf(view)));
+    await eventually(() =>
+      expect(new Set(reader.lines).size, reader.errors.join('\n')).toBeGreaterThanOrEqual(expected.size),
+    );
+    expect(new Set(reader.lines)).toEqual(expected);
+  }
+}
+
+/** Adds up the listener's series that begin with `start`. */
+async function metric(start: string): Promise<number> {
+  const lines = (await (await fetch(`${scene.httpAddress}/metrics`)).text()).split('\n');
+  const series = lines.filter((line) => line.startsWith(`winnow_kafka_${start}`));
+  return series.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
 
 /** A client that spins fetches hundreds of times while another waits once. kafka-go fetches each partition apart. */
 async function expectNoSpinning(): Promise<void> {
-  const { waits, growth } = await waitsAtBroker(scene.broker.address, base.name, fetchCount);
+  const { waits, growth } = await waitsAtBroker(scene.broker.address, base.name, () => metric('fetches_total'));
   expect(growth).toBeGreaterThan(0);
   expect(growth).toBeLessThan(2 * waits * runningReaders().length);
 }
@@ -160,16 +171,32 @@ describe('with default settings', { timeout: 240_000 }, () => {
       await scene.listen();
     }, 240_000);
 
-    // Clients may log an outage as an error, and it may cost them a commit, so that a match comes twice.
-    it.each(LASTING)('$name reads on, loses no match and gets nothing else', async (client) => {
-      for (const { reader, view } of readings.get(client)!) {
-        const expected = new Set(linesOf(view, matchesOf(view)));
-        await eventually(() =>
-          expect(new Set(reader.lines).size, reader.errors.join('\n')).toBeGreaterThanOrEqual(expected.size),
-        );
-        expect(new Set(reader.lines)).toEqual(expected);
+    it.each(LASTING)('$name reads on, loses no match and gets nothing else', expectAllMatches);
+  });
+
+  describe('after a start with another catalog', () => {
+    let before: Map<Reader, number>;
+
+    beforeAll(async () => {
+      before = new Map(runningReaders().map((reader) => [reader, new Set(reader.lines).size]));
+      await scene.listen({ WINNOW_CATALOG_FILE: join(scene.folder, 'other.db') });
+      await write(NEWS);
+      await eventually(async () => expect(await metric('withheld_total{reason="view_lost"}')).toBeGreaterThan(200));
+    }, 240_000);
+
+    it('no reader spins', expectNoSpinning);
+
+    it.each(LASTING)('$name waits, and its group keeps its offsets', async (client) => {
+      for (const { reader, group } of readings.get(client)!) {
+        expect([reader.hasEnded, new Set(reader.lines).size]).toEqual([false, before.get(reader)]);
+        expect(Object.values(await scene.official.committed(`${client.groupPrefix ?? ''}${group}`))).not.toContain(0);
       }
     });
+  });
+
+  describe('once the catalog is back', () => {
+    beforeAll(() => scene.listen(), 240_000);
+    it.each(LASTING)('$name reads on, loses no match and gets nothing else', expectAllMatches);
   });
 
   describe('when the readers are closed', () => {

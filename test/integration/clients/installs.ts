@@ -66,6 +66,7 @@ export const INSTALLS = {
   streams: java('Streams', KAFKA_VERSION),
   spring: java('Spring', '4.0.0'),
   connect: java('Connect', '4.1.0'),
+  mirror: java('Mirror', '4.1.1'),
   flink: java('Flink', '2.0.1'),
   confluent: python('confluent-kafka', CONFLUENT_VERSION),
   kafkaPython: python('kafka-python', '3.0.13'),

@@ -7,9 +7,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import kafkajs, { type AclEntry, type Admin, type Kafka } from 'kafkajs';
-import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import type { ConsumedRecord } from '../../support/consumers/protocol.js';
+import { startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
 import { eventually, isWanted, type Log, Scene, type Topic } from '../listener/scene.js';
@@ -22,11 +23,12 @@ import {
   KCAT,
   LIBRDKAFKA,
   LIBRDKAFKA_848,
+  MIRRORS,
   USUAL_HEARTBEAT,
 } from './clients.js';
 import { linesOf, Reader } from './reader.js';
 
-const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } = kafkajs;
+const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ConfigResourceTypes, ResourcePatternTypes } = kafkajs;
 
 const AUTHORIZER = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -227,6 +229,32 @@ describe('Kafka 4.4', { timeout: 240_000 }, () => {
     await reader.stop();
     await reader.expectLines([]);
     await scene.expectRead(group, [scene.open('java', view, { group })], log);
+  });
+
+  it.each(MIRRORS)("$name copies a view's matches, and gives the copy the base's settings", async (client) => {
+    const base = await scene.topic(2, { 'retention.ms': 86_400_000_000_000 });
+    await scene.write(base, PATTERN);
+    const view = await scene.view(base);
+    const target = await startKafkaBroker();
+    const [copies, targetAdmin] = [KafkaClient.start(target.address), kafkaAt(target.address).admin()];
+    onTestFinished(async () => {
+      await Promise.all([copies.stop(), targetAdmin.disconnect()]);
+      await target.stop();
+    });
+    start(client, view.name, target.address);
+    const [name, { records }] = [`source.${view.name}`, await scene.log(base)];
+    // The client would create the topic by asking for it.
+    await vi.waitFor(async () => expect(await targetAdmin.listTopics()).toContain(name), { timeout: 180_000 });
+    for (const partition of base.partitions) {
+      const matches = records.filter((one) => one.partition === partition && isWanted(one));
+      await eventually(async () => {
+        const copied = (await copies.read({ topic: name, partition })).records;
+        expect(copied.map(({ value }) => value)).toEqual(matches.map(({ value }) => value));
+      });
+    }
+    const resources = [{ type: ConfigResourceTypes.TOPIC, name, configNames: ['retention.ms'] }];
+    const [copy] = (await targetAdmin.describeConfigs({ resources, includeSynonyms: false })).resources;
+    expect(copy!.configEntries).toMatchObject([{ configValue: '86400000000000' }]);
   });
 
   it('without READ on the base, a consumer gets an error and no record', async () => {
