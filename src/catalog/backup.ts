@@ -26,6 +26,7 @@ import {
   readSchema,
   readVersion,
   schemaVersion,
+  TOPIC_NOTES_SCHEMA,
   VIEWS_SCHEMA,
 } from './db/migrations.js';
 import { type CatalogPlace, openDatabase } from './open-catalog.js';
@@ -42,6 +43,14 @@ const TABLES: Readonly<Record<string, readonly string[]>> = {
   operations: ['operation_id'],
   catalog_epochs: ['epoch'],
   views: ['stream', 'name'],
+  taken_topics: ['topic_id'],
+};
+
+/** The schema that added a table, unless that is the first. */
+const ADDED_IN: Readonly<Record<string, number>> = {
+  catalog_epochs: EPOCHS_SCHEMA,
+  views: VIEWS_SCHEMA,
+  taken_topics: TOPIC_NOTES_SCHEMA,
 };
 
 /** Rows per query. Kept small because a revision can have tens of kilobytes. */
@@ -81,6 +90,7 @@ export async function restoreCatalog(place: CatalogPlace, file: string): Promise
       await refuseUsed(sql);
       await sql.run('DELETE FROM catalog_state');
       await sql.run('DELETE FROM catalog_epochs');
+      await sql.run('DELETE FROM taken_topics');
       const rows = await readBackup(sql, input.readLines());
       const damage = await findDamage(sql);
       if (damage.length > 0)
@@ -161,8 +171,7 @@ async function writeBackup(sql: Sql, write: (text: string) => Promise<void>): Pr
   };
   await writeLines([{ format: FORMAT, schema }]);
   for (const [table, key] of Object.entries(TABLES)) {
-    if (table === 'catalog_epochs' && schema < EPOCHS_SCHEMA) continue;
-    if (table === 'views' && schema < VIEWS_SCHEMA) continue;
+    if (schema < (ADDED_IN[table] ?? 1)) continue;
     for await (const rows of pagesOf(sql, table, key)) {
       await writeLines(rows.map((row) => [table, row]));
       count += rows.length;

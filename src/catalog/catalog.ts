@@ -18,7 +18,7 @@ import type { GroupMember } from '../wire/group-status.js';
 import type { Assignment, HeartbeatRequest } from '../wire/members.js';
 import type { GroupFault } from '../wire/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../wire/policy.js';
-import type { ViewName, ViewObject, ViewTopics } from './views/view.js';
+import type { TopicNotes, ViewName, ViewObject, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -161,7 +161,7 @@ export type Mutation =
     }
   | ({ readonly kind: 'put_view' } & ViewName & ViewTopics & FilterUse)
   | ({ readonly kind: 'set_view_paused'; readonly paused: boolean } & ViewName)
-  /** `forget` says that the empty topic is gone, so that nothing needs to be remembered. */
+  /** `forget` says that the empty topic is gone or given back, so that nothing needs to be remembered. */
   | ({ readonly kind: 'delete_view'; readonly forget?: true } & ViewName);
 
 /**
@@ -340,6 +340,8 @@ export interface GroupProgress {
 export interface Catalog {
   /** Lists groups, and keeps what their status needs. */
   readonly progress: GroupProgress;
+  /** Keeps what the broker forgets about the empty topics of views. */
+  readonly topicNotes: TopicNotes;
   /** Returns a number that grows with every change and epoch. This is cheap, and validates cached policies. */
   position(): Promise<number>;
   /** True if an epoch skipped this position: the change that was given it was lost in a restore or failover. */

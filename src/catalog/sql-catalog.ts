@@ -46,7 +46,8 @@ import { readPolicy } from './groups/policy.js';
 import { resetOffset } from './groups/reset-offset.js';
 import { readRevision } from './revisions.js';
 import { type CatalogSettings, DEFAULT_SETTINGS } from './settings.js';
-import type { ViewObject } from './views/view.js';
+import { sqlTopicNotes } from './views/topic-notes.js';
+import type { TopicNotes, ViewObject } from './views/view.js';
 import { deleteView, putView, setViewPaused } from './views/view-mutations.js';
 import { readKafkaTopics, readView, readViews } from './views/views.js';
 
@@ -65,6 +66,7 @@ export function sqlCatalog(
 
 class SqlCatalog implements Catalog {
   readonly progress: SqlGroupProgress;
+  readonly topicNotes: TopicNotes;
   readonly #database: Database;
   readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
@@ -84,10 +86,12 @@ class SqlCatalog implements Catalog {
     );
     this.#settings = settings;
     this.#nowMicros = nowMicros;
-    this.progress = new SqlGroupProgress(
-      { read: (work) => this.#read(work), write: (work) => this.#write(work) },
-      nowMicros,
-    );
+    const guarded: Pick<Database, 'read' | 'write'> = {
+      read: (work) => this.#read(work),
+      write: (work) => this.#write(work),
+    };
+    this.progress = new SqlGroupProgress(guarded, nowMicros);
+    this.topicNotes = sqlTopicNotes(guarded);
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
   }
 

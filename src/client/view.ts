@@ -14,6 +14,8 @@ export type ChangeViewOptions = ChangeOptions;
 export interface DeleteViewOptions extends ChangeOptions {
   /** Also deletes the view's empty topic, and with it the offsets of the groups that read the view. */
   readonly deleteTopic?: boolean;
+  /** Makes that topic an ordinary one instead, even if groups have offsets there. They are moved to 0. */
+  readonly giveBack?: boolean;
 }
 
 export class View {
@@ -64,8 +66,14 @@ export class View {
     await this.connection.askAgain({ method: 'POST', path: `${this.path}/skip`, body });
   }
 
-  delete({ deleteTopic = false, ...options }: DeleteViewOptions = {}): Promise<ViewObject> {
-    return change(this.connection, { method: 'DELETE', path: `${this.path}?delete_topic=${deleteTopic}` }, options);
+  /**
+   * Gives back a topic that the view took over, and then warns `topic_given_back`. If groups have offsets there, it warns
+   * `topic_kept` instead.
+   */
+  delete({ deleteTopic = false, giveBack = false, ...options }: DeleteViewOptions = {}): Promise<Warned<ViewObject>> {
+    // An older service refuses a parameter that it doesn't know.
+    const path = `${this.path}?delete_topic=${deleteTopic}${giveBack ? '&give_back=true' : ''}`;
+    return change(this.connection, { method: 'DELETE', path }, options);
   }
 }
 

@@ -5,7 +5,7 @@
  * - A topic that has ever held a record is neither adopted nor deleted.
  * - A view is saved only once its topic refuses writes. If it isn't saved, the topic is put back as it was.
  */
-import type { ViewObject, ViewTopics } from '../catalog/views/view.js';
+import type { TakeOver, ViewObject, ViewTopics } from '../catalog/views/view.js';
 import { refuse } from '../core/error-codes.js';
 import type { TopicOutline } from '../kafka/client/questions.js';
 import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
@@ -16,6 +16,8 @@ import type { TopicAdmin, TopicSize, Verdict } from './topic-admin.js';
 export interface Saving<Saved> {
   /** `isClosed` is true if the topic existed, and accepted writes until now. */
   save(topics: ViewTopics, isClosed: boolean): Promise<Saved>;
+  /** Runs before a topic that accepts writes is locked, so that no crash loses the way to give it back. */
+  noteTakeOver(topicId: string, takeOver: TakeOver): Promise<void>;
   /** Gets the way back if the view isn't saved. Only the caller knows if another request has saved it meanwhile. */
   abandon(topicId: string, undo: () => Promise<Verdict>): Promise<void>;
 }
@@ -40,7 +42,7 @@ export async function provideTopic<Saved>(
   const base = usableBase(topic, outline);
   const size = { name, partitions: base.leaders.length };
   const made = exists(name, found) ? undefined : await create(admin, size, base.replicas);
-  const { id, undo } = made ?? (await adopt(admin, size));
+  const { id, undo } = made ?? (await adopt(admin, size, saving));
   let saved: Saved;
   try {
     // A producer may have been faster than the limit.
@@ -96,10 +98,11 @@ async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Pro
 }
 
 /** Takes over a topic that an administrator made, that a consumer created by asking for it, or that a view left. */
-async function adopt(admin: TopicAdmin, size: TopicSize): Promise<Provided> {
+async function adopt(admin: TopicAdmin, size: TopicSize, saving: Saving<unknown>): Promise<Provided> {
   const { name } = size;
   const { id, limit } = await checkAdoptable(admin, size);
   if (isWriteLock(limit)) return { id };
+  await saving.noteTakeOver(id, { formerLimit: limit });
   const advice = admin.advice('configs', name, `--alter --add-config ${LOCK}`);
   check(await admin.setWriteLimit(name, WRITE_LOCK), 'stop writes to', name, advice);
   return { id, undo: () => admin.setWriteLimit(name, limit) };
@@ -120,15 +123,26 @@ async function checkAdoptable(admin: TopicAdmin, size: TopicSize): Promise<{ id:
   }
   if (leaders.length < partitions)
     check((await admin.grow([size], true)).get(name), 'grow', name, growAdvice(admin, size));
+  return { id, limit: await writeLimitOf(admin, name) };
+}
+
+/** Returns null if the topic has no limit of its own. */
+export async function writeLimitOf(admin: TopicAdmin, name: string): Promise<string | null> {
   const { limit, ...described } = await admin.writeLimit(name);
   check(described, 'read the settings of', name, 'Allow it the operation DescribeConfigs on that topic.');
-  return { id, limit };
+  return limit;
+}
+
+/** False if the view's topic was deleted, even if a later one has its name. */
+export async function isThere(admin: TopicAdmin, { name, topic_id }: ViewObject): Promise<boolean> {
+  const [found] = await admin.topics([name]);
+  return exists(name, found) && found.id === topic_id;
 }
 
 /** Refuses unless the view's topic is gone or can be deleted. */
-export async function checkDeletable(admin: TopicAdmin, { name, topic_id }: ViewObject): Promise<void> {
-  const [found] = await admin.topics([name]);
-  if (!exists(name, found) || found.id !== topic_id) return;
+export async function checkDeletable(admin: TopicAdmin, view: ViewObject): Promise<void> {
+  const { name } = view;
+  if (!(await isThere(admin, view))) return;
   await checkEmpty(admin, name, 'Delete the view without its topic.');
   if (await admin.mayDelete(name)) return;
   const advice = `Delete the view without its topic first. ${admin.advice('topics', name, '--delete')}`;
@@ -151,7 +165,8 @@ export function declined(verb: string, name: string, { error, errorMessage }: Ve
   return `The broker won't ${verb} the topic ${name}: Kafka error ${error}${errorMessage ? `, ${JSON.stringify(errorMessage)}` : ''}.`;
 }
 
-function check(verdict: Verdict | undefined, verb: string, name: string, advice: string): void {
+/** Refuses if the broker has declined. */
+export function check(verdict: Verdict | undefined, verb: string, name: string, advice: string): void {
   if (verdict?.error) refuse('conflict', `${declined(verb, name, verdict)} ${advice}`);
 }
 

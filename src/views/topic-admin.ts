@@ -7,11 +7,13 @@ import { addressText, type BrokerSettings } from '../config/broker-url.js';
 import { Refusal } from '../core/error-codes.js';
 import { shellWord } from '../core/shell-word.js';
 import type { Cluster } from '../kafka/client/cluster.js';
-import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
+import { coordinatorOf, METADATA_WITH_IDS, OUTLINE, speak, topicsNamed } from '../kafka/client/questions.js';
 import type { Question, TopicOutline } from '../kafka/client/questions.js';
+import { Survey } from '../kafka/client/survey.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
 import { type WriteLimit, writeLimitsOf, writtenTopics } from '../kafka/client/view-topics.js';
 import * as admin from '../kafka/protocol/admin-messages.js';
+import { OFFSET_COMMIT } from '../kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
 import { BrokerFault } from '../source/remote/retries.js';
 
@@ -20,6 +22,7 @@ const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
 const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
 const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
 const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
+const COMMIT = speak(OFFSET_COMMIT, 8, 8);
 
 /** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
@@ -52,7 +55,7 @@ export class TopicAdmin {
   }
 
   /** Tells the user to make a change with one of Kafka's tools. The command comes last, so that it can be pasted. */
-  advice(tool: 'topics' | 'configs', name: string, options: string): string {
+  advice(tool: 'topics' | 'configs' | 'consumer-groups', name: string, options: string): string {
     const { addresses, login, tls } = this.#broker;
     const word = shellWord(addressText(addresses[0]!));
     const who = (login ?? tls) ? ", with an administrator's login in --command-config FILE" : '';
@@ -96,13 +99,29 @@ export class TopicAdmin {
     return (await this.#ask(writeLimitsOf([name])))[0]!;
   }
 
-  async setWriteLimit(name: string, value: string | null): Promise<Verdict> {
+  async setWriteLimit(name: string, value: string | null, isTrial = false): Promise<Verdict> {
     const resources = [
       { type: TOPIC_RESOURCE, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
     ];
-    const [verdict] = await this.#change(ALTER.question({ resources }, ({ results }) => results));
-    if (!verdict!.error) await this.#spread(writeLimitsOf([name]), ([one]) => one!.limit === value);
+    const [verdict] = await this.#change(ALTER.question({ resources, isTrial }, ({ results }) => results));
+    if (!verdict!.error && !isTrial) await this.#spread(writeLimitsOf([name]), ([one]) => one!.limit === value);
     return verdict!;
+  }
+
+  /** Returns a new survey, which knows nothing yet. */
+  survey(): Survey {
+    return new Survey(this.#cluster, this.#signal);
+  }
+
+  /** Moves a group to offset 0 in some partitions, and returns Kafka's error code. It fails if the group has members. */
+  commitZero(group: string, name: string, indexes: readonly number[]): Promise<number> {
+    const topics = [{ name, partitions: indexes.map((index) => ({ index, offset: 0n, metadata: '' })) }];
+    const commit = COMMIT.question({ group, topics }, (reply) => reply.topics.flatMap(({ partitions }) => partitions));
+    return this.#cluster.settled(this.#signal, async () => {
+      const coordinator = await this.#cluster.ask(undefined, coordinatorOf(group));
+      const answers = coordinator.error ? [coordinator] : await this.#cluster.ask(coordinator, commit);
+      return answers.find(({ error }) => error)?.error ?? KAFKA_ERRORS.none;
+    });
   }
 
   /** Says for each topic whether it has ever held a record. A topic is missing if one of its leaders doesn't answer. */

@@ -1,28 +1,38 @@
 /**
  * Compares the views with their topics on the broker, every few seconds and for each status (docs/contract/views.md).
  * It grows an empty topic whose base has gained partitions, forgets a deleted view whose topic is gone, and reports
- * what it can't mend. Every replica does this; the broker and the catalog let only one of them succeed.
+ * what it can't mend. It also follows the groups' offsets. Every replica does this; the broker and the catalog let only one of them succeed.
  *
  * Invariant: a view that couldn't be compared has the problem `unknown`.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../catalog/catalog.js';
-import type { ViewObject } from '../catalog/views/view.js';
+import type { KnownGroup, ViewObject } from '../catalog/views/view.js';
+import { PROCESS_CLOCK } from '../core/clock.js';
 import { Refusal } from '../core/error-codes.js';
+import type { TopicReaders } from '../kafka/client/survey.js';
 import type { ViewProblem } from '../wire/views.js';
+import { watchOffsets } from './offset-watch.js';
 import type { TopicAdmin, TopicSize } from './topic-admin.js';
 import { isGone, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
 
 /** Small beside the 5 minutes that Java's client takes to notice a new partition. */
 const ROUND_MS = 3000;
 
+/**
+ * Kafka tells the commits of all groups or none, which takes long on a large cluster. So the watch rests 19 times as long
+ * as it has worked, and asks at most 5% of the time. After a broker's failure it still goes on within 5 minutes.
+ */
+const WATCH_REST_FACTOR = 19;
+const WATCH_REST_MS_MAX = 300_000;
+
 /** Half of the time after which our client gives a request up. */
 const STATUS_MS_MAX = 15_000;
 
 export interface KeeperOptions {
   readonly admin: TopicAdmin;
-  readonly catalog: Pick<Catalog, 'apply'>;
+  readonly catalog: Pick<Catalog, 'apply' | 'topicNotes'>;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly ViewObject[]>;
   info(fields: object, message: string): void;
@@ -44,11 +54,16 @@ export class ViewKeeper {
 
   /** Runs until `stopped` aborts. */
   async run(stopped: AbortSignal): Promise<void> {
-    while (await pause(ROUND_MS, true, { signal: stopped }).catch(() => false)) {
-      await this.round().catch((thrown: unknown) => {
-        if (!(thrown instanceof Refusal) && !stopped.aborted) this.#options.onFault(thrown);
-      });
-    }
+    const watchRestMs = (tookMs: number): number =>
+      Math.min(Math.max(tookMs * WATCH_REST_FACTOR, ROUND_MS), WATCH_REST_MS_MAX);
+    await Promise.all([
+      this.#repeat(
+        stopped,
+        () => this.round(),
+        () => ROUND_MS,
+      ),
+      this.#repeat(stopped, async () => this.follow(await this.#options.views()), watchRestMs),
+    ]);
   }
 
   /** Costs one question to the broker while all is well, and none if there are no views. */
@@ -70,6 +85,12 @@ export class ViewKeeper {
     return Promise.race([this.#problemsOf(views, true), pause(STATUS_MS_MAX, late, { ref: false })]);
   }
 
+  /** Notes the offsets that groups have on the views, logs those that fell to 0, and returns what is known. */
+  follow(views: readonly ViewObject[], readers?: () => Promise<TopicReaders>): Promise<readonly KnownGroup[]> {
+    const { admin, catalog, warn } = this.#options;
+    return watchOffsets({ notes: catalog.topicNotes, warn }, views, readers ?? (() => admin.survey().readers()));
+  }
+
   /** Forgets a deleted view, unless it has changed since it was read. */
   async forget({ stream, name, changed_at }: ViewObject): Promise<void> {
     const mutation = { kind: 'delete_view', stream, name, forget: true } as const;
@@ -77,6 +98,21 @@ export class ViewKeeper {
     const log = (fields: object, message: string) =>
       this.#options.info({ caller: operation.caller, ...fields }, message);
     await this.#options.catalog.apply({ ...operation, mutation, if_changed_at: [changed_at] }, () => {}, log);
+  }
+
+  /** `restMs` gets the time that the last round took. */
+  async #repeat(
+    stopped: AbortSignal,
+    round: () => Promise<unknown>,
+    restMs: (tookMs: number) => number,
+  ): Promise<void> {
+    for (let tookMs = 0; await pause(restMs(tookMs), true, { signal: stopped }).catch(() => false);) {
+      const startedAtMs = PROCESS_CLOCK.nowMs();
+      await round().catch((thrown: unknown) => {
+        if (!(thrown instanceof Refusal) && !stopped.aborted) this.#options.onFault(thrown);
+      });
+      tookMs = PROCESS_CLOCK.nowMs() - startedAtMs;
+    }
   }
 
   async #problemsOf(views: readonly ViewObject[], seeksRecords: boolean): Promise<ViewProblem[][]> {
@@ -93,7 +129,7 @@ export class ViewKeeper {
         const { name, state } = one.view;
         const problems = state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name))];
         const isDoubtful = sought.includes(name) && written.get(name) !== false;
-        return isDoubtful ? [...problems, recordsProblem(admin, name, written.get(name))] : problems;
+        return isDoubtful ? [...problems, recordsProblem(admin, one.view, written.get(name))] : problems;
       });
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;

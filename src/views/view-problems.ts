@@ -48,9 +48,17 @@ export function* mismatchesOf(
 }
 
 /** For a topic that isn't known to be empty. */
-export function recordsProblem(admin: TopicAdmin, name: string, isWritten: boolean | undefined): ViewProblem {
+export function recordsProblem(
+  admin: TopicAdmin,
+  { name, state }: ViewObject,
+  isWritten: boolean | undefined,
+): ViewProblem {
   if (!isWritten)
     return { code: 'unknown', detail: `A leader of the topic ${name} doesn't answer. Check the brokers.` };
+  if (state === 'deleted') {
+    const advice = `To let its consumers read them, run: ${commandText('winnow view delete', [name], '--give-back')}`;
+    return { code: 'topic_has_records', detail: `Someone has written records to the topic ${name}. ${advice}` };
+  }
   const detail =
     `Someone has written to the topic ${name}, and the view doesn't deliver those records. Copy any that you need. ` +
     `Then delete the topic, and with it the groups' offsets. ${admin.advice('topics', name, '--delete')}`;

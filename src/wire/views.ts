@@ -59,6 +59,19 @@ const ViewProblemSchema = Type.Object({
   detail: Type.String({ description: 'What is wrong, and what to do.' }),
 });
 
+const OffsetFallSchema = Type.Object(
+  {
+    partitions: Type.Array(Type.Object({ partition_id: PartitionId, offset: Uint53 }), {
+      description: 'Each with the last commit that Winnow saw before. That names the next record to read.',
+    }),
+    detail: Type.String({ description: 'What has happened, and what to do.' }),
+    command: Type.String({ description: 'A line for a shell that restores those commits.' }),
+  },
+  { description: "Present while the group's commit is 0 in a partition where it was higher." },
+);
+
+const { groups } = ViewFiguresSchema.properties;
+
 export const ViewStatusSchema = Type.Object(
   {
     ...ViewObjectSchema.properties,
@@ -66,7 +79,13 @@ export const ViewStatusSchema = Type.Object(
     ...RUNNING_MEMBERS,
     validate: Type.Optional(words(['all', 'candidates'], 'The value that is in effect. A deleted view has none.')),
     problems: Type.Array(ViewProblemSchema, { description: 'Empty if the view and its topics are in order.' }),
+    taken_over: Type.Optional(
+      Type.Literal(true, { description: "The topic accepted writes before it was the view's." }),
+    ),
     ...ViewFiguresSchema.properties,
+    groups: Type.Array(Type.Object({ ...groups.items.properties, fell_to_zero: Type.Optional(OffsetFallSchema) }), {
+      description: 'The Kafka groups that have commits on the view, by name.',
+    }),
   },
   { $id: 'ViewStatus' },
 );
@@ -81,6 +100,7 @@ export const ViewListSchema = Type.Object(
 
 export type PutViewRequest = Type.Static<typeof PutViewRequestSchema>;
 export type ViewCheck = Type.Static<typeof CheckViewReplySchema>;
+export type OffsetFall = Type.Static<typeof OffsetFallSchema>;
 export type ViewProblem = Type.Static<typeof ViewProblemSchema>;
 export type ViewStatus = Type.Static<typeof ViewStatusSchema>;
 export type ViewList = Type.Static<typeof ViewListSchema>;

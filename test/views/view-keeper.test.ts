@@ -6,6 +6,7 @@ import { type BrokerSettings, readBrokerUrl } from '../../src/config/broker-url.
 import { Cluster } from '../../src/kafka/client/cluster.js';
 import { TopicAdmin } from '../../src/views/topic-admin.js';
 import { ViewKeeper } from '../../src/views/view-keeper.js';
+import { FakeCatalog } from '../support/catalog/fake-catalog.js';
 import { AdminBroker } from '../support/kafka/admin-broker.js';
 
 let broker: AdminBroker;
@@ -28,6 +29,7 @@ beforeEach(async () => {
   keeper = new ViewKeeper({
     admin: adminAt(`kafka://${broker.address}`),
     catalog: {
+      topicNotes: new FakeCatalog().topicNotes,
       apply: async ({ mutation, if_changed_at }) => {
         changes.push([mutation, if_changed_at]);
         return {} as Outcome;

@@ -78,6 +78,19 @@ const VIEWS: readonly string[] = [
   )`,
 ];
 
+/** What the broker forgets about the empty topics of views (`catalog/views/topic-notes.ts`). */
+const TOPIC_NOTES: readonly string[] = [
+  'CREATE TABLE taken_topics (topic_id TEXT PRIMARY KEY, former_limit TEXT)',
+  // "offsets" is a JSON list. Backups leave this out, because a restore must not bring old offsets back.
+  `CREATE TABLE view_commits (
+    topic_id TEXT NOT NULL,
+    kafka_group TEXT NOT NULL,
+    offsets TEXT NOT NULL,
+    PRIMARY KEY (topic_id, kafka_group)
+  )`,
+  'CREATE INDEX views_by_topic_id ON views (topic_id)',
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -92,6 +105,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: SCHEMA_3, oldest: 3 },
   { statements: LISTENER_SKIPS, oldest: 4 },
   { statements: VIEWS, oldest: 5 },
+  { statements: TOPIC_NOTES, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */
@@ -99,6 +113,9 @@ export const EPOCHS_SCHEMA = 3;
 
 /** The first schema that has views. */
 export const VIEWS_SCHEMA = 5;
+
+/** The first schema that has notes about their topics. */
+export const TOPIC_NOTES_SCHEMA = 6;
 
 /** All releases read these tables to learn whether they may use the others, so they never change. */
 const SCHEMA_TABLES: readonly string[] = [

@@ -17,6 +17,7 @@ import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../gro
 import { beginIdentity, checkRoom, findGroupRow } from '../groups/groups.js';
 import { checkView } from '../naming.js';
 import { textOf } from '../rows.js';
+import { dropTopicNotes } from './topic-notes.js';
 import type { ViewName, ViewObject, ViewTopics } from './view.js';
 import { findView, readView, refuseMissingView } from './views.js';
 
@@ -62,6 +63,7 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
   if (!asked.forget) return view;
   await deleteGroup(change, { kind: 'delete_group', group });
   await change.sql.run('DELETE FROM views WHERE stream = ? AND name = ?', view.stream, view.name);
+  await dropTopicNotes(change.sql, view.topic_id);
   return view;
 }
 

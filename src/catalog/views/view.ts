@@ -27,3 +27,39 @@ export interface ViewObject extends ViewName, ViewTopics {
   readonly policy_generation: number;
   readonly changed_at: number;
 }
+
+export interface TakeOver {
+  /** The topic's own `max.message.bytes`, or null if it had none. */
+  readonly formerLimit: string | null;
+}
+
+/** The last offset above 0 that a group was seen to have committed. `hasFallen` is true if it is at 0 now. */
+export interface KnownOffset {
+  readonly partition: number;
+  readonly offset: number;
+  readonly hasFallen?: true;
+}
+
+/** The offsets of a group on the empty topic with this id, by ascending partition. */
+export interface KnownGroup {
+  readonly topicId: string;
+  readonly group: string;
+  readonly offsets: readonly KnownOffset[];
+}
+
+export interface GroupChange extends KnownGroup {
+  readonly before: readonly KnownOffset[];
+}
+
+/** What the broker forgets about the empty topics of views (`topic-notes.ts`). */
+export interface TopicNotes {
+  /** Returns undefined if no view has taken the topic over. */
+  takeOverOf(topicId: string): Promise<TakeOver | undefined>;
+  noteTakeOver(topicId: string, takeOver: TakeOver): Promise<void>;
+  groupsOf(topicIds: readonly string[]): Promise<KnownGroup[]>;
+  /**
+   * Replaces the offsets of each group, and forgets a group that has none. It leaves a group that no longer has the
+   * offsets `before`, because another replica has seen it since. Returns the changes that it has made.
+   */
+  noteGroups<Change extends GroupChange>(changes: readonly Change[]): Promise<Change[]>;
+}

@@ -81,7 +81,7 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Pr
       ? { receives: 'matches', ...(revision && { filter_text: revision.filter_text }) }
       : { receives: 'nothing' };
     readers.push({ kind: 'view', name: view, topic, view, ...delivery });
-    for (const { group: name, reads_base, partitions } of groups) {
+    for (const { group: name, reads_base, partitions, fell_to_zero: fall } of groups) {
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
       if (reads_base)
         warnings.push(
@@ -90,7 +90,9 @@ async function viewReaders(winnow: Winnow, { problems, warnings }: Findings): Pr
       const isAtZero =
         partitions.every(({ stored_offset }) => stored_offset === undefined) &&
         partitions.some(({ lag = 0 }) => lag > 0);
-      if (isAtZero && delivery.receives === 'matches' && !status.stuck)
+      if (fall !== undefined)
+        warnings.push(`Group ${name} on the view ${view}: ${fall.detail} The command: ${fall.command}`);
+      else if (isAtZero && delivery.receives === 'matches' && !status.stuck)
         warnings.push(
           `Group ${name} has committed only offset 0 on the view ${view}. Check its bootstrap.servers: at the broker, a view is an empty topic.`,
         );

@@ -2,9 +2,11 @@
 import type { Command } from 'commander';
 import type { View } from '../../client/view.js';
 import { commandText } from '../../core/shell-word.js';
+import { shown } from '../terminal-text.js';
 
 export interface DeleteArguments {
   readonly deleteTopic?: boolean;
+  readonly giveBack?: boolean;
 }
 
 interface DeleteCall {
@@ -14,14 +16,25 @@ interface DeleteCall {
 }
 
 export function deleteOptions(command: Command): Command {
-  return command.option('--delete-topic', "also delete its empty topic, and with it the groups' offsets");
+  return command
+    .option('--delete-topic', "also delete its empty topic, and with it the groups' offsets")
+    .option('--give-back', 'make that topic an ordinary one that accepts writes, and move its groups to offset 0');
 }
 
 /** Returns what `--json` prints, and the lines for a person. */
 export async function deleteView({ view, name, options }: DeleteCall): Promise<[reply: object, lines: string[]]> {
-  const { deleteTopic = false } = options;
-  const deleted = await view.delete({ deleteTopic });
-  if (deleteTopic) return [deleted, [`View ${name} is deleted. Its empty topic and the groups' offsets are gone.`]];
-  const stays = `View ${name} is deleted. Its empty topic stays on the broker, because it holds the groups' offsets.`;
-  return [deleted, [stays, `To remove that too: ${commandText('winnow view delete', [name], '--delete-topic')}`]];
+  const { deleteTopic = false, giveBack = false } = options;
+  const deleted = await view.delete({ deleteTopic, giveBack });
+  const done = `View ${name} is deleted.`;
+  if (deleted.warnings !== undefined) return [deleted, [done, ...deleted.warnings.map(({ hint }) => shown(hint))]];
+  if (deleteTopic || giveBack) return [deleted, [`${done} Its empty topic and the groups' offsets are gone.`]];
+  const again = (option: string): string => commandText('winnow view delete', [name], option);
+  return [
+    deleted,
+    [
+      `${done} Its empty topic stays on the broker, because it holds the groups' offsets.`,
+      `To remove that too: ${again('--delete-topic')}`,
+      `To let producers write to it instead: ${again('--give-back')}`,
+    ],
+  ];
 }

@@ -31,6 +31,7 @@ function stateText(view: ViewObject & Partial<ViewStatus>): string {
     view.stuck && 'stuck',
     view.waiting?.length && 'waits',
     view.mostly_left_out && 'leaves out nearly all records',
+    view.groups?.some(({ fell_to_zero }) => fell_to_zero) && 'a group fell to 0',
     ...(view.problems ?? []).map(({ code }) => code),
   ];
   return notes.filter(Boolean).join(', ') || 'ok';
@@ -58,6 +59,8 @@ export function definitionLines(view: ViewObject & Partial<ViewStatus>, more: re
 export function viewLines(status: ViewStatus): string[] {
   const groups = status.groups.flatMap((reader): Member[] => [
     ['group', `${reader.group}, lag ${lagText(reader)}`],
+    ['warning', reader.fell_to_zero?.detail],
+    ['command', reader.fell_to_zero?.command],
     ...membershipLines(reader),
   ]);
   return definitionLines(status, [

@@ -28,15 +28,15 @@ export type Watched = Asked & { readonly ask: (dialog: VNode) => void };
 
 type ConfirmProps = Asked & Pick<DialogProps, 'title' | 'children' | 'isWide'> & Action & { readonly done: string };
 
-/** Skips and pauses take no `If-Match`, so all ask first. */
+/** Skips and pauses take no `If-Match`, so all ask first. If `run` returns a text, that replaces `done`. */
 function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
   const { winnow } = useSession();
   const run = async (): Promise<void> => {
     const now = await (isView(status) ? winnow.view(status.name).status() : groupAt(winnow, status).info());
     if (now.changed_at !== status.changed_at)
       throw new Error(`Nothing was done, because ${nameOf(status)} has changed meanwhile. Cancel, and look again.`);
-    await action.run();
-    onEnd(done);
+    const said = await action.run();
+    onEnd(typeof said === 'string' ? said : done);
   };
   return (
     <Dialog title={title} isWide={isWide} onClose={() => onEnd()} action={{ ...action, run }}>
@@ -139,32 +139,45 @@ export function ReleaseDialog(asked: Asked<GroupStatus>): VNode {
 
 export function DeleteDialog(asked: Asked<ViewStatus>): VNode {
   const { winnow } = useSession();
-  const { name, topic, state, changed_at } = asked.status;
-  const [deleteTopic, setDeleteTopic] = useState(state === 'deleted');
-  const run = async (): Promise<void> => {
-    await winnow.view(name).delete({ deleteTopic, ifChangedAt: changed_at });
-    if (deleteTopic) go('groups');
+  const { name, topic, state, changed_at, taken_over } = asked.status;
+  const isDeleted = state === 'deleted';
+  const [fate, setFate] = useState<'delete' | 'give back' | undefined>(
+    isDeleted ? (taken_over ? 'give back' : 'delete') : undefined,
+  );
+  const run = async (): Promise<string> => {
+    const options = { deleteTopic: fate === 'delete', giveBack: fate === 'give back', ifChangedAt: changed_at };
+    const { warnings = [] } = await winnow.view(name).delete(options);
+    if (fate !== undefined || warnings.some(({ reason }) => reason === 'topic_given_back')) go('groups');
+    return ['Deleted.', ...warnings.map(({ hint }) => hint)].join(' ');
   };
+  const choice = (own: typeof fate, label: string): VNode => (
+    <label>
+      <input type="checkbox" checked={fate === own} onChange={() => setFate(fate === own ? undefined : own)} /> {label}
+    </label>
+  );
+  const notes = {
+    delete: 'Its groups lose their offsets for good. Stop their consumers first.',
+    'give back': `Producers can write to ${name} again. Its groups are moved to offset 0, because their offsets count the records of ${topic}. Stop their consumers first.`,
+  };
+  const kept = 'Its groups keep their offsets. If you make the view again, they go on from there.';
+  const taken = `The topic ${name} existed before the view. It is given back, unless groups have offsets there. If they do, they keep them.`;
   return (
-    <Confirm {...asked} title={`Delete ${name}?`} label="Delete" isRisky run={run} done="Deleted.">
+    <Confirm
+      {...asked}
+      title={`Delete ${name}?`}
+      label="Delete"
+      isRisky
+      isDisabled={isDeleted && !fate}
+      run={run}
+      done="Deleted."
+    >
       <p>
         Its consumers receive nothing more, and its own filter is deleted with all revisions. The records stay in{' '}
         <b>{topic}</b>.
       </p>
-      <label>
-        <input
-          type="checkbox"
-          checked={deleteTopic}
-          disabled={state === 'deleted'}
-          onChange={() => setDeleteTopic(!deleteTopic)}
-        />{' '}
-        Also delete its empty topic
-      </label>
-      <p class={deleteTopic ? 'note warn' : 'note'}>
-        {deleteTopic
-          ? 'Its groups lose their offsets for good. Stop their consumers first.'
-          : 'Its groups keep their offsets. If you make the view again, they go on from there.'}
-      </p>
+      {choice('delete', 'Also delete its empty topic')}
+      {choice('give back', 'Make its empty topic an ordinary one')}
+      <p class={fate ? 'note warn' : 'note'}>{fate ? notes[fate] : taken_over ? taken : kept}</p>
     </Confirm>
   );
 }

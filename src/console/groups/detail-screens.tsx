@@ -148,11 +148,17 @@ function Body(watched: Watched): VNode {
             const ids = reader.partitions.map(({ partition_id }) => partition_id);
             const reset = <ResetDialog status={status} onEnd={onEnd} group={reader.group} ids={ids} />;
             return (
-              <details key={reader.group} class="reader" open={status.groups.length <= 3}>
+              <details
+                key={reader.group}
+                class="reader"
+                open={status.groups.length <= 3 || reader.fell_to_zero !== undefined}
+              >
                 <summary>
                   <b>{reader.group}</b> · lag {lagText(lagOfGroup(reader))}
                 </summary>
                 {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
+                {reader.fell_to_zero && <p class="note warn">{reader.fell_to_zero.detail}</p>}
+                {reader.fell_to_zero && <Snippet text={reader.fell_to_zero.command} />}
                 <Partitions of={reader} isInKafka />
                 <div class="row">
                   <Members of={reader} />

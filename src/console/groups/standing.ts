@@ -62,6 +62,7 @@ export function statesOf(status: Status): State[] {
   if (status.stuck) add('stuck', 'bad');
   if (status.mostly_left_out) add('leaves out nearly all', 'bad');
   for (const { code } of view?.problems ?? []) if (code !== 'unknown') add(code.replaceAll('_', ' '), 'bad');
+  if (view?.groups.some(({ fell_to_zero }) => fell_to_zero)) add('a group fell to 0', 'warn');
   if (view?.state === 'paused' || status.revision?.enabled === false) add('paused', 'warn');
   else if (status.waiting !== undefined) add('waits', 'warn');
   if (view?.problems.some(({ code }) => code === 'unknown')) add('broker unavailable', 'warn');

@@ -43,8 +43,9 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
   const { status } = asked;
   const { partition_id: partition, reason } = fault;
   const place = placeOfStatus(status);
-  // Damage, or an offset of another log, is no record.
-  const isRecord = !reason.startsWith('source_');
+  const isDamage = reason.startsWith('source_');
+  // Damage, an offset of another log, or a long wait is no record.
+  const isRecord = !isDamage && reason !== 'stalled';
   const mayLook = isRecord && place !== undefined && me.maySearch(membersOf(place));
   const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);
   const whyHidden = place ? 'Your key may not search the topic.' : "Its broker or store isn't known.";
@@ -57,9 +58,8 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
         <pre>{faultText(fault)}</pre>
         <p>
           Its consumers first stopped here {agoText(fault.at_micros)}.{' '}
-          {isRecord
-            ? faultAdvice(fault, 'Change filter can also leave out all such records.')
-            : 'The log is damaged or was replaced. Reset the offset to go on.'}
+          {isRecord && faultAdvice(fault, 'Change filter can also leave out all such records.')}
+          {isDamage && 'The log is damaged or was replaced. Reset the offset to go on.'}
         </p>
         {isRecord && !mayLook && <p class="muted">The record is unavailable. {whyHidden}</p>}
         <div class="row">

@@ -14,10 +14,13 @@ import type { Action } from '../../core/access/permission.js';
 import { refuse } from '../../core/error-codes.js';
 import { STATUS_LIST_MS } from '../../core/limits/status-limits.js';
 import { viewKey } from '../../core/view-key.js';
-import { checkDeletable, checkProvidable, deleteTopic, provideTopic } from '../../views/empty-topic.js';
+import { checkDeletable, checkProvidable, deleteTopic, isThere, provideTopic } from '../../views/empty-topic.js';
+import { checkGivable, giveBack, giveBackIfUnused, givenBack, type Giving } from '../../views/give-back.js';
+import { fallOf } from '../../views/offset-watch.js';
 import { LIST_QUERY } from '../../wire/catalog.js';
 import { AcknowledgeReplySchema } from '../../wire/groups.js';
 import * as wire from '../../wire/views.js';
+import type { Warning } from '../../wire/warnings.js';
 import type { KafkaSide } from '../app-options.js';
 import { mayDo, SEE_VIEW } from '../../core/access/caller.js';
 import { type Call, type Resource, route } from '../route.js';
@@ -34,6 +37,9 @@ const ADMIN: readonly Action[] = ['filter:admin'];
 const PLAN: readonly Action[] = ['filter:read', 'filter:admin'];
 const DELETE: readonly Action[] = ['filter:delete'];
 const SKIP: readonly Action[] = ['offset:store'];
+
+/** What a deletion is to do with the view's topic. */
+type TopicFate = 'delete' | 'give_back' | 'unsaid';
 
 type Save = (topics: ViewTopics) => Promise<Outcome>;
 
@@ -155,23 +161,21 @@ export const VIEWS: Resource = {
       params: { name: PAST_VIEW.name },
       query: {
         delete_topic: { type: 'boolean', description: "If true, also deletes its topic and the groups' offsets." },
+        give_back: {
+          type: 'boolean',
+          description: 'If true, lets its topic accept writes, and moves its groups to 0.',
+        },
       },
       body: wire.DeleteViewRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1017' }],
       ...change('1017', 17, PAST_VIEW),
-      handle: async ({ body, query, ...call }) => {
-        const { admin, keeper } = kafkaOf(call);
-        const doomed = flagOf('delete_topic', query.delete_topic) ? await storedView(call) : undefined;
-        if (doomed !== undefined) await checkDeletable(admin, doomed);
-        const outcome = await changeView(call, body.operation_id, DELETE, { kind: 'delete_view', ...viewOf(call) });
-        // A retry gets its first outcome, even if the view has been created again since.
-        const view = doomed && (await storedView(call));
-        if (view?.state !== 'deleted' || view.topic_id !== doomed?.topic_id) return outcome;
-        await deleteTopic(admin, view);
-        await keeper.forget(view);
-        return outcome;
-      },
+      handle: ({ body, query: { delete_topic, give_back }, ...call }) =>
+        deleteView(
+          call,
+          body.operation_id,
+          fateOf(flagOf('delete_topic', delete_topic), flagOf('give_back', give_back)),
+        ),
     }),
     KAFKA_ROUTE,
   ],
@@ -225,6 +229,7 @@ async function createView(call: Call, topic: string, { use }: FilterUse, save: S
         ...(isClosed && { warnings: [{ pointer: '', reason: 'topic_closed', hint }] }),
       };
     },
+    noteTakeOver: (topicId, takeOver) => call.catalog().topicNotes.noteTakeOver(topicId, takeOver),
     abandon: async (topicId, undo) => {
       // If the catalog can't say whether the view exists, the topic stays. A second try adopts it.
       const isSettled = async () => (await storedView(call))?.topic_id === topicId || !(await undo()).error;
@@ -232,6 +237,54 @@ async function createView(call: Call, topic: string, { use }: FilterUse, save: S
       call.log.warn({ stream, view: name }, 'a view was not created, but its empty topic stays');
     },
   });
+}
+
+async function deleteView(call: Call, inBody: string | number | undefined, fate: TopicFate): Promise<Outcome> {
+  const { admin, keeper } = kafkaOf(call);
+  const operationId = operationIdOf(call.request, inBody);
+  const isChecked = fate !== 'unsaid' && (await firstOutcome(call, operationId)) === undefined;
+  const doomed = isChecked ? await storedView(call) : undefined;
+  if (doomed !== undefined)
+    await (fate === 'delete' ? checkDeletable(admin, doomed) : checkGivable(givingOf(call), doomed));
+  const outcome = await changeView(call, operationId, DELETE, { kind: 'delete_view', ...viewOf(call) });
+  const deleted = (outcome as Extract<Outcome, { status: 'applied' }>).result as ViewObject;
+  const warned = (warnings: readonly Warning[]): Outcome => ({ ...outcome, ...(warnings.length > 0 && { warnings }) });
+  const view = await storedView(call);
+  if (view === undefined) {
+    // This is a retry. A view is forgotten before its topic is gone only if that was given back.
+    const isGivenBack = fate !== 'delete' && (await isThere(admin, deleted));
+    return warned(isGivenBack ? [givenBack(deleted.name)] : []);
+  }
+  // A retry gets its first outcome, even if the view has been created again since.
+  if (view.changed_at !== deleted.changed_at) return outcome;
+  if (fate !== 'delete')
+    return warned(await (fate === 'give_back' ? giveBack : giveBackIfUnused)(givingOf(call), view));
+  await checkDeletable(admin, view);
+  await deleteTopic(admin, view);
+  await keeper.forget(view);
+  return outcome;
+}
+
+function fateOf(deletes: boolean, givesBack: boolean): TopicFate {
+  if (deletes && givesBack) refuse('invalid_request', "A view's topic can be deleted or given back, but not both.");
+  return deletes ? 'delete' : givesBack ? 'give_back' : 'unsaid';
+}
+
+function givingOf(call: Call): Giving {
+  const { admin, keeper } = kafkaOf(call);
+  const { stream, name } = viewOf(call);
+  return {
+    admin,
+    notes: call.catalog().topicNotes,
+    forget: async (view) => {
+      await keeper.forget(view);
+      return (await storedView(call)) === undefined;
+    },
+    onMoved: (group, before) => {
+      const partitions = Array.from(before, ([partition_id, offset]) => ({ partition_id, offset }));
+      call.log.info({ ...whoOf(call), stream, view: name, group, partitions }, 'group moved to offset 0');
+    },
+  };
 }
 
 function changeView(
@@ -249,7 +302,7 @@ async function statusesOf(
   views: readonly ViewObject[],
   { hasMembers = false } = {},
 ): Promise<wire.ViewStatus[]> {
-  const { keeper, address } = kafkaOf(call);
+  const { keeper, address, settings } = kafkaOf(call);
   const lags = lagMeasurementOf(call, { gone: call.trace.gone, groupMsMax: STATUS_LIST_MS });
   await call.groupMonitor?.saved();
   const measured = async (view: ViewObject) => {
@@ -261,6 +314,7 @@ async function statusesOf(
     return {
       ...view,
       address: address(),
+      ...((await call.catalog().topicNotes.takeOverOf(view.topic_id)) && { taken_over: true as const }),
       ...(await runningOf(call, progress)),
       ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
       ...figures,
@@ -268,12 +322,21 @@ async function statusesOf(
     };
   };
   const inTurn = async () => {
+    const known = await keeper.follow(views, () => lags.kafkaReaders(settings.stream));
     const statuses = [];
     for (const view of views) statuses.push(await measured(view));
-    return statuses;
+    return [known, statuses] as const;
   };
-  const [problems, statuses] = await Promise.all([keeper.problemsOf(views), inTurn()]);
-  return statuses.map((status, at) => ({ ...status, problems: problems[at]! }));
+  const [problems, [known, statuses]] = await Promise.all([keeper.problemsOf(views), inTurn()]);
+  const byGroup = new Map(known.map((one) => [one.topicId + one.group, one]));
+  return statuses.map((status, at) => {
+    const groups = status.groups.map((reader) => {
+      const offsets = byGroup.get(status.topic_id + reader.group);
+      const fall = offsets && fallOf(offsets, status.name, address());
+      return { ...reader, ...(fall && { fell_to_zero: fall }) };
+    });
+    return { ...status, groups, problems: problems[at]! };
+  });
 }
 
 function kafkaOf({ kafka }: Call): KafkaSide {

@@ -12,7 +12,7 @@ import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limit
 import { checkStoredOffset, type LogState } from '../../core/same-log.js';
 import type { Cluster } from '../../kafka/client/cluster.js';
 import type { Commits } from '../../kafka/client/questions.js';
-import { Survey } from '../../kafka/client/survey.js';
+import { Survey, type TopicReaders } from '../../kafka/client/survey.js';
 import type { FetchMetrics } from '../../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../scan/plan/plan-resolved.js';
 import type { Range } from '../../source/remote/remote-log.js';
@@ -124,6 +124,11 @@ export class LagMeasurement {
     const faults = [...progress.faults].toSorted(([a], [b]) => a - b);
     const partitions = faults.map(([partition_id, met]) => ({ partition_id, ...faultMembers(met) }));
     return this.#completed(progress, { ...faultMembers(worstFault(progress)), partitions, ...readers });
+  }
+
+  /** Returns the commits of all Kafka groups, from which {@link ofView} takes its figures. */
+  async kafkaReaders(stream: string): Promise<TopicReaders> {
+    return this.#listenerOf(stream).survey.readers();
   }
 
   /** Returns the members of Kafka groups that have just been measured on `topic`, in their order. */

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import * as adminMessages from '../../../src/kafka/protocol/admin-messages.js';
 import type { Api } from '../../../src/kafka/protocol/apis.js';
+import * as commitMessages from '../../../src/kafka/protocol/commit-messages.js';
 import type { Lazy, Message } from '../../../src/kafka/protocol/fields.js';
 import * as groupMessages from '../../../src/kafka/protocol/group-messages.js';
 import * as messages from '../../../src/kafka/protocol/messages.js';
@@ -12,7 +13,7 @@ import { Definition } from '../listener/definitions.js';
 
 const DEFINITIONS = readDefinitions();
 const DECLARED = [
-  ...[messages, adminMessages, groupMessages].flatMap(Object.values),
+  ...[messages, adminMessages, commitMessages, groupMessages].flatMap(Object.values),
   ...groupMessages.MEMBER_APIS.values(),
 ]
   .filter((one) => typeof one === 'object' && 'api' in one)

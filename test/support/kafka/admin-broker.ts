@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import * as admin from '../../../src/kafka/protocol/admin-messages.js';
 import { type ApiName, APIS_BY_KEY, headerVersions } from '../../../src/kafka/protocol/apis.js';
+import { OFFSET_COMMIT } from '../../../src/kafka/protocol/commit-messages.js';
 import type { Messages } from '../../../src/kafka/protocol/declare.js';
 import type { Given } from '../../../src/kafka/protocol/fields.js';
 import * as groups from '../../../src/kafka/protocol/group-messages.js';
@@ -30,7 +31,7 @@ type Answer = (body: Buffer, version: number, node: number) => Uint8Array;
 const [NO_TOPIC, INVALID_TOPIC, FORBIDDEN, EXISTS, ENOUGH_PARTITIONS, NOT_CONTROLLER, NO_ID] = [
   3, 17, 29, 36, 37, 41, 100,
 ];
-const OUT_OF_RANGE = 1;
+const [OUT_OF_RANGE, GROUP_FORBIDDEN] = [1, 30];
 /** Redpanda's answer to `max.message.bytes=0`. */
 const INVALID_SETTING = 40;
 
@@ -38,6 +39,10 @@ export class AdminBroker {
   readonly topics = new Map<string, MockTopic>();
   /** For each group, the topic on all of whose partitions it has committed offset 1. */
   readonly commits = new Map<string, string>();
+  /** For some of those groups, their offsets by partition instead. */
+  readonly offsets = new Map<string, number[]>();
+  /** The groups that have a member. */
+  readonly running = new Set<string>();
   /** The requests that the login may not make. */
   readonly denied = new Set<ApiName>();
   readonly asked: ApiName[] = [];
@@ -151,14 +156,18 @@ export class AdminBroker {
   }
 
   private declareGroups(): void {
+    const offsetsOf = (group: string): readonly number[] =>
+      this.offsets.get(group) ??
+      Array.from({ length: this.topics.get(this.commits.get(group)!)?.partitions ?? 0 }, () => 1);
     const commitsOf = (group: string) => {
       const name = this.commits.get(group);
       if (name === undefined) return [];
-      const length = this.topics.get(name)!.partitions;
-      const commit = { offset: 1n, leaderEpoch: -1, metadata: null, error: 0 };
-      return [{ name, partitions: { decode: () => Array.from({ length }, (_, index) => ({ ...commit, index })) } }];
+      const commit = { leaderEpoch: -1, metadata: null, error: 0 };
+      const decode = () => offsetsOf(group).map((offset, index) => ({ ...commit, index, offset: BigInt(offset) }));
+      return [{ name, partitions: { decode } }];
     };
     this.on(groups.LIST_GROUPS, (_, node) => ({
+      error: this.denied.has('ListGroups') ? GROUP_FORBIDDEN : 0,
       groups: node === 0 ? [...this.commits.keys()].map((group) => ({ group })) : [],
     }));
     this.on(groups.FIND_COORDINATOR, () => ({ nodeId: 0, host: '127.0.0.1', port: this.ports[0]! }));
@@ -166,7 +175,18 @@ export class AdminBroker {
       groups: asked.groups.map(({ group }) => ({ group, topics: commitsOf(group) })),
     }));
     this.on(groups.DESCRIBE_GROUPS, (asked) => ({ groups: asked.groups.map((group) => ({ group })) }));
-    this.on(groups.CONSUMER_GROUP_DESCRIBE, (asked) => ({ groups: asked.groups.map((group) => ({ group })) }));
+    this.on(groups.CONSUMER_GROUP_DESCRIBE, (asked) => ({
+      groups: asked.groups.map((group) => ({ group, members: this.running.has(group) ? [{ memberId: 'm' }] : [] })),
+    }));
+    this.on(OFFSET_COMMIT, ({ group, topics }) => ({
+      topics: topics.map(({ name, partitions }) => {
+        const error = this.denied.has('OffsetCommit') ? GROUP_FORBIDDEN : 0;
+        const offsets = [...offsetsOf(group)];
+        for (const { index, offset } of partitions) offsets[index] = Number(offset);
+        if (!error) this.offsets.set(group, offsets);
+        return { name, partitions: partitions.map(({ index }) => ({ index, error })) };
+      }),
+    }));
   }
 
   private declareChanges(): void {
@@ -202,10 +222,10 @@ export class AdminBroker {
         return { id, error };
       }),
     }));
-    this.on(admin.ALTER_CONFIGS, ({ resources }, node) => ({
+    this.on(admin.ALTER_CONFIGS, ({ resources, isTrial }, node) => ({
       results: resources.map(({ name, settings: [setting] }) => {
         const error = refusal('IncrementalAlterConfigs', node) || (setting!.value === '0' ? INVALID_SETTING : 0);
-        if (!error) this.alter(name, { limit: setting!.operation === 0 ? setting!.value : null });
+        if (!error && !isTrial) this.alter(name, { limit: setting!.operation === 0 ? setting!.value : null });
         return { name, error };
       }),
     }));

@@ -1,0 +1,65 @@
+/**
+ * Keeps what the broker forgets about the empty topics of views (docs/contract/catalog.md §9): the limit that a topic
+ * had before a view took it over, and the offsets that groups had before they fell to 0.
+ *
+ * Invariants:
+ * - A note belongs to a topic's id, so it never applies to a later topic of that name.
+ * - Notes are no changes: they have no operation id, and don't move the catalog's position.
+ */
+import type { Database, Sql, SqlRow } from '../db/database.js';
+import { textOf } from '../rows.js';
+import type { GroupChange, KnownGroup, KnownOffset, TopicNotes } from './view.js';
+
+const SAVE_TAKE_OVER = `INSERT INTO taken_topics (topic_id, former_limit) VALUES (?, ?)
+  ON CONFLICT (topic_id) DO UPDATE SET former_limit = excluded.former_limit`;
+/** The view may have been forgotten since its groups were read. */
+const ADD_GROUP = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
+  SELECT CAST(? AS TEXT), CAST(? AS TEXT), CAST(? AS TEXT) WHERE EXISTS (SELECT 1 FROM views WHERE topic_id = ?)
+  ON CONFLICT (topic_id, kafka_group) DO NOTHING`;
+const AS_BEFORE = 'WHERE topic_id = ? AND kafka_group = ? AND offsets = ?';
+const SELECT_GROUPS = 'SELECT topic_id, kafka_group, offsets FROM view_commits WHERE topic_id = ?';
+
+export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>): TopicNotes {
+  return {
+    async takeOverOf(topicId) {
+      const [row] = await database.read((sql) =>
+        sql.rows('SELECT former_limit FROM taken_topics WHERE topic_id = ?', topicId),
+      );
+      return row && { formerLimit: row['former_limit'] === null ? null : textOf(row, 'former_limit') };
+    },
+    async noteTakeOver(topicId, { formerLimit }) {
+      await database.write((sql) => sql.run(SAVE_TAKE_OVER, topicId, formerLimit));
+    },
+    groupsOf: (topicIds) =>
+      database.read(async (sql) =>
+        (await Promise.all(topicIds.map((id) => sql.rows(SELECT_GROUPS, id)))).flat().map(knownGroupOf),
+      ),
+    noteGroups: (changes) =>
+      database.write(async (sql) => {
+        const made = [];
+        for (const change of changes) if ((await saveGroup(sql, change)) > 0) made.push(change);
+        return made;
+      }),
+  };
+}
+
+export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
+  await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', topicId);
+  await sql.run('DELETE FROM view_commits WHERE topic_id = ?', topicId);
+}
+
+/** The name is JSON, because Kafka allows characters that the databases can't store. */
+function saveGroup(sql: Sql, { topicId, group, before, offsets }: GroupChange): Promise<number> {
+  const [name, old, text] = [JSON.stringify(group), JSON.stringify(before), JSON.stringify(offsets)];
+  if (before.length === 0) return sql.run(ADD_GROUP, topicId, name, text, topicId);
+  if (offsets.length === 0) return sql.run(`DELETE FROM view_commits ${AS_BEFORE}`, topicId, name, old);
+  return sql.run(`UPDATE view_commits SET offsets = ? ${AS_BEFORE}`, text, topicId, name, old);
+}
+
+function knownGroupOf(row: SqlRow): KnownGroup {
+  return {
+    topicId: textOf(row, 'topic_id'),
+    group: JSON.parse(textOf(row, 'kafka_group')) as string,
+    offsets: JSON.parse(textOf(row, 'offsets')) as KnownOffset[],
+  };
+}

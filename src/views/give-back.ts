@@ -1,0 +1,149 @@
+/**
+ * Makes the empty topic of a deleted view an ordinary topic again (docs/contract/views.md).
+ *
+ * Invariants:
+ * - No group keeps an offset above 0. Such an offset counts the base's records, so the group would skip the topic's own.
+ * - Offsets are moved only if the user asks for that.
+ * - Each step can be repeated, and the view is forgotten last. So the same request finishes what a failure has left.
+ */
+import type { TopicNotes, ViewObject } from '../catalog/views/view.js';
+import { asRefusal, refuse } from '../core/error-codes.js';
+import { commandText, shellWord } from '../core/shell-word.js';
+import type { Commits } from '../kafka/client/questions.js';
+import type { Survey } from '../kafka/client/survey.js';
+import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../kafka/client/view-topics.js';
+import { KAFKA_ERRORS } from '../kafka/protocol/error-codes.js';
+import type { Warning } from '../wire/warnings.js';
+import { check, isThere, writeLimitOf } from './empty-topic.js';
+import type { TopicAdmin } from './topic-admin.js';
+
+/** A message names this many groups, and counts the others. */
+const GROUPS_NAMED_MAX = 5;
+
+export interface Giving {
+  readonly admin: TopicAdmin;
+  readonly notes: TopicNotes;
+  /** Forgets the deleted view. Returns false if it has been created again meanwhile. */
+  forget(view: ViewObject): Promise<boolean>;
+  /** Hears of each group that was moved to 0, with the offsets that it had. */
+  onMoved(group: string, before: Commits): void;
+}
+
+/** Refuses what {@link giveBack} would, as far as that shows without changing the broker. */
+export async function checkGivable(giving: Giving, view: ViewObject): Promise<void> {
+  if (!(await isThere(giving.admin, view))) return;
+  await unlock(giving, view, { isTrial: true });
+  const survey = giving.admin.survey();
+  const names = [...(await groupsPastZero(survey, view)).keys()];
+  const described = await survey.describe(names);
+  const running = names.filter((_, at) => 'members' in described[at]! && described[at].members.length > 0);
+  if (running.length === 0) return;
+  const why = `Kafka moves a group to offset 0 only while it has no members. Stop the consumers of ${listed(running)}`;
+  refuse('conflict', `The topic ${view.name} was not given back. ${why}, and try again.`);
+}
+
+/** Moves the topic's groups to 0, lifts its lock, and forgets the view. Returns what the user should know. */
+export async function giveBack(giving: Giving, view: ViewObject): Promise<Warning[]> {
+  const { admin } = giving;
+  if (!(await isThere(admin, view))) return giving.forget(view).then(() => []);
+  const groups = await groupsPastZero(admin.survey(), view);
+  for (const [group, commits] of groups) {
+    await moveToZero(admin, view.name, group, commits);
+    giving.onMoved(group, commits);
+  }
+  await release(giving, view);
+  return [givenBack(view.name, [...groups.keys()])];
+}
+
+/**
+ * Gives back a topic that the view took over, unless groups have offsets there. It never refuses, because the view is
+ * deleted already: a warning says why the topic stays locked.
+ */
+export async function giveBackIfUnused(giving: Giving, view: ViewObject): Promise<Warning[]> {
+  const { admin, notes } = giving;
+  const { name, topic, topic_id } = view;
+  const command = commandText('winnow view delete', [name], '--give-back');
+  const kept = (why: string): Warning[] => [
+    {
+      pointer: '',
+      reason: 'topic_kept',
+      hint: `The topic ${name} existed before the view, and still refuses writes${why}`,
+    },
+  ];
+  if ((await notes.takeOverOf(topic_id)) === undefined) return [];
+  try {
+    if (!(await isThere(admin, view))) return [];
+    const fallen = (await notes.groupsOf([topic_id])).filter(({ offsets }) => offsets.some((one) => one.hasFallen));
+    const past = await groupsPastZero(admin.survey(), view);
+    const groups = [...new Set([...past.keys(), ...fallen.map(({ group }) => group)])];
+    if (groups.length > 0)
+      return kept(
+        `, because it holds the offsets of ${listed(groups)}. They count the records of ${topic}, so giving the ` +
+          `topic back moves them to 0. To do that, stop those consumers and run: ${command}`,
+      );
+    await release(giving, view);
+    return [givenBack(name)];
+  } catch (thrown) {
+    return kept(`. \`${command}\` gives it back once this is mended: ${asRefusal(thrown).problem.detail}`);
+  }
+}
+
+export function givenBack(name: string, moved: readonly string[] = []): Warning {
+  const offsets = moved.length === 0 ? '' : ` It is read from offset 0 by ${listed(moved)}.`;
+  const hint = `The topic ${name} is given back: it is an ordinary topic, and accepts writes.${offsets}`;
+  return { pointer: '', reason: 'topic_given_back', hint };
+}
+
+/** Returns the groups that have an offset above 0 on the view, with those offsets. Refuses if some may be missing. */
+async function groupsPastZero(survey: Survey, { name }: ViewObject): Promise<Map<string, Commits>> {
+  const { commits, refusal } = await survey.readers();
+  if (refusal !== undefined) throw refusal;
+  const groups = new Map<string, Commits>();
+  for (const [group, read] of commits.get(name) ?? []) {
+    const past = new Map([...read()].filter(([, offset]) => offset > 0));
+    if (past.size > 0) groups.set(group, past);
+  }
+  return groups;
+}
+
+async function moveToZero(admin: TopicAdmin, name: string, group: string, commits: Commits): Promise<void> {
+  const error = await admin.commitZero(group, name, [...commits.keys()]);
+  if (error === KAFKA_ERRORS.none) return;
+  const isForbidden = error === KAFKA_ERRORS.groupForbidden || error === KAFKA_ERRORS.topicForbidden;
+  const why = isForbidden ? "Winnow's login in kafka.broker may not move" : `Kafka error ${error} came from moving`;
+  const advice = admin.advice(
+    'consumer-groups',
+    name,
+    `--group=${shellWord(group)} --reset-offsets --to-offset 0 --execute`,
+  );
+  refuse(
+    'conflict',
+    `The view is deleted, but its topic is not given back. ${why} the group ${group} to offset 0. ` +
+      `Stop its consumers, move it yourself, and then try again. ${advice}`,
+  );
+}
+
+async function release(giving: Giving, view: ViewObject): Promise<void> {
+  await unlock(giving, view);
+  if (await giving.forget(view)) return;
+  await giving.admin.setWriteLimit(view.name, WRITE_LOCK);
+  refuse('conflict', `The view ${view.name} was created again meanwhile, and keeps its topic.`);
+}
+
+/** Without a note of its former limit, the topic gets the broker's default. */
+async function unlock(
+  { admin, notes }: Giving,
+  { name, topic_id }: ViewObject,
+  { isTrial = false } = {},
+): Promise<void> {
+  if (!isWriteLock(await writeLimitOf(admin, name))) return;
+  const limit = (await notes.takeOverOf(topic_id))?.formerLimit ?? null;
+  const change = limit === null ? `--delete-config ${WRITE_LIMIT}` : `--add-config ${WRITE_LIMIT}=${limit}`;
+  const advice = `Do that yourself, and then try again. ${admin.advice('configs', name, `--alter ${change}`)}`;
+  check(await admin.setWriteLimit(name, limit, isTrial), 'allow writes to', name, advice);
+}
+
+function listed(groups: readonly string[]): string {
+  const more = groups.length > GROUPS_NAMED_MAX ? ` and ${groups.length - GROUPS_NAMED_MAX} more` : '';
+  return `the group${groups.length > 1 ? 's' : ''} ${groups.toSorted().slice(0, GROUPS_NAMED_MAX).join(', ')}${more}`;
+}
