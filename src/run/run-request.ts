@@ -28,7 +28,7 @@ export interface Rights {
   readonly isRestricted: (scan: ScanRequest) => boolean;
 }
 
-export interface RunRequest {
+export interface RunRequest extends Pick<Asker, 'baseOfView'> {
   readonly slot: ScanSlot;
   readonly rights: Rights | undefined;
   /** Checked against its schema. */
@@ -67,7 +67,7 @@ export interface RunRequest {
 }
 
 /** A request for which the runner takes the slot. */
-export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId' | 'rights'>;
+export type UnadmittedRequest = Omit<RunRequest, 'slot' | 'requestId' | 'rights' | 'baseOfView'>;
 
 /** The shard, arrival time and id of a request. */
 export interface Asker {
@@ -78,8 +78,8 @@ export interface Asker {
   readonly rights?: Rights | undefined;
   /** True if a message may name topics that weren't asked for. */
   readonly mayList?: () => boolean;
-  /** Returns the base of the view whose empty topic has this id. */
-  readonly baseOfView?: (topicId: string) => Promise<string | undefined> | undefined;
+  /** Returns the base of the view whose empty topic has this id, or null if the caller may not see that view. */
+  readonly baseOfView?: ((topicId: string) => Promise<string | null | undefined>) | undefined;
 }
 
 /**

@@ -39,6 +39,7 @@ import type { RemoteLog } from '../source/remote/remote-log.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../wire/filter-request.js';
 import { notChecked } from '../wire/warnings.js';
 import { openBrokerLog } from './broker-log.js';
+import { EmptyTopics } from './empty-topics.js';
 import { taskCompileMs } from './compile-time.js';
 import { definitionOf } from './definition.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
@@ -90,6 +91,7 @@ type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
 
 export class Runner {
   readonly topics: TopicPartitions;
+  readonly emptyTopics: EmptyTopics;
   readonly waits: ScanWaits;
   private readonly options: RunnerOptions;
   /** The running scans, keyed by the controller that cancels each. */
@@ -101,6 +103,7 @@ export class Runner {
   constructor(options: RunnerOptions) {
     this.options = options;
     this.waits = new ScanWaits(this, options.clock);
+    this.emptyTopics = new EmptyTopics(options.clock);
     this.partitions = new PartitionList(options.clock);
     this.topics = new TopicPartitions(options, this.stopped, async (task, shard) => {
       if (options.inputs) return task.topic ? options.inputs.partitionIds(task.topic) : options.inputs.all();
@@ -132,13 +135,13 @@ export class Runner {
   /** Admits and prepares a scan, and keeps its slot until `use` is done. */
   async withPrepared<T>(
     request: UnadmittedRequest,
-    { shard, arrivedAtMs, requestId, rights }: Asker,
+    { shard, arrivedAtMs, requestId, rights, baseOfView }: Asker,
     gone: AbortSignal,
     use: (prepared: PreparedScan) => Promise<T>,
   ): Promise<T> {
     const slot = (await this.admit(shard, arrivedAtMs, gone)) ?? refuseClientGone();
     try {
-      return await use(await this.prepare({ ...request, slot, requestId, rights }, gone));
+      return await use(await this.prepare({ ...request, slot, requestId, rights, baseOfView }, gone));
     } finally {
       slot.release();
     }
@@ -215,7 +218,7 @@ export class Runner {
    * don't fit before the scan's deadline.
    */
   async prepare(run: RunRequest, gone: AbortSignal): Promise<PreparedScan> {
-    const { slot, request, span, search, mayRead, isCounted, rights } = run;
+    const { slot, request, span, search, mayRead, isCounted, rights, baseOfView } = run;
     const { policies, continuationKeys, inputs } = this.options;
     const resolved =
       run.resolved ??
@@ -250,7 +253,8 @@ export class Runner {
     const spec = { ...plan.spec, segments, ...more };
     if (spec.log !== undefined) await policies?.checkLog(request, resolved, spec.log, rights?.consumes);
     const { planned, inlinePermit } = await this.place({ ...plan, spec }, { shard: slot.shard, rights }, gone);
-    return { planned: { ...planned, mayRead, isCounted, log: log?.reading }, inlinePermit };
+    const reading = log && this.emptyTopics.readingOf(log, { remote, topic: request.source.topic, baseOfView });
+    return { planned: { ...planned, mayRead, isCounted, log: reading }, inlinePermit };
   }
 
   /**

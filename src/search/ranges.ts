@@ -14,7 +14,7 @@ import type { Asker } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import { scanPage } from '../run/scan-page.js';
 import { type Probe, refuseHidden, storedRange, UNFILTERED } from '../run/stored-range.js';
-import type { Range, TopicRanges, WantedRanges } from '../source/remote/remote-log.js';
+import type { Range, WantedRanges } from '../source/remote/remote-log.js';
 import type { ScanRequest } from '../wire/scan-request.js';
 
 /** A topic in a `store` or on a `broker`, or the `segments` of one partition. Exactly one of them is given. */
@@ -71,11 +71,11 @@ export async function rangesOf(
     }
     return { identity: undefined, partitions };
   }
-  const found = await runner.topics
-    .remoteOf(broker, source.stream)
+  const remote = runner.topics.remoteOf(broker, source.stream);
+  const found = await remote
     .survey(signal)
     .ranges(remoteTopicOf(log), { ...times, indexes: log.partitions })
-    .then((ranges) => unlessView(ranges, source.topic, asker))
+    .then((ranges) => runner.emptyTopics.unlessView(ranges, { ...asker, remote, topic: source.topic, signal }))
     .catch(asRefusal);
   if (signal.aborted) refuseClientGone();
   if (found instanceof Refusal) {
@@ -103,15 +103,6 @@ export async function heldBack(runner: Runner, log: SearchedLog, asker: Asker, s
   const visible = all && (await measure('committed'));
   if (all === undefined || visible === undefined) return null;
   return all.filter(({ end }, at) => (visible[at]?.end ?? end) < end).map(({ partition }) => partition);
-}
-
-/** A view's own topic is empty, which must not pass for "no match". The catalog is asked only about an empty topic. */
-export async function unlessView(ranges: TopicRanges, topic: string, asker: Asker): Promise<TopicRanges> {
-  const isEmpty = !ranges.partitions.some((range) => 'end' in range && range.end > 0);
-  const base = isEmpty && ranges.id !== undefined ? await asker.baseOfView?.(ranges.id) : undefined;
-  if (base === undefined) return ranges;
-  const advice = `Read its base ${base} with the filter that GET /v1/views/${topic} shows.`;
-  return refuse('invalid_request', `Topic ${topic} is a view's empty topic. ${advice}`, { field: '/source/topic' });
 }
 
 export function probeOf(

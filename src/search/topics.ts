@@ -11,7 +11,7 @@ import { storedRange } from '../run/stored-range.js';
 import type { FoundTopic, LogName } from '../run/topic-partitions.js';
 import type { Range } from '../source/remote/remote-log.js';
 import type { TopicEntry, TopicPartition } from '../wire/browse/topics.js';
-import { probeOf, unlessView } from './ranges.js';
+import { probeOf } from './ranges.js';
 
 /** The topics that are asked of a broker at once. It hides the round trips without queueing much in front of scans. */
 const TOPICS_AT_ONCE = 16;
@@ -29,12 +29,14 @@ export async function* measureTopics(
   asker: Asker,
   signal: AbortSignal,
 ): AsyncGenerator<TopicEntry> {
-  const survey = 'broker' in log ? runner.topics.remoteOf(log.broker).survey(signal) : undefined;
+  const remote = 'broker' in log ? runner.topics.remoteOf(log.broker) : undefined;
+  const survey = remote?.survey(signal);
   const measure = async (found: FoundTopic): Promise<TopicEntry> => {
     const { ids, ...source } = found;
     if (survey !== undefined) {
       const measured = survey.ranges({ ...source, isCommitted: true }, { wantsNewest: true });
-      const ranges = await measured.then((all) => unlessView(all, source.topic, asker)).catch(asRefusal);
+      const asked = { ...asker, remote, topic: source.topic, signal };
+      const ranges = await measured.then((all) => runner.emptyTopics.unlessView(all, asked)).catch(asRefusal);
       if (ranges instanceof Refusal) return { ...entryOf(found), ...problemFor(ranges) };
       return summed(
         found,

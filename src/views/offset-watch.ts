@@ -61,12 +61,12 @@ export function fallOf({ group, offsets }: KnownGroup, view: string, address: st
   if (partitions.length === 0) return undefined;
   const tool = `kafka-consumer-groups --bootstrap-server ${shellWord(address)} --group=${shellWord(group)} --reset-offsets`;
   const [{ partition_id: id, offset }] = partitions as [OffsetFall['partitions'][number]];
-  // The tool takes different offsets for several partitions only from a file.
+  // The tool takes different offsets for several partitions only from a file. It reads that twice, so a pipe won't do.
   const lines = partitions.map((one) => `${view},${one.partition_id},${one.offset}`);
   const command =
     partitions.length === 1
       ? `${tool} --topic ${view}:${id} --to-offset ${offset} --execute`
-      : `printf '%s\\n' ${lines.join(' ')} | ${tool} --from-file /dev/stdin --execute`;
+      : `csv=$(mktemp) && printf '%s\\n' ${lines.join(' ')} > "$csv" && ${tool} --from-file "$csv" --execute`;
   const places = partitions.map((one) => `${one.offset} in partition ${one.partition_id}`).join(', ');
   const advice = 'To restore it, stop its consumers and run the command. With a login, add --command-config FILE.';
   return { partitions, detail: `Its offset fell to 0 from ${places}. ${CAUSE} ${advice}`, command };

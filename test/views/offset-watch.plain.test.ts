@@ -76,8 +76,8 @@ it('a fall is logged once without anybody asking, and is still known after a res
 it('each partition is clear again once it is restored or has moved on', async () => {
   await fallAfter([50, 40, 30]);
   expect((await fallAfter([0, 0, 0]))!.command).toBe(
-    `printf '%s\\n' ${name},0,50 ${name},1,40 ${name},2,30 | kafka-consumer-groups --bootstrap-server ` +
-      `${services[0]!.kafkaAddress} --group=billing --reset-offsets --from-file /dev/stdin --execute`,
+    `csv=$(mktemp) && printf '%s\\n' ${name},0,50 ${name},1,40 ${name},2,30 > "$csv" && kafka-consumer-groups --bootstrap-server ` +
+      `${services[0]!.kafkaAddress} --group=billing --reset-offsets --from-file "$csv" --execute`,
   );
   expect((await fallAfter([50, 0, 2]))!.command).toMatch(` --topic ${name}:1 --to-offset 40 --execute`);
   expect(await fallAfter([50, 40, 2])).toBeUndefined();

@@ -145,6 +145,7 @@ async function prepare(
   const run: RunRequest = {
     slot: held.slot,
     rights: trace.rights,
+    baseOfView: trace.baseOfView,
     request: body,
     requestId: trace.requestId,
     encoding,

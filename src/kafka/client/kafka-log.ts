@@ -2,6 +2,7 @@
 import { SURVEY_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../../source/files/listed-partition.js';
 import type { RemoteLog, RemoteTopic } from '../../source/remote/remote-log.js';
+import { unlessAborted } from '../../source/remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { Arrivals } from './arrivals.js';
 import { faultOf } from './broker-fault.js';
@@ -9,6 +10,7 @@ import { Cluster } from './cluster.js';
 import { PartitionLog } from './partition-log.js';
 import { isNoTopic, topicList } from './questions.js';
 import { Survey } from './survey.js';
+import { areViewTopics, writtenTopics } from './view-topics.js';
 
 export class KafkaLog extends Cluster implements RemoteLog {
   readonly format = 'kafka';
@@ -40,6 +42,13 @@ export class KafkaLog extends Cluster implements RemoteLog {
 
   open({ topic, isCommitted }: RemoteTopic, partition: number, signal: AbortSignal): Promise<PartitionLog> {
     return PartitionLog.open(this, { topic, partition, isCommitted }, signal);
+  }
+
+  async isViewTopic(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined> {
+    // Through the listener a view has its base's records, although some partitions may have none.
+    if (isListed) return (await this.settled(signal, () => writtenTopics(this, [topic]))).get(topic) !== true;
+    const answer = (await unlessAborted(signal, areViewTopics(this, [topic]))).get(topic);
+    return answer === 'no_answer' ? undefined : answer === 'yes';
   }
 
   wait(topic: RemoteTopic, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {
