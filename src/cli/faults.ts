@@ -25,7 +25,8 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
     if (fault.reason === 'too_large')
       return 'For a large payload, raise WINNOW_LIMITS_MAX_PAYLOAD_BYTES. If the filter needs too much work, simplify it.';
     const cause = causeOf(fault);
-    if (cause === 'notLookedUp' || cause === 'key' || cause === 'reader') return SERVICE_ADVISER(fault);
+    if (cause === 'notLookedUp' || cause === 'encrypted' || cause === 'key' || cause === 'reader')
+      return SERVICE_ADVISER(fault);
     if (filter.dialect !== EXPRESSION_DIALECT) return SERVICE_ADVISER(fault);
     const changes = schemaChanges(fault, filter, deps);
     switch (fault.reason) {

@@ -95,7 +95,7 @@ export class FilterOversizedRecordError extends FilterExecutionError {
 
   constructor(at: { partitionId: number; offset: number; bytes: number | undefined }) {
     const size = at.bytes === undefined ? '' : ` (${at.bytes} bytes)`;
-    const message = `Record ${at.offset} of partition ${at.partitionId}${size} does not fit on a page. ${skipHint(at)}, or read it with a larger maxReplyBytes or with largeRecords (up to the service's limits.max_payload_bytes).`;
+    const message = `Record ${at.offset} of partition ${at.partitionId}${size} does not fit on a page. Read it with a larger maxReplyBytes or with largeRecords (up to the service's limits.max_payload_bytes).`;
     super('too_large', message, { ...at, reason: 'oversized_record' });
     this.bytes = at.bytes;
   }

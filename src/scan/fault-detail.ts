@@ -2,11 +2,14 @@
  * Finds out what is wrong with a record that stopped a filter. The kernel only says "malformed", so the plain decoder
  * reads that one payload again. Records that are passed or dropped don't pay for this.
  */
+import { fittingCodec } from '../codec/fitting-codec.js';
 import type { SchemaName } from '../codec/schema-source.js';
 import { Refusal } from '../core/error-codes.js';
+import { CAUSE_WORDS, maySkip, MISREAD_WORDS } from '../core/record/fault-advice.js';
 import { wasNotLookedUp } from '../core/record/not-looked-up.js';
+import { MALFORMED } from '../core/record/verdict.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
-import { type EvaluatedRecord, readRecord } from '../filter/oracle/evaluate.js';
+import { type EvaluatedRecord, type Reading, readRecord } from '../filter/oracle/evaluate.js';
 import type { Frame } from '../segment/frame.js';
 import type { SliceControl } from './control.js';
 import { sharedDecoders } from './compile/payload-decoders.js';
@@ -46,13 +49,31 @@ export function faultFacts(
     control?.checkSoon();
     decodersOf ??= sharedDecoders(schemas);
     try {
-      const { faultDetail: detail, schema } = readRecord(filter, decodersOf(filter), last.record, limits) ?? {};
-      const hasDetail = detail !== undefined && (!isLarge || wasNotLookedUp({ detail }));
-      return { ...(hasDetail && { detail }), ...(schema !== undefined && { schema }) };
+      const reading = readRecord(filter, decodersOf(filter), last.record, limits);
+      const { faultDetail: found, schema } = reading ?? {};
+      const details = found !== undefined && (!isLarge || holdsForWhole(found)) ? [found] : [];
+      // Only the detail of a small payload under CEL has said so already.
+      const isUntold = found !== undefined && schema === undefined && (isLarge || filter.findsSchemas !== true);
+      if (isUntold && isOfOtherFormat(reading!, filter, last.record)) details.push(MISREAD_WORDS.otherFormat);
+      return { ...(details.length > 0 && { detail: details.join('; ') }), ...(schema !== undefined && { schema }) };
     } catch (thrown) {
       // A payload with too many values for the plain decoder is still just a fault.
       if (thrown instanceof Refusal) return {};
       throw thrown;
     }
   };
+}
+
+/** True if a detail that comes from the start of a payload is true of all of it. */
+function holdsForWhole(detail: string): boolean {
+  return (
+    wasNotLookedUp({ detail }) ||
+    [CAUSE_WORDS.encrypted, MISREAD_WORDS.noRegistry].some((words) => detail.includes(words))
+  );
+}
+
+/** True if a malformed payload looks like one of another codec. Nobody must be told to drop such records. */
+function isOfOtherFormat({ datum }: Reading, { codec }: LoweredFilter, { payload }: EvaluatedRecord): boolean {
+  if (payload === null || datum?.decoded.ok !== false || datum.decoded.reason !== MALFORMED) return false;
+  return !maySkip({ reason: 'malformed', detail: fittingCodec(payload, codec) });
 }

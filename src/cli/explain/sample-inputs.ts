@@ -10,7 +10,7 @@ import { rangesOf } from '../../search/ranges.js';
 import { Sample } from '../../search/sample.js';
 import type { Origin, RangeRead } from '../../wire/preview.js';
 import type { CommandOutput } from '../command-output.js';
-import { schemaText } from '../faults.js';
+import { maySkip } from '../../core/record/fault-advice.js';
 import { EXPRESSION_DIALECT, type FilterArguments, type GivenFilter } from '../filter-options.js';
 import { rethrowWithHints, unsealedHints } from '../input/file-hints.js';
 import { type Input, InputList, type Place, type TopicInput } from '../input/list.js';
@@ -90,7 +90,8 @@ async function sampleList<Answer extends RangeRead>(
   }
   await readNewest(sample, tails);
   const reply = sample.answer();
-  const isStray = reply.fault?.reason === 'malformed' && schemaText(reply.fault) === '' && notes.length === 0;
+  const { fault } = reply;
+  const isStray = fault?.reason !== undefined && maySkip({ ...fault, reason: fault.reason }) && notes.length === 0;
   if (isStray && options.dialect === EXPRESSION_DIALECT)
     notes.push('A filter with --fault-policy drop goes past such records.');
   const isOfLogs = inputs.every(({ kind }) => kind === 'topic' || kind === 'partition');

@@ -2,7 +2,8 @@
  * What to do about records that a filter can't judge. The log, `winnow kafka check`, the commands and the client all take
  * their advice from here.
  *
- * Invariant: nobody is told to skip a record that only lacks its schema. It may match, and so may all that follow it.
+ * Invariant: nobody is told to skip or drop a record unless it seems broken. One that lacks its schema, is in another
+ * format or exceeds a limit may match, and so may all that follow it.
  */
 import { commandText } from '../shell-word.js';
 import { NOT_LOOKED_UP } from './not-looked-up.js';
@@ -32,7 +33,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   schema_not_allowed: "Add the id in the header agdx.sid to the filter's schema_refs.",
   schema_mismatch: "Give the filter the codec of these records' schema, or auto if it is in cel.",
   type_mismatch: `Compare each field with a value of its own type. ${PREVIEW_HINT}`,
-  malformed: "Check that the filter's codec is the one that the producer writes.",
+  malformed:
+    "Check that the filter's codec is the one that the producer writes. Avro and Protobuf also need schemas.registry_url or a schema folder.",
   too_large:
     "For a large payload, raise the service's limits.max_payload_bytes. If the filter needs too much work, simplify it.",
   too_deep: 'Have the producer nest its values less deeply.',
@@ -44,6 +46,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
 /** The words with which the detail of an `unknown_schema` tells its cause. The first that is found counts. */
 export const CAUSE_WORDS = {
   notLookedUp: NOT_LOOKED_UP,
+  encrypted: 'is encrypted by a rule of schema',
   key: 'in the key,',
   reader: "can't read the record's schema",
   notListed: 'is not in schema_refs',
@@ -51,33 +54,70 @@ export const CAUSE_WORDS = {
   noRegistry: 'is not in the request or the schema folder',
 } as const;
 
-type Cause = keyof typeof CAUSE_WORDS;
+/** The same for `malformed`: signs that the record is sound, and the filter reads it in the wrong way. */
+export const MISREAD_WORDS = {
+  noRegistry: 'give a schema registry or a schema folder',
+  otherCodec: ': use the codec ',
+  jsonOnly: 'use the codec auto',
+  glue: 'AWS Glue',
+  binary: 'if the payload is Avro or Protobuf',
+  otherFormat: 'the payload seems to be in another format',
+} as const;
+
+/** A serializer that names a schema writes sound records, so `otherSchema` needs no words. */
+type Cause = keyof typeof CAUSE_WORDS | keyof typeof MISREAD_WORDS | 'otherSchema';
+
+const USE_THAT_CODEC = 'The record is not broken. Give the filter that codec.';
+const FIND_THE_FORMAT =
+  'The record may be sound, and all others like it. Give the filter the codec that the producer writes, and for Avro or Protobuf set schemas.registry_url or a schema folder.';
 
 const CAUSE_REMEDIES: Readonly<Record<Cause, string>> = {
   notLookedUp:
     'Read again from this offset in a few seconds, as a Kafka consumer does by itself. Then find the producer whose records name unknown schemas.',
+  encrypted:
+    'Winnow has no keys, so test only fields that are not encrypted. Or set the fault policy to pass: such records are then delivered unjudged, and the consumer must test them after it decrypts them.',
   key: "If the keys are binary numbers, they only seem to name a schema: test bigEndian(record.key) instead. Otherwise the registry must have the key's schema.",
   reader: 'Use a reader schema that can read this schema, or none.',
   notListed: "Add the schema's id to the filter's schema_refs. Reading then goes on at this record.",
   notInRegistry:
     "Check that schemas.registry_url names the producer's registry and context, or add the schema to the schema folder and restart the service. Reading then goes on at this record.",
   noRegistry:
-    'Set schemas.registry_url, or add the schema to the schema folder, and restart the service. Reading then goes on at this record.',
+    'Set schemas.registry_url (winnow serve --schema-registry URL), or add the schema to the schema folder, and restart the service. Reading then goes on at this record.',
+  otherCodec: USE_THAT_CODEC,
+  jsonOnly: USE_THAT_CODEC,
+  glue: 'Test only the key or the headers of such records.',
+  binary: FIND_THE_FORMAT,
+  otherFormat: FIND_THE_FORMAT,
+  otherSchema:
+    "The record is probably sound, and read without its schema or with another one. Check that schemas.registry_url names the producer's registry and context, and that the schema folder has no other schema of that id.",
 };
 
+/** Causes, and the reasons of faults whose cause isn't known. */
 const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'foreign_codec',
   'missing_schema',
   'schema_mismatch',
   'type_mismatch',
   'malformed',
+  'encrypted',
+  'key',
+  'reader',
+  'otherCodec',
+  'jsonOnly',
+  'glue',
+  'binary',
+  'otherFormat',
 ]);
 
-const ONLY_LACKS_SCHEMA: ReadonlySet<string> = new Set(['missing_schema', 'unknown_schema', 'schema_pending']);
+/** One fault can't tell a broken record from a topic of plain text, so the advice to leave it out has this condition. */
+const IF_BROKEN = 'Go past it only if it is broken, and most other records are not.';
 
 /** Returns the member with which a fault names this id or GUID. */
 export function schemaMembers(name: number | string | undefined): { schema_id?: number; schema_guid?: string } {
   if (name === undefined) return {};
+  // Apicurio's ids carry their kind.
+  const [, id] = /^(?:global|content)Id:(\d+)$/.exec(String(name)) ?? [];
+  if (id !== undefined) return { schema_id: Number(id) };
   return typeof name === 'number' ? { schema_id: name } : { schema_guid: name };
 }
 
@@ -96,17 +136,21 @@ export function faultAdvice(fault: NamedFault, skipHint?: string): string {
   if (!Object.hasOwn(REMEDIES, reason)) return '';
   const cause = causeOf(fault);
   const remedy = cause === undefined ? REMEDIES[reason]! : CAUSE_REMEDIES[cause];
-  return skipHint !== undefined && maySkip(fault) ? `${remedy} ${skipHint}` : remedy;
+  return skipHint !== undefined && maySkip(fault) ? `${remedy} ${IF_BROKEN} ${skipHint}` : remedy;
 }
 
-function maySkip({ reason }: NamedFault): boolean {
-  return Object.hasOwn(REMEDIES, reason) && !ONLY_LACKS_SCHEMA.has(reason);
+/** True if the record seems broken, so that no setting and no other filter would make it readable. */
+export function maySkip(fault: NamedFault): boolean {
+  return fault.reason === 'malformed' && causeOf(fault) === undefined;
 }
 
-/** Returns why a schema is unknown, if the fault's detail tells. */
-export function causeOf({ reason, detail = '' }: NamedFault): Cause | undefined {
-  if (reason !== 'unknown_schema') return undefined;
-  return (Object.keys(CAUSE_WORDS) as Cause[]).find((cause) => detail.includes(CAUSE_WORDS[cause]));
+/** Returns why a schema is unknown or a record seems malformed, if the fault tells. */
+export function causeOf({ reason, detail = '', schema_id, schema_guid }: NamedFault): Cause | undefined {
+  const foundIn = <Name extends Cause>(words: Readonly<Record<Name, string>>): Name | undefined =>
+    (Object.keys(words) as Name[]).find((cause) => detail.includes(words[cause]));
+  if (reason === 'unknown_schema') return foundIn(CAUSE_WORDS);
+  if (reason !== 'malformed') return undefined;
+  return foundIn(MISREAD_WORDS) ?? ((schema_id ?? schema_guid) === undefined ? undefined : 'otherSchema');
 }
 
 /** Like {@link faultAdvice}, for the faults of a group or a view. It also says how that gets another filter. */
@@ -117,14 +161,20 @@ export function groupAdvice(
 ): string[] {
   const [verb, ...flags] = kind === 'view' ? ['view change'] : ['group configure', '--replace'];
   const change = (...options: string[]): string => `"${commandText(`winnow ${verb}`, names, ...flags, ...options)}"`;
-  const needsOtherFilter = faults.some(
-    (fault) => NEEDS_OTHER_FILTER.has(fault.reason) || causeOf(fault) === 'key' || causeOf(fault) === 'reader',
-  );
   const advice = faults.map((fault) => faultAdvice(fault)).filter((text) => text !== '');
-  if (needsOtherFilter)
+  if (faults.some((fault) => NEEDS_OTHER_FILTER.has(causeOf(fault) ?? fault.reason)))
     advice.push(`To change the filter or its options, run ${change()} with the new ones. The offsets stay.`);
-  if (skipHint === undefined || !faults.some(maySkip)) return advice;
-  return [...advice, `To leave out all such records, run ${change('--fault-policy drop')}.`, skipHint];
+  if (skipHint === undefined) return advice;
+  if (faults.some(({ reason }) => reason === 'too_large' || reason === 'too_deep'))
+    return [...advice, `To deliver such records whether they match or not, run ${change('--fault-policy pass')}.`];
+  if (!faults.some(maySkip)) return advice;
+  const drop = `To leave out all such records, run ${change('--fault-policy drop')}.`;
+  return [
+    ...advice,
+    `${IF_BROKEN} "${commandText(`winnow ${kind} preview`, names)}" tries the newest.`,
+    drop,
+    skipHint,
+  ];
 }
 
 /** Counts the records that only validation finds. Under `validate: candidates`, there may be more of them. */

@@ -138,7 +138,7 @@ describe('winnow diff', () => {
     expect(error.split('\n')).toEqual([
       'stopped: malformed at offset 2, where filter B stops',
       '  byte 6: expected a value, but the payload ends',
-      "  Check that the filter's codec is the one that the producer writes.",
+      "  Check that the filter's codec is the one that the producer writes. Avro and Protobuf also need schemas.registry_url or a schema folder.",
       '',
     ]);
     expect((await winnow('diff', 'broken.ndjson', '--filter', '-', '--with', '-')).code).toBe(2);

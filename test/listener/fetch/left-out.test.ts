@@ -69,9 +69,9 @@ it('counts and logs for a client without a group', async () => {
   expect(stage.warnings).toMatchObject([{ client_id: 'till', left_out: { type_mismatch: 1 } }]);
 });
 
-it('advises a skip only if no schema can mend the record', () => {
+it('advises a skip only if the record seems broken', () => {
   const reasons = ['malformed', 'too_large', 'too_deep', 'unknown_schema', 'missing_schema', 'schema_pending'];
-  expect(reasons.filter((reason) => /skip/i.test(faultAdvice({ reason }, 'Skip it.')))).toEqual(reasons.slice(0, 3));
+  expect(reasons.filter((reason) => /skip/i.test(faultAdvice({ reason }, 'Skip it.')))).toEqual(['malformed']);
 });
 
 /** The stage's group has the filter `mode == "safe"` with `candidates`, and reads 2,000 such records twice. */
